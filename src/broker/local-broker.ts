@@ -228,7 +228,7 @@ export class LocalBroker implements Broker {
         brokers: options.brokersOnHost,
         onEvent,
       })
-      const walFiles = await openWalFiles({ disk, files, dataDir, inventory: dataDirectory.inventory })
+      const walFiles = await openWalFiles({ disk, files, dataDir, inventory: dataDirectory.standings })
       const replicas = new LocalReplicas({
         world,
         settings,

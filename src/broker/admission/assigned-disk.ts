@@ -19,7 +19,7 @@ const nameOf = ({ topicId, index, incarnation }: ReplicaId): string =>
 export function heldReplicas(directory: DataDirectory): ReplicaId[] {
   return directory
     .replicaNames()
-    .filter((name) => !directory.inventory.wasOnReplacedDisk(name))
+    .filter((name) => directory.standings.of(name).kind !== 'outdated')
     .flatMap((name) => parseDirectory(name) ?? [])
 }
 
@@ -34,7 +34,7 @@ export async function adoptDisk(
   { lostReplicas, rolledBack, ...disk }: ExchangedDisk,
 ): Promise<BrokerEvent[]> {
   const isFormerDisk = disk.diskId === dataDirectory.identity.diskId
-  await dataDirectory.inventory.replaceDisk([clusterLogName])
+  await dataDirectory.standings.change(clusterLogName, { type: 'diskReplaced' })
   const events = await markReplicas(dataDirectory, { isFormerDisk, lostReplicas, rolledBack })
   await dataDirectory.storeIdentity({ ...cluster, ...disk, isRevocable: true, pendingRollback: undefined })
   return events
@@ -54,10 +54,13 @@ async function markReplicas(
   dataDirectory: DataDirectory,
   { isFormerDisk, lostReplicas, rolledBack }: Decision,
 ): Promise<BrokerEvent[]> {
-  const { path } = dataDirectory
+  const { path, standings } = dataDirectory
   const lost = lostReplicas.map(nameOf)
-  await dataDirectory.inventory.replaceDisk(lost)
-  await dataDirectory.returned.set(isFormerDisk ? heldReplicas(dataDirectory).map(nameOf) : [])
+  await standings.change(lost, { type: 'diskReplaced' })
+  const returned = new Set(isFormerDisk ? heldReplicas(dataDirectory).map(nameOf) : [])
+  const others = standings.returned().filter((name) => !returned.has(name))
+  await standings.change([...returned], { type: 'diskReturned' })
+  await standings.change(others, { type: 'verified' })
   await rollBack(dataDirectory, rolledBack)
   const state = isFormerDisk
     ? `${path} is back after this broker has run on a different disk, and its replicas continue. Those that were created or restored on that disk`

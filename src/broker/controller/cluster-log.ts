@@ -105,17 +105,19 @@ function remedyFor(dataDirectory: DataDirectory): string {
   const remedy =
     `put the original files of ${path} back, restore the whole data directory from a backup, or move it away and ` +
     'start with a new one'
-  if (dataDirectory.acceptedLosses.endOffsetMin(clusterLogName) !== undefined) return remedy
+  if (dataDirectory.acceptedLosses.of(clusterLogName) !== undefined) return remedy
   return `${remedy}. A lost journal, vote or barrier can be accepted, but no lost segment or image. ${advice}`
 }
 
 async function open(options: ClusterLogOptions): Promise<ClusterLog> {
   const { clock, dataDirectory, settings, nodeId, replicas, image, follower, onEvent } = options
   const { voters, seeds, incarnation } = dataDirectory.identity
-  if (dataDirectory.inventory.wasOnReplacedDisk(clusterLogName)) {
+  if (dataDirectory.standings.of(clusterLogName).kind === 'outdated') {
     if (dataDirectory.hasFiles(clusterLogName)) await dataDirectory.setAside(clusterLogName, clock.now())
     // Incarnation 0 means that an earlier release admitted the new disk, so the replica restarts as a stand-in.
-    await dataDirectory.inventory.restart(clusterLogName, incarnation === 0 ? 'stand-in' : 'voter')
+    await dataDirectory.standings.change(clusterLogName, {
+      type: incarnation === 0 ? 'emptied' : 'forgotten',
+    })
   }
   checkPresence(dataDirectory)
   const founders = voters.length + seeds.length === 0 ? [nodeId] : voters.map(({ id }) => id)
@@ -162,12 +164,12 @@ function checkPresence(dataDirectory: DataDirectory): void {
   // A missing log is fine on a broker that has just been admitted and has not stored anything yet.
   if (
     !isOnlyController(dataDirectory) &&
-    dataDirectory.inventory.isComplete &&
-    !dataDirectory.inventory.requiredFiles(clusterLogName).has('barrier')
+    dataDirectory.standings.isComplete &&
+    !dataDirectory.standings.of(clusterLogName).required.includes('barrier')
   )
     return
   const mayRefetch = !isOnlyController(dataDirectory)
-  if (mayRefetch && dataDirectory.acceptedLosses.endOffsetMin(clusterLogName) !== undefined) return
+  if (mayRefetch && dataDirectory.acceptedLosses.of(clusterLogName) !== undefined) return
   throw new DataFolderRefused(
     `the data directory ${dataDirectory.path} belongs to cluster ${clusterId}, and the metadata log is missing: ` +
       `restore ${dataDirectory.partitionDirectory(clusterLogName)}, or move the whole directory away and start with a new one` +

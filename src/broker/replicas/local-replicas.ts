@@ -3,6 +3,7 @@
  * top.
  */
 
+import { assert } from '../../base/assert.ts'
 import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { incarnationOf } from '../../base/member.ts'
@@ -13,7 +14,7 @@ import type { World } from '../../io/world.ts'
 import type { FilePool } from '../../log/files/file-pool.ts'
 import type { Log } from '../../log/log.ts'
 import { requireImage } from '../../log/recovery/missing-files.ts'
-import { hasHiddenDamage, restoreTail, type SalvageOptions, salvageLog } from '../../log/recovery/salvage.ts'
+import { hasHiddenDamage, restoreTail, salvageLog } from '../../log/recovery/salvage.ts'
 import { type LogMemory, openLog } from '../../log/segmented-log.ts'
 import type { SharedSpace } from '../../log/shared-space.ts'
 import type { WalFiles } from '../../log/wal/wal-files.ts'
@@ -31,6 +32,7 @@ import { logSettings, replicaSettings } from '../partitions/component-settings.t
 import { clusterLogName } from '../partitions/internal-topics.ts'
 import { directoryOf } from '../partitions/partition-table.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
+import { type OpenAttempt, planOpen } from '../storage/standing.ts'
 import { isUnfinishedCopy, UnfinishedCopy } from './earlier-copies.ts'
 import { LostHistories, type StoredReplica } from './lost-histories.ts'
 import { checkAcceptable, describeLoss } from './only-replica-loss.ts'
@@ -68,6 +70,8 @@ export interface ReplicaOptions {
   readonly members: readonly number[]
   /** False for a replica that was added later. See earlier-copies.ts. */
   readonly isFounder: boolean
+  /** See `FoundFiles`. */
+  readonly isOrphaned?: boolean
   /** No other broker has a replica of this log. */
   readonly isOnlyReplica: boolean
   /** See `AcceptedLosses.check`. */
@@ -93,15 +97,10 @@ export class LocalReplicas {
   readonly #lostHistories: LostHistories
 
   constructor(options: LocalReplicasOptions) {
-    const { world, settings, dataDirectory } = options
+    const { world, settings, dataDirectory, files, onEvent } = options
     const { walFileBytes, walRecordBytesMax } = settings.knobs
     this.#options = options
-    this.#lostHistories = new LostHistories({
-      world,
-      files: options.files,
-      dataDirectory,
-      onEvent: options.onEvent,
-    })
+    this.#lostHistories = new LostHistories({ world, files, dataDirectory, onEvent })
     this.#wal = new WriteAheadLog({
       clock: world.clock,
       random: world.random,
@@ -113,7 +112,7 @@ export class LocalReplicas {
       fileBytes: walFileBytes,
       recordBytesMax: walRecordBytesMax,
       isEnabled: () => dataDirectory.storedFeatureLevel >= featureLevels.writeAheadLog,
-      onEvent: options.onEvent,
+      onEvent,
     })
   }
 
@@ -122,133 +121,111 @@ export class LocalReplicas {
    *   operator has accepted that
    */
   async open(options: ReplicaOptions): Promise<Replica> {
-    const { acceptedLosses } = this.#options.dataDirectory
-    const endOffsetMin = acceptedLosses.endOffsetMin(options.name)
-    if (endOffsetMin === undefined) return await this.#open(options)
-    acceptedLosses.check(options.name, options)
-    this.#lostHistories.forget(directoryFor(options))
-    const intact = acceptedLosses.isDiscarded(options.name)
-      ? null
-      : await this.#openIfIntact(options, endOffsetMin)
-    const replica = intact ?? (await this.#openAfterLoss(options, endOffsetMin))
-    await acceptedLosses.remove(options.name).catch(async (error: unknown) => {
-      await this.close(options.name, replica)
+    const { dataDirectory } = this.#options
+    const { acceptedLosses, standings } = dataDirectory
+    const { name, isOnlyReplica, isOrphaned = false } = options
+    const acceptedLoss = acceptedLosses.of(name)
+    if (acceptedLoss === undefined) return await this.#open(options)
+    acceptedLosses.check(name, options)
+    const directoryName = directoryFor(options)
+    await standings.change(directoryName, { type: 'lossAccepted' })
+    const found = { hasFiles: dataDirectory.hasFiles(directoryName), isOrphaned, isOnlyReplica }
+    const attempts = planOpen(standings.of(directoryName), acceptedLoss, found)
+    const replica = await this.#openAfterLoss(
+      options,
+      attempts,
+      acceptedLoss === 'discard' ? 0 : acceptedLoss,
+    )
+    await acceptedLosses.remove(name).catch(async (error: unknown) => {
+      await this.close(name, replica)
       throw error
     })
     return replica
   }
 
-  async #openIfIntact(options: ReplicaOptions, endOffsetMin: number): Promise<Replica | null> {
-    const salvage = this.#salvageOptions(options, endOffsetMin)
-    if (options.isOnlyReplica && (await hasHiddenDamage(salvage))) return null
-    const replica = await this.#openUnlessDamaged(options)
-    if (replica === null) return null
-    const found = options.isOnlyReplica ? 'is intact' : 'has all its files'
-    const advice = options.isOnlyReplica
-      ? ''
-      : '. If it has corrupt batches, see "Corrupt bytes" in docs/recovery.md'
-    this.#options.onEvent({
-      level: 'warn',
-      event: 'partition.loss.none',
-      message: `${salvage.directory} ${found}, so nothing was discarded, and its accept-loss file is removed${advice}`,
-      partition: options.name,
-    })
-    return replica
+  /** Makes the attempts in their order, until one finds no damage. */
+  async #openAfterLoss(
+    options: ReplicaOptions,
+    [attempt, ...others]: readonly OpenAttempt[],
+    endOffsetMin: number,
+  ): Promise<Replica> {
+    assert(attempt !== undefined, 'the last attempt opens the replica or throws')
+    try {
+      return await this.#attempt(attempt, options, endOffsetMin)
+    } catch (error) {
+      if (!(error instanceof Faulted) || error.source !== 'bytes' || others.length === 0) throw error
+      return await this.#openAfterLoss(options, others, endOffsetMin)
+    }
   }
 
-  #salvageOptions(options: ReplicaOptions, endOffsetMin: number): SalvageOptions {
+  async #attempt(attempt: OpenAttempt, options: ReplicaOptions, endOffsetMin: number): Promise<Replica> {
     const { world, files, walFiles, dataDirectory, onEvent } = this.#options
     const { disk, clock } = world
-    const { member, hasMachine } = options
-    return {
-      disk,
-      clock,
-      files,
-      walFiles,
-      directory: dataDirectory.partitionDirectory(directoryFor(options)),
-      onEvent,
-      member,
-      hasMachine,
-      endOffsetMin,
-    }
-  }
-
-  async #openUnlessDamaged(options: ReplicaOptions): Promise<Replica | null> {
-    try {
-      return await this.#open(options)
-    } catch (error) {
-      if (error instanceof Faulted && error.source === 'bytes') return null
-      throw error
-    }
-  }
-
-  /** Opens a replica after an accepted loss. A sole replica salvages what is intact; any other rejoins its quorum. */
-  async #openAfterLoss(options: ReplicaOptions, endOffsetMin: number): Promise<Replica> {
-    const { world, dataDirectory, onEvent } = this.#options
-    const { name, isOnlyReplica } = options
-    const directory = dataDirectory.partitionDirectory(directoryFor(options))
-    const report = (outcome: string): void =>
-      onEvent({
-        level: 'warn',
-        event: 'partition.loss.accepted',
-        message: `${directory} continues after a loss that an operator has accepted: ${outcome}`,
-        partition: name,
-      })
-    if (!isOnlyReplica) return await this.#rejoinAfterLoss(options, report)
-    const loss = await salvageLog(this.#salvageOptions(options, endOffsetMin), (planned) =>
-      checkAcceptable(planned, options, endOffsetMin),
-    )
-    world.disk.remove(`${directory}/vote`)
-    report(describeLoss(loss))
-    await dataDirectory.inventory.forget([directoryFor(options)])
-    return await this.#open(options)
-  }
-
-  /**
-   * Reopens the replica with its log if that is intact, and else empty, as a stand-in. A stand-in does not campaign
-   * without the operator's `discard`, because empty replicas could elect each other and reuse offsets.
-   */
-  async #rejoinAfterLoss(options: ReplicaOptions, report: (outcome: string) => void): Promise<Replica> {
-    const { world, dataDirectory } = this.#options
+    const { name: partition, member, hasMachine, isOnlyReplica } = options
     const directoryName = directoryFor(options)
-    const isDiscarded = dataDirectory.acceptedLosses.isDiscarded(options.name)
-    if (!isDiscarded && dataDirectory.hasFiles(directoryName)) {
-      await dataDirectory.inventory.restart(
-        directoryName,
-        dataDirectory.inventory.isStandIn(directoryName) ? 'stand-in' : 'voter',
-      )
-      const replica = await this.#openUnlessDamaged(options)
-      if (replica !== null) {
+    const directory = dataDirectory.partitionDirectory(directoryName)
+    const salvage = { disk, clock, files, walFiles, directory, onEvent, member, hasMachine, endOffsetMin }
+    const report = (outcome: string): void => {
+      const message = `${directory} continues after a loss that an operator has accepted: ${outcome}`
+      onEvent({ level: 'warn', event: 'partition.loss.accepted', message, partition })
+    }
+    switch (attempt) {
+      case 'intact': {
+        if (isOnlyReplica && (await hasHiddenDamage(salvage)))
+          throw new Faulted('bytes', `${directory} has corrupt batches`)
+        const replica = await this.#open(options)
+        const [found, advice] = isOnlyReplica
+          ? ['is intact', '']
+          : ['has all its files', '. If it has corrupt batches, see "Corrupt bytes" in docs/recovery.md']
+        const message = `${directory} ${found}, so nothing was discarded, and its accept-loss file is removed${advice}`
+        onEvent({ level: 'warn', event: 'partition.loss.none', message, partition })
+        return replica
+      }
+      case 'salvaged': {
+        const loss = await salvageLog(salvage, (planned) => checkAcceptable(planned, options, endOffsetMin))
+        disk.remove(`${directory}/vote`)
+        report(describeLoss(loss))
+        await dataDirectory.standings.change(directoryName, { type: 'forgotten' })
+        return await this.#open(options)
+      }
+      case 'resumed': {
+        await dataDirectory.standings.change(directoryName, { type: 'resumed' })
+        const replica = await this.#open(options)
         report('it votes again, although it may have forgotten votes and records')
         return replica
       }
+      case 'standIn':
+      case 'startOver': {
+        const hasFiles = dataDirectory.hasFiles(directoryName)
+        await this.restoreTail(directoryName)
+        const path = await dataDirectory.quarantine(directoryName, clock.now())
+        await dataDirectory.standings.change(directoryName, { type: 'emptied' })
+        const outcome =
+          attempt === 'startOver'
+            ? 'it starts empty, and if it is elected, the partition starts over at offset 0'
+            : 'it starts empty and votes again, but the partition has no leader until a replica with an intact log is ' +
+              'elected (if there is none, see "Missing files" in docs/recovery.md)'
+        report(hasFiles ? `${outcome}; its files are kept in ${path}` : outcome)
+        return await this.#open(options, attempt === 'startOver')
+      }
     }
-    const hasFiles = dataDirectory.hasFiles(directoryName)
-    await this.restoreTail(directoryName)
-    const path = await dataDirectory.quarantine(directoryName, world.clock.now())
-    await dataDirectory.inventory.restart(directoryName, 'stand-in')
-    const outcome = isDiscarded
-      ? 'it starts empty, and if it is elected, the partition starts over at offset 0'
-      : 'it starts empty and votes again, but the partition has no leader until a replica with an intact log is ' +
-        'elected (if there is none, see "Missing files" in docs/recovery.md)'
-    report(hasFiles ? `${outcome}; its files are kept in ${path}` : outcome)
-    return await this.#open(options, isDiscarded)
   }
 
   async #open(options: ReplicaOptions, mayStartOver = false): Promise<Replica> {
     const { name, member, settings, hasMachine, forced } = options
     const { world, host, dataDirectory } = this.#options
-    const { inventory } = dataDirectory
+    const { standings } = dataDirectory
     const directoryName = directoryFor(options)
     const directory = dataDirectory.partitionDirectory(directoryName)
-    inventory.check(directoryName)
+    standings.check(directoryName)
     const log = await this.#openLog(options, directory)
     try {
       if (hasMachine) requireImage({ disk: world.disk, directory }, log.start)
       await this.#checkEarlierCopy(options, log)
       if (forced !== undefined) await forceVoters(log, forced)
       if (mayStartOver) await this.#skipEpochs(directory)
-      await inventory.adopt(directoryName)
+      await standings.adopt(directoryName)
+      const standing = standings.of(directoryName)
       const replica = await host.open({
         name,
         incarnation: incarnationOf(member),
@@ -257,11 +234,9 @@ export class LocalReplicas {
         voters: mayStartOver ? options.members : options.founders,
         diskOf: options.diskOf,
         hasMachine,
-        requiredFiles: inventory.requiredFiles(directoryName),
-        isStandIn: inventory.isStandIn(directoryName),
-        divergedEpoch: inventory.isStandIn(directoryName)
-          ? this.#lostHistories.divergedEpoch(directoryName)
-          : 0,
+        requiredFiles: standings.requiredFiles(directoryName),
+        isStandIn: standing.kind === 'standIn',
+        divergedEpoch: standing.kind === 'standIn' ? standing.divergedEpoch : 0,
         mayStartOver,
         isRestarted: options.isRestarted,
         epochFloor: options.epochFloor,
@@ -269,7 +244,7 @@ export class LocalReplicas {
         settings: replicaSettings(settings, this.#options.settings),
       })
       if (replica.isStandIn) this.#endStandInLater(replica, directoryName)
-      if (dataDirectory.returned.has(directoryName)) void this.#confirmReturn(replica, directoryName)
+      if (standing.isReturned) void this.#confirmReturn(replica, directoryName)
       return replica
     } catch (error) {
       await log.discard()
@@ -281,7 +256,7 @@ export class LocalReplicas {
   async #confirmReturn(replica: Replica, directoryName: string): Promise<void> {
     try {
       await replica.whenVerified()
-      await this.#options.dataDirectory.returned.delete(directoryName)
+      await this.#options.dataDirectory.standings.change(directoryName, { type: 'verified' })
     } catch (error) {
       // The replica was closed or the write has failed. Either way, this is repeated when it is next opened.
       if (!(error instanceof Faulted || error instanceof Refused)) throw error
@@ -326,7 +301,7 @@ export class LocalReplicas {
         files,
         walFiles,
         directory: dataDirectory.partitionDirectory(directoryName),
-        wasSynced: dataDirectory.inventory.requiredFiles(directoryName).has('barrier'),
+        wasSynced: dataDirectory.standings.requiredFiles(directoryName).has('barrier'),
         settings: logSettings(topicSettings(settings, new Map()), settings),
       })
       await log.close()
@@ -368,12 +343,13 @@ export class LocalReplicas {
   async #checkEarlierCopy(options: ReplicaOptions, log: Log): Promise<void> {
     const { world, files, dataDirectory } = this.#options
     const directoryName = directoryFor(options)
-    const restart = dataDirectory.inventory.earlierRestart(directoryName)
-    if (incarnationOf(options.member) > 0 || dataDirectory.inventory.isStandIn(directoryName)) return
-    if ((options.isFounder && restart === undefined) || !isUnfinishedCopy(log, world.disk, files)) return
+    const standing = dataDirectory.standings.of(directoryName)
+    const cause = standing.kind === 'earlierCopy' ? standing.cause : undefined
+    if (incarnationOf(options.member) > 0 || standing.kind === 'standIn') return
+    if ((options.isFounder && cause === undefined) || !isUnfinishedCopy(log, world.disk, files)) return
     // Use a stand-in for the metadata log: a new incarnation could only be announced through that very log.
-    if (restart === 'lost' || options.name === clusterLogName)
-      await dataDirectory.inventory.restart(directoryName, 'stand-in')
+    if (cause === 'lost' || options.name === clusterLogName)
+      await dataDirectory.standings.change(directoryName, { type: 'emptied' })
     else throw new UnfinishedCopy(log.directory)
   }
 
@@ -395,9 +371,8 @@ export class LocalReplicas {
     const unsubscribe = replica.onChange(({ isStandIn }) => {
       if (isStandIn) return
       unsubscribe()
-      this.#options.dataDirectory.inventory
-        .endStandIn(directoryName)
-        .then(() => this.#lostHistories.forget(directoryName))
+      this.#options.dataDirectory.standings
+        .change(directoryName, { type: 'caughtUp' })
         .catch((error: unknown) => {
           // Ignore a failed write: after a restart, the replica merely waits for a leader again.
           if (!(error instanceof Faulted)) throw error
@@ -411,7 +386,7 @@ export class LocalReplicas {
     return openLog({
       world,
       directory,
-      wasSynced: this.#options.dataDirectory.inventory.requiredFiles(directoryFor(options)).has('barrier'),
+      wasSynced: this.#options.dataDirectory.standings.requiredFiles(directoryFor(options)).has('barrier'),
       files,
       memory: logMemory,
       space,
@@ -448,7 +423,6 @@ export class LocalReplicas {
   async close(name: string, replica: Replica, how: 'close' | 'discard' = 'close'): Promise<void> {
     try {
       await replica[how]()
-      if (how === 'discard' && replica.isStandIn) this.#lostHistories.forget(directoryFor(replica))
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
       this.#options.onEvent({

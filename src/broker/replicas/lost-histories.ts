@@ -6,7 +6,7 @@ import type { BrokerEvent } from '../../base/event.ts'
 import type { Disk, World } from '../../io/world.ts'
 import type { FilePool } from '../../log/files/file-pool.ts'
 import { offsetName, segmentSuffixes } from '../../log/files/names.ts'
-import { readWholeFile, replaceWholeFile } from '../../log/files/whole-file.ts'
+import { replaceWholeFile } from '../../log/files/whole-file.ts'
 import type { Log } from '../../log/log.ts'
 import type { Diverged } from '../../replica/diverged.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
@@ -46,12 +46,10 @@ export class LostHistories {
    * @throws Faulted
    */
   async setAside({ name, title, directoryName }: StoredReplica, fault: Diverged): Promise<void> {
-    const { world, files, dataDirectory, onEvent } = this.#options
+    const { world, dataDirectory, onEvent } = this.#options
     const { disk, clock } = world
     const { offset, endOffset, epoch, isCertain } = fault.log
-    await replaceWholeFile({ disk, files }, this.#epochPath(directoryName), [Buffer.from(`${epoch}\n`)])
-    await disk.syncFolder(dataDirectory.path)
-    await dataDirectory.inventory.restart(directoryName, 'stand-in')
+    await dataDirectory.standings.change(directoryName, { type: 'diverged', epoch })
     const isKept = isCertain || this.#reserveSpace(fault.log.sizeBytes)
     const path = await dataDirectory.setAside(directoryName, clock.now())
     const outcome = isKept
@@ -90,24 +88,6 @@ export class LostHistories {
   reserveSpaceFor(directoryName: string): boolean {
     const { world, dataDirectory } = this.#options
     return this.#reserveSpace(bytesUnder(world.disk, dataDirectory.partitionDirectory(directoryName)))
-  }
-
-  /** Returns `RaftOptions.divergedEpoch` for a stand-in; 0 if it has not diverged. @throws Faulted */
-  divergedEpoch(directoryName: string): number {
-    const { world, files } = this.#options
-    const epoch = Number(
-      readWholeFile({ disk: world.disk, files }, this.#epochPath(directoryName)).toString(),
-    )
-    return epoch > 0 && epoch === (epoch | 0) ? epoch : 0
-  }
-
-  /** Removes the stored `divergedEpoch` of a replica. @throws Faulted */
-  forget(directoryName: string): void {
-    this.#options.world.disk.remove(this.#epochPath(directoryName))
-  }
-
-  #epochPath(directoryName: string): string {
-    return `${this.#options.dataDirectory.path}/diverged-${directoryName}`
   }
 
   /** Copies the records [offset, endOffset) of an open log into one segment file, durably. @throws Faulted, Refused */

@@ -11,6 +11,7 @@ import { type Placement, placementOf, type Topic } from '../../machines/cluster/
 import { isFailover } from '../../raft/epochs.ts'
 import { directoryOf, keyOf } from '../partitions/partition-table.ts'
 import type { Orphan } from '../storage/data-directory.ts'
+import { wasUsed } from '../storage/standing.ts'
 import type { RunnerContext } from './runner-context.ts'
 import { compareLogs, type LogCopy, orphanOn } from './stranded-quorum.ts'
 
@@ -56,7 +57,7 @@ export class PartitionFiles {
   }
 
   get isLossAccepted(): boolean {
-    return this.#context.dataDirectory.acceptedLosses.endOffsetMin(this.key) !== undefined
+    return this.#context.dataDirectory.acceptedLosses.of(this.key) !== undefined
   }
 
   /** Records a member that is about to be opened. */
@@ -65,14 +66,15 @@ export class PartitionFiles {
     if (this.isLossAccepted) this.#keptLeftovers = this.leftovers
   }
 
-  /** Whether `member` would start empty under an id that it has used before, which rule 1 forbids. */
+  /** See `FoundFiles`. Incarnation 0 says nothing: below feature level 4, every replica has it. */
+  isOrphaned(member: number): boolean {
+    return incarnationOf(member) > 0 && this.orphans.some(({ name }) => name === this.directoryOf(member))
+  }
+
   isRetired(member: number): boolean {
-    const { dataDirectory, released } = this.#context
-    const [name, incarnation] = [this.directoryOf(member), incarnationOf(member)]
-    const wasUsed =
-      released.has({ topicId: this.topicId, index: this.index, incarnation }) ||
-      (incarnation > 0 && this.orphans.some((orphan) => orphan.name === name))
-    return wasUsed && !dataDirectory.inventory.lists(name) && !dataDirectory.hasFiles(name)
+    const { dataDirectory } = this.#context
+    const name = this.directoryOf(member)
+    return wasUsed(dataDirectory.standings.of(name), this.isOrphaned(member)) && !dataDirectory.hasFiles(name)
   }
 
   /**
@@ -82,7 +84,7 @@ export class PartitionFiles {
   mayHaveBeenDroppedBy(member: number): boolean {
     const { nodeId, dataDirectory, image } = this.#context
     const own = memberOn(this.placement?.members ?? [], nodeId)
-    if (own === undefined || !dataDirectory.returned.has(this.directoryOf(own))) return false
+    if (own === undefined || !dataDirectory.standings.of(this.directoryOf(own)).isReturned) return false
     const disowned = image.brokers.get(brokerOf(member))?.disowned ?? []
     return !disowned.some(
       ({ topicId, index, incarnation }) =>
@@ -136,10 +138,10 @@ export class PartitionFiles {
     const placement = this.placement
     assert(placement?.members.includes(member) !== true, `${subject} has been released`)
     assert(placement === null || incarnationOf(member) <= placement.revision, `${subject} was placed before`)
-    const { image, released } = this.#context
+    const { image, dataDirectory } = this.#context
     // Without incarnations, a partition that moves away and back has the same member again.
     if (placement !== null && isEnabled(image, 'incarnations'))
-      await released.add({ topicId: this.topicId, index: this.index, incarnation: incarnationOf(member) })
+      await dataDirectory.standings.change(this.directoryOf(member), { type: 'released' })
     if (placement !== null) await this.#keepIfInDoubt(member, placement)
     await this.#context.directories.delete(this.directoryOf(member))
     this.stored = this.stored.filter((other) => other !== member)
@@ -154,7 +156,8 @@ export class PartitionFiles {
     const directoryName = this.directoryOf(member)
     const hasMovedAway = memberOn(members, brokerOf(member)) === undefined
     const isInDoubt =
-      this.#keptLeftovers.includes(member) || (hasMovedAway && dataDirectory.returned.has(directoryName))
+      this.#keptLeftovers.includes(member) ||
+      (hasMovedAway && dataDirectory.standings.of(directoryName).isReturned)
     if (!dataDirectory.hasFiles(directoryName)) return
     if (!isInDoubt && !(await this.#mayHoldLostHistory(member))) return
     await this.#context.replicas.replayWal(directoryName)

@@ -52,6 +52,7 @@ export interface OpenRequest {
   readonly index: number
   readonly member: number
   readonly forced: ForcedVoters | undefined
+  readonly isOrphaned: boolean
   readonly onDamaged: (fault: Faulted) => void
 }
 
@@ -101,7 +102,7 @@ export class PartitionOpener {
     })
   }
 
-  async #open({ topic, index, member, forced, onDamaged }: OpenRequest): Promise<Partition> {
+  async #open({ topic, index, member, forced, isOrphaned, onDamaged }: OpenRequest): Promise<Partition> {
     const { space, schemas, traffic, remoteReader, replicas, onEvent } = this.#options
     const settings = sharedTopicSettings(this.#options.settings, topic)
     const { founders, kept, members, revision } = historyOf(topic, index)
@@ -114,6 +115,7 @@ export class PartitionOpener {
       founders,
       members,
       isFounder: kept.includes(brokerOf(member)),
+      isOrphaned,
       isOnlyReplica: members.length === 1,
       // Decide whether an operator's `discard` is unsafe. It is safe during a move between two members: an election
       // needs both votes, and a member that has records never votes for a candidate with an empty log.

@@ -315,20 +315,16 @@ export class PartitionRunner {
   }
 
   async #open(member: number, forced?: ForcedVoters): Promise<void> {
-    const { nodeId, opener, partitions, listener, dataDirectory } = this.#context
+    const { nodeId, opener, partitions, listener } = this.#context
     const { files } = this
     const { topic } = files
     if (topic === undefined) return
     files.add(member)
-    if (forced === undefined && files.isRetired(member)) {
-      if (!files.isLossAccepted) return this.#retire(member)
-      // List it, so that it continues like any replica that has lost its files.
-      await dataDirectory.inventory.requiredFiles(files.directoryOf(member)).add('barrier')
-    }
+    if (forced === undefined && files.isRetired(member) && !files.isLossAccepted) return this.#retire(member)
     files.opened = member
     const onDamaged = (fault: Faulted): void => this.#damaged(member, fault)
     const partition = await opener
-      .open({ topic, index: this.index, member, forced, onDamaged })
+      .open({ topic, index: this.index, member, forced, isOrphaned: files.isOrphaned(member), onDamaged })
       .catch((error: unknown) => {
         if (!(error instanceof Faulted)) throw error
         this.#failed(member, error)
@@ -447,7 +443,7 @@ export class PartitionRunner {
     this.#unusable = { state: 'lost', member }
     onEvent({
       // Log at debug level after a disk replacement, because the event disk.replaced covers all replicas.
-      level: dataDirectory.inventory.wasOnReplacedDisk(directoryName) ? 'debug' : 'error',
+      level: dataDirectory.standings.of(directoryName).kind === 'outdated' ? 'debug' : 'error',
       event: 'partition.quarantined',
       message:
         `${this.files.name} is damaged or incomplete here: ${partitions.fault(this.topicId, this.index)?.description}. ` +

@@ -25,7 +25,6 @@ import { CopyTurns } from './copy-turns.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import { PartitionOpener, type TopicMachines } from './partition-opener.ts'
 import { PartitionRunner } from './partition-runner.ts'
-import { ReleasedReplicas } from './released-replicas.ts'
 import { type ControllerRequests, RemoteSteps } from './remote-steps.ts'
 import { ReplicaDirectories } from './replica-directories.ts'
 import type { PartitionListener, RunnerContext } from './runner-context.ts'
@@ -109,7 +108,6 @@ export class Reconciler {
         onEvent,
       }),
       directories: new ReplicaDirectories({ nodeId, clock, image, dataDirectory, scope, onEvent }),
-      released: new ReleasedReplicas(dataDirectory.released),
       remote: new RemoteSteps({ nodeId, turns, controller, calls, onEvent }),
       stranded: new StrandedQuorums({
         nodeId,
@@ -154,7 +152,7 @@ export class Reconciler {
       const runner = this.#runnerOf(topicId, index)
       runner.files.orphans = [...runner.files.orphans, orphan]
     }
-    this.#pruneReleased()
+    this.#pruneRetired()
     for (const topic of image.topics.all()) void this.#enqueue(topic.name, () => this.#open(topic))
     await Promise.all([this.#runAll(), ...this.#underWay.values()])
     this.#phase = 'running'
@@ -186,7 +184,7 @@ export class Reconciler {
     leaders.delete(topic.id)
     void this.#enqueue(topic.name, async () => {
       await this.#run(topic, topic.placements.keys())
-      this.#pruneReleased()
+      this.#pruneRetired()
       traffic?.topicDeleted(topic.id)
       // Delete them again, because other brokers may have published leaders of the topic meanwhile.
       leaders.delete(topic.id)
@@ -247,10 +245,13 @@ export class Reconciler {
     await this.#context.directories.idle()
   }
 
-  #pruneReleased(): void {
-    const { released, image } = this.#context
+  #pruneRetired(): void {
+    const { dataDirectory, image } = this.#context
     // Before the survey, the image may still lack topics that exist.
-    if (this.#phase !== 'surveying') released.prune((id) => image.topics.byId(id) !== undefined)
+    if (this.#phase !== 'surveying')
+      dataDirectory.standings.pruneRetired(
+        (name) => image.topics.byId(parseDirectory(name)?.topicId ?? '') !== undefined,
+      )
   }
 
   async #open(topic: Topic): Promise<void> {

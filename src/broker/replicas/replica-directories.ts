@@ -9,7 +9,6 @@ import { type ClusterState, historyOf } from '../../machines/cluster/state.ts'
 import { clusterLogName } from '../partitions/internal-topics.ts'
 import { directoryOf, keyOf, parseDirectory, type ReplicaDirectory } from '../partitions/partition-table.ts'
 import type { DataDirectory, Orphan } from '../storage/data-directory.ts'
-import type { PlacedReplica } from '../storage/inventory.ts'
 
 export interface ReplicaDirectoriesOptions {
   readonly nodeId: number
@@ -120,29 +119,27 @@ export class ReplicaDirectories {
   /** @throws Faulted */
   async #reconcileInventory(): Promise<void> {
     const { nodeId, image, dataDirectory, onEvent } = this.#options
-    const { inventory } = dataDirectory
-    const placed = new Map<string, PlacedReplica>([[clusterLogName, { isReplicated: false }]])
+    const { standings } = dataDirectory
+    const placed = new Map([[clusterLogName, false]])
     for (const topic of image.topics.all()) {
       for (const index of topic.placements.keys()) {
         const { members } = historyOf(topic, index)
         const member = memberOn(members, nodeId)
         if (member === undefined) continue
-        placed.set(directoryOf(keyOf(topic.id, index), incarnationOf(member)), {
-          isReplicated: members.length > 1,
-        })
+        placed.set(directoryOf(keyOf(topic.id, index), incarnationOf(member)), members.length > 1)
       }
     }
     // An incomplete inventory counts as lost only with a finalized feature level: earlier releases keep no inventory.
-    const wasLost = !inventory.isComplete && isEnabled(image, 'finalizedLevels')
-    await inventory.reconcile(placed, wasLost)
+    const wasLost = !standings.isComplete && isEnabled(image, 'finalizedLevels')
+    await standings.reconcile(placed, wasLost)
     if (!wasLost) return
     onEvent({
       level: 'warn',
       event: 'inventory.rebuilt',
       message:
-        `${inventory.path} was missing or empty and has been rebuilt from the partition directories; a replica that ` +
+        `${standings.inventoryPath} was missing or empty and has been rebuilt from the partition directories; a replica that ` +
         'has no files here is treated as lost. Find out what removed the file',
-      path: inventory.path,
+      path: standings.inventoryPath,
     })
   }
 

@@ -9,7 +9,6 @@ import type { Partition } from '../partitions/partition.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import type { PartitionOpener } from './partition-opener.ts'
-import type { ReleasedReplicas } from './released-replicas.ts'
 import type { RemoteSteps } from './remote-steps.ts'
 import type { ReplicaDirectories } from './replica-directories.ts'
 import type { StrandedQuorums } from './stranded-quorum.ts'
@@ -24,7 +23,6 @@ export interface RunnerContext {
   readonly replicas: Pick<LocalReplicas, 'setAsideDiverged' | 'replayWal' | 'restoreTail' | 'reserveSpaceFor'>
   readonly opener: PartitionOpener
   readonly directories: ReplicaDirectories
-  readonly released: ReleasedReplicas
   readonly remote: RemoteSteps
   readonly stranded: StrandedQuorums
   /** Cancelled when the broker stops. */

@@ -7,6 +7,7 @@
 import { Faulted } from '../../base/errors.ts'
 import type { Disk } from '../../io/world.ts'
 import { DataFolderRefused } from './identity.ts'
+import type { AcceptedLoss } from './standing.ts'
 
 const prefix = 'accept-loss-'
 const discard = 'discard'
@@ -26,7 +27,7 @@ export class AcceptedLosses {
   readonly #disk: Disk
   readonly #dataDirectory: string
   /** The content of each accept-loss file, by partition key. */
-  readonly #contents = new Map<string, number | typeof discard>()
+  readonly #contents = new Map<string, AcceptedLoss>()
 
   /** @throws DataFolderRefused when such a file holds something other than an offset or `discard`; Faulted */
   constructor(disk: Disk, dataDirectory: string) {
@@ -42,14 +43,9 @@ export class AcceptedLosses {
     return this.#contents.size === 0
   }
 
-  /** The lowest offset at which the replica is to continue; undefined unless an operator has accepted its loss. */
-  endOffsetMin(name: string): number | undefined {
-    const content = this.#contents.get(name)
-    return content === discard ? 0 : content
-  }
-
-  isDiscarded(name: string): boolean {
-    return this.#contents.get(name) === discard
+  /** Undefined unless an operator has accepted the replica's loss. */
+  of(name: string): AcceptedLoss | undefined {
+    return this.#contents.get(name)
   }
 
   /** @throws Faulted when the file asks for something that this replica cannot do */
@@ -84,7 +80,7 @@ export class AcceptedLosses {
     return `${this.#dataDirectory}/${acceptLossName(name)}`
   }
 
-  #read(name: string): number | typeof discard {
+  #read(name: string): AcceptedLoss {
     const file = this.#disk.open(this.#pathOf(name), 'read')
     const bytes = Buffer.alloc(64)
     const text = bytes.toString('latin1', 0, file.read(bytes, 0)).trim()
@@ -97,7 +93,7 @@ export class AcceptedLosses {
   }
 }
 
-function problemWith(content: number | typeof discard, replica: AcceptingReplica): string | null {
+function problemWith(content: AcceptedLoss, replica: AcceptingReplica): string | null {
   if (content !== discard) {
     if (content === 0 || replica.isOnlyReplica) return null
     return 'holds an offset, at which only a partition with a single replica can continue'

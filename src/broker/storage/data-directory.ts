@@ -1,23 +1,4 @@
-/**
- * The data directory of one broker:
- *
- *     lock                             held while a broker runs
- *     identity.json                    the node, disk and cluster that the directory belongs to (identity.ts)
- *     inventory                        the files that each replica must have (inventory.ts)
- *     released                         the last deleted replica of each partition (replicas/released-replicas.ts)
- *     returned                         the replicas that may have been dropped by their quorum (returned-replicas.ts)
- *     partitions/<topic id>-<index>/   one log each, with `.<incarnation>` unless that is 0; no topic names
- *     wal/, wal-in-use/                the write-ahead log of all partitions (log/wal)
- *     deleted/                         directories of released replicas, until their files are removed
- *     orphans/                         directories that the cluster never knew, kept in case the image is wrong (R-33)
- *     damaged/                         directories of damaged replicas: moved aside for an operator to examine
- *     diverged-<directory>             that replica is being rebuilt (replicas/lost-histories.ts)
- *     fenced                           the cluster was recovered without this broker (admission/admission.ts)
- *     recovery.json                    `lograft cluster recover` has not finished here (tools/recovery)
- *     restore.json                     `lograft backup restore` has not finished here (tools/backup)
- *     accept-loss-<topic id>-<index>   created by an operator (accepted-losses.ts)
- */
-
+/** The data directory of one broker: its identity, and the moves of its replicas' directories. See layout.ts. */
 import { moveDirectory, syncParents } from '../../io/directories.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import type { Disk, World } from '../../io/world.ts'
@@ -33,10 +14,8 @@ import {
   type Voter,
   writeIdentity,
 } from './identity.ts'
-import { Inventory } from './inventory.ts'
-import { LineSet } from './line-set.ts'
 import { prefetchPartitions } from './prefetch.ts'
-import { ReturnedReplicas } from './returned-replicas.ts'
+import { StandingStore } from './standing-store.ts'
 
 /** How many directories are renamed with one sync. The event loop is free between two such batches. */
 const renamesPerSync = 100
@@ -52,8 +31,6 @@ export class DataDirectory {
   readonly #disk: Disk
   readonly #lock: { release(): void }
   readonly acceptedLosses: AcceptedLosses
-  readonly released: LineSet
-  readonly returned: ReturnedReplicas
   #identity: DirectoryIdentity
   #storedFeatureLevel: number
   readonly #identityWrites = new Semaphore(1)
@@ -64,7 +41,7 @@ export class DataDirectory {
     readonly path: string,
     lock: { release(): void },
     identity: DirectoryIdentity,
-    readonly inventory: Inventory,
+    readonly standings: StandingStore,
     /** Identifies this run of the broker. It is never stored, so a copy of the directory does not share it. */
     readonly runId: string,
   ) {
@@ -73,8 +50,6 @@ export class DataDirectory {
     this.#disk = disk
     this.#lock = lock
     this.acceptedLosses = new AcceptedLosses(disk, path)
-    this.released = new LineSet(disk, path, 'released')
-    this.returned = new ReturnedReplicas(disk, path)
     this.#identity = identity
     this.#storedFeatureLevel = identity.featureLevel
   }
@@ -117,10 +92,10 @@ export class DataDirectory {
             `(name only this broker in --voters on all of them), or start with an empty directory`,
         )
       }
-      const inventory = new Inventory(disk, path)
+      const standings = new StandingStore(disk, path)
       const partitions = disk.list(`${path}/partitions`).map((name) => `${path}/partitions/${name}`)
       const hasPartitions = partitions.length > 0
-      if (found === null && !hasPartitions && !inventory.isEmpty) {
+      if (found === null && !hasPartitions && standings.listed().size > 0) {
         throw new DataFolderRefused(
           `the data directory ${path} has lost identity.json and all of partitions/, which its inventory lists: ` +
             'restore the whole directory from a backup, or move it away and start with a new one',
@@ -141,10 +116,10 @@ export class DataDirectory {
         }
       // Sync the parent directories only while there are no partitions, whose existence proves an earlier sync.
       if (!hasPartitions) await syncParents(disk, `${path}/partitions`)
-      if (found === null) await inventory.create()
+      if (found === null) await standings.complete()
       if (identity !== found) await writeIdentity(disk, path, identity)
       disk.mkdir(`${path}/deleted`)
-      const directory = new DataDirectory(world, path, lock, identity, inventory, freshUuid())
+      const directory = new DataDirectory(world, path, lock, identity, standings, freshUuid())
       await directory.#migrateForgotten()
       directory.#stopPrefetch = prefetchPartitions(world.threads, partitions)
       return directory
@@ -160,7 +135,8 @@ export class DataDirectory {
     if (this.#disk.stat(path) === null) return
     for (const name of this.#disk.list(path).filter((file) => !file.endsWith('.tmp'))) {
       // The file holds 'new' when the directory is that of the replacement, and else 'damaged'.
-      if (this.#disk.stat(`${path}/${name}`)?.size === 'new'.length) await this.inventory.addRejoin(name)
+      if (this.#disk.stat(`${path}/${name}`)?.size === 'new'.length)
+        await this.standings.change(name, { type: 'migrated' })
       else await this.quarantine(name, this.#world.clock.now())
     }
     await this.#disk.removeFolder(path)
@@ -238,7 +214,7 @@ export class DataDirectory {
 
   /** The replicas that have a directory here, or should have one. @throws Faulted */
   replicaNames(): string[] {
-    const names = this.inventory.names()
+    const names = this.standings.listed()
     for (const name of this.#disk.list(`${this.path}/partitions`))
       if (!names.has(name) && this.#disk.stat(this.partitionDirectory(name))?.isFolder === true)
         names.add(name)
@@ -261,7 +237,7 @@ export class DataDirectory {
 
   /** Moves the directories of released replicas to `deleted/`; durable when it resolves. @throws Faulted */
   async delete(names: readonly string[]): Promise<void> {
-    await this.inventory.forget(names)
+    await this.standings.change(names, { type: 'forgotten' })
     for (let at = 0; at < names.length; at += renamesPerSync) {
       let isChanged = false
       for (const name of names.slice(at, at + renamesPerSync)) if (await this.#delete(name)) isChanged = true
@@ -289,13 +265,9 @@ export class DataDirectory {
     await this.#disk.removeFolder(`${this.path}/deleted/${name}`)
   }
 
-  /**
-   * Moves the directory of a damaged replica to `damaged/`. The inventory keeps listing it, so it stays lost until its
-   * files are put back. Resolves with the new path.
-   * @throws Faulted
-   */
+  /** Like `setAside`, for a damaged replica, which stays lost until its files are put back. @throws Faulted */
   async quarantine(name: string, nowMs: number): Promise<string> {
-    await this.inventory.requiredFiles(name).add('barrier')
+    await this.standings.change(name, { type: 'lost', files: ['barrier'] })
     return await this.setAside(name, nowMs)
   }
 

@@ -42,7 +42,8 @@ export async function applyRecovery(broker: StoppedBroker, plan: RecoveryPlan): 
   await directory.moveOrphansAside((name) => !isOrphan(name), world.clock.now())
   // Give up the copies that are not the source: their tails may differ from its tail, and they consider them committed.
   const outdated = placed.filter(({ source }) => source !== nodeId).map(({ name }) => name)
-  await directory.inventory.replaceDisk(plan.controller === nodeId ? outdated : [clusterLogName, ...outdated])
+  if (plan.controller !== nodeId) outdated.push(clusterLogName)
+  await directory.standings.change(outdated, { type: 'diskReplaced' })
   for (const partition of placed)
     if (partition.source === nodeId) await forcePartition(broker, partition, plan.revision)
   if (plan.controller === nodeId) await forceClusterLog(broker, plan)
@@ -77,7 +78,7 @@ async function forcePartition(
   if (loss === 'all') {
     await broker.restoreTail(name)
     if (directory.hasFiles(name)) await directory.setAside(name, world.clock.now())
-    await directory.inventory.forget([name])
+    await directory.standings.change(name, { type: 'forgotten' })
   }
   await force(broker, name, { member, revision }, (log) => {
     if (log.end < nextOffset) log.append(emptyBatch(log.end, nextOffset, log.lastEpoch))
@@ -114,7 +115,8 @@ async function force(
     append(log)
     await flush(log)
   })
-  await broker.directory.inventory.endStandIn(name)
+  const { standings } = broker.directory
+  if (standings.of(name).kind === 'standIn') await standings.change(name, { type: 'caughtUp' })
 }
 
 /** Makes the broker the only voter of a log, in an epoch that no other broker has used. @throws Faulted */

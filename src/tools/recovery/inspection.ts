@@ -69,7 +69,7 @@ export async function inspect(broker: StoppedBroker): Promise<Inspection> {
   const state = directory.hasFiles(clusterLogName) ? await unlessDamaged(broker.clusterState()) : null
   const replicas: Inspection['replicas'] = {}
   // The surviving metadata may still place a deleted replica, which does not vote.
-  for (const name of directory.released.values())
+  for (const name of directory.standings.released())
     replicas[name] = { lastEpoch: 0, endPosition: 0, endOffset: 0, membership: null, isPartial: true }
   for (const name of directory.replicaNames()) {
     replicas[name] = await unlessDamaged(broker.withLog(name, (log) => describe(broker, name, log)))
@@ -88,7 +88,7 @@ export function checkInspection(value: unknown, source: string): Inspection {
 }
 
 function describe(broker: StoppedBroker, name: string, log: Log): InspectedReplica {
-  const { inventory } = broker.directory
+  const { kind } = broker.directory.standings.of(name)
   const { lastEpoch, endPosition } = log
   const newest = membershipsIn(log.marksBetween(0, log.endPosition)).at(-1)
   const membership =
@@ -96,8 +96,8 @@ function describe(broker: StoppedBroker, name: string, log: Log): InspectedRepli
       ? null
       : { voters: [...newest.voters], outgoing: [...newest.outgoing], revision: newest.revision }
   // An empty log may be a founder's and not an unfinished copy. The plan decides that, because it has the metadata.
-  const mayBeCopy = endPosition > 0 || inventory.earlierRestart(name) !== undefined
-  const isPartial = inventory.isStandIn(name) || (mayBeCopy && isUnfinished(broker, log))
+  const mayBeCopy = endPosition > 0 || kind === 'earlierCopy'
+  const isPartial = kind === 'standIn' || (mayBeCopy && isUnfinished(broker, log))
   return { lastEpoch, endPosition, endOffset: log.end, membership, isPartial }
 }
 

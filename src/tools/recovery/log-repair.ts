@@ -66,7 +66,7 @@ export class LogRepair {
   /** Reads the whole log. An only replica that ends below `endOffsetMin` has lost its tail. @throws Faulted */
   async isDamaged(): Promise<boolean> {
     const { directory } = this.#broker
-    if (!directory.hasPartition(this.#name) && !directory.inventory.lists(this.#name)) return false
+    if (!directory.hasPartition(this.#name) && !directory.standings.lists(this.#name)) return false
     if ((await unlessDamaged(hasHiddenDamage(this.#options))) !== false) return true
     const opened = this.#broker.withLog(this.#name, (log) => {
       if (this.#options.hasMachine) requireImage(this.#options, log.start)
@@ -87,19 +87,19 @@ export class LogRepair {
   /** @throws Faulted */
   async apply(): Promise<Loss> {
     const { directory } = this.#broker
-    if (directory.inventory.wasOnReplacedDisk(this.#name))
+    if (directory.standings.of(this.#name).kind === 'outdated')
       await directory.storeIdentity({ isRevocable: false })
     const loss = this.#qualified(
       await salvageLog(this.#options, (planned) => this.#check(this.#qualified(planned))),
     )
-    await directory.inventory.forget([this.#name])
+    await directory.standings.change(this.#name, { type: 'forgotten' })
     this.#options.disk.remove(`${this.directory}/vote`)
     return loss
   }
 
   /** Marks the log's end as unknown if it is from an older copy of the disk, whose files show only an earlier end. */
   #qualified(loss: Loss): Loss {
-    return this.#broker.directory.inventory.wasOnReplacedDisk(this.#name)
+    return this.#broker.directory.standings.of(this.#name).kind === 'outdated'
       ? { ...loss, isEndKnown: false }
       : loss
   }

@@ -83,15 +83,15 @@ export class StoppedBroker {
     configs?: ReadonlyMap<string, string>,
   ): Promise<T> {
     const { world, files, walFiles } = this
-    const { inventory } = this.directory
+    const { standings } = this.directory
     const directory = this.directory.partitionDirectory(name)
-    inventory.check(name)
+    standings.check(name)
     const log = await openLog({
       walFiles,
       world,
       directory,
       files,
-      wasSynced: inventory.requiredFiles(name).has('barrier'),
+      wasSynced: standings.requiredFiles(name).has('barrier'),
       // Keep all producer states, because the broker may be configured to keep them for longer than the default.
       settings: {
         ...logSettings(this.settingsOf(configs), this.#settings),

@@ -19,7 +19,7 @@ export const lostStateBugs: readonly Bug[] = [
     seed: 0,
     scenario: lostFiles('directory'),
     edits: [
-      edit('broker/replicas/local-replicas', 'inventory.check(directoryName)', 'void 0'),
+      edit('broker/replicas/local-replicas', 'standings.check(directoryName)', 'void 0'),
       edit('log/recovery/recovery', 'wasSynced && marker === null', 'false'),
     ],
   },

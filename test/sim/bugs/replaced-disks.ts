@@ -48,8 +48,8 @@ export const replacedDiskBugs: readonly Bug[] = [
     edits: [
       edit(
         'broker/admission/assigned-disk',
-        'await dataDirectory.inventory.replaceDisk([clusterLogName])',
-        'await dataDirectory.storeIdentity(disk); await dataDirectory.inventory.replaceDisk([clusterLogName])',
+        'await dataDirectory.standings.change(clusterLogName,',
+        'await dataDirectory.storeIdentity(disk); await dataDirectory.standings.change(clusterLogName,',
       ),
     ],
   },
