@@ -89,6 +89,9 @@ const [webConsole] = await Promise.all([
     outfile: 'build/bundle/chunks/start-script.js',
     plugins: [onlyStart, directImports],
     format: 'cjs',
+    // The command maps its stack traces to the sources, so nobody reads this copy.
+    minifyWhitespace: true,
+    lineLimit: 200,
     // Node 20 has no stable import() for a script of node:vm.
     supported: { 'dynamic-import': false },
     define: { 'import.meta.url': 'importMetaUrl' },

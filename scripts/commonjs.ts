@@ -48,6 +48,8 @@ async function convert(file: string): Promise<void> {
     sourcemap: true,
     sourcesContent: false,
     format: 'cjs',
+    minifyWhitespace: true,
+    lineLimit: 200,
     platform: 'node',
     target: 'node20',
     // jest supports import() only with a flag.

@@ -1,7 +1,7 @@
 /**
  * The files of this package that are read at run time. This file lies one directory below build/src or build/bundle.
  */
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 
@@ -17,8 +17,10 @@ export function buildDirectory(): string {
   return pathOf('../../')
 }
 
-export function consoleDirectory(): string {
-  return pathOf('../../bundle/console/')
+/** The content of the console's few files, by name. */
+export function readConsoleFiles(): Map<string, Buffer> {
+  const directory = pathOf('../../bundle/console/')
+  return new Map(readdirSync(directory).map((name) => [name, readFileSync(join(directory, name))]))
 }
 
 /** @param path of a thread's program, relative to src */

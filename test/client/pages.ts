@@ -16,9 +16,13 @@ export function blocksOf(page: string, language: 'js' | 'text'): string[] {
   )
 }
 
-/** Runs a module inside the package, where `import 'lograft/client'` finds it. Resolves with its output. */
-export async function runExample(code: string, env: NodeJS.ProcessEnv = environment()): Promise<string> {
+/** Runs a module, by default inside the package, where `import 'lograft/client'` finds it. Resolves with its output. */
+export async function runExample(
+  code: string,
+  env: NodeJS.ProcessEnv = environment(),
+  cwd = root,
+): Promise<string> {
   const args = ['--input-type=module', '--eval', code]
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root, env, timeout: 60_000 })
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd, env, timeout: 60_000 })
   return stdout
 }

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 
@@ -7,3 +8,12 @@ export const toolsDirectory =
 
 /** The reason for skipping a test. */
 export const notInstalled = (what: string): string => `not installed: ${what} (npm run test:install)`
+
+/** Where the npm packages of a part of install.sh are, and the `skip` option of a test that needs one. */
+const packagesOf = (part: string, names: string) => ({
+  modules: join(toolsDirectory, part, 'node_modules'),
+  skip: !existsSync(join(toolsDirectory, part, 'installed-from')) && notInstalled(names),
+})
+
+export const smokeTools = packagesOf('smoke', 'jest, vitest and axe-core')
+export const recipeTools = packagesOf('recipes', "pg, PGlite and AWS's signer")

@@ -9,10 +9,14 @@
 #   python   Confluent's serializers in a virtual environment; needs Python 3
 #   openapi  schemathesis, in a virtual environment of its own; needs Python 3.10 or newer
 #   go       the Go clients, into Go's own caches; needs Go
+#   smoke    jest, vitest and axe-core, which the smoke tier uses too
+#   recipes  pg, PGlite and AWS's signer for MSK, which examples import
 #   node     ts-jest, TypeScript 5, NestJS and the package linters, for the tests of the packed tarball; the registry's clients
 #   bullmq   BullMQ and Debian's Redis, for the queues benchmark; Redis needs root or sudo
 #   runtimes Bun, Deno and Yarn 1, from their makers' npm packages
 #   image    the Node and npm of the Dockerfile's base image, for the tests of docker/ and of native code; needs Linux
+#   buildah  buildah, and two Debian systems for the Dockerfile's base images; needs root or sudo
+#   kubernetes  etcd, the API server, the controller manager and kubectl, from conda-forge; needs micromamba
 #   compose  Docker Compose, from conda-forge; needs micromamba
 #   stores   the S3 servers SeaweedFS and Garage; likewise
 #   releases builds of earlier releases, for the upgrade tests; needs the git history
@@ -31,7 +35,7 @@ packages=(
   iproute2 strace # the nemesis drops links and fails syncs with them
   chromium        # the console
   prometheus      # promtool checks the metrics
-  g++ make        # the Dockerfile compiles lz4
+  g++ make        # npm compiles lz4
   zsh fish        # completion
   systemd         # systemd-analyze checks the unit
 )
@@ -49,12 +53,14 @@ need() {
 is_current() { cmp -s "$2" "$cache/$1/installed-from"; }
 mark_current() { cp "$2" "$cache/$1/installed-from"; }
 
+as_root=()
+[ "$(id -u)" = 0 ] || as_root=(sudo)
+
 install_apt() {
   need apt-get "install the equivalents of $*, and name the other parts as arguments"
-  local installed as_root=()
+  local installed
   installed=$(dpkg-query -W -f='${db:Status-Status}\n' "$@" 2>/dev/null | grep -c '^installed$' || true)
   [ "$installed" != "$#" ] || return 0
-  [ "$(id -u)" = 0 ] || as_root=(sudo)
   "${as_root[@]}" apt-get -qq update
   "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
     apt-get -qq -y -o DPkg::Lock::Timeout=300 install "$@" >/dev/null
@@ -132,6 +138,22 @@ install_image() {
   mark_current base-image base-image.txt
 }
 
+# Each line of base-systems.txt has the name of a system, and the packages that it has beyond Debian's minimum.
+install_buildah() {
+  install_apt buildah debootstrap
+  if is_current base-systems base-systems.txt; then return; fi
+  local folder=$cache/base-systems name included
+  "${as_root[@]}" rm -rf --one-file-system "$folder"
+  mkdir -p "$folder/packages"
+  while read -r name included; do
+    "${as_root[@]}" debootstrap --variant=minbase --include="$included" --cache-dir="$folder/packages" \
+      bookworm "$folder/$name" </dev/null >"$folder/$name.log" || fail "debootstrap has failed: see $folder/$name.log"
+    "${as_root[@]}" find "$folder/$name/var/cache/apt/archives" -name '*.deb' -delete
+  done <base-systems.txt
+  rm -rf "$folder/packages"
+  mark_current base-systems base-systems.txt
+}
+
 install_conda() {
   if is_current "$1" "$1.txt"; then return; fi
   need micromamba 'install it, see mamba.readthedocs.io'
@@ -156,13 +178,15 @@ build_releases() {
   done
 }
 
-[ $# -gt 0 ] || set -- debian kafka kafka-next confluent flink python openapi go node bullmq runtimes image compose stores releases
+parts=(debian kafka kafka-next confluent flink python openapi go smoke recipes node bullmq runtimes image buildah kubernetes compose stores releases)
+[ $# -gt 0 ] || set -- "${parts[@]}"
 for part in "$@"; do
   echo "install: $part"
   case $part in
-    debian | python | openapi | go | node | bullmq | runtimes | image | releases | previous) "install_$part" ;;
-    compose | stores) install_conda "$part" ;;
+    debian | python | openapi | go | node | bullmq | runtimes | image | buildah | releases | previous) "install_$part" ;;
+    smoke | recipes) install_npm "$part" ;;
+    kubernetes | compose | stores) install_conda "$part" ;;
     kafka | kafka-next | confluent | flink) install_jars "$part" ;;
-    *) fail "there is no part $part: the parts are debian, kafka, kafka-next, confluent, flink, python, openapi, go, node, bullmq, runtimes, image, compose, stores, releases and previous" ;;
+    *) fail "there is no part $part: the parts are ${parts[*]} and previous" ;;
   esac
 done

@@ -1,8 +1,8 @@
 /**
  * Reads the examples of a page of the manual. An example is a section with an `sh` block, its command, and with code
  * blocks whose first line is a comment that names a file. An example of a bug also has a `text` block with lines that
- * the failing command prints, and a `diff` block with the fix. Instead of having files and a command, a section may link
- * to files in examples/bugs, and quote from them.
+ * the failing command prints, where `...` stands for any text, and a `diff` block with the fix. Instead of having files
+ * and a command, a section may link to files in examples/bugs, and quote from them.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -44,7 +44,12 @@ export function examplesOf(page: string, checkout = root): Example[] {
     if (Object.entries(files).some(([name, code]) => name.endsWith('.js') && /^import /m.test(code)))
       files['package.json'] = '{ "type": "module" }'
     const bug =
-      diff === undefined ? null : { failure: failure.trim().split('\n'), fixed: patched(files, diff) }
+      diff === undefined
+        ? null
+        : {
+            failure: failure.split(/\n|\.\.\./).filter((part) => part.trim() !== ''),
+            fixed: patched(files, diff),
+          }
     return [{ title: section.slice(0, section.indexOf('\n')), command, files, bug }]
   })
 }

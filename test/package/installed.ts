@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { notInstalled, toolsDirectory } from '../install/cache.ts'
+import { notInstalled, smokeTools, toolsDirectory } from '../install/cache.ts'
 import { root } from '../runner/tiers.ts'
 import { environment } from '../support/processes.ts'
 
@@ -33,10 +33,13 @@ const commandTimeoutMs = 240_000
 /** What a user would install besides lograft, and where the tests take it from. */
 const usersPackages = {
   [tools]: ['@nestjs', '@types', 'jest', 'kafkajs', 'reflect-metadata', 'rxjs', 'ts-jest', 'typescript'],
-  [checkout]: ['tap', 'vitest'],
+  [smokeTools.modules]: ['vitest'],
+  [checkout]: ['tap'],
 }
 
-export const skip = existsSync(join(toolsDirectory, 'node/installed-from')) ? false : notInstalled('ts-jest')
+export const skip = existsSync(join(toolsDirectory, 'node/installed-from'))
+  ? smokeTools.skip
+  : notInstalled('ts-jest')
 
 export const skipRuntimes = existsSync(join(toolsDirectory, 'runtimes/installed-from'))
   ? false
@@ -56,7 +59,14 @@ export class Installation {
     // npm keeps the entries that the tarball needs, and prunes the rest.
     if (versions === 'locked')
       cpSync(join(root, 'package-lock.json'), join(this.#application, 'package-lock.json'))
-    const install = ['install', '--ignore-scripts', '--prefer-offline', '--no-audit', this.tarball]
+    const install = [
+      'install',
+      '--engine-strict',
+      '--ignore-scripts',
+      '--prefer-offline',
+      '--no-audit',
+      this.tarball,
+    ]
     await exec('npm', install, { cwd: this.#application })
     mkdirSync(join(this.#directory, 'node_modules'))
     for (const [source, names] of Object.entries(usersPackages)) {
@@ -102,7 +112,9 @@ export class Installation {
   async run(command: string, files: Files = {}, parent = this.#application): Promise<Result> {
     const cwd = mkdtempSync(join(parent, 'project-'))
     writeFiles(cwd, { 'package.json': '{}', ...files })
-    const bins = [dirname(this.path), tools, checkout].map((modules) => join(modules, '.bin'))
+    const bins = [dirname(this.path), tools, smokeTools.modules, checkout].map((modules) =>
+      join(modules, '.bin'),
+    )
     const inherited = Object.entries(environment()).filter(([name]) => !/^(TAP|NODE_TEST)/.test(name))
     const env = {
       ...Object.fromEntries(inherited),

@@ -55,9 +55,9 @@ export function shippedCode(directory: string): ShippedCode {
       if (existsSync(join(directory, path))) reached.add(path)
     }
   }
-  // Users run the examples themselves, and read the sources.
+  // Users run the examples themselves, read the sources, and install the adapter as a package of its own.
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter(
-    (file) => !/^(examples|src|client)\//.test(file),
+    (file) => !/^(examples|src|client|build\/kafkajs)\//.test(file),
   )
   return {
     unreachable: files.filter(

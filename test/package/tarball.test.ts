@@ -53,6 +53,28 @@ t.test('the installed broker serves the client, HTTP and the console', { timeout
   t.match(await (await fetch(`${http}/console/`)).text(), /<script[^>]* src="app\.js"/)
 })
 
+t.test(
+  'the installed package has the kafkajs adapter, which the commands of its page install',
+  { timeout },
+  async (t) => {
+    const { bootstrap } = await startBroker(t)
+    const page = readFileSync(join(installation.path, 'docs/kafkajs.md'), 'utf8')
+    // The project lies below the directory in which lograft is installed.
+    const commands = /```sh\n(.*?)```/s.exec(page)?.[1]?.replace('./node_modules', '../node_modules')
+    const program = `
+    import { Kafka } from 'kafkajs'
+    const producer = new Kafka({ brokers: ['${bootstrap}'] }).producer()
+    await producer.connect()
+    const [{ baseOffset }] = await producer.send({ topic: 'orders', messages: [{ value: 'paid' }] })
+    console.log('stored at', baseOffset)
+    await producer.disconnect()`
+    const result = await installation.run(`export npm_config_offline=true\n${commands}node main.mjs`, {
+      'main.mjs': program,
+    })
+    t.match(result, { code: 0, output: /^stored at 0$/m })
+  },
+)
+
 t.test('HTTP libraries load on first use, and again after a failure', { timeout }, async (t) => {
   const { http } = await startBroker(t, preloading('failing-loads.cjs'))
   const statuses: number[] = []

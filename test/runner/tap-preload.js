@@ -21,12 +21,14 @@ export function resolve(specifier, context, next) {
 
 function isBuildStale() {
   const modifiedMs = (...path) => statSync(join(cwd, ...path), { throwIfNoEntry: false })?.mtimeMs ?? 0
-  // Only the whole build writes this file.
-  const builtMs = modifiedMs('build/kafkajs/package.json')
-  return ['src', 'client', 'test', 'bench'].some((top) =>
-    readdirSync(join(cwd, top), { recursive: true }).some(
-      (name) => /\.(tsx?|css)$/.test(name) && modifiedMs(top, name) > builtMs,
-    ),
+  // The last step of a build writes the adapter. Packing does so too, but compiles no tests.
+  const productMs = modifiedMs('build/kafkajs/package.json')
+  const testsMs = modifiedMs('build/test.tsbuildinfo')
+  return Object.entries({ src: productMs, client: productMs, test: testsMs, bench: testsMs }).some(
+    ([top, builtMs]) =>
+      readdirSync(join(cwd, top), { recursive: true }).some(
+        (name) => /\.(tsx?|css)$/.test(name) && modifiedMs(top, name) > builtMs,
+      ),
   )
 }
 

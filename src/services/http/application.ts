@@ -112,7 +112,7 @@ export async function httpApplication(
   quotaRoutes(app)
   registryRoutes(app, context)
   await nextTurn(clock)
-  await consoleRoutes(app)
+  consoleRoutes(app)
   await nextTurn(clock)
   await app.ready()
   return {

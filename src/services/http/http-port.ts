@@ -71,7 +71,6 @@ const largePackages = [
   lazyModule(() => import('@fastify/ajv-compiler')),
   lazyModule(() => import('@fastify/fast-json-stringify-compiler')),
   lazyModule(() => import('fastify')),
-  lazyModule(() => import('@fastify/static')),
   lazyModule(() => import('@fastify/swagger')),
   lazyModule(() => import('@sinclair/typebox')),
 ] as const

@@ -3,6 +3,8 @@
 import { createHash, createHmac } from 'node:crypto'
 import { join } from 'node:path'
 import t from 'tap'
+import { recipeTools } from '../../install/cache.ts'
+import { root } from '../../runner/tiers.ts'
 import { CertificateAuthority } from '../../support/certificates.ts'
 import { blocksOf, runExample } from '../pages.ts'
 import { ScriptedBroker } from '../scripted-broker.ts'
@@ -25,27 +27,42 @@ function isSigned(token: string): boolean {
   return query.get('Action') === 'kafka-cluster:Connect' && key.toString('hex') === signature
 }
 
-t.test('the recipe for MSK authenticates with a signed token over TLS', async (t) => {
-  const authority = new CertificateAuthority()
-  const { key, cert } = authority.issue()
-  const server = new ScriptedSasl(await ScriptedBroker.listen(t, { orders: 1 }, { key, cert }), [
-    'OAUTHBEARER',
-  ])
-  server.sessionLifetimeMs = 900_000
-  server.verify = (message) =>
-    isSigned(/auth=Bearer ([\w-]+)/.exec(message)?.[1] ?? '') ? { accept: '' } : { reject: 'Access denied' }
-  const home = t.testdir({ 'ca.pem': authority.cert })
-  // Nothing is inherited, so the signer finds only these credentials and asks no metadata service.
-  const run = (secretKey: string) =>
-    runExample(blocksOf('hosted-clusters.md', 'js')[0] ?? '', {
-      HOME: home,
-      NODE_EXTRA_CA_CERTS: join(home, 'ca.pem'),
-      KAFKA_BROKERS: server.bootstrap,
-      AWS_REGION: 'eu-west-1',
-      AWS_ACCESS_KEY_ID: 'MOCK',
-      AWS_SECRET_ACCESS_KEY: secretKey,
-      AWS_EC2_METADATA_DISABLED: 'true',
+t.test(
+  'the recipe for MSK authenticates with a signed token over TLS',
+  { skip: recipeTools.skip },
+  async (t) => {
+    const authority = new CertificateAuthority()
+    const { key, cert } = authority.issue()
+    const server = new ScriptedSasl(await ScriptedBroker.listen(t, { orders: 1 }, { key, cert }), [
+      'OAUTHBEARER',
+    ])
+    server.sessionLifetimeMs = 900_000
+    server.verify = (message) =>
+      isSigned(/auth=Bearer ([\w-]+)/.exec(message)?.[1] ?? '') ? { accept: '' } : { reject: 'Access denied' }
+    const signer = 'aws-msk-iam-sasl-signer-js'
+    const home = t.testdir({
+      'ca.pem': authority.cert,
+      node_modules: {
+        lograft: t.fixture('symlink', root),
+        [signer]: t.fixture('symlink', join(recipeTools.modules, signer)),
+      },
     })
-  t.equal(await run(secret), "[ 'orders' ]\n")
-  await t.rejects(run('a wrong secret'), { message: /AuthenticationFailed.*Access denied/ })
-})
+    // Nothing is inherited, so the signer finds only these credentials and asks no metadata service.
+    const run = (secretKey: string) =>
+      runExample(
+        blocksOf('hosted-clusters.md', 'js')[0] ?? '',
+        {
+          HOME: home,
+          NODE_EXTRA_CA_CERTS: join(home, 'ca.pem'),
+          KAFKA_BROKERS: server.bootstrap,
+          AWS_REGION: 'eu-west-1',
+          AWS_ACCESS_KEY_ID: 'MOCK',
+          AWS_SECRET_ACCESS_KEY: secretKey,
+          AWS_EC2_METADATA_DISABLED: 'true',
+        },
+        home,
+      )
+    t.equal(await run(secret), "[ 'orders' ]\n")
+    await t.rejects(run('a wrong secret'), { message: /AuthenticationFailed.*Access denied/ })
+  },
+)

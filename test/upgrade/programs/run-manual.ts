@@ -4,6 +4,7 @@ import { cpSync, mkdtempSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { quote, runPage } from '../../docs/page-shell.ts'
+import { smokeTools } from '../../install/cache.ts'
 import { writeFiles } from '../../package/installed.ts'
 import { root } from '../../runner/tiers.ts'
 import { temporaryDirectory } from '../../security/tls/fixture.ts'
@@ -55,7 +56,7 @@ export function runManual(
 }
 
 export function runSessions(t: Test, release: Release, sessions: readonly Session[]): void {
-  const skip = release.skip || missing('kcat')
+  const skip = release.skip || smokeTools.skip || missing('kcat')
   if (skip) {
     t.test(`the manual of ${release.commit} runs`, { skip }, async () => {})
     return
@@ -69,7 +70,7 @@ export function runSessions(t: Test, release: Release, sessions: readonly Sessio
     )
 }
 
-/** Returns a directory in which this build is installed as it is packed. All other packages are those of the checkout. */
+/** Returns a directory in which this build is installed as it is packed. All other packages are those of the checkout, or test runners. */
 function install(): string {
   const directory = temporaryDirectory()
   symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'))
@@ -77,6 +78,8 @@ function install(): string {
   for (const path of ['package.json', 'build/bundle'])
     cpSync(join(root, path), join(lograft, path), { recursive: true, preserveTimestamps: true })
   execFileSync(process.execPath, [join(root, 'build/scripts/commonjs.js'), lograft])
+  for (const runner of ['jest', 'vitest'])
+    symlinkSync(join(smokeTools.modules, runner), join(lograft, '..', runner))
   return join(directory, 'application')
 }
 
@@ -101,7 +104,7 @@ async function runSession(t: Test, application: string, { files, script }: Sessi
   const cwd = mkdtempSync(join(application, 'project-'))
   writeFiles(cwd, { 'package.json': '{}', ...files })
   const prelude = shell(`cd ${quote(cwd)}
-export PATH=${quote(join(root, 'node_modules/.bin'))}:"$PATH" XDG_CONFIG_HOME="$PWD/config" TMPDIR=${quote(application)} no_proxy='*'
+export PATH=${quote(join(root, 'node_modules/.bin'))}:${quote(join(smokeTools.modules, '.bin'))}:"$PATH" XDG_CONFIG_HOME="$PWD/config" TMPDIR=${quote(application)} no_proxy='*'
 export MANUAL_PORTS='${JSON.stringify(ports)}' NODE_OPTIONS=--import=${quote(new URL('default-ports.js', import.meta.url).href)}`)
   const local = (shell(functions) + script)
     .replace(/\b(broker-1|staging)(?=:\d)/g, '127.0.0.1')

@@ -1,6 +1,8 @@
 /** What holds for all pages: layout, accessibility, addresses and polling. */
-import axe from 'axe-core'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Test } from 'tap'
+import { smokeTools } from '../../../install/cache.ts'
 import { desktop, phone } from '../browser.ts'
 import { samplePages, showPage } from '../sample-pages.ts'
 import { openTab, type TaskContext } from './context.ts'
@@ -19,10 +21,11 @@ export function shellTasks(t: Test, context: TaskContext): void {
   ] as const) {
     t.test(
       `every page fits a width of ${viewport.width} and passes the WCAG checks of axe, ${colorScheme}`,
+      { skip: smokeTools.skip },
       async (t) => {
         const tab = await openTab(t, context, { viewport, colorScheme })
         await tab.go('none')
-        await tab.page.evaluate(axe.source)
+        await tab.page.evaluate(readFileSync(join(smokeTools.modules, 'axe-core/axe.min.js'), 'utf8'))
         for (const [name, page] of Object.entries(samplePages)) {
           await showPage(tab, page)
           t.notOk(await tab.isTooWide(), name)
