@@ -3,7 +3,7 @@
 # The full image has the compiler and the headers that lz4 needs.
 FROM node:26 AS build
 WORKDIR /lograft
-ENV npm_config_nodedir=/usr/local JOBS=max
+ENV npm_package_config_node_gyp_nodedir=/usr/local JOBS=max
 COPY package.json package-lock.json ./
 RUN npm ci --no-audit --no-fund
 COPY tsconfig.json ./

@@ -31,7 +31,7 @@ x-s3-keys: &s3-keys
 x-settings: &settings
   <<: *s3-keys
   LOGRAFT_CONTROLLER_QUORUM_VOTERS: 1@lograft-1:9093,2@lograft-2:9093,3@lograft-3:9093
-  # Set it after the first start to the id in `lograft cluster status`, so that empty volumes found no new cluster.
+  # Set it after the first start to the id in `lograft cluster status`, so that brokers with empty volumes never create a new cluster.
   LOGRAFT_LOGRAFT_CLUSTER_ID: ${LOGRAFT_LOGRAFT_CLUSTER_ID:-}
   LOGRAFT_LISTENERS: PLAINTEXT://:9092,HOST://:9094
   LOGRAFT_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT

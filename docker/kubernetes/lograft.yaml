@@ -26,6 +26,10 @@ kind: Service
 metadata:
   name: lograft
 spec:
+  # A session of the console is known only to the broker that began it, and lasts up to 12 hours.
+  sessionAffinity: ClientIP
+  sessionAffinityConfig:
+    clientIP: { timeoutSeconds: 43200 }
   selector:
     app.kubernetes.io/name: lograft
   ports:
@@ -87,7 +91,7 @@ spec:
         - name: lograft
           # Replace this with the name under which you have pushed the image of docker/Dockerfile.
           image: registry.example.com/lograft:0.6.0
-          # After the first start, this holds LOGRAFT_LOGRAFT_CLUSTER_ID, so that empty volumes found no new cluster.
+          # After the first start, this holds LOGRAFT_LOGRAFT_CLUSTER_ID, so that pods with empty volumes never create a new cluster.
           envFrom:
             - configMapRef: { name: lograft-cluster, optional: true }
           env:

@@ -1,6 +1,6 @@
 /**
  * Runs a command as a container engine would: as process 1, in namespaces of its own, and under the root directory of
- * an image. This machine's /usr stands in for the operating system of the base image.
+ * an image.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -47,6 +47,12 @@ export interface Result {
 
 /** Generous, because the machine may be busy. */
 export const patienceMs = 120_000
+
+export const devices: readonly Mount[] = ['/dev/null', '/dev/urandom'].map((path) => ({
+  source: path,
+  target: path,
+  isWritable: true,
+}))
 
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
 

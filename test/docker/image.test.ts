@@ -1,18 +1,19 @@
-// @integration builds the image's stages in namespaces
-/** docker/Dockerfile, step by step from empty directories, and single containers of the result. */
-import { execFileSync } from 'node:child_process'
+// @integration builds the image with buildah, in namespaces
+/** docker/Dockerfile as buildah builds it, and single containers of the result. */
+import { execFile, execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import t from 'tap'
+import { buildImage } from './buildah.ts'
 import { Container, type ContainerOptions } from './container.ts'
-import { buildImage } from './dockerfile.ts'
 import { Host } from './host.ts'
 import { Records } from './records.ts'
-import { enterNamespaces } from './tools.ts'
+import { baseSystems, enterNamespaces } from './tools.ts'
 
-const timeout = 900_000
+const timeout = 1_800_000
 t.setTimeout(timeout)
-const skip = await enterNamespaces('/usr/bin/g++', '/usr/bin/make', '/usr/bin/kcat')
+const skip = await enterNamespaces('/usr/bin/buildah', join(baseSystems, 'installed-from'), '/usr/bin/kcat')
 
 t.test('the image', { skip, timeout }, async (t) => {
   const host = await Host.open(t)
@@ -26,7 +27,7 @@ t.test('the image', { skip, timeout }, async (t) => {
     return container
   }
   const advertisedBy = async (container: Container, port = 9092) =>
-    (await container.exec('kcat', '-L', '-b', `broker:${port}`)).output
+    (await promisify(execFile)('kcat', ['-L', '-b', `${container.address}:${port}`])).stdout
 
   await t.test(
     'without arguments, it serves a published port as a user without privileges, and keeps its data',

@@ -21,7 +21,7 @@ t.test(
         metadata: { name: statefulSet.spec.serviceName },
         spec: { clusterIP: 'None', publishNotReadyAddresses: true, selector: labels },
       },
-      { kind: 'Service', spec: { selector: labels } },
+      { kind: 'Service', spec: { selector: labels, sessionAffinity: 'ClientIP' } },
       { kind: 'PodDisruptionBudget', spec: { maxUnavailable: 1, selector: { matchLabels: labels } } },
       { kind: 'StatefulSet', spec: { podManagementPolicy: 'Parallel', selector: { matchLabels: labels } } },
     ])

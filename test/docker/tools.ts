@@ -6,6 +6,9 @@ import { isInNamespaces, runInNamespaces, whyNoNamespaces } from '../nemesis/nam
 
 /** Stands in for /usr/local of the base image: Node, its headers, and npm. */
 export const baseImageNode = join(toolsDirectory, 'base-image')
+/** Has the directories `full` and `slim`: the rest of the two base images. */
+export const baseSystems = join(toolsDirectory, 'base-systems')
+export const kubernetesPrograms = join(toolsDirectory, 'kubernetes/bin')
 export const composeProgram = join(toolsDirectory, 'compose/bin/docker-compose')
 export const weedProgram = join(toolsDirectory, 'stores/bin/weed')
 
