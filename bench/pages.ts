@@ -15,8 +15,16 @@ function saved(benchmark: BenchmarkName, metrics = /./, scenarios = /./): Row[] 
 }
 
 const runsOf = (rows: readonly Row[]) => rows.flatMap(({ runs }) => runs)
-const machinesOf = (rows: readonly Row[]) =>
-  [...new Set(runsOf(rows).map(({ machine }) => machine))].join('; ')
+
+/** Names each machine once, with the versions of Node that ran on it. */
+function machinesOf(rows: readonly Row[]): string {
+  const versions = new Map<string, Set<string>>()
+  for (const { machine } of runsOf(rows)) {
+    const [hardware = '', version = ''] = machine.split(', Node ')
+    versions.set(hardware, (versions.get(hardware) ?? new Set<string>()).add(version))
+  }
+  return [...versions].map(([hardware, used]) => `${hardware}, Node ${[...used].join(' and ')}`).join('; ')
+}
 
 /** The command that has measured these rows, with the length of their turns. */
 function commandOf(benchmark: string, rows: readonly Row[]): string {
@@ -86,7 +94,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     defaults: () => defaultsTable(/MB\/s|p99/),
     failover: () => table(['failover', 'start'], [...saved('failover'), ...saved('start', /./, /one/)]),
     client: () => tableOf('client', /records\/s/),
-    queues: () => tableOf('queues'),
+    queues: () => tableOf('queues', /jobs\/s|p99/, /^(backlog|live|due|shuffled)$/),
     brokers: () => tableOf('brokers', /memory|connections/, /overhead/),
     restart: () => tableOf('restart', /start after|MB/, /partitions/),
   },
@@ -101,6 +109,12 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     start: () =>
       table(['start', 'restart'], [...saved('start', /./, /three/), ...saved('restart', /./, /log/)]),
     client: () => tableOf('client', /CPU/),
+    queues: () =>
+      [
+        tableOf('queues', /p50/, /^(due|shuffled)$/),
+        tableOf('queues', /./, /^waiting$/),
+        tableOf('queues', /./, /^(scattered|large|ordinary|failover)$/),
+      ].join('\n\n'),
     kit: () => tableOf('kit'),
     // The three groups have different contestants.
     tiered: () =>

@@ -232,7 +232,10 @@ export class Admin {
     return this.#run('alterConfigs', (cluster) => alterConfigs(cluster, resource, changes, options))
   }
 
-  /** Returns the offsets that these positions stand for at present. */
+  /**
+   * Returns the offset that each `{ topic, partition, at }` stands for at present. `at` is 'beginning', 'end', an
+   * offset, or `{ timestamp }` for the first record at or after that time.
+   */
   listOffsets(
     positions: readonly (TopicPartition & { readonly at: Position })[],
   ): Promise<PartitionOffset[]> {

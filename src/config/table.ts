@@ -327,7 +327,7 @@ export const table = {
   'broker.rack': text('', 'The rack or zone of this broker. Replicas of a partition are spread over racks.'),
   'lograft.cluster.id': text(
     '',
-    'The id of the cluster that this broker belongs to, as `lograft cluster status` prints it. Set it once the cluster exists: the broker then never founds a cluster and never joins a different one, even with an empty data directory.',
+    'The id of the cluster that this broker belongs to, as `lograft cluster status` prints it. Set it once the cluster exists: the broker then never creates a cluster and never joins a different one, even with an empty data directory.',
     {
       format: {
         pattern: /^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$/,
