@@ -46,6 +46,7 @@ export type { Admin, AdminOptions, ClusterDescription, LogDir } from './admin/ad
 export type { NewAcl } from './admin/admin-acls.ts'
 export type { BalancedBroker, BalancerDescription, BalancerMove } from './admin/admin-balancer.ts'
 export type { ConfigEntry, ConfigResource, ConfigValue } from './admin/admin-configs.ts'
+export type { DiscardedHistory, DiscardHistoriesOptions } from './admin/admin-discard-histories.ts'
 export type { FeatureDescription, UpdateFeaturesOptions } from './admin/admin-features.ts'
 export type { GroupOffset, OffsetReset, ResetOptions } from './admin/admin-groups.ts'
 export type { ElectionType } from './admin/admin-leaders.ts'

@@ -33,6 +33,7 @@ export async function startMemoryS3(owner: Owner, latencyMs = 0): Promise<Store>
 
 export const settingsFor = ({ bucket, endpoint }: Store) => ({
   'remote.log.storage.system.enable': true,
+  'lograft.remote.delete.delay.ms': 0,
   'remote.log.manager.task.interval.ms': 200,
   'lograft.remote.url': `s3://${bucket}`,
   'lograft.remote.endpoint': endpoint,

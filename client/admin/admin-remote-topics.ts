@@ -75,20 +75,26 @@ export async function listRemoteTopics(
   options: { readonly name?: string | undefined },
 ): Promise<RemoteTopic[]> {
   checkOptions('listRemoteTopics', options, ['name'])
+  const found = (await listedTopics(cluster, options.name ?? null)).map(toRemoteTopic)
+  return found.sort((a, b) => (a.name === b.name ? 0 : (a.name ?? '') < (b.name ?? '') ? -1 : 1))
+}
+
+/** The topics of all pages, as the broker describes them. */
+export async function listedTopics(cluster: Cluster, name: string | null): Promise<Page['topics']> {
   const what = 'the topics in the object store'
-  const found: RemoteTopic[] = []
+  const found: Page['topics'][number][] = []
   let cursor: string | null = null
   do {
-    const request = { name: options.name ?? null, cursor }
+    const request = { name, cursor }
     const page: Page = await cluster.retry(what, async () => {
       const response = await cluster.request('any', ListRemoteTopics, request)
       expectNoError(response.errorCode, what, response.errorMessage)
       return response
     })
-    found.push(...page.topics.map(toRemoteTopic))
+    found.push(...page.topics)
     cursor = page.next
   } while (cursor !== null)
-  return found.sort((a, b) => (a.name === b.name ? 0 : (a.name ?? '') < (b.name ?? '') ? -1 : 1))
+  return found
 }
 
 type Page = ReturnType<typeof ListRemoteTopics.decodeResponse>
@@ -111,10 +117,16 @@ function toRemoteTopic({
 function toRemotePartition(row: ListedRow, partition: number): RemotePartition {
   const listed = { partition, ...extentOf(row), damage: row.damage }
   if (row.histories.length < 2) return listed
-  const histories = row.histories.map(({ id, writtenAtMs, damage, ...extent }) => {
-    return { id, ...extentOf(extent), writtenAt: writtenAtMs < 0 ? null : writtenAtMs, damage }
-  })
-  return withHistory({ ...listed, histories }, 'longest')
+  return withHistory({ ...listed, histories: row.histories.map(toRemoteHistory) }, 'longest')
+}
+
+export function toRemoteHistory({
+  id,
+  writtenAtMs,
+  damage,
+  ...extent
+}: ListedRow['histories'][number]): RemoteHistory {
+  return { id, ...extentOf(extent), writtenAt: writtenAtMs < 0 ? null : writtenAtMs, damage }
 }
 
 function extentOf(row: Pick<ListedRow, 'startOffset' | 'endOffset' | 'sizeBytes'>) {
@@ -145,7 +157,7 @@ export async function restoreTopic(
   const configs = plainConfigs(given)
   for (const config of [restoreSourceConfig, 'remote.storage.enable'])
     if (config in configs) throw new InvalidArgument(`config ${config} is set by the restore itself`)
-  const source = choose(await listRemoteTopics(cluster, { name }), name, options)
+  const source = chooseTopic(await listRemoteTopics(cluster, { name }), name, options)
   checkHistoryChoice(options.history, source.partitions.length)
   const chosen = source.partitions.map((listed) => withHistory(listed, options.history))
   const damaged = chosen.find(({ damage }) => damage !== null)
@@ -169,18 +181,18 @@ export async function restoreTopic(
 
 const sourceOf = ({ clusterId, topicId }: RemoteTopic): string => `${clusterId}/${topicId}`
 
-function choose(
-  named: readonly RemoteTopic[],
+export function chooseTopic<Topic extends Pick<RemoteTopic, 'clusterId' | 'topicId'>>(
+  named: readonly Topic[],
   name: string,
-  wanted: WithConfigValues<RestoreTopicOptions, 'configs'>,
-): RemoteTopic {
+  wanted: Pick<RestoreTopicOptions, 'clusterId' | 'topicId'>,
+): Topic {
   const matching = named.filter(
     ({ clusterId, topicId }) =>
       clusterId === (wanted.clusterId ?? clusterId) && topicId === (wanted.topicId ?? topicId),
   )
   const [only] = matching
   if (only !== undefined && matching.length === 1) return only
-  const list = (topics: readonly RemoteTopic[]): string =>
+  const list = (topics: readonly Topic[]): string =>
     topics.map(({ clusterId, topicId }) => `id ${topicId} of cluster ${clusterId}`).join('; ')
   if (only !== undefined) {
     throw new InvalidArgument(

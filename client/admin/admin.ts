@@ -23,6 +23,11 @@ import {
   describeConfigs,
   type WithConfigValues,
 } from './admin-configs.ts'
+import {
+  type DiscardedHistory,
+  type DiscardHistoriesOptions,
+  discardHistories,
+} from './admin-discard-histories.ts'
 import * as features from './admin-features.ts'
 import * as groups from './admin-groups.ts'
 import { type ElectionType, electLeaders, transferLeadership } from './admin-leaders.ts'
@@ -156,6 +161,17 @@ export class Admin {
     options: WithConfigValues<remote.RestoreTopicOptions, 'configs'> = {},
   ): Promise<remote.RestoredTopic> {
     return this.#run('restoreTopic', (cluster) => remote.restoreTopic(cluster, name, options))
+  }
+
+  /**
+   * Gives up histories of a topic that this cluster has uploaded and no longer continues. Their objects are removed within
+   * minutes after the last of them. It is refused while a topic of this cluster that was restored from them reads them.
+   */
+  async discardHistories(name: string, options: DiscardHistoriesOptions = {}): Promise<DiscardedHistory[]> {
+    const { clusterId } = await this.describeCluster()
+    return await this.#run('discardHistories', (cluster) =>
+      discardHistories(cluster, name, clusterId ?? '', options),
+    )
   }
 
   /**

@@ -72,7 +72,7 @@ export interface Broker {
   /** null unless remote.log.storage.system.enable is set. */
   readonly remoteTier: Pick<
     RemoteTier,
-    'store' | 'topics' | 'readIndex' | 'unendedTransactions' | 'failingMs'
+    'store' | 'topics' | 'readIndex' | 'readsObjectsUnder' | 'unendedTransactions' | 'failingMs'
   > | null
   /** null for a single broker. */
   readonly forwarding: Forwarding | null

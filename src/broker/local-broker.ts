@@ -71,7 +71,7 @@ import { DataDirectory } from './storage/data-directory.ts'
 import { DiskSpace } from './storage/disk-space.ts'
 import { checkStartable } from './storage/fence.ts'
 import { DataFolderRefused, type Voter, withDisks } from './storage/identity.ts'
-import { openRemoteTier, serveCurrentHistory, startWithoutStore, tieredCluster } from './tiering.ts'
+import { openRemoteTier, serveHistories, startWithoutStore, tieredCluster } from './tiering.ts'
 import { Completions } from './transactions/completions.ts'
 import { InterruptedTransactions } from './transactions/interrupted-transactions.ts'
 import { Markers } from './transactions/markers.ts'
@@ -371,7 +371,7 @@ export class LocalBroker implements Broker {
       inTurn: (partition, act) => this.snapshots.inTurn(partition, act),
     })
     const offsets = new PeerOffsets({ image, partitions, calls, coordinators, lostOffsets, tieredSnapshots })
-    serveCurrentHistory(calls, partitions)
+    serveHistories(this, calls, partitions)
     this.lostOffsets = lostOffsets
     this.tieredSnapshots = tieredSnapshots
     this.removalOffsets = removalOffsets

@@ -9,9 +9,11 @@ import { isEnabled } from '../machines/cluster/features.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 import { peerCalls } from '../protocol/peer/call-kinds.ts'
 import type { RemoteTier, RemoteTierOptions, TieredCluster } from '../remote/remote-tier.ts'
+import type { Broker } from './broker.ts'
 import type { PeerCalls } from './cluster/peer-calls.ts'
 import type { Commands } from './controller/commands.ts'
 import type { HostedPartitions } from './partitions/hosted-partitions.ts'
+import { fromStore } from './topic-restore.ts'
 
 export interface TieringOptions {
   readonly image: Readonly<ClusterState>
@@ -46,16 +48,25 @@ export function startWithoutStore(
   scope.spawn(async () => (await loadEndTiering()).endTieringWithoutStore(scope, context))
 }
 
-/** Tells `topic restore` on any broker which history a partition that this broker leads is using. */
-export function serveCurrentHistory(
+/** Tells `topic restore` and `topic discard-history` on any broker which objects the partitions led here use. */
+export function serveHistories(
+  broker: Pick<Broker, 'clusterId' | 'nodeId' | 'remoteTier'>,
   calls: Pick<PeerCalls, 'serve'>,
   partitions: Pick<HostedPartitions, 'get'>,
 ): void {
-  calls.serve(peerCalls.currentHistory, async ({ topicId, index }) => {
+  const manifestOf = async (topicId: string, index: number) => {
     const replica = partitions.get(topicId, index)?.replica
     if (!replica?.isReady) throw new Refused('NOT_LEADER_OR_FOLLOWER')
     await replica.confirmLeadership()
-    return { id: replica.log.manifest.ownedEpoch }
+    return replica.log.manifest
+  }
+  calls.serve(peerCalls.currentHistory, async ({ topicId, index }) => ({
+    id: (await manifestOf(topicId, index)).ownedEpoch,
+  }))
+  calls.serve(peerCalls.readsObjectsOf, async ({ topicId, index, sourceId }) => {
+    const manifest = await manifestOf(topicId, index)
+    const [source, own] = [`${broker.clusterId}/${sourceId}/`, `${broker.clusterId}/${topicId}/`]
+    return { reads: await fromStore(broker, (tier) => tier.readsObjectsUnder(manifest, source, own)) }
   })
 }
 

@@ -115,7 +115,7 @@ async function chosenCopy(
   return chosen?.copy ?? null
 }
 
-function restoringCluster(
+export function restoringCluster(
   { clusterId, image, calls }: Broker,
   purpose: 'list' | 'restore',
 ): RestoringCluster {
@@ -146,8 +146,8 @@ function checkRestoring({ replica, settings, topic, isClosed }: Partition, sourc
 }
 
 /** Converts faults to refusals, of which only that for an unavailable store is retriable. */
-async function fromStore<Result>(
-  { remoteTier, nodeId }: Broker,
+export async function fromStore<Result>(
+  { remoteTier, nodeId }: Pick<Broker, 'remoteTier' | 'nodeId'>,
   read: (tier: NonNullable<Broker['remoteTier']>) => Promise<Result>,
 ): Promise<Result> {
   if (remoteTier === null) {

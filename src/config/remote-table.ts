@@ -40,8 +40,8 @@ export const remoteTable = {
     { format: { pattern: /^[!-~]{0,2048}$/, description: 'the id, alias or ARN of a KMS key' } },
   ),
   'lograft.remote.delete.delay.ms': long(
-    0,
-    'How long objects stay in the store after retention, a snapshot or DeleteRecords has removed their records, in ms. A backup that refers to the store is valid for this long. Deleting a topic and turning its tiering off do not wait.',
+    86_400_000,
+    'How long objects stay in the store after retention, a snapshot or DeleteRecords has removed their records, in ms. A backup that refers to the store is valid for this long. Deleting a topic and turning its tiering off do not wait, and the default, unlike a value that you set, also yields to a full store. The default is 0 in a cluster that began before release 0.6.',
     { min: 0, scope: 'dynamic' },
   ),
   'remote.log.manager.task.interval.ms': long(

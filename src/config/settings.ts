@@ -125,7 +125,7 @@ export class Settings {
    * setting, and one that means something to Kafka only, is accepted and has no effect.
    * @throws Refused INVALID_CONFIG with a message that names the setting
    */
-  set(name: string, text: string, source: Exclude<SettingSource, 'default'>): void {
+  set(name: string, text: string, source: SettingSource): void {
     const alias = aliases.get(name)
     const scoped = parseScopedName(name)
     const setting =
@@ -191,7 +191,7 @@ export class Settings {
   }
 
   /** Removes all values from one source. */
-  forget(source: Exclude<SettingSource, 'default'>): void {
+  forget(source: SettingSource): void {
     this.#revision++
     for (const [name, held] of this.#held) {
       this.#held.set(
@@ -253,10 +253,9 @@ export class Settings {
   /** Returns the values from all sources under `key`, the one in force first and the default last. */
   synonyms(name: SettingName, key: string = name): readonly { text: string; source: SettingSource }[] {
     const held = [...(this.#held.get(key) ?? [])].sort(strongestFirst)
-    return [
-      ...held.map(({ text, source }) => ({ text, source })),
-      { text: textOf(table[name].default), source: 'default' },
-    ]
+    const given = held.map(({ text, source }) => ({ text, source }))
+    if (given.at(-1)?.source === 'default') return given
+    return [...given, { text: textOf(table[name].default), source: 'default' }]
   }
 
   #strongest(name: string): Held | undefined {

@@ -45,6 +45,7 @@ import { fetchHandler } from './records/fetch.ts'
 import { listOffsetsHandler } from './records/list-offsets.ts'
 import { offsetForLeaderEpochHandler } from './records/offset-for-leader-epoch.ts'
 import { produceHandler } from './records/produce.ts'
+import { discardHistoriesHandler } from './remote/discard-histories.ts'
 import { listRemoteTopicsHandler } from './remote/list-remote-topics.ts'
 import { restorePartitionsHandler } from './remote/restore-partitions.ts'
 import { createAclsHandler, deleteAclsHandler, describeAclsHandler } from './security/acls.ts'
@@ -154,4 +155,5 @@ export const apiHandlers: readonly ApiHandler[] = [
   // restores from the object store
   listRemoteTopicsHandler,
   restorePartitionsHandler,
+  discardHistoriesHandler,
 ]

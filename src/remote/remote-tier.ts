@@ -19,6 +19,7 @@ import { openObjectStore } from './stores/open.ts'
 import { brokersUsing, checkStoreAccess, SharedStore, type StoreUsers } from './stores/store-checks.ts'
 import { backlogBytes } from './upload/decisions.ts'
 import { reportForgottenPartitions } from './upload/forgotten-partitions.ts'
+import { readsObjectsUnder } from './upload/stored-ranges.ts'
 import type { TieredPartition, UploadContext } from './upload/tiered-partition.ts'
 import { type DeletedTopics, TopicDeletions } from './upload/topic-deletions.ts'
 import { largeUploadsMax, UploadBudget } from './upload/upload-budget.ts'
@@ -137,7 +138,7 @@ export class RemoteTier {
       budget,
       snapshots: cluster.snapshots,
       totals: this.#totals,
-      deleteDelayMs: () => settings.get('lograft.remote.delete.delay.ms'),
+      deleteDelayMs: () => this.#deleteDelayMs,
       hasTopic: (topicId) => cluster.hasTopic(topicId),
       catchUp: () => cluster.catchUp(),
       wasTiered: (topicId) => cluster.wasTiered(topicId),
@@ -167,6 +168,18 @@ export class RemoteTier {
         pauseMs = Math.min(2 * pauseMs, intervalMs)
       })
     }
+  }
+
+  /** The default yields to a full store, which would stop the uploads. An operator's value is a promise to backups. */
+  get #deleteDelayMs(): number {
+    const { settings } = this.#options
+    const name = 'lograft.remote.delete.delay.ms'
+    return this.#uploads?.isStoreFull && settings.describe(name).source === 'default' ? 0 : settings.get(name)
+  }
+
+  /** See `readsObjectsUnder`. Rejects with Faulted. */
+  readsObjectsUnder({ entries }: Manifest, prefix: string, ownPrefix: string): Promise<boolean> {
+    return readsObjectsUnder(this.store, entries, prefix, ownPrefix)
   }
 
   /** The markers that a restored manifest lacks at its end. Rejects with Faulted. */

@@ -1,10 +1,10 @@
-/** Finds the topics and histories that can be restored, by the copies of their manifests, for `lograft topic restore`. */
+/** Finds the topics and histories that can be restored or discarded, by the copies of their manifests. */
 import { Refused } from '../base/errors.ts'
 import type { ObjectStore } from '../io/object-store.ts'
 import { uploadedEnd } from '../log/state/manifest.ts'
 import { restoreSourceConfig } from '../protocol/apis/restore-partitions.ts'
 import { longestHistory } from '../protocol/remote-history.ts'
-import { isOfHistory, listHistories, type StoredHistory } from './histories.ts'
+import { isOfHistory, listHistories, readCopies, type StoredHistory } from './histories.ts'
 import {
   clusterIdsIn,
   copiesPrefix,
@@ -77,9 +77,9 @@ const nothingUploaded: ListedPartition = {
 }
 
 export class RemoteTopics {
-  readonly #store: Pick<ObjectStore, 'get' | 'list'>
+  readonly #store: Pick<ObjectStore, 'get' | 'list' | 'remove'>
 
-  constructor(store: Pick<ObjectStore, 'get' | 'list'>) {
+  constructor(store: Pick<ObjectStore, 'get' | 'list' | 'remove'>) {
     this.#store = store
   }
 
@@ -107,6 +107,19 @@ export class RemoteTopics {
     // The cluster's own history is the latest, unless a clone has branched from it.
     const id = await own.currentHistory(partition)
     return (id === null ? all.slice(0, -1) : all.filter((one) => !isOfHistory(one, id))).map(toOffered)
+  }
+
+  /** Removes the copies of a history's manifest, the superseded ones too. @throws StoreFaulted */
+  async discard({ clusterId, topicId, index }: PartitionName, id: number): Promise<void> {
+    const copies = await readCopies(this.#store, copiesPrefix(clusterId, topicId, index))
+    await this.#store.remove(copies.flatMap((one) => (one.id === id ? one.stored.key : [])))
+  }
+
+  /** Whether a topic has objects, but no history. @throws StoreFaulted */
+  async isDiscarded(clusterId: string, topicId: string): Promise<boolean> {
+    const has = async (prefix: string): Promise<boolean> =>
+      (await this.#store.list(prefix)).objects.length > 0
+    return !(await has(copiesPrefix(clusterId, topicId))) && (await has(`${clusterId}/${topicId}/`))
   }
 
   /** Returns the partitions that may offer a history, by topic. A cursor is 'CLUSTER ID/TOPIC ID'. */

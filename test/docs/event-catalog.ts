@@ -140,7 +140,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'remote.upload.resumed': ['info', 'No partition fails to upload any more.'],
     'remote.history.lost': ['warn', 'The store has a history of a partition that its replicas do not continue: they were recovered or restored, or a copy of the cluster uses the store. Its objects are kept.', 'Stop any copy. Then [restore or discard the history](tiered-storage.md#histories).'],
     'remote.history.foreign': ['warn', 'A cluster with the same id has begun a history of a partition in the store. The objects that both may need are kept.', 'Stop the cluster that is the copy, and [discard its history](tiered-storage.md#histories).'],
-    'remote.topic.kept': ['warn', 'A deleted topic has several histories in the store, so its objects were not removed.', 'Delete the two prefixes that the message names when nothing needs them.'],
+    'remote.topic.kept': ['warn', 'A deleted topic has several histories in the store, so its objects were not removed.', '[Discard its histories](tiered-storage.md#histories) when nothing needs them.'],
     'remote.disabled': ['info', 'Tiering of a partition was turned off. The records that were only in the object store are deleted.'],
     'remote.topic.deleted': ['info', 'The objects of a deleted topic were removed.'],
     'remote.deletion.failed': ['warn', 'The objects of a deleted topic could not be removed. The controller retries.', 'Check the store.'],

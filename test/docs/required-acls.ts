@@ -63,6 +63,7 @@ export const requiredAcls: Readonly<Record<string, string>> = {
   OffsetFetch: 'Describe on each group and topic; a request for all offsets omits the other topics',
   OffsetForLeaderEpoch: 'Describe on each topic, or ClusterAction on the cluster',
   Produce: 'Write on each topic, and on the transactional id for transactional records. With `acks=0` a denial closes the connection',
+  DiscardHistories: 'ClusterAction on the cluster, and Delete on the name of the topic',
   RestorePartitions: 'ClusterAction on the cluster, AlterConfigs on the topic, and Read on its old name',
   SaslAuthenticate: 'nothing',
   SaslHandshake: 'nothing',

@@ -27,6 +27,10 @@ class Store {
     return content.copy(into)
   }
 
+  async remove(keys: readonly string[]): Promise<void> {
+    for (const key of keys) this.objects.delete(key)
+  }
+
   async list(prefix: string, after = '') {
     const objects = [...this.objects]
       .filter(([key]) => key.startsWith(prefix) && key > after)

@@ -10,6 +10,7 @@ export const newStore = (): SimObjectStore => new SimObjectStore(nodeWorld())
 export function withStore(objectStore: SimObjectStore, options: ClusterOptions = {}): ClusterOptions {
   const settings = {
     'remote.log.storage.system.enable': true,
+    'lograft.remote.delete.delay.ms': 0,
     'lograft.remote.url': 'file:///remote',
     'remote.log.manager.task.interval.ms': 20,
     'log.retention.check.interval.ms': 20,

@@ -187,6 +187,10 @@ export class ClusterController implements Controller {
     await this.#options.commands.execute({ type: 'deleteScramCredential', ...credential })
   }
 
+  async discardTieredTopic(id: string): Promise<void> {
+    await this.#options.commands.execute({ type: 'discardTieredTopic', id })
+  }
+
   catchUp(): Promise<void> {
     return this.#options.commands.catchUp()
   }

@@ -55,6 +55,8 @@ export interface Controller {
   deleteScramCredential(credential: Without<Asked<'deleteScramCredential'>, 'type'>): Promise<void>
   /** Resolves when this broker's image has every change that was committed before the call. @throws Refused */
   catchUp(): Promise<void>
+  /** Has the objects of a topic that no longer exists removed from the store. */
+  discardTieredTopic(id: string): Promise<void>
   /** A block of producer ids for this broker alone. */
   allocateProducerIds(): Promise<ClusterReplies['allocateProducerIds']>
   /**

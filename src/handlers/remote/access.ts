@@ -3,6 +3,7 @@
  * ClusterAction, as a backup does, and Read on the name under which a topic was uploaded.
  */
 import { onCluster, onTopic } from '../../protocol/acl.ts'
+import { DiscardHistories } from '../../protocol/apis/discard-histories.ts'
 import { ListRemoteTopics } from '../../protocol/apis/list-remote-topics.ts'
 import { RestorePartitions } from '../../protocol/apis/restore-partitions.ts'
 import { accessTo } from '../access.ts'
@@ -19,3 +20,6 @@ export const listRemoteTopicsAccess = accessTo(ListRemoteTopics)
 export const restorePartitionsAccess = accessTo(RestorePartitions)
   .whole(toReplicate, asResponse)
   .whole(({ topic }) => onTopic('AlterConfigs', topic), asResponse)
+
+/** The handler itself checks Delete, when it has found the name of the topic. */
+export const discardHistoriesAccess = accessTo(DiscardHistories).whole(toReplicate, asResponse)

@@ -10,6 +10,7 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
   switch (change.type) {
     case 'clusterFormed':
       state.clusterId = change.clusterId
+      state.foundingLevel = change.foundingLevel ?? state.foundingLevel
       return
     case 'aclsCreated':
       for (const acl of change.acls) state.acls.add(acl)
@@ -45,6 +46,9 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
       state.epochFloors.delete(name)
       return
     }
+    case 'tieredTopicDiscarded':
+      state.formerlyTiered.add(change.id)
+      return
     case 'tieredTopicForgotten':
       state.formerlyTiered.delete(change.id)
       return

@@ -50,7 +50,8 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
   const changes: ClusterChange[] = []
   const clusterId = state.clusterId === '' ? freshClusterId : state.clusterId
   if (state.clusterId === '') {
-    changes.push({ type: 'clusterFormed', clusterId })
+    const isRecorded = maxLevel >= featureLevels.discardedHistories
+    changes.push({ type: 'clusterFormed', clusterId, ...(isRecorded && { foundingLevel: maxLevel }) })
     if (maxLevel >= featureLevels.finalizedLevels) changes.push({ type: 'levelFinalized', level: maxLevel })
   }
   const history = diskHistoryOf(state, isRevocable ? known : undefined)

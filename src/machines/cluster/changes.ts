@@ -11,7 +11,7 @@ import { scramCredentialSetLayout, scramDeletionLayout } from './scram-layouts.t
 import { moveReasons, type Placement, type Reassignment, type RegisteredBroker } from './state.ts'
 
 export type ClusterChange =
-  | { readonly type: 'clusterFormed'; readonly clusterId: string }
+  | { readonly type: 'clusterFormed'; readonly clusterId: string; readonly foundingLevel?: number }
   | { readonly type: 'aclsCreated'; readonly acls: readonly Acl[] }
   | { readonly type: 'aclsDeleted'; readonly acls: readonly Acl[] }
   | { readonly type: 'levelFinalized'; readonly level: number }
@@ -25,6 +25,7 @@ export type ClusterChange =
       readonly configs: ReadonlyMap<string, string>
     }
   | { readonly type: 'topicDeleted'; readonly id: string; readonly epochFloor?: number }
+  | { readonly type: 'tieredTopicDiscarded'; readonly id: string }
   | { readonly type: 'tieredTopicForgotten'; readonly id: string }
   | { readonly type: 'partitionsAdded'; readonly id: string; readonly placements: ReplicaAssignment }
   | {
@@ -121,7 +122,12 @@ export function reasonOf(text: string): Pick<Reassignment, 'reason'> {
 const same = <T>(fields: T): T => fields
 
 export const clusterChanges = changeCodec<ClusterChange>({
-  clusterFormed: { kind: 1, layout: layout({ clusterId: string }, v0), toWire: same, fromWire: same },
+  clusterFormed: {
+    kind: 1,
+    layout: layout({ clusterId: string, foundingLevel: int16.tag(0) }, v0),
+    toWire: same,
+    fromWire: ({ clusterId, foundingLevel }) => ({ clusterId, ...(foundingLevel > 0 && { foundingLevel }) }),
+  },
   brokerRegistered: { kind: 2, layout: layout(registrationShape, v0), toWire: same, fromWire: same },
   topicCreated: {
     kind: 3,
@@ -146,6 +152,7 @@ export const clusterChanges = changeCodec<ClusterChange>({
     fromWire: same,
   },
   tieredTopicForgotten: { kind: 30, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
+  tieredTopicDiscarded: { kind: 31, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
   partitionsAdded: {
     kind: 5,
     layout: layout({ id: uuid, placements: placementShape }, v0),

@@ -33,7 +33,14 @@ import {
 import { completeRollback, exchangeDisk } from './replaced-disks.ts'
 import { deleteScramCredential, setScramCredentials } from './scram.ts'
 import { type ClusterState, emptyClusterState } from './state.ts'
-import { alterTopicConfigs, createPartitions, createTopic, deleteTopic, forgetTieredTopic } from './topics.ts'
+import {
+  alterTopicConfigs,
+  createPartitions,
+  createTopic,
+  deleteTopic,
+  discardTieredTopic,
+  forgetTieredTopic,
+} from './topics.ts'
 
 type ClusterDecision = Decision<ClusterChange, never, ClusterReplies>
 interface Outcome {
@@ -68,6 +75,8 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return createTopic(state, command)
     case 'deleteTopic':
       return deleteTopic(state, command)
+    case 'discardTieredTopic':
+      return discardTieredTopic(state, command)
     case 'forgetTieredTopic':
       return forgetTieredTopic(state, command)
     case 'createPartitions':

@@ -98,6 +98,7 @@ const commands = changeCodec<ForwardedCommand>({
     fromWire: same,
   },
   forgetTieredTopic: { kind: 30, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
+  discardTieredTopic: { kind: 31, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
   createPartitions: {
     kind: 4,
     layout: layout(
@@ -213,6 +214,7 @@ const replies = {
   createAcls: nothing,
   deleteAcls: aclMatchesLayout,
   deleteTopic: layout({ name: string }, v0),
+  discardTieredTopic: nothing,
   forgetTieredTopic: nothing,
   createPartitions: layout({ count: int32 }, v0),
   alterTopicConfigs: nothing,

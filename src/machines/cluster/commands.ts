@@ -70,6 +70,8 @@ export type ClusterCommand =
   | { readonly type: 'deleteAcls'; readonly filters: readonly AclFilter[] }
   /** `epochFloor` is above every leader epoch that the topic has had; see `Topic.epochFloor`. */
   | { readonly type: 'deleteTopic'; readonly id: string; readonly epochFloor?: number }
+  /** The last history of a topic that does not exist has been discarded, so its objects are to be removed. */
+  | { readonly type: 'discardTieredTopic'; readonly id: string }
   /** The objects of a deleted topic have been removed from the store. */
   | { readonly type: 'forgetTieredTopic'; readonly id: string }
   | {
@@ -171,6 +173,7 @@ export type ClusterReplies = {
   deleteAcls: { readonly matches: readonly { readonly acls: readonly CodedAcl[] }[] }
   createTopic: CreatedTopic
   deleteTopic: { readonly name: string }
+  discardTieredTopic: null
   forgetTieredTopic: null
   createPartitions: { readonly count: number }
   alterTopicConfigs: null

@@ -62,6 +62,8 @@ export const featureLevels = {
   promptRetention: 6,
   /** The leader epochs of a re-created topic begin above those of its predecessor. */
   epochFloors: 6,
+  /** A history in the object store can be discarded. A cluster that begins at this level delays deletions there. */
+  discardedHistories: 6,
 } as const
 
 export type Feature = keyof typeof featureLevels

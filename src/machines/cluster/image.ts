@@ -63,6 +63,7 @@ const imageLayout = layout(
     deletedTopics: array(uuid).since(3).ignorable,
     formerlyTiered: array(uuid).tag(0),
     epochFloors: array({ name: string, epoch: int32 }).tag(2),
+    foundingLevel: int16.tag(1),
   },
   { versions: [0, 3], flexible: 0, name: 'cluster image' },
 )
@@ -103,6 +104,7 @@ export const clusterImage = {
         epochFloors: [...state.epochFloors].map(([name, epoch]) => ({ name, epoch })),
         formerlyTiered: [...state.formerlyTiered],
         finalizedLevel: state.finalizedLevel,
+        foundingLevel: state.foundingLevel,
         quotas: state.quotas.all(),
       },
       versionOf(state),
@@ -116,6 +118,7 @@ export const clusterImage = {
     state.acls = new AclIndex(fields.acls.map(decodeAcl))
     state.clusterId = fields.clusterId
     state.finalizedLevel = fields.finalizedLevel
+    state.foundingLevel = fields.foundingLevel
     for (const broker of fields.brokers) state.brokers.set(broker.id, broker)
     for (const {
       name,

@@ -12,6 +12,8 @@ export interface ClusterState {
   clusterId: string
   /** The finalized feature level (features.ts); 0 in a cluster that has never finalized one. */
   finalizedLevel: number
+  /** The level at which the cluster began, for defaults that an upgrade must not change; 0 for a level below 6. */
+  foundingLevel: number
   readonly brokers: Map<number, RegisteredBroker>
   readonly topics: Topics
   acls: AclIndex
@@ -242,6 +244,7 @@ export function emptyClusterState(): ClusterState {
   return {
     clusterId: '',
     finalizedLevel: 0,
+    foundingLevel: 0,
     brokers: new Map(),
     topics: new Topics(),
     acls: new AclIndex(),
@@ -295,6 +298,7 @@ export function replaceClusterState(target: ClusterState, source: ClusterState):
   target.acls = source.acls
   target.clusterId = source.clusterId
   target.finalizedLevel = source.finalizedLevel
+  target.foundingLevel = source.foundingLevel
   target.scram = source.scram
   target.nextProducerId = source.nextProducerId
   target.nextReassignmentId = source.nextReassignmentId

@@ -4,7 +4,7 @@ import { checkTopicConfigs } from '../../config/topic-settings.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand, CreatedTopic } from './commands.ts'
-import { isEnabled } from './features.ts'
+import { checkEnabled, isEnabled } from './features.ts'
 import { checkAssignment, place } from './placement.ts'
 import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
 import type { ClusterState, Topic } from './state.ts'
@@ -97,6 +97,15 @@ export function deleteTopic(
     ({ id }): ClusterChange => ({ type: 'topicDeleted', id, epochFloor }),
   )
   return { changes, reply: { name: topic.name } }
+}
+
+export function discardTieredTopic(
+  state: Readonly<ClusterState>,
+  { id }: Command<'discardTieredTopic'>,
+): Outcome<null> {
+  checkEnabled(state, 'discardedHistories', 'discarding a history')
+  const isKnown = state.formerlyTiered.has(id) || state.topics.byId(id) !== undefined
+  return { changes: isKnown ? [] : [{ type: 'tieredTopicDiscarded', id }], reply: null }
 }
 
 export function forgetTieredTopic(

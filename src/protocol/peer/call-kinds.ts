@@ -298,6 +298,14 @@ export const peerCalls = {
   /** To the leader of a tiered partition: the id of the history to which it uploads. */
   currentHistory: peerCall({ kind: 25, timeoutMs: 3000, request: partition, response: { id: int32 } }),
 
+  /** To the leader of a tiered partition: whether it reads objects that the topic `sourceId` of this cluster has uploaded. */
+  readsObjectsOf: peerCall({
+    kind: 26,
+    timeoutMs: 10_000,
+    request: { ...partition, sourceId: uuid },
+    response: { reads: bool },
+  }),
+
   /** To the coordinator of a group: the offset that it has committed for a partition; -1 for none. */
   committedOffset: peerCall({
     kind: 21,

@@ -2,10 +2,18 @@
 import type { BrokerEvent } from '../../base/event.ts'
 import { type ManifestState, uploadedEnd } from '../../log/state/manifest.ts'
 import type { StoredHistory } from '../histories.ts'
+import type { TieredPartition } from './tiered-partition.ts'
+
+export function discardCommand(
+  { name, id }: Pick<TieredPartition['topic'], 'name' | 'id'>,
+  flags = '',
+): string {
+  return `\`lograft topic discard-history --topic-id ${id}${flags} ${name.startsWith('-') ? '-- ' : ''}${name}\``
+}
 
 export function otherHistoryEvent(
   url: string,
-  partition: string,
+  { name: partition, topic, index }: Pick<TieredPartition, 'name' | 'topic' | 'index'>,
   own: ManifestState,
   { id, stored: { key }, copy }: StoredHistory,
 ): BrokerEvent {
@@ -16,7 +24,7 @@ export function otherHistoryEvent(
   const found = `${url} has a different history of ${partition}, with ${extent}; the replicas have uploaded up to offset ${uploadedEnd(own)}.`
   const advice =
     'Uploads continue separately. The other history and the objects that both share are kept, also when they expire, ' +
-    `and \`lograft topic restore\` can bring it back as a topic that reads those objects. When no such topic, backup or cluster needs them, delete ${key} to discard it`
+    `and \`lograft topic restore\` can bring it back as a topic that reads those objects. When no such topic, backup or cluster needs them, run ${discardCommand(topic, ` --history ${index}=${id}`)}`
   if (id < own.ownedEpoch) {
     const message = `${found} The replicas were recovered or restored without it, or a copy of this cluster uses the store. ${advice}`
     return { level: 'warn', event: 'remote.history.lost', message, partition, key }

@@ -222,7 +222,7 @@ export class OwnHistory {
     const isEstablished = this.#own.some((one) => isOfHistory(one, manifest.ownedEpoch))
     for (const [id, other] of others) {
       if (before.has(id) || (isEstablished && id < manifest.ownedEpoch)) continue
-      onEvent(otherHistoryEvent(store.url, partition.name, manifest, other))
+      onEvent(otherHistoryEvent(store.url, partition, manifest, other))
     }
     if ([...before].every((id) => others.has(id))) return
     this.#giveNotice()

@@ -52,3 +52,25 @@ export async function findGap(
   }
   return null
 }
+
+/**
+ * Whether a restored log still names an object under `prefix`. The objects that it has inherited come before those under
+ * `ownPrefix`, but an index object may list both. @throws Faulted
+ */
+export async function readsObjectsUnder(
+  store: Store,
+  entries: readonly RemoteRange[],
+  prefix: string,
+  ownPrefix: string,
+): Promise<boolean> {
+  for (const range of entries) {
+    if (range.key.startsWith(prefix)) return true
+    if (range.kind === 'records' && range.key.startsWith(ownPrefix)) return false
+    if (
+      range.kind === 'index' &&
+      (await readsObjectsUnder(store, await readIndex(store, range), prefix, ownPrefix))
+    )
+      return true
+  }
+  return false
+}

@@ -13,6 +13,7 @@ import { EventLimiter } from '../../io/event-limiter.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import { isOfHistory, readCopies, type StoredHistory } from '../histories.ts'
 import { copiesPrefix } from '../manifest-copy.ts'
+import { discardCommand } from './history-events.ts'
 import type { UploadContext } from './tiered-partition.ts'
 
 type DeletionContext = Pick<
@@ -75,7 +76,7 @@ export class TopicDeletions {
     if (last !== undefined && world.clock.monotonic() < last.dueMs) return
     const found = await readCopies(store, copiesPrefix(clusterId, topicId))
     const copies = last?.copies.length ? last.copies : found
-    if (hasSeveralHistories([...copies, ...found])) return await this.#keep(topicId)
+    if (hasSeveralHistories([...copies, ...found])) return await this.#keep(topicId, [...copies, ...found])
     const wait = (ms: number, removedMs = world.clock.monotonic()): void =>
       void this.#deletions.set(topicId, { copies, removedMs, dueMs: world.clock.monotonic() + ms })
     if (last === undefined || found.length > 0) {
@@ -97,12 +98,13 @@ export class TopicDeletions {
     return true
   }
 
-  async #keep(topicId: string): Promise<void> {
-    const { clusterId, store, onEvent } = this.#context
+  async #keep(topicId: string, copies: readonly StoredHistory[]): Promise<void> {
+    const { store, onEvent } = this.#context
+    const name = copies.findLast(({ copy }) => copy !== null)?.copy?.topicName ?? 'NAME'
     const message =
       `the objects of the deleted topic with id ${topicId} stay in ${store.url}, because it has a different history there, ` +
       'from before a recovery or from a cluster with the same id. When no cluster, restored topic or backup needs them, ' +
-      `delete everything under ${copiesPrefix(clusterId, topicId)} and ${clusterId}/${topicId}/`
+      `run ${discardCommand({ name, id: topicId })}`
     onEvent({ level: 'warn', event: 'remote.topic.kept', message, topicId })
     await this.#topics.forget(topicId)
   }

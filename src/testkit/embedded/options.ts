@@ -147,7 +147,11 @@ export function initialTopics({ topics = [] }: ClusterOptions): TopicOptions[] {
 /** Short election timeouts are safe here: brokers in one process share their event loop, so they all stall together. */
 const quickElections = { 'lograft.heartbeat.ms': 50, 'lograft.election.timeout.ms': 500 }
 
-const quickTiering = { 'remote.log.storage.system.enable': true, 'remote.log.manager.task.interval.ms': 100 }
+const quickTiering = {
+  'remote.log.storage.system.enable': true,
+  'remote.log.manager.task.interval.ms': 100,
+  'lograft.remote.delete.delay.ms': 0,
+}
 
 /** The settings of one broker process. @throws Refused INVALID_CONFIG */
 export function brokerSettings(options: ClusterOptions, knobs: Partial<Knobs> = {}): Settings {

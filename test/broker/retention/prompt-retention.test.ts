@@ -169,7 +169,14 @@ t.test('snapshots follow the commits of a pinned group within seconds, and free 
 
 t.test('expired objects leave the store without waiting for the next round of uploads', (t) =>
   SimulatedCluster.run(
-    { brokers: 1, settings: { 'remote.log.storage.system.enable': true, remoteIndexEntries: 2 } },
+    {
+      brokers: 1,
+      settings: {
+        'remote.log.storage.system.enable': true,
+        'lograft.remote.delete.delay.ms': 0,
+        remoteIndexEntries: 2,
+      },
+    },
     async (cluster) => {
       const tier = new TieredCluster(cluster)
       await tier.start()

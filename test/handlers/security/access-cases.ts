@@ -38,6 +38,7 @@ import { DescribeShareGroupOffsets } from '../../../src/protocol/apis/describe-s
 import { DescribeTopicPartitions } from '../../../src/protocol/apis/describe-topic-partitions.ts'
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { DescribeUserScramCredentials } from '../../../src/protocol/apis/describe-user-scram-credentials.ts'
+import { DiscardHistories } from '../../../src/protocol/apis/discard-histories.ts'
 import { DrainBroker } from '../../../src/protocol/apis/drain-broker.ts'
 import { ElectLeaders } from '../../../src/protocol/apis/elect-leaders.ts'
 import { EndTxn } from '../../../src/protocol/apis/end-txn.ts'
@@ -210,6 +211,7 @@ export const accessCases: readonly AccessCase[] = [
   of(ExportGroups, () => ({ index: 0 })),
   of(HoldCommits, ({ topics }) => ({ holdId: topics[0].topicId, durationMs: 1, partitions: [] })),
   of(ListRemoteTopics, () => ({ name: null, cursor: null })),
+  of(DiscardHistories, ({ topics }) => ({ topicId: topics[0].topicId, histories: [] })),
   of(RestorePartitions, ({ topics }) => ({ topic: topics[0].name, source: '', partitions: [0] })),
   of(DescribeLogDirs, () => ({ topics: null }), { variant: 'of all topics', withoutRights: 'nothing' }),
   of(DescribeLogDirs, (targets) => ({ topics: withPartitions(targets, 0) }), { minVersion: 3 }),

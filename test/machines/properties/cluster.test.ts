@@ -165,6 +165,7 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
     command('allocateProducerIds', { count: numberOf(1000) }),
     command('replaceDisk', { id: numberOf(3, 4), freshDiskId: topicId }),
     command('drainBroker', { id: numberOf(2, 3), isDraining: fc.boolean() }),
+    command('discardTieredTopic', { id: topicId }),
     command('forgetTieredTopic', { id: topicId }),
     command('retireBroker', { id: numberOf(3, 4) }),
     command('finalizeLevel', {
@@ -275,7 +276,10 @@ for (const [title, maxLevel, sent] of [
           'quotasChanged',
           'producerIdsAllocated',
           'partitionPlaced',
-          ...(maxLevel === newestLevel ? [] : (['reassignmentStarted', 'reassignmentFinished'] as const)),
+          'tieredTopicDiscarded',
+          ...(maxLevel === newestLevel
+            ? (['tieredTopicForgotten'] as const)
+            : (['reassignmentStarted', 'reassignmentFinished'] as const)),
         ],
         runs: 200,
       })

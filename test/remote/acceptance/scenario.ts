@@ -104,6 +104,7 @@ export async function runScenario(owner: Owner, options: ScenarioOptions): Promi
     readyWithinMs: patienceMs,
     settings: {
       'remote.log.storage.system.enable': true,
+      'lograft.remote.delete.delay.ms': 0,
       'remote.log.manager.task.interval.ms': 500,
       'lograft.remote.url': `s3://${store.bucket}/tier`,
       'lograft.remote.endpoint': store.endpoint,

@@ -1,6 +1,8 @@
 // @integration starts a cluster for each case
 /** A manifest that a backup has saved stays readable for `lograft.remote.delete.delay.ms`. */
 import t from 'tap'
+import { StoreFaulted } from '../../../src/io/object-store.ts'
+import { uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { perSegment, TieredCluster } from './fixture.ts'
 
 const delay = 'lograft.remote.delete.delay.ms'
@@ -87,4 +89,88 @@ for (const jumpMs of [86_400_000, -86_400_000]) {
         }),
     )
   }
+}
+
+const delayOf = ({ cluster }: TieredCluster) =>
+  cluster.withClient(async (client) => {
+    const [config] = await client.admin().describeConfigs({ type: 'broker', name: '1' }, [delay])
+    return config?.value
+  })
+
+t.test('by default, a copy that runs beside a stopped original deletes none of its objects', (t) =>
+  TieredCluster.run({ brokers: 1, hasDefaultDelay: true }, async (tier, cluster) => {
+    await tier.produce(5 * perSegment + 1)
+    await tier.settle()
+    await cluster.stop(1)
+    await cluster.setFiles(2, cluster.files(1))
+    await cluster.machine(2).serve({ nodeId: 1, world: { objectStore: tier.storeOf(2) } })
+    const orders = { type: 'topic', name: 'orders' } as const
+    await cluster.withClient((client) => client.admin().alterConfigs(orders, { 'retention.ms': '1' }), [2])
+    await cluster.pass(30_000)
+    await cluster.stop(2)
+    await tier.start()
+    await cluster.pass(8000)
+    t.strictSame(await tier.recordsOn(), tier.sent)
+    t.equal(
+      cluster.eventsOf(1, 'remote.history.foreign').length +
+        cluster.eventsOf(1, 'remote.history.lost').length,
+      1,
+    )
+    t.equal(await delayOf(tier), '86400000')
+  }),
+)
+
+t.test('a cluster that began at level 5 keeps the default of no delay after its upgrade', (t) =>
+  TieredCluster.run(
+    { brokers: 1, hasDefaultDelay: true, settings: { featureLevelMax: 5 } },
+    async (tier, cluster) => {
+      await tier.produce(3 * perSegment + 1)
+      await tier.settle()
+      await cluster.stop()
+      await tier.startWith(1, { featureLevelMax: 6 })
+      await cluster.withClient((client) => client.admin().updateFeatures({ 'lograft.version': 6 }))
+      await tier.deleteRecords(-1)
+      await cluster.pass(8000)
+      t.strictSame(tier.keys, [])
+      t.equal(await delayOf(tier), '0')
+    },
+  ),
+)
+
+for (const [isSet, isFull] of [
+  [false, true],
+  [true, true],
+  [false, false],
+] as const) {
+  const yields = isFull && !isSet
+  t.test(
+    `${isSet ? 'a delay that is set' : 'the default delay'} ${yields ? 'yields' : 'does not yield'} to a store that ${isFull ? 'is full' : 'refuses uploads'}`,
+    (t) =>
+      TieredCluster.run(
+        { brokers: 1, hasDefaultDelay: true, settings: isSet ? { [delay]: 86_400_000 } : {} },
+        async (tier, cluster) => {
+          await tier.produce(12 * perSegment + 1)
+          await tier.settle()
+          const { keys } = tier
+          await tier.deleteRecords(9 * perSegment)
+          await cluster.pass(5000)
+          const store = tier.storeOf(1)
+          const usedBytes = () => Buffer.concat([...store.objects.values()]).length
+          const [quota, put] = [usedBytes(), store.put.bind(store)]
+          store.put = async (key, content) => {
+            if (usedBytes() + Buffer.concat(content).length > quota)
+              throw new StoreFaulted('unavailable', 'no', { isFull })
+            await put(key, content)
+          }
+          await tier.produce(2 * perSegment)
+          await cluster.pass(15_000)
+          t.equal(
+            keys.every((key) => store.objects.has(key)),
+            !yields,
+          )
+          t.equal(uploadedEnd(tier.manifest), (yields ? 14 : 12) * perSegment)
+          t.strictSame(await tier.recordsOn(), tier.sent.slice(9 * perSegment))
+        },
+      ),
+  )
 }

@@ -21,6 +21,8 @@ export interface TieredOptions extends Partial<SimulatedClusterOptions> {
   /** Of the topic. Unless they say otherwise, it keeps nothing on the disk that is uploaded. */
   readonly configs?: Record<string, string>
   readonly replicas?: number
+  /** Otherwise expired objects are deleted at once, unless `settings` has a delay. */
+  readonly hasDefaultDelay?: boolean
 }
 
 /** A segment holds `perSegment` of the records that `produce` sends. */
@@ -49,8 +51,9 @@ export class TieredCluster {
     scenario: (tier: TieredCluster, cluster: SimulatedCluster) => Promise<void>,
   ): Promise<void> {
     const { brokers = 3, replicas = Math.min(3, brokers), configs } = options
+    const delay = options.hasDefaultDelay ? {} : { 'lograft.remote.delete.delay.ms': 0 }
     return SimulatedCluster.run(
-      { ...options, brokers, settings: { ...tieredSettings, ...options.settings } },
+      { ...options, brokers, settings: { ...tieredSettings, ...delay, ...options.settings } },
       async (cluster) => {
         const tier = new TieredCluster(cluster)
         await tier.start()

@@ -1,7 +1,7 @@
 // @integration starts a cluster for each case
 /** A copy of a cluster, an old disk and a recovery each get a history of their own, and leave the other one whole. */
 import t from 'tap'
-import type { Client } from '../../../client/client.ts'
+import type { Client, DiscardHistoriesOptions } from '../../../client/client.ts'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { listHistories } from '../../../src/remote/histories.ts'
 import { values } from '../../support/simulated-cluster.ts'
@@ -29,6 +29,9 @@ async function restorableEnds(tier: TieredCluster): Promise<number[]> {
   }
   return ends
 }
+
+const discard = ({ cluster }: TieredCluster, options: DiscardHistoriesOptions = {}) =>
+  cluster.withClient((client) => client.admin().discardHistories('orders', options), [1])
 
 const beginnings: Record<string, (tier: TieredCluster) => Promise<unknown>> = {
   async 'of a running broker'(tier) {
@@ -102,10 +105,28 @@ t.test('shared objects outlive their retention until the history of a stopped co
     await tier.deleteRecords(6 * perSegment)
     await cluster.pass(8000)
     t.strictSame(await restorableEnds(tier), [7 * perSegment, 5 * perSegment])
-    const [event] = cluster.eventsOf(1, 'remote.history.foreign')
-    t.ok(tier.store.objects.delete(String(event?.key)))
+    const [own] = await historiesOf(tier)
+    await t.rejects(discard(tier, { history: { 0: own?.id ?? 0 } }), { message: /offers no history/ })
+    t.match(await discard(tier, { dryRun: true }), [{ partition: 0, endOffset: 5 * perSegment }])
+    t.equal((await historiesOf(tier)).length, 2)
+    t.equal((await discard(tier)).length, 1)
     await cluster.until(() => tier.keys.filter((key) => key.endsWith('.log')).length === 1)
     t.strictSame(await tier.recordsOn(), tier.sent.slice(6 * perSegment))
+  }),
+)
+
+t.test('a copy that deletes the topic and discards its histories leaves a running original whole', (t) =>
+  TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
+    await tier.produce(5 * perSegment + 1)
+    await tier.settle()
+    await beginnings['of a running broker']?.(tier)
+    await cluster.pass(5000)
+    await cluster.withClient((client) => client.admin().deleteTopics(['orders']), [copy])
+    await cluster.until(() => cluster.eventsOf(copy, 'remote.topic.kept').length > 0)
+    await cluster.withClient((client) => client.admin().discardHistories('orders'), [copy])
+    await cluster.pass(60_000)
+    t.strictSame(await tier.recordsOn(), tier.sent)
+    t.strictSame(await restorableEnds(tier), [5 * perSegment])
   }),
 )
 

@@ -6,6 +6,7 @@ export function withTiering(plan: Plan, tiering: TieringPlan): Plan {
   const tiered = { ...plan, tiering }
   const settings = {
     'remote.log.storage.system.enable': true,
+    'lograft.remote.delete.delay.ms': 0,
     'lograft.remote.url': 's3://bucket',
     'remote.log.manager.task.interval.ms': 50,
     'log.retention.check.interval.ms': 50,

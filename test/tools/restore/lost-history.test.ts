@@ -49,11 +49,11 @@ async function start(t: Test, count: number) {
     for (const [, words = ''] of advice.matchAll(/^ {2}lograft (.*)/gm))
       t.match(await commands.run(...words.split(' ')), { code: 0 }, words)
   }
-  return { cluster, admin, create, upload, follow, offsetsOf }
+  return { cluster, admin, create, upload, follow, offsetsOf, commands }
 }
 
 t.test('after `log repair` of an only replica that was lost', { timeout }, async (t) => {
-  const { cluster, admin, create, upload, follow, offsetsOf } = await start(t, 1)
+  const { cluster, admin, create, upload, follow, offsetsOf, commands } = await start(t, 1)
   const [topic] = await create('orders', 1)
   await upload('orders', 6)
   await cluster.node(1).stop()
@@ -65,6 +65,18 @@ t.test('after `log repair` of an only replica that was lost', { timeout }, async
     cluster.node(1).events.some(({ event }) => event === 'remote.topic.kept'),
   )
   t.equal(await offsetsOf('orders-recovered'), '0 1 2 3 4 ')
+  const { events } = cluster.node(1)
+  const advice = String(events.find(({ event }) => event === 'remote.topic.kept')?.msg)
+  const discard = () => commands.run(...(/`lograft (.*)`/.exec(advice)?.[1]?.split(' ') ?? []))
+  await t.rejects(discard(), {
+    message: /exit 1: .*topic 'orders-recovered' was restored from these objects/,
+  })
+  await admin.deleteTopics(['orders-recovered'])
+  t.match(await discard(), { code: 0, stdout: /2 histories of topic orders discarded/ })
+  await until('the objects are removed', () =>
+    events.some(({ event, topicId }) => event === 'remote.topic.deleted' && topicId === topic?.topicId),
+  )
+  t.strictSame(await admin.listRemoteTopics({ name: 'orders' }), [])
 })
 
 t.test('after `cluster recover` from a survivor that was behind', { timeout }, async (t) => {

@@ -29,6 +29,7 @@ export function restoredCluster(old: Readonly<ClusterState>, target: NewCluster)
     ...{ acls, groupConfigs, scram, quotas },
     clusterId: target.clusterId,
     finalizedLevel: newestLevel,
+    foundingLevel: newestLevel,
     nextProducerId: old.nextProducerId + target.skippedProducerIds,
   }
   const untiered = new Set(target.untieredTopics)

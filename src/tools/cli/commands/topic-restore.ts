@@ -2,6 +2,7 @@
 import type {
   Admin,
   HistoryChoice,
+  RemoteHistory,
   RemotePartition,
   RemoteTopic,
   RestoredTopic,
@@ -95,7 +96,7 @@ async function restore(admin: Admin, name: string, flags: RestoreFlags): Promise
   printMessage(
     `The records stay in the object store under ${source.clusterId}/${source.topicId}/, ` +
       (isOwn
-        ? 'until their history is discarded. Do not discard it while this topic needs them.'
+        ? 'until their history is discarded, which is refused while this topic needs them.'
         : 'where this cluster never deletes. Whenever the old cluster runs, it deletes them by its retention, and with its topic.'),
   )
   await warnOfExpiry(admin, restored)
@@ -123,18 +124,19 @@ async function printPartitions(partitions: readonly RemotePartition[]): Promise<
   const rows = partitions.flatMap(historyRows)
   if (rows.length === 0) return
   await print('')
-  await printTable(['  PARTITION', 'HISTORY', 'OFFSETS', 'SIZE', 'LAST WRITTEN', 'CHOSEN'], rows)
+  await printTable([...historyColumns, 'CHOSEN'], rows)
 }
 
 function historyRows({ partition, history, histories = [] }: RemotePartition) {
-  return histories.map((one) => [
-    `  ${partition}`,
-    `${one.id}`,
-    offsetsOf(one),
-    byteSize(one.bytes),
-    one.writtenAt === null ? '-' : new Date(one.writtenAt).toISOString(),
-    one.id === history ? 'yes' : 'no',
-  ])
+  return histories.map((one) => [...historyRow(partition, one), one.id === history ? 'yes' : 'no'])
+}
+
+export const historyColumns = ['  PARTITION', 'HISTORY', 'OFFSETS', 'SIZE', 'LAST WRITTEN']
+
+export function historyRow(partition: number, history: RemoteHistory): string[] {
+  const { id, bytes, writtenAt } = history
+  const written = writtenAt === null ? '-' : new Date(writtenAt).toISOString()
+  return [`  ${partition}`, `${id}`, offsetsOf(history), byteSize(bytes), written]
 }
 
 function offsetsOf({ logStart, endOffset, damage }: Omit<RemotePartition, 'partition'>): string {

@@ -85,6 +85,25 @@ is run again, unless the topic has several histories: then delete it first.`,
     .action(async (name, options) =>
       (await import('../commands/topic-restore.ts')).runTopicRestore(name, options),
     )
+  addClientFlags(topic.command('discard-history <NAME>'), ({ dryRun }) => dryRun !== true)
+    .description('Discard the histories in the object store that the cluster no longer continues.')
+    .option('--topic-id <ID>', 'the topic with this id, if several have the name', values.once(String))
+    .option(
+      '--history <PARTITION=ID>',
+      'only this history; may be repeated for other partitions',
+      values.collectHistory,
+    )
+    .option('--dry-run', 'only show what would be discarded')
+    .addOption(yesOption())
+    .addHelpText(
+      'after',
+      `
+It is refused while a topic of this cluster reads their objects. Check yourself that no backup
+and no other cluster needs them.`,
+    )
+    .action(async (name, options) =>
+      (await import('../commands/topic-discard-history.ts')).runTopicDiscardHistory(name, options),
+    )
   addTrimming(topic)
   addClientFlags(topic.command('delete <NAME...>'), 'changes')
     .description('Delete topics and all their records.')
