@@ -8,7 +8,7 @@
  *   2. A leader applies only a placement whose revision is above that of its log.
  *   3. Files are deleted only after the revision that leaves them out is committed, and finished by the controller.
  *
- * After a restore from snapshots, the metadata may be behind the partition's log or ahead of it; see `AwaitedFact`.
+ * After a restore from snapshots, the metadata may be behind the partition's log or ahead of it; see `restoreStep`.
  *
  * @see docs/internals/replicas.md
  * @source Redpanda, controller_backend.cc (reconcile_ntp_step)
@@ -17,6 +17,7 @@ import { brokerOf, incarnationOf, memberOn } from '../../base/member.ts'
 import { targetOf } from '../../machines/cluster/reassignments.ts'
 import type { Placement } from '../../machines/cluster/state.ts'
 import { isJoint, type Membership, members as votersOf } from '../../raft/membership.ts'
+import { type LogCopy, orphanOn } from './stranded-quorum.ts'
 
 export interface Facts {
   readonly broker: number
@@ -31,16 +32,42 @@ export interface Facts {
   readonly isAlive: (broker: number) => boolean
   /** Whether feature level 4 is in force. */
   readonly hasIncarnations: boolean
-  /** Whether this broker knows no leader of the partition. */
-  readonly isLeaderless?: boolean
   /** The broker that is known to lead the partition. */
-  readonly leader?: number | undefined
+  readonly leader: number | undefined
   /** Whether `orphans/` has a copy of the partition. */
-  readonly hasOrphan?: boolean
+  readonly hasOrphan: boolean
+  /** Whether a member would start empty under an id that it has used before, without an operator's consent. */
+  readonly isRetired: (member: number) => boolean
+  /** A revision of the log that the controller was found not to know; else -1. */
+  readonly lostRevision: number
+  readonly stall: Stall
+}
+
+/** What has happened since the partition began to wait for a leader or for its placement. See `isStalled`. */
+export interface Stall {
+  /** The pauses of `recheckMs` so far. They are counted, not timed, so that a process that was frozen raises no alarm. */
+  readonly pauses: number
+  /** The value of `pauses` at the last survey or local step. */
+  readonly surveyedAt: number
+  /** The newest copy of a stranded quorum, if the last survey has found it here. */
+  readonly successor: SuccessorCopy | null
   /** Whether a broker that suspects a stranded quorum has asked for the copies here. The newest may be among them. */
-  readonly isSurveyed?: boolean
-  /** A revision of the log that the controller was found not to know. */
-  readonly lostRevision?: number
+  readonly isSurveyed: boolean
+  readonly isReported: boolean
+}
+
+export interface SuccessorCopy {
+  readonly copy: LogCopy
+  /** The placement for which the quorum is stranded. */
+  readonly placement: Placement
+}
+
+export const noStall: Stall = {
+  pauses: 0,
+  surveyedAt: 0,
+  successor: null,
+  isSurveyed: false,
+  isReported: false,
 }
 
 export type LocalReplica = OpenReplica | UnusableReplica
@@ -66,6 +93,7 @@ export interface UnusableReplica {
 /** A step that changes files on this broker. */
 export type LocalStep =
   | { readonly type: 'open'; readonly member: number }
+  | { readonly type: 'retire'; readonly member: number }
   | { readonly type: 'close' }
   | { readonly type: 'delete'; readonly member: number }
   | { readonly type: 'setAside'; readonly member: number }
@@ -76,6 +104,13 @@ export type LocalStep =
       readonly membership: Membership
       readonly intact: readonly number[]
     }
+  | {
+      readonly type: 'continueFrom'
+      readonly member: number
+      readonly copy: LogCopy
+      readonly revision: number
+    }
+  | { readonly type: 'reportStall' }
 
 /** A step that needs other brokers, so it may take long, be refused, and be repeated. */
 export type RemoteStep =
@@ -84,50 +119,112 @@ export type RemoteStep =
   | { readonly type: 'replace'; readonly members: readonly number[] }
   | { readonly type: 'changeVoters'; readonly voters: readonly number[]; readonly revision: number }
   | { readonly type: 'finish'; readonly revision: number }
+  | { readonly type: 'confirmRevision'; readonly revision: number }
+  | { readonly type: 'survey' }
+  | { readonly type: 'joinPlacement'; readonly target: readonly number[] }
 
-export type Step = LocalStep | RemoteStep | { readonly type: 'wait' }
+/** Without `isPolling`, an event announces the next change. With it, the facts are checked again after `recheckMs`. */
+export type Step = LocalStep | RemoteStep | { readonly type: 'wait'; readonly isPolling?: true }
+
+/** The pause before a step is repeated; an election takes about as long. */
+export const recheckMs = 500
+const pausesPerSurvey = 6
+const pausesUntilReport = 30
 
 const wait: Step = { type: 'wait' }
+const poll: Step = { type: 'wait', isPolling: true }
 
-export function isLocalStep(step: Step): step is LocalStep {
-  return ['open', 'close', 'delete', 'setAside', 'standIn', 'dropLostVoter'].includes(step.type)
+const localSteps: Record<LocalStep['type'], true> = {
+  open: true,
+  retire: true,
+  close: true,
+  delete: true,
+  setAside: true,
+  standIn: true,
+  dropLostVoter: true,
+  continueFrom: true,
+  reportStall: true,
 }
+
+export const isLocalStep = (step: Step): step is LocalStep => step.type in localSteps
 
 export function nextStep(facts: Facts): Step {
   const forFiles = fileStep(facts)
   if (forFiles !== null) return forFiles
-  const step = quorumStep(facts)
-  return step.type === 'wait' || facts.hasIncarnations ? step : { type: 'finalizeLevel' }
+  const wanted = quorumStep(facts)
+  const step: Step = wanted.type === 'wait' || facts.hasIncarnations ? wanted : { type: 'finalizeLevel' }
+  return isLocalStep(step) ? step : restoreStep(facts, step)
+}
+
+/** Whether the stall continues while `step` is the next one. Otherwise the facts return to `noStall`. */
+export function isStalled({ leader }: Facts, step: Step): boolean {
+  return step.type === 'wait'
+    ? step.isPolling === true
+    : step.type === 'confirmRevision' || leader === undefined
 }
 
 /**
- * What a waiting partition needs that may never come by itself:
- *
- *     'placement'   the log has a newer revision. Either the image lags, or the metadata has lost that revision
- *     'leader'      files or voters here are not in the placement, the placed member is retired, or another broker
- *                   has such a sign. The files are kept, because the quorum may be stranded
- *                   (stranded-quorum.ts)
+ * Returns the next step of a partition that waits for something which, after a restore, may never come by itself. It
+ * usually comes within the first pause, so nothing is asked before that.
  */
-export type AwaitedFact = 'placement' | 'leader'
-
-export function awaited(facts: Facts): AwaitedFact | null {
-  const { placement, stored, replica, isLeaderless } = facts
-  if (placement === null) return null
-  if (isAheadOfImage(facts, placement)) return 'placement'
-  if (isLeaderless !== true) return null
-  if (facts.hasOrphan === true || facts.isSurveyed === true || replica?.state === 'retired') return 'leader'
-  const voters = replica !== null && 'membership' in replica ? votersOf(replica.membership) : []
-  return [...stored, ...voters].every((member) => placement.members.includes(member)) ? null : 'leader'
+function restoreStep(facts: Facts, otherwise: Step): Step {
+  const { placement, replica, stall } = facts
+  if (placement === null) return otherwise
+  // Either the image lags, or the metadata has lost that revision.
+  if (isOpen(replica) && isAheadOfImage(facts, placement))
+    return stall.pauses === 0 ? poll : { type: 'confirmRevision', revision: replica.membership.revision }
+  if (!mayBeStranded(facts, placement)) return otherwise
+  const forSuccessor = successorStep(facts, placement)
+  if (forSuccessor !== null) return forSuccessor
+  if (stall.pauses >= pausesUntilReport && !stall.isReported) return { type: 'reportStall' }
+  if (stall.pauses >= stall.surveyedAt + pausesPerSurvey) return { type: 'survey' }
+  return otherwise.type === 'wait' ? poll : otherwise
 }
 
+/** Whether there is no leader, and a sign that the metadata and the logs are from different sides of a move. */
+function mayBeStranded(
+  { leader, stored, replica, hasOrphan, stall }: Facts,
+  { members }: Placement,
+): boolean {
+  if (leader !== undefined) return false
+  if (hasOrphan || stall.isSurveyed || replica?.state === 'retired') return true
+  if (stored.some((member) => !members.includes(member))) return true
+  if (!isOpen(replica)) return false
+  const { member, membership } = replica
+  const voters = votersOf(membership)
+  // A member that has left the voters does not campaign, although its log may be the newest.
+  const hasLeft = !voters.includes(member) && incarnationOf(member) <= membership.revision
+  return hasLeft || voters.some((voter) => !members.includes(voter))
+}
+
+/** Returns the step that lets a stranded quorum continue from its newest copy, if that is here (stranded-quorum.ts). */
+function successorStep({ broker, stored, replica, stall }: Facts, placement: Placement): Step | null {
+  if (stall.successor === null || JSON.stringify(stall.successor.placement) !== JSON.stringify(placement))
+    return null
+  // Only a placed member can continue.
+  if (replica === null) return { type: 'joinPlacement', target: targetOf(placement).map(brokerOf) }
+  const { copy } = stall.successor
+  const isHere = copy.member === orphanOn(broker) || stored.includes(copy.member)
+  if (!isHere || !(isOpen(replica) || replica.state === 'retired')) return null
+  return {
+    type: 'continueFrom',
+    member: replica.member,
+    copy,
+    revision: Math.max(placement.revision, copy.revision),
+  }
+}
+
+const isOpen = (replica: LocalReplica | null): replica is OpenReplica =>
+  replica !== null && 'membership' in replica
+
 function isAheadOfImage({ replica, lostRevision }: Facts, placement: Placement): boolean {
-  if (replica === null || !('membership' in replica)) return false
+  if (!isOpen(replica)) return false
   const { revision } = replica.membership
   return revision > placement.revision && revision !== lostRevision
 }
 
 /** Returns the next step towards holding exactly the replica that the placement names; null when that is so. */
-function fileStep({ broker, placement, stored, replica, isLeaderless }: Facts): Step | null {
+function fileStep({ broker, placement, stored, replica, leader, isRetired }: Facts): Step | null {
   const placed = placement === null ? undefined : memberOn(placement.members, broker)
   const previous = placement?.reassignment?.from ?? placement?.members.map(brokerOf) ?? []
   if (replica?.state === 'diverged' && placement !== null) return { type: 'standIn', member: replica.member }
@@ -141,12 +238,12 @@ function fileStep({ broker, placement, stored, replica, isLeaderless }: Facts): 
   // Keep the files of a member that is being replaced: although released, it may still be a voter.
   const isBeingReplaced = placement?.reassignment?.from.includes(broker) === true
   // Keep them too while the placed member may be lost: after a start on a different disk, they may be the last copy.
-  const mayBeLost =
-    placed !== undefined && stored.includes(placed) && (replica === null || !('membership' in replica))
+  const mayBeLost = placed !== undefined && stored.includes(placed) && !isOpen(replica)
   const released = stored.find((member) => member !== placed)
-  const mayBeNeeded = isBeingReplaced || mayBeLost || (placement !== null && isLeaderless === true)
+  const mayBeNeeded = isBeingReplaced || mayBeLost || (placement !== null && leader === undefined)
   if (released !== undefined && !mayBeNeeded) return { type: 'delete', member: released }
-  return replica === null && placed !== undefined ? { type: 'open', member: placed } : null
+  if (replica !== null || placed === undefined) return null
+  return { type: isRetired(placed) ? 'retire' : 'open', member: placed }
 }
 
 /** Returns the next step towards a quorum whose voters are those that the placement names. */

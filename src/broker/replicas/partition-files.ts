@@ -4,7 +4,7 @@
  */
 
 import { assert } from '../../base/assert.ts'
-import { Refused } from '../../base/errors.ts'
+import { Faulted, Refused } from '../../base/errors.ts'
 import { brokerOf, formatMember, incarnationOf, memberOn } from '../../base/member.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type Placement, placementOf, type Topic } from '../../machines/cluster/state.ts'
@@ -71,10 +71,19 @@ export class PartitionFiles {
     return incarnationOf(member) > 0 && this.orphans.some(({ name }) => name === this.directoryOf(member))
   }
 
+  /** See `Facts`. */
   isRetired(member: number): boolean {
     const { dataDirectory } = this.#context
     const name = this.directoryOf(member)
-    return wasUsed(dataDirectory.standings.of(name), this.isOrphaned(member)) && !dataDirectory.hasFiles(name)
+    if (this.isLossAccepted || !wasUsed(dataDirectory.standings.of(name), this.isOrphaned(member)))
+      return false
+    try {
+      return !dataDirectory.hasFiles(name)
+    } catch (error) {
+      // A directory that cannot be read may be empty.
+      if (error instanceof Faulted) return true
+      throw error
+    }
   }
 
   /**
@@ -103,6 +112,14 @@ export class PartitionFiles {
       if (copy !== null) intact.push({ ...orphan, copy })
     }
     return intact.sort((a, b) => compareLogs(a.copy, b.copy)).at(-1)
+  }
+
+  /** The orphan that a survey has reported as `copy`, if it is still here and readable. */
+  async orphanWith(copy: LogCopy): Promise<Orphan | undefined> {
+    const orphan = await this.newestOrphan().catch((error: unknown) => {
+      if (!(error instanceof Refused)) throw error
+    })
+    return orphan !== undefined && compareLogs(orphan.copy, copy) === 0 ? orphan : undefined
   }
 
   /** Replaces the files of `member` by those of an orphan, or of a released member. @throws Faulted */

@@ -6,6 +6,7 @@
 import { assert } from '../../base/assert.ts'
 import { Faulted, OutOfResources, Refused, UpgradeRequired } from '../../base/errors.ts'
 import { brokerOf, incarnationOf } from '../../base/member.ts'
+import type { Timer } from '../../io/world.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
 import { isVoter } from '../../raft/membership.ts'
@@ -14,46 +15,43 @@ import type { ForcedVoters } from '../../replica/force-voters.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { UnfinishedCopy } from './earlier-copies.ts'
 import {
-  type AwaitedFact,
-  awaited,
   type Facts,
   isLocalStep,
+  isStalled,
   type LocalReplica,
   type LocalStep,
   nextStep,
+  noStall,
   type RemoteStep,
+  recheckMs,
+  type Stall,
   type Step,
   type UnusableReplica,
 } from './next-step.ts'
 import { PartitionFiles } from './partition-files.ts'
 import type { RunnerContext } from './runner-context.ts'
-import { compareLogs, type LogCopy, orphanOn, withoutLog } from './stranded-quorum.ts'
+import { type LogCopy, orphanOn, withoutLog } from './stranded-quorum.ts'
 
-/** The pause before a step is repeated; an election takes about as long. */
-const retryMs = 500
 /** The pause after a refusal of the quorum or the controller, which usually lasts only until a commit. */
 const refusalRetryMs = 100
 /** How long a damaged leader waits for its successor. After that, clients wait for an election. */
 const transferMs = 1000
 const transferPollMs = 10
-/** Released files that are kept for lack of a leader are reported after this many polls, which are `retryMs` apart. */
-const leftoverRounds = 30
-/** The number of polls between two checks for a stranded quorum. */
-const strandedRounds = 6
 
 const adviceDuringMove =
   'Its reassignment can neither continue nor be cancelled without this replica ' +
   '(see "An only replica is lost during a move" in docs/recovery.md)'
 
-const retiredReason = 'its replica here was given up in a move that the restored metadata does not know'
+const retiredReason =
+  'its replica here was deleted by a reassignment that is missing from the restored metadata'
 
 export class PartitionRunner {
   readonly files: PartitionFiles
   #reportedLost: readonly number[] = []
   #lostRevision = -1
-  #isSurveyed = false
-  /** Whether `#watch` is running. */
-  #isWatching = false
+  #stall = noStall
+  /** The pause of a `wait` that polls. */
+  #recheck: Timer | null = null
   readonly #context: RunnerContext
   /** The partition while its replica is open, even if that has failed since. */
   #partition: Partition | null = null
@@ -80,13 +78,17 @@ export class PartitionRunner {
 
   /** Whether the replica is unusable and will be replaced without an operator's help. */
   get isRepairing(): boolean {
-    return this.#unusable !== null && ['setAside', 'standIn', 'reportLost'].includes(this.#next().type)
+    return (
+      this.#unusable !== null && ['setAside', 'standIn', 'reportLost'].includes(this.#stepFor(this.#unusable))
+    )
   }
 
   /** Starts the next step after a possible change. Resolves when no local step is left; undefined without one. */
   run(): Promise<void> | undefined {
     if (this.#working !== undefined || this.#isGone || this.#context.scope.isCancelled) return this.#working
-    const step = this.#next()
+    const facts = this.#facts()
+    const step = nextStep(facts)
+    if (!isStalled(facts, step)) this.#endStall()
     // Cancel an outdated change of voters, which may be waiting for new replicas and would block the next step.
     if (this.#request?.type === 'changeVoters' && !isSame(step, this.#request) && this.#partition !== null)
       this.#context.remote.cancel(this.#partition.replica)
@@ -102,8 +104,13 @@ export class PartitionRunner {
     ) {
       this.#isGone = true
       this.#context.onGone(this)
+    } else if (step.isPolling === true) {
+      this.#recheck ??= this.#context.scope.setTimer(recheckMs, () => {
+        this.#recheck = null
+        this.#noteStall({ pauses: this.#stall.pauses + 1 })
+        void this.run()
+      })
     }
-    if (!this.#isWatching && this.#awaited !== null) void this.#watch()
     return this.#working
   }
 
@@ -160,7 +167,7 @@ export class PartitionRunner {
           endPosition: log.endPosition,
         })
       }
-      this.#isSurveyed = this.#facts().isLeaderless === true
+      this.#noteStall({ isSurveyed: this.#facts().leader === undefined })
       return copies.filter((copy) => copy !== null)
     })
   }
@@ -183,17 +190,13 @@ export class PartitionRunner {
     await this.#close('close')
   }
 
-  #next(): Step {
-    return nextStep(this.#facts())
-  }
-
-  get #awaited(): AwaitedFact | null {
-    return awaited(this.#facts())
+  /** What would become of the replica in this state, apart from the inquiries of a stall. */
+  #stepFor(replica: UnusableReplica): Step['type'] {
+    return nextStep({ ...this.#facts(), replica, stall: noStall }).type
   }
 
   #facts(): Facts {
     const { nodeId, image, isAlive, leaders } = this.#context
-    const leader = leaders.leaderOf(this.topicId, this.index)
     return {
       broker: nodeId,
       placement: this.files.placement,
@@ -202,85 +205,52 @@ export class PartitionRunner {
       reportedLost: this.#reportedLost,
       isAlive,
       hasIncarnations: isEnabled(image, 'incarnations'),
-      isLeaderless: leader === undefined,
-      leader,
+      leader: leaders.leaderOf(this.topicId, this.index),
       hasOrphan: this.files.orphans.length > 0,
-      isSurveyed: this.#isSurveyed,
+      isRetired: (member) => this.files.isRetired(member),
       lostRevision: this.#lostRevision,
+      stall: this.#stall,
     }
   }
 
-  /** Polls for an `AwaitedFact`, which no event announces. It usually comes within the first pause. */
-  async #watch(): Promise<void> {
-    const { scope } = this.#context
-    this.#isWatching = true
-    await scope.retry(retryMs, async (round) => {
-      try {
-        if (round > 0 && this.#awaited === 'placement') await this.#checkRevision()
-        if (round > 0 && round % strandedRounds === 0 && this.#awaited === 'leader')
-          await this.#checkStranded()
-      } catch (error) {
-        if (error instanceof Faulted) this.#repairFailed(error)
-        else if (!(error instanceof Refused)) throw error
-      }
-      if (round === leftoverRounds && this.#awaited === 'leader') {
-        this.files.reportLeftovers()
-        this.#reportRetired()
-      }
-      return this.#awaited === null
+  #noteStall(change: Partial<Stall>): void {
+    this.#stall = { ...this.#stall, ...change }
+  }
+
+  #endStall(): void {
+    this.#stall = noStall
+    this.#recheck?.cancel()
+    this.#recheck = null
+  }
+
+  /** Makes a copy the placed member's log, and that member the only voter. @throws Faulted */
+  async #continueFrom({ member, copy, revision }: Extract<Step, { type: 'continueFrom' }>): Promise<void> {
+    const { nodeId, clock, scope, onEvent } = this.#context
+    const { files } = this
+    const replica = this.#partition?.replica
+    const source = copy.member === orphanOn(nodeId) ? await files.orphanWith(copy) : copy.member
+    // Check again after the await: an operator may have removed the orphan, or a leader may have appeared.
+    if (scope.isCancelled || source === undefined || (replica?.leaderId ?? -1) !== -1) return
+    await this.#close('close')
+    if (source !== member) await files.replace(member, source)
+    const isEmpty = copy.endPosition === 0
+    const outcome = isEmpty
+      ? 'None of them had a copy, so its records are lost and it starts empty'
+      : 'It continues from its newest copy, which is here, and its other replicas are rebuilt'
+    const message = `${files.name} could elect no leader, because it had moved between the snapshots that its brokers were restored from. ${outcome}`
+    onEvent({
+      level: isEmpty ? 'error' : 'warn',
+      event: 'partition.stranded',
+      message,
+      partition: files.name,
     })
-    this.#isWatching = false
-    this.#isSurveyed = false
-    await this.run()
+    const epoch = epochAfterRepair(Math.max(replica?.epoch ?? 0, copy.lastEpoch), clock.now())
+    await this.#open(member, { member, revision, epoch })
   }
 
-  /** Finds out whether the log's revision is lost: one that the controller knows is in the image after `catchUp`. */
-  async #checkRevision(): Promise<void> {
-    const revision = this.#partition?.replica.membership.revision ?? -1
-    await this.#context.catchUp()
-    if (revision > (this.files.placement?.revision ?? Infinity)) this.#lostRevision = revision
-    await this.run()
-  }
-
-  /** Continues a stranded quorum, if its newest copy is here. @throws Refused, Faulted */
-  async #checkStranded(): Promise<void> {
-    const { nodeId, stranded, clock, scope, onEvent } = this.#context
-    const [replica, revision] = [this.#partition?.replica, this.files.placement?.revision ?? 0]
-    const retired = this.#unusable?.state === 'retired' ? this.#unusable : undefined
-    const member = (replica ?? retired)?.member
-    const copy = await stranded.ownSuccessor(
-      { topicId: this.topicId, index: this.index },
-      () => this.files.placement,
-    )
-    if (copy === null || member === undefined) return
-    await this.#betweenSteps(async () => {
-      const orphan = copy.member === orphanOn(nodeId) ? await this.files.newestOrphan() : undefined
-      const isHere =
-        orphan === undefined ? this.files.stored.includes(copy.member) : compareLogs(orphan.copy, copy) === 0
-      const isUnchanged =
-        replica === undefined
-          ? this.#unusable === retired
-          : this.#partition?.replica === replica && replica.leaderId === -1
-      if (scope.isCancelled || !isHere || !isUnchanged) return
-      await this.#close('close')
-      if (copy.member !== member) await this.files.replace(member, orphan ?? copy.member)
-      const isEmpty = copy.endPosition === 0
-      const outcome = isEmpty
-        ? 'None of them had a copy, so its records are lost and it starts empty'
-        : 'It continues from its newest copy, which is here, and its other replicas are rebuilt'
-      const message = `${this.files.name} could elect no leader, because it had moved between the snapshots that its brokers were restored from. ${outcome}`
-      onEvent({
-        level: isEmpty ? 'error' : 'warn',
-        event: 'partition.stranded',
-        message,
-        partition: this.files.name,
-      })
-      const epoch = epochAfterRepair(Math.max(replica?.epoch ?? 0, copy.lastEpoch), clock.now())
-      await this.#open(member, { member, revision: Math.max(revision, copy.revision), epoch })
-    })
-  }
-
-  #reportRetired(): void {
+  #reportStall(): void {
+    this.#noteStall({ isReported: true })
+    this.files.reportLeftovers()
     if (this.#unusable?.state !== 'retired') return
     const { dataDirectory, onEvent } = this.#context
     const message =
@@ -298,13 +268,18 @@ export class PartitionRunner {
 
   /** Resolves with false when the disk has refused the step. */
   async #perform(step: LocalStep): Promise<boolean> {
+    // The step may change the files, so what a survey has found, or is about to find, no longer holds.
+    if (step.type !== 'reportStall') this.#noteStall({ surveyedAt: this.#stall.pauses, successor: null })
     try {
       if (step.type === 'open') await this.#open(step.member)
+      else if (step.type === 'retire') this.#retire(step.member)
       else if (step.type === 'close') await this.#closeReleased()
       else if (step.type === 'delete') await this.#delete(step.member)
       else if (step.type === 'setAside') await this.#setAside(step.member)
       else if (step.type === 'standIn') await this.#standIn(step.member)
-      else await this.#dropLostVoter(step)
+      else if (step.type === 'dropLostVoter') await this.#dropLostVoter(step)
+      else if (step.type === 'continueFrom') await this.#continueFrom(step)
+      else this.#reportStall()
       this.#obstacle = null
       return true
     } catch (error) {
@@ -320,7 +295,6 @@ export class PartitionRunner {
     const { topic } = files
     if (topic === undefined) return
     files.add(member)
-    if (forced === undefined && files.isRetired(member) && !files.isLossAccepted) return this.#retire(member)
     files.opened = member
     const onDamaged = (fault: Faulted): void => this.#damaged(member, fault)
     const partition = await opener
@@ -353,6 +327,7 @@ export class PartitionRunner {
   }
 
   #retire(member: number): void {
+    this.files.add(member)
     this.#unusable = { state: 'retired', member }
     this.#context.partitions.setFault(this.topicId, this.index, new Faulted('bytes', retiredReason))
     this.#context.listener.partitionOffline(this.topicId, this.index)
@@ -360,13 +335,11 @@ export class PartitionRunner {
 
   /** Handles corrupt bytes that a read has found: the replica is set aside, unless it is the only copy. */
   #damaged(member: number, fault: Faulted): void {
-    if (this.#unusable !== null) return
-    this.#unusable = { state: 'damaged', member }
-    if (this.#next().type !== 'setAside') this.#unusable = null
-    else {
-      this.#context.partitions.setFault(this.topicId, this.index, fault)
-      void this.run()
-    }
+    const damaged = { state: 'damaged', member } as const
+    if (this.#unusable !== null || this.#stepFor(damaged) !== 'setAside') return
+    this.#unusable = damaged
+    this.#context.partitions.setFault(this.topicId, this.index, fault)
+    void this.run()
   }
 
   #failed(member: number, fault: Faulted): void {
@@ -376,10 +349,9 @@ export class PartitionRunner {
     this.#unusable = { state: stateAfter(fault), member }
     partitions.setFault(this.topicId, this.index, fault)
     listener.partitionOffline(this.topicId, this.index)
+    const next = this.#stepFor(this.#unusable)
     const isReplaced =
-      fault instanceof Diverged ||
-      this.#next().type === 'setAside' ||
-      (fault instanceof UnfinishedCopy && this.#next().type !== 'wait')
+      fault instanceof Diverged || next === 'setAside' || (fault instanceof UnfinishedCopy && next !== 'wait')
     if (!isReplaced) {
       const path = dataDirectory.partitionDirectory(this.files.directoryOf(member))
       const isMoving = (this.files.placement?.members.length ?? 1) > 1
@@ -492,7 +464,7 @@ export class PartitionRunner {
   #repairFailed(fault: Faulted): void {
     const { scope, onEvent } = this.#context
     const isShortage = fault instanceof OutOfResources
-    if (isShortage) scope.setTimer(retryMs, () => void this.run())
+    if (isShortage) scope.setTimer(recheckMs, () => void this.run())
     const isReported = this.#obstacle !== null && this.#obstacle instanceof OutOfResources === isShortage
     this.#obstacle = fault
     if (isReported) return
@@ -515,20 +487,32 @@ export class PartitionRunner {
     })
   }
 
+  /** Performs a remote step, and pauses if it is still due after that. */
   async #attempt(step: RemoteStep): Promise<void> {
     const { remote, scope, onEvent } = this.#context
     const topic = this.files.topic
     assert(topic !== undefined, 'a remote step is for a topic that exists')
-    const isDue = (): boolean => isSame(this.#next(), step)
+    const isDue = (): boolean => isSame(nextStep(this.#facts()), step)
+    const subject = { topic, index: this.index, replica: this.#partition?.replica, isDue }
+    const isInquiry = step.type === 'confirmRevision' || step.type === 'survey'
+    let successor: Stall['successor'] = null
     try {
-      await remote.perform(step, { topic, index: this.index, replica: this.#partition?.replica, isDue })
-      if (isDue()) await scope.sleep(retryMs)
+      if (step.type === 'survey') successor = await remote.survey(subject)
+      else if (step.type !== 'confirmRevision') await remote.perform(step, subject)
+      else if (await remote.isLost(step.revision, subject)) this.#lostRevision = step.revision
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       const message = `the reassignment of ${this.files.name} is delayed and will be retried: ${error.message}`
-      onEvent({ level: 'debug', event: 'partition.move.waits', message, partition: this.files.name })
-      if (isDue()) await scope.sleep(step.type === 'finalizeLevel' ? retryMs : refusalRetryMs)
+      if (!isInquiry)
+        onEvent({ level: 'debug', event: 'partition.move.waits', message, partition: this.files.name })
+      if (['replace', 'changeVoters', 'finish'].includes(step.type) && isDue())
+        return await scope.sleep(refusalRetryMs)
     }
+    if (!isDue()) return
+    if (step.type === 'survey' || step.type === 'joinPlacement')
+      return this.#noteStall({ surveyedAt: this.#stall.pauses, successor })
+    await scope.sleep(recheckMs)
+    this.#noteStall({ pauses: this.#stall.pauses + 1 })
   }
 }
 

@@ -28,7 +28,6 @@ import { PartitionRunner } from './partition-runner.ts'
 import { type ControllerRequests, RemoteSteps } from './remote-steps.ts'
 import { ReplicaDirectories } from './replica-directories.ts'
 import type { PartitionListener, RunnerContext } from './runner-context.ts'
-import { StrandedQuorums } from './stranded-quorum.ts'
 
 export interface ReconcilerOptions {
   readonly nodeId: number
@@ -71,7 +70,7 @@ export class Reconciler {
 
   constructor(options: ReconcilerOptions) {
     const { nodeId, clock, loopBudget, settings, image, dataDirectory, replicas, partitions } = options
-    const { space, schemas, traffic, calls, controller, listener, isAlive, onEvent } = options
+    const { space, schemas, traffic, calls, controller, catchUp, listener, isAlive, onEvent } = options
     const scope = new TaskScope(clock)
     const machines = this.#machines
     const turns = new CopyTurns({
@@ -91,7 +90,6 @@ export class Reconciler {
       scope,
       listener,
       leaders: options.leaders,
-      catchUp: options.catchUp,
       isAlive,
       onEvent,
       opener: new PartitionOpener({
@@ -108,15 +106,7 @@ export class Reconciler {
         onEvent,
       }),
       directories: new ReplicaDirectories({ nodeId, clock, image, dataDirectory, scope, onEvent }),
-      remote: new RemoteSteps({ nodeId, turns, controller, calls, onEvent }),
-      stranded: new StrandedQuorums({
-        nodeId,
-        image,
-        isAlive,
-        calls,
-        controller,
-        catchUp: options.catchUp,
-      }),
+      remote: new RemoteSteps({ nodeId, image, isAlive, catchUp, turns, controller, calls, onEvent }),
       onGone: ({ topicId, index }) => this.#runners.delete(topicId, index),
     }
     calls.serve(peerCalls.logCopies, async ({ topicId, index }) => {

@@ -4,12 +4,13 @@ import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { brokerOf, formatMember } from '../../base/member.ts'
 import type { ClusterCommand } from '../../machines/cluster/commands.ts'
-import { moveOf, type Topic } from '../../machines/cluster/state.ts'
+import { type ClusterState, moveOf, placementOf, type Topic } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { CopyTurns } from './copy-turns.ts'
-import type { RemoteStep } from './next-step.ts'
+import type { RemoteStep, SuccessorCopy } from './next-step.ts'
+import { disownedOf, successorAmong } from './stranded-quorum.ts'
 
 /** The requests that replica steps send to the controller. Each may throw `Refused`. */
 export interface ControllerRequests {
@@ -23,6 +24,10 @@ export interface ControllerRequests {
 
 export interface RemoteStepsOptions {
   readonly nodeId: number
+  readonly image: Readonly<ClusterState>
+  readonly isAlive: (broker: number) => boolean
+  /** See `Commands.catchUp`. */
+  readonly catchUp: () => Promise<void>
   readonly turns: CopyTurns
   readonly controller: ControllerRequests
   readonly calls: Pick<PeerCalls, 'call'>
@@ -44,8 +49,38 @@ export class RemoteSteps {
     this.#options = options
   }
 
-  /** @throws Refused */
-  async perform(step: RemoteStep, subject: StepSubject): Promise<void> {
+  /** Whether the controller does not know a log's revision: one that it knows is in the image after `catchUp`. @throws Refused */
+  async isLost(revision: number, { topic, index }: StepSubject): Promise<boolean> {
+    const { image, catchUp } = this.#options
+    await catchUp()
+    const current = image.topics.byId(topic.id)
+    return current !== undefined && revision > placementOf(current, index).revision
+  }
+
+  /**
+   * Asks every broker for its copies. Resolves with the one that has to continue, if the quorum is stranded and that
+   * copy is here. The image is then current, so `nextStep` can tell whether the placement has changed.
+   * @throws Refused
+   */
+  async survey({ topic, index }: StepSubject): Promise<SuccessorCopy | null> {
+    const { nodeId, image, isAlive, calls, catchUp } = this.#options
+    const [partition, placement] = [{ topicId: topic.id, index }, placementOf(topic, index)]
+    const brokers = [...image.brokers.keys()]
+    if (!brokers.every(isAlive)) return null
+    const responses = await Promise.all(brokers.map((id) => calls.call(id, peerCalls.logCopies, partition)))
+    const copies = responses.flatMap((response) => response.copies)
+    const copy = successorAmong(copies, placement.members, disownedOf(image, partition))
+    if (copy === null || brokerOf(copy.member) !== nodeId) return null
+    await catchUp()
+    return { copy, placement }
+  }
+
+  /** Performs a step that has no result. @throws Refused */
+  async perform(
+    step: Exclude<RemoteStep, { type: 'confirmRevision' | 'survey' }>,
+    subject: StepSubject,
+  ): Promise<void> {
+    if (step.type === 'joinPlacement') return await this.#joinPlacement(step.target, subject)
     if (step.type === 'finalizeLevel') return await this.#options.controller.finalizeLevel(subject.isDue)
     if (step.type === 'reportLost') return await this.#reportLost(step, subject)
     const { replica } = subject
@@ -58,6 +93,13 @@ export class RemoteSteps {
   /** Ends a change of voters that is not in the log yet. */
   cancel(replica: Replica): void {
     this.#options.turns.cancel(replica)
+  }
+
+  /** Places a member here. A move that is redirected keeps its members until it is finished, so the target stays. */
+  async #joinPlacement(target: readonly number[], { topic, index }: StepSubject): Promise<void> {
+    const { nodeId, controller } = this.#options
+    for (const replicas of [[...target, nodeId], target])
+      await controller.execute({ type: 'reassignPartition', topicId: topic.id, index, replicas })
   }
 
   /** Reports a lost member, by default to all other replicas, because the leader may be unknown, or there may be none. */

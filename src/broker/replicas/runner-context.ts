@@ -11,7 +11,6 @@ import type { LocalReplicas } from './local-replicas.ts'
 import type { PartitionOpener } from './partition-opener.ts'
 import type { RemoteSteps } from './remote-steps.ts'
 import type { ReplicaDirectories } from './replica-directories.ts'
-import type { StrandedQuorums } from './stranded-quorum.ts'
 
 /** What all runners of a broker share. */
 export interface RunnerContext {
@@ -24,14 +23,11 @@ export interface RunnerContext {
   readonly opener: PartitionOpener
   readonly directories: ReplicaDirectories
   readonly remote: RemoteSteps
-  readonly stranded: StrandedQuorums
   /** Cancelled when the broker stops. */
   readonly scope: TaskScope
   readonly listener: PartitionListener
   readonly isAlive: (broker: number) => boolean
   readonly leaders: Pick<Leaders, 'leaderOf' | 'of'>
-  /** See `Commands.catchUp`. */
-  readonly catchUp: () => Promise<void>
   /** Called when nothing of the partition is left on this broker. */
   readonly onGone: (partition: { readonly topicId: string; readonly index: number }) => void
   readonly onEvent: (event: BrokerEvent) => void

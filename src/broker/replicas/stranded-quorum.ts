@@ -4,13 +4,10 @@
  * sides of a move. The newest copy then continues alone, and the life cycle restores the placement.
  */
 import { brokerOf, incarnationMax, memberOf, memberOn } from '../../base/member.ts'
-import { targetOf } from '../../machines/cluster/reassignments.ts'
-import type { ClusterState, Placement } from '../../machines/cluster/state.ts'
-import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
 import { isVoter, type Membership } from '../../raft/membership.ts'
 import { voteResult } from '../../raft/quorum.ts'
-import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
-import type { ControllerRequests } from './remote-steps.ts'
+import type { PartitionId } from '../cluster/peer-calls.ts'
 
 /** The log of a placed member, a released member or an orphan, and its newest membership. */
 export interface LogCopy extends Membership {
@@ -29,49 +26,6 @@ export function withoutLog(member: number): LogCopy {
 
 /** The id under which a broker reports an orphan, because restored metadata may issue the orphan's own id again. */
 export const orphanOn = (broker: number): number => memberOf(broker, incarnationMax)
-
-export interface StrandedQuorumsOptions {
-  readonly nodeId: number
-  readonly image: Readonly<ClusterState>
-  readonly isAlive: (broker: number) => boolean
-  readonly calls: Pick<PeerCalls, 'call'>
-  readonly controller: ControllerRequests
-  readonly catchUp: () => Promise<void>
-}
-
-export class StrandedQuorums {
-  readonly #options: StrandedQuorumsOptions
-
-  constructor(options: StrandedQuorumsOptions) {
-    this.#options = options
-  }
-
-  /**
-   * Asks every broker for its copies. Resolves with the one that has to continue, if it is here and this broker is in
-   * the placement. A broker that has that copy and is not in the placement joins it, for the next attempt.
-   * @throws Refused
-   */
-  async ownSuccessor(partition: PartitionId, placementNow: () => Placement | null): Promise<LogCopy | null> {
-    const { nodeId, image, isAlive, calls, controller, catchUp } = this.#options
-    const [placement, brokers] = [placementNow(), [...image.brokers.keys()]]
-    if (placement === null || !brokers.every(isAlive)) return null
-    const responses = await Promise.all(brokers.map((id) => calls.call(id, peerCalls.logCopies, partition)))
-    const successor = successorAmong(
-      responses.flatMap(({ copies }) => copies),
-      placement.members,
-      disownedOf(image, partition),
-    )
-    if (successor === null || brokerOf(successor.member) !== nodeId) return null
-    await catchUp()
-    if (JSON.stringify(placementNow()) !== JSON.stringify(placement)) return null
-    if (memberOn(placement.members, nodeId) !== undefined) return successor
-    // A move that is redirected keeps its members until it is finished, so the target stays what it was.
-    const target = targetOf(placement).map(brokerOf)
-    for (const replicas of [[...target, nodeId], target])
-      await controller.execute({ type: 'reassignPartition', ...partition, replicas })
-    return null
-  }
-}
 
 /** Returns the copy from which a stranded quorum continues; null if it is not stranded. */
 export function successorAmong(
@@ -95,7 +49,7 @@ export function successorAmong(
   return absent.length === 0 || isWhole ? newest : null
 }
 
-function disownedOf({ brokers }: Readonly<ClusterState>, { topicId, index }: PartitionId): number[] {
+export function disownedOf({ brokers }: Readonly<ClusterState>, { topicId, index }: PartitionId): number[] {
   return [...brokers.values()].flatMap(({ id, disowned = [] }) =>
     disowned
       .filter((replica) => replica.topicId === topicId && replica.index === index)

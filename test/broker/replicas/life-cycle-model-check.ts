@@ -18,7 +18,14 @@ const statesMax = 5_000_000
 
 export function check(t: Test, { title, reaches = [], avoids = [], finds, ...scenario }: Check): void {
   t.test(title, async (t) => {
-    const model = new LifeCycleModel({ targets: [], moves: 0, losses: 0, elections: 0, ...scenario })
+    const model = new LifeCycleModel({
+      targets: [],
+      moves: 0,
+      losses: 0,
+      elections: 0,
+      restores: 0,
+      ...scenario,
+    })
     const { states, counterexample } = search(model, statesMax)
     t.equal(counterexample?.violation, finds, `${states} states`, { trace: counterexample?.trace })
     const seen = new Set<string>(model.seen)

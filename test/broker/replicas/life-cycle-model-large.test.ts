@@ -33,6 +33,17 @@ const checks: readonly Check[] = [
     losses: 1,
     avoids: operator,
   },
+  {
+    title: 'an only replica moves away and back, and any disks are restored',
+    ...{ founders: [1], targets: [[2], [1]], moves: 2, restores: 1 },
+    avoids: operator,
+  },
+  {
+    title: 'two replicas move to a third broker, and any disks are restored',
+    ...{ founders: [1, 2], targets: [[3]], moves: 1, restores: 1, isConnected: true },
+    reaches: ['retire', 'joinPlacement', 'continueFrom'],
+    avoids: operator,
+  },
 ]
 
 const longChecks: readonly Check[] = [

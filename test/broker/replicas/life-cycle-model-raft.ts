@@ -9,6 +9,7 @@ import { type Kind, type Transition, Violation } from './life-cycle-model-search
 import {
   describe,
   intactReplicas,
+  isIntact,
   type Log,
   leads,
   type Replica,
@@ -33,6 +34,19 @@ export class AbstractRaft {
     const hasLeader = leaders.some((leader) => this.isConfirmed(state, leader))
     for (const candidate of replicas) steps.push(...this.#elections(state, candidate, replicas, hasLeader))
     return steps
+  }
+
+  /** The broker of the leader that a quorum would confirm. */
+  leaderOf(state: State): number | undefined {
+    const leader = intactReplicas(state).find((one) => leads(one) && this.isConfirmed(state, one))
+    return leader && brokerOf(leader.member)
+  }
+
+  canElect(state: State): boolean {
+    const replicas = intactReplicas(state)
+    const wins = (one: Replica): boolean =>
+      this.#elections(state, one, replicas, false).some(({ kind }) => kind === 'due')
+    return this.leaderOf(state) !== undefined || replicas.some(wins)
   }
 
   /** Whether a quorum would confirm the leader. */
@@ -60,10 +74,16 @@ export class AbstractRaft {
   }
 
   /** See replica/force-voters.ts. */
-  dropLostVoter(state: State, replica: Replica, intact: readonly number[], kind: Kind): Transition<State> {
-    const { member, epoch, log } = replica
-    const membership = { voters: [member, ...intact], outgoing: [], revision: log.membership.revision }
-    const label = (): string => `${formatMember(member)} drops a lost voter`
+  forceVoters(
+    state: State,
+    replica: Replica,
+    intact: readonly number[],
+    revision: number,
+    kind: Kind,
+  ): Transition<State> {
+    const { member, epoch } = replica
+    const membership = { voters: [member, ...intact], outgoing: [], revision }
+    const label = (): string => `${formatMember(member)} forces ${describe(membership)}`
     return { ...this.#append(state, { ...replica, epoch: epoch + 1 }, membership, kind), label }
   }
 
@@ -140,9 +160,7 @@ export class AbstractRaft {
     if (role === 'standingIn' || (hasLeader && budget.elections === 0)) return []
     // A restart forgets the high watermark, after which any membership in the log lets its voters campaign.
     const mayCampaign = ({ members }: Log): boolean => this.#includes(members, member)
-    const mustCampaign =
-      mayCampaign(log) || (!state.committed.startsWith(log) && mayCampaign(log.before ?? log))
-    const isDue = !hasLeader && mustCampaign
+    const isDue = !hasLeader && mustCampaign(state, candidate, mayCampaign)
     if (!isDue && (budget.elections === 0 || !log.prefixes.some(mayCampaign))) return []
     const before = isDue ? state : { ...state, budget: { ...budget, elections: budget.elections - 1 } }
 
@@ -170,7 +188,7 @@ export class AbstractRaft {
   #find({ brokers }: State, member: number): Replica | undefined {
     const id = this.#idOf(member)
     for (const { replica } of brokers) {
-      if (replica === null || replica.role === 'damaged' || replica.role === 'lost') continue
+      if (replica === null || !isIntact(replica)) continue
       if (this.#idOf(replica.member) === id) return replica
     }
     return undefined
@@ -179,6 +197,15 @@ export class AbstractRaft {
   #includes(members: readonly number[], member: number): boolean {
     return members.some((one) => this.#idOf(one) === this.#idOf(member))
   }
+}
+
+/** Whether a replica campaigns by itself: as a voter, or while the mark that removes it may be uncommitted. */
+export function mustCampaign(
+  { committed }: State,
+  { member, log }: Replica,
+  isVoterOf = ({ members }: Log): boolean => members.includes(member),
+): boolean {
+  return isVoterOf(log) || (!committed.startsWith(log) && isVoterOf(log.before ?? log))
 }
 
 function withReplicas(state: State, changed: readonly Replica[]): State {

@@ -1,5 +1,6 @@
 /** The states of the model. They are immutable, and the parts that are compared most often are interned. */
 import { formatMember } from '../../../src/base/member.ts'
+import type { SuccessorCopy } from '../../../src/broker/replicas/next-step.ts'
 import { isJoint, type Membership, members } from '../../../src/raft/membership.ts'
 import type { Image, Request } from './life-cycle-model-controller.ts'
 
@@ -66,9 +67,29 @@ export class Log {
 export interface Replica {
   readonly member: number
   /** 'appending' and 'leading' both lead. The latter has committed its whole log. */
-  readonly role: 'following' | 'standingIn' | 'appending' | 'leading' | 'damaged' | 'lost'
+  readonly role: 'following' | 'standingIn' | 'appending' | 'leading' | 'damaged' | 'lost' | 'retired'
   readonly epoch: number
   readonly log: Log
+}
+
+export type ClosedLog = Pick<Replica, 'member' | 'log'>
+
+/** What matters only after a restore. Searches without restores leave it empty, which saves many states. */
+export interface Remains {
+  /** The logs in `partitions/` that are not open. */
+  readonly closed: readonly ClosedLog[]
+  readonly orphans: readonly ClosedLog[]
+  /** The highest incarnation that was deleted here; else -1. */
+  readonly released: number
+  readonly lostRevision: number
+  readonly successor: SuccessorCopy | null
+}
+
+export const noRemains: Remains = { closed: [], orphans: [], released: -1, lostRevision: -1, successor: null }
+
+function keyOfRemains({ closed, orphans, released, lostRevision, successor }: Remains): string {
+  const logs = [closed, orphans].map((list) => list.map(({ member, log }) => `${member} ${log.id}`))
+  return JSON.stringify([logs, released, lostRevision, successor])
 }
 
 interface BrokerParts {
@@ -78,6 +99,7 @@ interface BrokerParts {
   readonly replica: Replica | null
   /** The members with a directory here. */
   readonly stored: readonly number[]
+  readonly remains: Remains
 }
 
 /** Equal states of a broker are the same object. */
@@ -87,10 +109,15 @@ export class Broker implements BrokerParts {
   readonly backlog: readonly Image[]
   readonly replica: Replica | null
   readonly stored: readonly number[]
+  readonly remains: Remains
   readonly #known: Map<string, Broker>
 
   static empty(id: number, image: Image): Broker {
-    return new Broker(id, { image, backlog: [], replica: null, stored: [] }, new Map()).with({})
+    return new Broker(
+      id,
+      { image, backlog: [], replica: null, stored: [], remains: noRemains },
+      new Map(),
+    ).with({})
   }
 
   private constructor(
@@ -103,6 +130,7 @@ export class Broker implements BrokerParts {
     this.backlog = parts.backlog
     this.replica = parts.replica
     this.stored = parts.stored
+    this.remains = parts.remains
     this.#known = known
   }
 
@@ -112,13 +140,16 @@ export class Broker implements BrokerParts {
       backlog = this.backlog,
       replica = this.replica,
       stored = this.stored,
+      remains = this.remains,
     } = change
     let key = replica === null ? '' : `${replica.member} ${replica.role} ${replica.epoch} ${replica.log.id}`
     for (const member of stored) key += `,${member}`
     for (const { id } of [image, ...backlog]) key += `;${id}`
+    if (remains !== noRemains && keyOfRemains(remains) !== keyOfRemains(noRemains))
+      key += keyOfRemains(remains)
     const known = this.#known.get(key)
     if (known !== undefined) return known
-    const broker = new Broker(this.id, { image, backlog, replica, stored }, this.#known)
+    const broker = new Broker(this.id, { image, backlog, replica, stored, remains }, this.#known)
     this.#known.set(key, broker)
     return broker
   }
@@ -130,6 +161,8 @@ export interface Budget {
   readonly losses: number
   /** Elections although the leader works. The deposed one continues until it hears of its successor. */
   readonly elections: number
+  /** 0 or 1. See life-cycle-model-restores.ts. */
+  readonly restores: number
 }
 
 export interface State {
@@ -139,17 +172,21 @@ export interface State {
   readonly requests: readonly Request[]
   /** The members that have been reported as lost. A report may arrive at any later time. */
   readonly reported: readonly number[]
+  /** Whether a broker has asked the others for their copies since there last was a leader. */
+  readonly isSurveyed: boolean
   /** The faults that may still happen. */
   readonly budget: Budget
+  readonly isRestored: boolean
   /** For the properties alone: the longest log that was committed. */
   readonly committed: Log
-  /** For the properties alone: stand-ins vote, so the next leader may lack committed entries. */
+  /** For the properties alone: stand-ins or restored replicas vote, so the next leader may lack committed entries. */
   readonly isLossAccepted: boolean
   /** For the properties alone: the members whose files a fault has destroyed, and that have not caught up again. */
   readonly destroyed: readonly number[]
 }
 
-export const isIntact = ({ role }: Replica): boolean => role !== 'damaged' && role !== 'lost'
+export const isIntact = ({ role }: Replica): boolean =>
+  role !== 'damaged' && role !== 'lost' && role !== 'retired'
 export const leads = ({ role }: Replica): boolean => role === 'appending' || role === 'leading'
 
 export function intactReplicas({ brokers }: State): Replica[] {

@@ -35,3 +35,15 @@ check(t, {
   ...{ founders: [1, 2], targets: [[3]], moves: 2, without: 'revisions' },
   finds: 'a voter of the committed membership is deleted',
 })
+check(t, {
+  title: 'an only replica moves, and any disks are restored',
+  ...{ founders: [1], targets: [[2]], moves: 1, restores: 1 },
+  reaches: ['retire', 'confirmRevision', 'survey', 'joinPlacement', 'continueFrom', 'reportLost'],
+  avoids: operator,
+})
+// This is a limit that docs/internals/replicas.md names.
+check(t, {
+  title: 'a restored voter of two may continue alone while a newer copy does',
+  ...{ founders: [1, 2], targets: [[1]], moves: 1, restores: 1 },
+  finds: 'the committed log forks',
+})

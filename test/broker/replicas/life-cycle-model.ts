@@ -1,7 +1,8 @@
 /**
  * A model of one partition, for an exhaustive search. Every decision is the product's: `nextStep`, the controller and
  * the recovery plan. The model supplies what surrounds them: lagging images, delayed requests and reports, a failure
- * detector that errs, lost files, and Raft with joint consensus (life-cycle-model-raft.ts).
+ * detector that errs, lost files, restores (life-cycle-model-restores.ts), and Raft with joint consensus
+ * (life-cycle-model-raft.ts).
  *
  * Every path without faults must end, and only where the partition has settled. In the states that `needsOperator`
  * describes, and in no others, the model plays the operator.
@@ -16,6 +17,14 @@ import { haveSameMembers, isInForce, isJoint, isVoter } from '../../../src/raft/
 import { Image, type Request } from './life-cycle-model-controller.ts'
 import { isSettled, needsOperator, type Remedy, remedies } from './life-cycle-model-operator.ts'
 import { AbstractRaft } from './life-cycle-model-raft.ts'
+import {
+  continueFrom,
+  restoreFacts,
+  restores,
+  skippedEpochs,
+  survey,
+  withBroker,
+} from './life-cycle-model-restores.ts'
 import { type Kind, type System, type Transition, Violation } from './life-cycle-model-search.ts'
 import {
   Broker,
@@ -37,6 +46,8 @@ export interface Scenario extends Budget {
   readonly targets: readonly (readonly number[])[]
   /** The cluster starts at feature level 3, where any leader may still run the previous release. */
   readonly isUpgrade?: boolean
+  /** No broker ever takes another for offline. */
+  readonly isConnected?: boolean
   /** Without incarnations, Raft tells members apart by their brokers. Without revisions, a log stores none. */
   readonly without?: 'incarnations' | 'revisions'
 }
@@ -46,6 +57,9 @@ interface Decision {
   readonly kind: Kind
   readonly step: Step
 }
+
+/** What a broker believes about the others. */
+type Beliefs = Pick<Facts, 'reportedLost' | 'isAlive' | 'leader'> & { readonly isSurveyed: boolean }
 
 const everyoneAlive = (): boolean => true
 /** A healed cluster needs only a few revisions, and a recovery skips a thousand. */
@@ -61,12 +75,13 @@ export class LifeCycleModel implements System<State> {
   readonly #moves: readonly Request[]
   /** Equal steps are the same object, so that an image can remember its decision about one. */
   readonly #steps = new Map<string, Step>()
+  readonly #joins = new Map<string, Request>()
   readonly #numbers = new Map<string | Request, number>()
   /** By broker, and by the reports that it may know. */
   readonly #knownDecisions = new Map<Broker, Map<string, Decision[]>>()
 
   constructor(scenario: Scenario) {
-    const { founders, targets, isUpgrade = false, without, moves, losses, elections } = scenario
+    const { founders, targets, isUpgrade = false, without, moves, losses, elections, restores } = scenario
     const ids = sorted([...founders, ...targets.flat()])
     const image = Image.first(ids, founders, isUpgrade ? 3 : 4)
     this.#scenario = scenario
@@ -79,36 +94,30 @@ export class LifeCycleModel implements System<State> {
       const role = id === log.author ? 'leading' : 'following'
       return Broker.empty(id, image).with({ replica: { member: id, role, epoch: 1, log }, stored: [id] })
     })
-    const budget = { moves, losses, elections }
+    const budget = { moves, losses, elections, restores }
     this.initial = {
       controller: image,
       brokers,
       requests: [],
       reported: [],
+      isSurveyed: false,
       budget,
+      isRestored: false,
       committed: log,
       isLossAccepted: false,
       destroyed: [],
     }
   }
 
-  keyOf({
-    controller,
-    brokers,
-    requests,
-    reported,
-    budget,
-    committed,
-    isLossAccepted,
-    destroyed,
-  }: State): string {
+  keyOf(state: State): string {
+    const { controller, brokers, requests, reported, budget, committed, destroyed } = state
     const numbers = [
       controller.id,
       committed.id,
       budget.moves,
       budget.losses,
       budget.elections,
-      +isLossAccepted,
+      +state.isLossAccepted + 2 * +state.isSurveyed + 4 * +state.isRestored,
     ]
     for (const broker of brokers) numbers.push(broker.number)
     numbers.push(
@@ -122,13 +131,16 @@ export class LifeCycleModel implements System<State> {
   transitions(state: State): Transition<State>[] {
     if (state.controller.placement.revision > revisionsMax(this.#scenario.losses))
       throw new Violation('the partition is placed again and again')
-    const all = [...this.#controllerSteps(state), ...this.#raft.transitions(state)]
+    const all = [...this.#controllerSteps(state), ...this.#raft.transitions(state), ...this.#restores(state)]
     const stillReported = state.brokers.flatMap(({ replica }) =>
       replica !== null && !isIntact(replica) && state.reported.includes(replica.member)
         ? [replica.member]
         : [],
     )
-    const reports = `${state.reported}/${stillReported}`
+    const leader = this.#leaderOf(state)
+    if (leader !== undefined && state.isSurveyed)
+      all.push({ kind: 'due', label: () => 'the stalls end', to: { ...state, isSurveyed: false } })
+    const reports = `${state.reported}/${stillReported}/${leader}/${state.isSurveyed}/${state.isRestored && state.destroyed}`
     for (const broker of state.brokers) {
       const known = remember(this.#knownDecisions, broker, () => new Map<string, Decision[]>())
       all.push(...this.#imageSteps(state, broker), ...this.#faults(state, broker))
@@ -137,6 +149,20 @@ export class LifeCycleModel implements System<State> {
       all.push(...this.#previousReleaseSteps(state, broker))
     }
     return all.some(({ kind }) => kind === 'due') ? all : [...all, ...this.#atRest(state)]
+  }
+
+  /** Without restores, every broker takes some leader for granted, which lets it delete the most. */
+  #leaderOf(state: State): number | undefined {
+    return this.#scenario.restores === 0 ? 0 : this.#raft.leaderOf(state)
+  }
+
+  #restores(state: State): Transition<State>[] {
+    return (state.budget.restores > 0 ? restores(state, this.initial) : []).map(({ label, to }) => {
+      let started: Pick<Transition<State>, 'to' | 'violation'> = { to }
+      for (const broker of to.brokers)
+        if (started.violation === undefined) started = this.#settleFiles(started.to, broker, true)
+      return { kind: 'fault', label: () => label, ...started }
+    })
   }
 
   #atRest(state: State): Transition<State>[] {
@@ -216,34 +242,58 @@ export class LifeCycleModel implements System<State> {
   }
 
   /** Performs the steps for the broker's files, with the assertions of partition-runner.ts. */
-  #settleFiles(state: State, first: Broker): Pick<Transition<State>, 'to' | 'violation'> {
+  #settleFiles(state: State, first: Broker, isStarting = false): Pick<Transition<State>, 'to' | 'violation'> {
+    const leader = isStarting ? undefined : this.#leaderOf(state)
+    const hasRemains = this.#scenario.restores > 0
     let broker = first
     let violation: string | undefined
     for (let steps = 0; ; steps++) {
       if (steps === 10) throw new Violation('the steps for the files do not end')
-      const { replica, stored, image } = broker
-      const step = nextStep(this.#facts(broker, [], everyoneAlive))
-      this.seen.add(step.type)
-      if (step.type === 'open') {
+      const { replica, stored, image, remains } = broker
+      const step = nextStep(
+        this.#facts(broker, { reportedLost: [], isAlive: everyoneAlive, leader, isSurveyed: false }),
+      )
+      if (step.type === 'open' || step.type === 'retire') {
         const { member } = step
-        // Only the previous release opens a replica of incarnation 0 after the start.
-        const role = incarnationOf(member) === 0 && image.hasIncarnations ? 'lost' : 'following'
+        const kept = remains.closed.find((one) => one.member === member)
+        // Only the previous release opens an empty replica of incarnation 0 after the start.
+        const isEarlierCopy = kept === undefined && incarnationOf(member) === 0 && image.hasIncarnations
+        const role = step.type === 'retire' ? 'retired' : isEarlierCopy ? 'lost' : 'following'
+        if (role === 'retired' && !state.isRestored)
+          violation ??= 'a member is retired, although nothing was restored'
+        if (step.type === 'open' && kept === undefined && incarnationOf(member) <= remains.released)
+          violation ??= 'a deleted member starts empty'
         broker = broker.with({
-          replica: { member, role, epoch: 0, log: this.#empty },
+          replica: {
+            member,
+            role,
+            epoch: kept === undefined ? 0 : skippedEpochs,
+            log: kept?.log ?? this.#empty,
+          },
           stored: sorted([...stored, member]),
+          remains: { ...remains, closed: remains.closed.filter((one) => one !== kept) },
         })
       } else if (step.type === 'setAside')
         broker = broker.with({ replica: { ...(replica as Replica), role: 'lost' } })
       else if (step.type === 'close') {
         violation ??= checkClose(state, broker)
-        broker = broker.with({ replica: null })
+        const isKept = hasRemains && replica !== null && isIntact(replica)
+        const closed = isKept
+          ? [...remains.closed, { member: replica.member, log: replica.log }]
+          : remains.closed
+        broker = broker.with({ replica: null, remains: { ...remains, closed } })
       } else if (step.type === 'delete') {
-        violation ??= checkDelete(state, broker, step.member)
-        broker = broker.with({ stored: stored.filter((member) => member !== step.member) })
+        violation ??= checkDelete(state, broker, step.member, this.#raft.leaderOf(state))
+        const closed = remains.closed.filter(({ member }) => member !== step.member)
+        const released = hasRemains ? Math.max(remains.released, incarnationOf(step.member)) : -1
+        broker = broker.with({
+          stored: stored.filter((member) => member !== step.member),
+          remains: { ...remains, closed, released },
+        })
       } else break
+      this.seen.add(step.type)
     }
-    const brokers = state.brokers.map((one) => (one.id === broker.id ? skipIrrelevant(broker) : one))
-    return { to: { ...state, brokers }, violation }
+    return { to: withBroker(state, skipIrrelevant(broker)), violation }
   }
 
   /**
@@ -252,24 +302,27 @@ export class LifeCycleModel implements System<State> {
    */
   #decisions(state: State, broker: Broker, stillReported: readonly number[]): Decision[] {
     const steps = new Map<string, Decision>()
-    const consider = (kind: Kind, facts: Facts): void => {
-      const step = nextStep(facts)
+    const [leader, isSurveyed] = [this.#leaderOf(state), state.isSurveyed]
+    // A retired member is reported only to the leader.
+    const isTold = (member: number): boolean =>
+      !state.isRestored || state.destroyed.includes(member) || leader === broker.id
+    const consider = (kind: Kind, reports: readonly number[], isAlive: Facts['isAlive']): void => {
+      const reportedLost = reports.filter(isTold)
+      const step = nextStep(this.#facts(broker, { reportedLost, isAlive, leader, isSurveyed }))
       const key = JSON.stringify(step)
       if (step.type !== 'wait' && !steps.has(key))
         steps.set(key, { kind, step: remember(this.#steps, key, () => step) })
     }
-    consider('due', this.#facts(broker, stillReported, everyoneAlive))
+    const others = state.brokers.map(({ id }) => id).filter((id) => id !== broker.id)
+    consider('due', stillReported, everyoneAlive)
     for (const reported of subsetsOf(state.reported)) {
-      for (const offline of subsetsOf(state.brokers.map(({ id }) => id).filter((id) => id !== broker.id)))
-        consider(
-          'possible',
-          this.#facts(broker, reported, (id) => !offline.includes(id)),
-        )
+      for (const offline of subsetsOf(this.#scenario.isConnected === true ? [] : others))
+        consider('possible', reported, (id) => !offline.includes(id))
     }
     return [...steps.values()]
   }
 
-  #facts(broker: Broker, reportedLost: readonly number[], isAlive: Facts['isAlive']): Facts {
+  #facts(broker: Broker, { isSurveyed, ...beliefs }: Beliefs): Facts {
     const { placement, hasIncarnations } = broker.image
     const replica = broker.replica && this.#localReplica(broker.replica, broker.image)
     return {
@@ -277,14 +330,14 @@ export class LifeCycleModel implements System<State> {
       placement,
       stored: broker.stored,
       replica,
-      reportedLost,
-      isAlive,
       hasIncarnations,
+      ...beliefs,
+      ...restoreFacts(broker, isSurveyed),
     }
   }
 
   #localReplica({ member, role, log }: Replica, { placement }: Image): LocalReplica {
-    if (role === 'damaged' || role === 'lost') return { state: role, member }
+    if (role === 'damaged' || role === 'lost' || role === 'retired') return { state: role, member }
     const isReady = role === 'leading' || (role === 'appending' && log.before?.epoch === log.epoch)
     const state = role === 'standingIn' ? role : isReady ? 'leading' : 'following'
     let { membership } = log
@@ -313,7 +366,43 @@ export class LifeCycleModel implements System<State> {
         return action(() => `reports ${formatMember(step.member)} as lost`, { ...state, reported })
       }
       case 'dropLostVoter':
-        return [this.#raft.dropLostVoter(state, replica, step.intact, kind)]
+        return [this.#raft.forceVoters(state, replica, step.intact, step.membership.revision, kind)]
+      case 'confirmRevision': {
+        if (broker.backlog.length > 0) return []
+        if (!state.isRestored) throw new Violation('a revision is lost, although nothing was restored')
+        const changed = broker.with({ remains: { ...broker.remains, lostRevision: step.revision } })
+        return action(() => `finds revision ${step.revision} lost`, withBroker(state, changed))
+      }
+      case 'survey': {
+        const to = survey(state, broker)
+        return this.keyOf(to) === this.keyOf(state) ? [] : action(() => 'surveys the copies', to)
+      }
+      case 'joinPlacement': {
+        const move = (before: State, replicas: readonly number[]): State =>
+          decide(
+            before,
+            remember(this.#joins, `${replicas}`, () => ({ type: 'reassign', replicas })),
+          )
+        const asked = withBroker(state, broker.with({ remains: { ...broker.remains, successor: null } }))
+        // It has caught up with the controller just before.
+        if (broker.backlog.length > 0) return []
+        return action(
+          () => 'joins the placement',
+          move(move(asked, [...step.target, broker.id]), step.target),
+        )
+      }
+      case 'continueFrom': {
+        const start = continueFrom(state, broker, step, this.#raft.canElect(state))
+        const before = withBroker(state, start.broker)
+        const forced = this.#raft.forceVoters(
+          before,
+          start.broker.replica as Replica,
+          [],
+          step.revision,
+          kind,
+        )
+        return [{ ...forced, violation: start.violation ?? forced.violation }]
+      }
       case 'changeVoters': {
         const isStored = this.#scenario.without !== 'revisions'
         const revision = isStored ? step.revision : 0
@@ -332,8 +421,10 @@ export class LifeCycleModel implements System<State> {
         return action(() => `sends '${step.type}' for ${subject()}`, { ...state, requests })
       }
       default:
-        // An operator has changed the files or the image.
-        return [{ kind, label: () => `broker ${broker.id} restarts`, ...this.#settleFiles(state, broker) }]
+        // An operator has changed the files or the image, or the partition has a leader again.
+        return [
+          { kind, label: () => `broker ${broker.id} settles its files`, ...this.#settleFiles(state, broker) },
+        ]
     }
   }
 
@@ -369,25 +460,32 @@ function decide(state: State, request: Request): State {
 /** A broker without files cannot tell apart the images that place nothing on it. */
 function skipIrrelevant(broker: Broker): Broker {
   const [image, ...backlog] = broker.backlog
-  if (image === undefined || broker.stored.length > 0) return broker
+  if (image === undefined || broker.stored.length + broker.remains.orphans.length > 0) return broker
   const isPlaced = image.placement.members.some((member) => brokerOf(member) === broker.id)
   return isPlaced ? broker : skipIrrelevant(broker.with({ image, backlog }))
 }
 
-function checkClose({ committed }: State, { replica, image }: Broker): string | undefined {
+function checkClose({ committed, isRestored }: State, { replica, image }: Broker): string | undefined {
   const { member, log } = replica as Replica
   const { revision } = image.placement
   const areVotersFinal = committed.startsWith(log) && !isJoint(log.membership)
   const isNeeded = areVotersFinal && log.membership.revision >= revision && isVoter(log.membership, member)
-  return revision > 0 && isNeeded
-    ? 'the runner asserts that a released member is no voter of its placement'
-    : undefined
+  // Restored metadata may issue a revision again, with different members.
+  return revision > 0 && isNeeded && !isRestored ? 'a voter of the final membership is closed' : undefined
 }
 
-function checkDelete({ committed, destroyed }: State, broker: Broker, member: number): string | undefined {
+function checkDelete(
+  { committed, destroyed, isRestored }: State,
+  broker: Broker,
+  member: number,
+  leader: number | undefined,
+): string | undefined {
   const { members, revision } = broker.image.placement
   if (broker.replica?.member === member || members.includes(member) || incarnationOf(member) > revision)
     return 'the runner asserts that a deleted member is closed, was placed, and has been released'
+  // A restored log may still name a released voter. Its files may be the last copy until a quorum does without it.
+  if (isRestored)
+    return leader === undefined ? 'a copy is deleted while the partition has no leader' : undefined
   const isVoting = committed.members.includes(member) && !destroyed.includes(member)
   return isVoting ? 'a voter of the committed membership is deleted' : undefined
 }

@@ -4,10 +4,13 @@ import { brokerOf, memberOf } from '../../../src/base/member.ts'
 import {
   type Facts,
   nextStep,
+  noStall,
   type OpenReplica,
+  type Stall,
   type Step,
   type UnusableReplica,
 } from '../../../src/broker/replicas/next-step.ts'
+import { type LogCopy, orphanOn, withoutLog } from '../../../src/broker/replicas/stranded-quorum.ts'
 import type { Placement } from '../../../src/machines/cluster/state.ts'
 
 function member(name: string): number {
@@ -67,9 +70,25 @@ const settled: Facts = {
   reportedLost: [],
   isAlive: () => true,
   hasIncarnations: true,
+  leader: 2,
+  hasOrphan: false,
+  isRetired: () => false,
+  lostRevision: -1,
+  stall: noStall,
 }
 const move = moving('1 2 3', '1 2 4', '1 2 4.1 3', 1)
 const cancelled = moving('1 2 3', '1 2 3', '1 2 3 4.1', 2)
+
+const poll: Step = { type: 'wait', isPolling: true }
+const survey: Step = { type: 'survey' }
+const stalled = (stall: Partial<Stall>): Stall => ({ ...noStall, ...stall })
+const ahead = { replica: leading('1 2 4.1', 1) }
+const suspect = { leader: undefined, hasOrphan: true }
+const orphan: LogCopy = { ...withoutLog(orphanOn(1)), lastEpoch: 3, endPosition: 9, revision: 2 }
+const found = (placement: Placement, copy = orphan) => ({
+  ...suspect,
+  stall: stalled({ successor: { copy, placement } }),
+})
 
 /** A rule, the facts that differ from `settled`, and the step. */
 type Row = readonly [string, Partial<Facts>, Step]
@@ -153,7 +172,7 @@ const tables: Record<string, readonly Row[]> = {
     ],
     ['not when one set lacks it', { replica: following('1 2 to 2 3'), reportedLost: [2, 3] }, wait],
     ['not as a stand-in', { replica: { ...following('1 2'), state: 'standingIn' }, reportedLost: [2] }, wait],
-    ['not on the word of an older image', { placement: placed('1 2'), replica: following('1 3.1', 1) }, wait],
+    ['not on the word of an older image', { placement: placed('1 2'), replica: following('1 3.1', 1) }, poll],
   ],
   moves: [
     ['a settled leader waits', { replica: leading('1 2 3') }, wait],
@@ -162,7 +181,7 @@ const tables: Record<string, readonly Row[]> = {
       { placement: move, replica: leading('1 2 3') },
       change('1 2 4.1', 1),
     ],
-    ['but no lower one', { placement: move, replica: leading('1 2 3', 2) }, wait],
+    ['but no lower one', { placement: move, replica: leading('1 2 3', 2) }, poll],
     ['a joint membership ends first', { placement: move, replica: leading('1 2 3 to 1 2 4.1', 1) }, wait],
     [
       'the new voters are committed first',
@@ -194,6 +213,65 @@ const tables: Record<string, readonly Row[]> = {
       'and a move continues without it',
       { placement: moving('1 2 3', '1 3 4', '1 3 4.1 2', 1), replica: leading('1 2'), isAlive: offline(3) },
       change('1 4.1', 1),
+    ],
+  ],
+  restores: [
+    ['a log that is ahead of the image waits for it', ahead, poll],
+    [
+      'and then asks the controller',
+      { ...ahead, stall: stalled({ pauses: 1 }) },
+      { type: 'confirmRevision', revision: 1 },
+    ],
+    ['a lost revision returns to the placement', { ...ahead, lostRevision: 1 }, replace('3')],
+    [
+      'a deleted member is not opened again',
+      { replica: null, isRetired: () => true },
+      { type: 'retire', member: 1 },
+    ],
+    [
+      'it is reported to the leader alone',
+      { replica: unusable('retired') },
+      { type: 'reportLost', member: 1, onlyTo: 2 },
+    ],
+    ['and to nobody without one', { replica: unusable('retired'), leader: undefined }, poll],
+    [
+      'released files stay without a leader',
+      { placement: placed('2 3', 1), replica: null, leader: undefined },
+      poll,
+    ],
+    ['an ordinary election is not polled', { leader: undefined }, wait],
+    ['nor is an orphan of a partition with a leader', { hasOrphan: true }, wait],
+    ['a sign of a restore leads to a survey', { ...suspect, stall: stalled({ pauses: 6 }) }, survey],
+    [
+      'so does the survey of another broker',
+      { leader: undefined, stall: stalled({ pauses: 6, isSurveyed: true }) },
+      survey,
+    ],
+    [
+      'a lost replica is reported between surveys',
+      { ...suspect, replica: unusable('lost') },
+      { type: 'reportLost', member: 1 },
+    ],
+    [
+      'a member that has left the voters is a sign of a restore',
+      { leader: undefined, placement: moving('1', '2', '2.1 1', 1), replica: following('2.1', 1) },
+      poll,
+    ],
+    ['a long stall is reported', { ...suspect, stall: stalled({ pauses: 30 }) }, { type: 'reportStall' }],
+    ['but only once', { ...suspect, stall: stalled({ pauses: 30, isReported: true }) }, survey],
+    [
+      'the newest copy continues',
+      found(placed('1 2 3')),
+      { type: 'continueFrom', member: 1, copy: orphan, revision: 2 },
+    ],
+    ['not for an earlier placement', found(placed('1 2')), poll],
+    ['not once there is a leader', { ...found(placed('1 2 3')), leader: 2 }, wait],
+    ['not when its files are gone', found(placed('1 2 3'), { ...orphan, member: member('1.1') }), poll],
+    ['not on a failed disk', { ...found(placed('1 2 3')), replica: unusable('failed') }, poll],
+    [
+      'a broker without a member joins first',
+      { ...found(placed('2 3')), placement: placed('2 3'), stored: [], replica: null },
+      { type: 'joinPlacement', target: [2, 3] },
     ],
   ],
   'below feature level 4': [

@@ -30,7 +30,7 @@ const withoutIncarnations = [
   edit('machines/cluster/reassignments', '?? memberOf(id, revision)', '?? id'),
   edit('broker/replicas/next-step', 'incarnationOf(member) <= revision', 'false'),
   edit('broker/replicas/local-replicas', 'incarnationOf(options.member) > 0 ||', 'true ||'),
-  edit('broker/replicas/partition-files', 'isRetired(member) {', 'isRetired(member) { return false;'),
+  edit('broker/replicas/next-step', 'isRetired(placed)', 'false'),
 ]
 
 export const partialCopyBugs: readonly Bug[] = [
