@@ -49,9 +49,10 @@ function dueMsOf({ deliverAt, delayMs }: DelayOptions, now: number): number {
   if (deliverAt === undefined) {
     if (typeof delayMs !== 'number')
       throw new InvalidArgument(`delayMs must be a number of milliseconds, not ${describeValue(delayMs)}`)
-    if (delayMs >= 0 && now + delayMs <= deliverAtMaxMs) return now + delayMs
+    // A negative delay is due at once, because `target - Date.now()` becomes one when the target has just passed.
+    if (Number.isFinite(delayMs) && now + delayMs <= deliverAtMaxMs) return now + Math.max(0, delayMs)
     throw new InvalidArgument(
-      `delayMs must be 0 or more milliseconds, and end by the year 9999, not ${describeValue(delayMs)}`,
+      `delayMs must be a number of milliseconds, and end by the year 9999, not ${describeValue(delayMs)}`,
     )
   }
   if (delayMs !== undefined) throw new InvalidArgument('a record may have deliverAt or delayMs, but not both')

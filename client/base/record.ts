@@ -26,11 +26,11 @@ export interface ProducerRecord {
   /** Milliseconds since 1970. Defaults to the present time. */
   readonly timestamp?: number | undefined
   /**
-   * A Date, or milliseconds since 1970. Share groups get the record no earlier; other consumers get it at once. It must
-   * be within the topic's retention, and needs lograft brokers.
+   * A Date, or milliseconds since 1970. Share groups get the record no earlier; other consumers get it at once. It needs
+   * lograft brokers and, unless the topic is a declared queue, must be within its retention.
    */
   readonly deliverAt?: Date | number | undefined
-  /** Sets `deliverAt` to this long after the present time, by the client's clock. */
+  /** Sets `deliverAt` to this long after the present time, by the client's clock. A negative delay counts as 0. */
   readonly delayMs?: number | undefined
 }
 
@@ -80,7 +80,29 @@ const recordFields = [
  * does not exist
  */
 export function checkRecordFields(record: ProducerRecord): void {
+  refuseJobOptions(record)
   checkOptions('record', record, recordFields)
+}
+
+/** The options that other queues have for a job, each with what to do here. */
+const jobOptions = {
+  jobId: 'jobs have no ids and are not deduplicated, so make the handler idempotent',
+  deduplication: 'jobs are not deduplicated, so make the handler idempotent',
+  attempts: 'it is an option of the whole queue, in admin.createQueue',
+  backoff: 'the whole queue has one, the option backoffMs of admin.createQueue',
+  priority: 'use one queue for each priority',
+  lifo: 'the oldest job is delivered first',
+  repeat: 'let the handler send the next job with deliverAt',
+}
+
+/** Unlike `checkRecordFields`, this is cheap enough for every record. @throws InvalidArgument */
+function refuseJobOptions(record: object): void {
+  const given = record as Record<string, unknown>
+  const { jobId, deduplication, attempts, backoff, priority, lifo, repeat } = given
+  if ((jobId ?? deduplication ?? attempts ?? backoff ?? priority ?? lifo ?? repeat) === undefined) return
+  for (const [name, advice] of Object.entries(jobOptions))
+    if (given[name] !== undefined)
+      throw new InvalidArgument(`record: there is no option '${name}'; ${advice}`)
 }
 
 const noHeaders: readonly RecordHeader[] = []
@@ -93,6 +115,7 @@ export function toRecordContent(
 ): RecordContent {
   checkTopic(record.topic)
   checkDelaySpelling(record)
+  refuseJobOptions(record)
   if (record.partition !== undefined) checkPartition(record.partition)
   const timestamp = record.timestamp ?? now
   if (!Number.isSafeInteger(timestamp))

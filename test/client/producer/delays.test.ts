@@ -52,7 +52,7 @@ t.test('invalid options are refused with their cause', async (t) => {
   const { producer } = await fixture(t)
   const cases: [object, RegExp][] = [
     [{ delayMs: 1, deliverAt: 1 }, /not both/],
-    ...[-1, Number.NaN, Infinity, '10m', null].map((delayMs): [object, RegExp] => [
+    ...[-Infinity, Number.NaN, Infinity, '10m', null].map((delayMs): [object, RegExp] => [
       { delayMs },
       /^delayMs must/,
     ]),
@@ -80,6 +80,25 @@ t.test('a misspelled delay is refused in any record, unlike other unknown fields
     await t.rejects(send({ id: 1, [field]: hour }), /did you mean 'delayMs'/)
   for (const field of ['deliverat', 'deliver_at', 'deliverAtMs'])
     await t.rejects(send({ [field]: Date.now() }), /did you mean 'deliverAt'/)
+})
+
+t.test('a delay that has just passed is due at once', async (t) => {
+  const { client } = await start(t)
+  const before = Date.now()
+  await client.producer().send({ topic, value: 'a', delayMs: -3 })
+  for await (const { headers } of client.consumer({ topics: [topic], from: 'beginning', stopAtEnd: true }))
+    t.ok(Number(headers[0]?.value) >= before && Number(headers[0]?.value) <= Date.now())
+})
+
+t.test("other queues' options for a job are refused in any record", async (t) => {
+  const { client } = await start(t)
+  const producer = client.producer()
+  await producer.send({ topic, value: 'a' })
+  for (const option of ['jobId', 'attempts', 'priority', 'backoff'])
+    await t.rejects(
+      producer.send({ topic, value: 'a', [option]: 0 }),
+      new RegExp(`no option '${option}'; \\w`),
+    )
 })
 
 t.test('a delay beyond retention fails alone, and the other records keep their order', async (t) => {
