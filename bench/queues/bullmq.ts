@@ -73,21 +73,22 @@ async function createQueue(name: string, port: number): Promise<JobQueue> {
   const connection = { host, port }
   const queue = new library.Queue(name, { connection, defaultJobOptions: { removeOnComplete: true } })
   await queue.waitUntilReady()
-  let worker: Worker | undefined
+  const workers: Worker[] = []
   return {
     add: (job) => queue.add('job', job, optionsOf(job)),
     addBulk: (jobs) => queue.addBulk(jobs.map((data) => ({ name: 'job', data, opts: optionsOf(data) }))),
     startWorker(concurrency, listener) {
-      worker = new library.Worker(name, async ({ data }) => listener.started(data), {
+      const worker = new library.Worker(name, async ({ data }) => listener.started(data), {
         connection,
         concurrency,
       })
         .on('completed', ({ data }) => listener.confirmed(data))
         .on('error', (error) => listener.failed(error))
+      workers.push(worker)
     },
     countUnfinished: () => queue.getJobCountByTypes('waiting', 'delayed', 'active'),
     async close() {
-      await worker?.close()
+      await Promise.all(workers.map((worker) => worker.close()))
       await queue.close()
     },
   }

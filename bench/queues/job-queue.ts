@@ -10,8 +10,8 @@ export interface Job {
 }
 
 export interface WorkerListener {
-  /** The handler. */
-  started(job: Job): void
+  /** The handler. It ends with its promise, if it returns one. */
+  started(job: Job): void | Promise<void>
   /** The server has confirmed the completion. */
   confirmed(job: Job): void
   failed(error: unknown): void
@@ -20,6 +20,7 @@ export interface WorkerListener {
 export interface JobQueue {
   add(job: Job): Promise<unknown>
   addBulk(jobs: readonly Job[]): Promise<unknown>
+  /** Each call starts a further worker, with connections of its own. */
   startWorker(concurrency: number, listener: WorkerListener): void
   /** Asks the server. */
   countUnfinished(): Promise<number>
@@ -28,7 +29,8 @@ export interface JobQueue {
 
 export interface QueueServer extends AsyncDisposable {
   readonly pids: readonly number[]
-  createQueue(name: string): Promise<JobQueue>
+  /** @param partitions for products that have them; 1 by default */
+  createQueue(name: string, partitions?: number): Promise<JobQueue>
 }
 
 export interface QueueProduct extends Contestant {

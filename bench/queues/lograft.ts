@@ -1,5 +1,7 @@
-/** A queue in lograft: a topic with one partition and a share group, with default settings. */
+/** A queue in lograft: a topic and a share group, with default settings. */
+
 import { Client, type ProducerRecord } from '../../client/client.ts'
+import { sumOf } from '../../src/base/sum.ts'
 import { deliverAtHeader } from '../../src/records/deliver-at.ts'
 import type { Options } from '../benchmark.ts'
 import { type Cluster, quietLogger, startLograft } from '../clusters.ts'
@@ -18,16 +20,21 @@ export const lograftOf = (options: Options, delay?: Delay): QueueProduct => ({
 
 export const serverOf = (cluster: Cluster, delay = byOption): QueueServer => ({
   pids: cluster.pids,
-  createQueue: (name) => createQueue(cluster, name, delay),
+  createQueue: (name, partitions = 1) => createQueue(cluster, name, partitions, delay),
   [Symbol.asyncDispose]: () => cluster.close(),
 })
 
 const jobIn = ({ value }: { value: Buffer | null }) => JSON.parse(String(value)) as Job
 
-async function createQueue({ bootstrap, pids }: Cluster, topic: string, delay: Delay): Promise<JobQueue> {
+async function createQueue(
+  { bootstrap, pids }: Cluster,
+  topic: string,
+  partitions: number,
+  delay: Delay,
+): Promise<JobQueue> {
   const client = new Client({ bootstrap, logger: quietLogger })
   const [admin, producer] = [client.admin(), client.producer()]
-  await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: pids.length }])
+  await admin.createTopics([{ name: topic, partitions, replicationFactor: pids.length }])
   const recordOf = (job: Job) => ({
     topic,
     value: JSON.stringify(job),
@@ -52,7 +59,7 @@ async function createQueue({ bootstrap, pids }: Cluster, topic: string, delay: D
         .catch((error: unknown) => listener.failed(error))
     },
     countUnfinished: async () =>
-      (await admin.groupOffsets(await admin.describeGroup(topic)))[0]?.lag ?? Number.NaN,
+      sumOf(await admin.groupOffsets(await admin.describeGroup(topic)), ({ lag }) => lag),
     close: () => client.close(),
   }
 }

@@ -21,6 +21,7 @@ import {
   holdBacklog,
   holdWaiting,
   million,
+  shareSlowJobs,
 } from './workloads.ts'
 
 type Measure = (options: Options, scale: number) => Promise<Samples>
@@ -56,6 +57,11 @@ export const queues: Benchmark<Scenario & { readonly measure: Measure }> = {
   scenarios: [
     { name: 'backlog', title: 'draining a backlog', measure: sideBySide(drainBacklog) },
     { name: 'live', title: 'added one by one while they run', measure: sideBySide(addOneByOne) },
+    {
+      name: 'workers',
+      title: 'three partitions, three workers, handlers of 50 ms',
+      measure: sideBySide(shareSlowJobs),
+    },
     { name: 'due', title: 'delayed, due in order', measure: sideBySide(becomeDueInOrder) },
     {
       name: 'shuffled',

@@ -1,4 +1,5 @@
 /** One turn of each scenario. `scale` is 1, or a small fraction with `--quick`. */
+import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { percentile } from '../../test/nemesis/downtime.ts'
 import { randomFor } from '../../test/support/random.ts'
@@ -6,11 +7,12 @@ import type { Sample } from '../benchmark.ts'
 import { type Cluster, leadersOf } from '../clusters.ts'
 import { megabytesOf, megabytesReadBy, untilSettled, withUsage } from '../usage.ts'
 import { Application, concurrency, repeat } from './application.ts'
-import type { QueueProduct, QueueServer } from './job-queue.ts'
+import type { QueueProduct, QueueServer, WorkerListener } from './job-queue.ts'
 import type { Report } from './ledger.ts'
 import { serverOf } from './lograft.ts'
 
 const readyJobs = 20_000
+const slowJobs = 3000
 /** One becomes due in each millisecond. */
 const dueJobs = 2000
 export const million = 1_000_000
@@ -26,6 +28,32 @@ export async function addOneByOne(server: QueueServer, scale: number): Promise<S
   await using application = await Application.start(server)
   await repeat(readyJobs * scale, concurrency, () => application.queue.add(application.ledger.job()))
   return { 'jobs/s': (await application.finish()).jobsPerSecond }
+}
+
+/**
+ * Three workers on three partitions, with handlers that wait. The jobs are added in one bulk, which a producer
+ * puts into few partitions, so the rate depends on whether every worker gets jobs all the same.
+ */
+export async function shareSlowJobs(server: QueueServer, scale: number): Promise<Sample> {
+  const [workers, handlers, handlerMs] = [3, 10, 50]
+  await using application = new Application(await server.createQueue(randomUUID(), workers))
+  const { ledger, queue } = application
+  const listener: WorkerListener = {
+    started(job) {
+      ledger.started(job)
+      return sleep(handlerMs)
+    },
+    confirmed: (job) => ledger.confirmed(job),
+    failed: (error) => ledger.failed(error),
+  }
+  for (let n = 0; n < workers; n++) queue.startWorker(handlers, listener)
+  await application.runReady(1)
+  await application.addInBulk(slowJobs * scale, () => ledger.job(), slowJobs)
+  const { jobsPerSecond } = await application.finish()
+  return {
+    'jobs/s': jobsPerSecond,
+    'handlers busy, %': (jobsPerSecond * handlerMs) / (10 * workers * handlers),
+  }
 }
 
 const latenessOf = ({ latenessMs }: Report): Sample => ({
