@@ -50,6 +50,7 @@ export type { DiscardedHistory, DiscardHistoriesOptions } from './admin/admin-di
 export type { FeatureDescription, UpdateFeaturesOptions } from './admin/admin-features.ts'
 export type { GroupOffset, OffsetReset, ResetOptions } from './admin/admin-groups.ts'
 export type { ElectionType } from './admin/admin-leaders.ts'
+export type { CreatedQueue, QueueOptions } from './admin/admin-queues.ts'
 export type { PartitionQuorum, QuorumDescription, QuorumReplica } from './admin/admin-quorum.ts'
 export type { EntityQuotas, QuotaChanges, QuotaEntity } from './admin/admin-quotas.ts'
 export type { OngoingReassignment, Reassignment } from './admin/admin-reassignments.ts'

@@ -45,6 +45,11 @@ export function findFeatureLevel(features: readonly FeatureDescription[]): Featu
   return features.find(({ name }) => name === levelFeatureName)
 }
 
+/** The cluster's feature level; 0 for brokers other than lograft's. */
+export async function featureLevelOf(cluster: Cluster): Promise<number> {
+  return findFeatureLevel(await describeFeatures(cluster))?.level ?? 0
+}
+
 export function updateFeatures(
   cluster: Cluster,
   levels: Readonly<Record<string, number>>,

@@ -70,8 +70,8 @@ export interface RetentionOutlook {
   /** How long until the oldest segment is deleted, if nothing is appended to it; null: not by time, or it is held back. */
   readonly nextDeletionInMs: number | null
   /**
-   * Why the oldest records stay beyond their limit: 'open transaction', 'high watermark', 'clocks', 'newer records' or
-   * 'check interval'; null if they do not.
+   * Why the oldest records stay beyond their limit: 'open transaction', 'high watermark', 'clocks', 'newer records',
+   * 'unfinished jobs' or 'check interval'; null if they do not.
    */
   readonly heldBy: string | null
   /** For how long the oldest record has outlived retention.ms plus a tenth, or plus five seconds. */

@@ -32,6 +32,7 @@ import * as features from './admin-features.ts'
 import * as groups from './admin-groups.ts'
 import { type ElectionType, electLeaders, transferLeadership } from './admin-leaders.ts'
 import { type LogDir, logDirsOf } from './admin-log-dirs.ts'
+import { type CreatedQueue, createQueue, type QueueOptions } from './admin-queues.ts'
 import {
   describeQuorum,
   describeQuorums,
@@ -101,6 +102,15 @@ export class Admin {
     options: { validateOnly?: boolean } = {},
   ): Promise<topics.CreatedTopic[]> {
     return this.#run('createTopics', (cluster) => topics.createTopics(cluster, list, options))
+  }
+
+  /**
+   * Creates a queue: a topic and a share group of this name, with backoff and a dead-letter topic. If the queue exists,
+   * the given options are applied and all else is kept, so a program can call this at every start. Rejects with
+   * UNSUPPORTED_VERSION at Apache Kafka, and below feature level 6.
+   */
+  createQueue(name: string, options: QueueOptions = {}): Promise<CreatedQueue> {
+    return this.#run('createQueue', (cluster) => createQueue(cluster, name, options))
   }
 
   /** Deletes topics and their records. */

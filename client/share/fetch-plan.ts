@@ -22,6 +22,8 @@ export interface Demand {
   readonly reserved: number
   /** The number of brokers that lead assigned partitions, with or without a request in flight. */
   readonly brokers: number
+  /** Whether any of these brokers may have records, also one with a request in flight. */
+  readonly hasBacklog: boolean
   readonly fetchWaitMs: number
 }
 
@@ -29,11 +31,19 @@ export interface Demand {
 const shortWaitMs = 50
 
 /**
+ * How long after a fetch a drained broker is left alone. While brokers take turns, asking it would keep the handlers
+ * from the backlog of another.
+ */
+export function restMsOf({ wanted, brokers, hasBacklog }: Demand): number {
+  return hasBacklog && wanted < brokers ? shortWaitMs : 0
+}
+
+/**
  * Returns a plan for each of the first candidates, as far as the demand reaches.
  * @param candidates the brokers without a request in flight; the one that has waited longest comes first
  */
 export function planFetches(candidates: readonly FetchCandidate[], demand: Demand): FetchPlan[] {
-  const { wanted, reserved, brokers, fetchWaitMs } = demand
+  const { wanted, reserved, brokers, hasBacklog, fetchWaitMs } = demand
   const shortMs = Math.min(shortWaitMs, fetchWaitMs)
   const waitMs = (patienceMs: number) => Math.floor(Math.min(Math.max(patienceMs, shortMs), fetchWaitMs))
   const free = Math.max(0, wanted - reserved)
@@ -45,7 +55,6 @@ export function planFetches(candidates: readonly FetchCandidate[], demand: Deman
   // A drained broker is asked for one record, which leaves the rest to those that have a backlog.
   const backlogs = served.filter(({ isDrained }) => !isDrained).length
   const share = 1 + Math.floor((free - served.length) / Math.max(1, backlogs))
-  const hasBacklog = candidates.some(({ isDrained }) => !isDrained)
   return served.map(({ isDrained, patienceMs }) => {
     const maxRecords = isDrained ? 1 : share
     // The brokers take turns.

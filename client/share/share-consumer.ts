@@ -8,7 +8,6 @@
  * @source KIP-932
  */
 
-import { alterConfigs } from '../admin/admin-configs.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, BrokerRefused, ClientClosed, type KafkaError } from '../base/errors.ts'
 import { describeFailure, oneLine } from '../base/failure.ts'
@@ -35,6 +34,7 @@ import { ShareDeadLetters } from './share-dead-letters.ts'
 import { ShareFetcher } from './share-fetcher.ts'
 import { ShareMember } from './share-member.ts'
 import { type ShareConsumerOptions, type ShareSettings, shareSettingsOf } from './share-settings.ts'
+import { setOffsetReset } from './start-position.ts'
 import { Workers } from './workers.ts'
 
 const acknowledgementNames = { accepted: 'accept', released: 'release', rejected: 'reject' } as const
@@ -132,11 +132,8 @@ export class ShareConsumer {
 
   async #start(invoke: Invoker): Promise<void> {
     const cluster = this.#cluster
-    const { groupId, topics, from, deadLetter } = this.#settings
-    if (from !== undefined) {
-      const reset = from === 'beginning' ? 'earliest' : 'latest'
-      await alterConfigs(cluster, { type: 'group', name: groupId }, { 'share.auto.offset.reset': reset }, {})
-    }
+    const { groupId, topics, deadLetter } = this.#settings
+    await setOffsetReset(cluster, this.#settings)
     const { errors } = await cluster.retry(`topics of group ${groupId}`, () =>
       cluster.metadata.refresh(topics),
     )

@@ -4,7 +4,7 @@ import { partitionName } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import { isSecurityFailure } from '../base/security-errors.ts'
 import { type NamedPartition, partitionKey } from '../consumer/topic-names.ts'
-import { planFetches } from './fetch-plan.ts'
+import { planFetches, restMsOf } from './fetch-plan.ts'
 import type { RecordLock } from './record-lock.ts'
 import { type SessionContext, type SessionListener, ShareSession } from './share-session.ts'
 
@@ -43,6 +43,8 @@ export class ShareFetcher implements SessionListener {
   #assignment: ReadonlyMap<string, NamedPartition> = new Map()
   /** By node id or partition key; 'metadata' for the lookup of leaders. */
   readonly #backoffs = new Map<number | string, Backoff>()
+  /** When each session has last begun a fetch, in monotonic ms. */
+  readonly #fetchedAt = new WeakMap<ShareSession, number>()
   #isRefreshing = false
   #onStopped: (() => void) | null = null
   #onClosed: (() => void) | null = null
@@ -134,29 +136,33 @@ export class ShareFetcher implements SessionListener {
       if (partitions !== undefined) candidates.push(session)
       else if (this.#onClosed !== null || (isComplete && !session.locks.hasUndecided)) this.#retire(session)
     }
+    const demand = {
+      wanted: this.#listener.demand(),
+      reserved,
+      brokers: byLeader.size,
+      hasBacklog: [...byLeader.keys()].some((nodeId) => this.#sessions.get(nodeId)?.isDrained === false),
+      fetchWaitMs: settings.fetchWaitMs,
+    }
+    const dueAt = (session: ShareSession): number =>
+      session.isDrained ? (this.#fetchedAt.get(session) ?? -Infinity) + restMsOf(demand) : now
+    const due = candidates.filter((session) => dueAt(session) <= now)
+    const restsEnd = demand.wanted > reserved ? candidates.map(dueAt) : []
     const plans = planFetches(
-      candidates.map(({ isDrained, locks }) => ({
-        isDrained,
-        patienceMs: locks.patienceMs(now),
-      })),
-      {
-        wanted: this.#listener.demand(),
-        reserved,
-        brokers: byLeader.size,
-        fetchWaitMs: settings.fetchWaitMs,
-      },
+      due.map(({ isDrained, locks }) => ({ isDrained, patienceMs: locks.patienceMs(now) })),
+      demand,
     )
-    candidates.forEach((session, i) => {
+    due.forEach((session, i) => {
       const [plan, partitions] = [plans[i], byLeader.get(session.nodeId)]
       if (plan !== undefined && partitions !== undefined) {
         this.#sessions.delete(session.nodeId)
         this.#sessions.set(session.nodeId, session)
+        this.#fetchedAt.set(session, now)
         session.fetch(partitions, plan)
       } else if (session.locks.hasPending) session.acknowledge()
     })
     if (reserved === 0) this.#onStopped?.()
     if (this.#sessions.size === 0) this.#onClosed?.()
-    this.#task.runAt(this.#nextRunAt(now))
+    this.#task.runAt(this.#nextRunAt(now, restsEnd))
   }
 
   /** Starts the work that must precede a fetch. Returns false if none is needed. */
@@ -188,8 +194,8 @@ export class ShareFetcher implements SessionListener {
     else this.#sessions.delete(session.nodeId)
   }
 
-  #nextRunAt(now: number): number {
-    const times = [...this.#backoffs.values()].map(({ until }) => until)
+  #nextRunAt(now: number, restsEnd: readonly number[]): number {
+    const times = [...this.#backoffs.values()].map(({ until }) => until).concat(restsEnd)
     for (const { locks, reserved } of this.#sessions.values()) {
       // A renewal that is due waits for the request in flight, and its lock may expire meanwhile.
       times.push(locks.checkAt > now ? locks.checkAt : now + expiryCheckMs, reserved.until)

@@ -3,6 +3,7 @@
  * share sessions, so nothing has to be revoked.
  * @source KIP-932
  */
+
 import { ShareGroupHeartbeat } from '../../src/protocol/apis/share-group-heartbeat.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -15,6 +16,7 @@ import {
 } from '../consumer/member-session.ts'
 import { type NamedPartition, nameTopics } from '../consumer/topic-names.ts'
 import type { ShareSettings } from './share-settings.ts'
+import { offsetResetOf } from './start-position.ts'
 
 /** A coordinator assigns partitions only after it has initialized them, which usually takes a moment. */
 const firstHeartbeatMs = 50
@@ -67,7 +69,8 @@ export class ShareMember implements HeartbeatSender {
     isFull: boolean,
   ): Promise<HeartbeatResponse> {
     const { groupId, topics } = this.#settings
-    const request = { groupId, ...member, subscribedTopicNames: isFull ? topics : null }
+    const offsetReset = member.memberEpoch === memberEpochs.join ? offsetResetOf(this.#settings) : ''
+    const request = { groupId, ...member, subscribedTopicNames: isFull ? topics : null, offsetReset }
     return this.#cluster.requestCoordinator(groupId, ShareGroupHeartbeat, request, { purpose: this.#purpose })
   }
 }

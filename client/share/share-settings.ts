@@ -18,8 +18,9 @@ export interface ShareConsumerOptions extends HandlerOptions {
   /** The topics to work on. The consumer waits for those that do not exist yet. */
   readonly topics: readonly string[]
   /**
-   * Where the group starts in partitions that it has never read. It sets the group config share.auto.offset.reset,
-   * which needs the AlterConfigs permission on the group. Without it that config applies, by default the end.
+   * Whether the group also gets the records that were sent before it first subscribed. Without it, the group config
+   * share.auto.offset.reset applies, by default the end; a declared queue starts at the beginning. The consumer sets that
+   * config if it may. Only Kafka and feature levels below 6 need that, unless the config has this value already.
    */
   readonly from?: 'beginning' | 'end'
   /**

@@ -31,6 +31,7 @@ import type { RefusedSequences } from './partitions/refused-sequences.ts'
 import type { RemovalOffsets } from './partitions/removal-offsets.ts'
 import type { Retention } from './retention/retention.ts'
 import type { ShareGroups } from './share/share-groups.ts'
+import type { Subscriptions } from './share/subscriptions.ts'
 import type { LostOffsets } from './snapshots/lost-offsets.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
 import type { TieredSnapshots } from './snapshots/tiered-snapshots.ts'
@@ -55,6 +56,7 @@ export interface Broker {
   readonly balancer: Pick<Balancer, 'describe'>
   readonly coordinators: Coordinators
   readonly shareGroups: ShareGroups
+  readonly subscriptions: Subscriptions
   readonly transactions: TransactionCoordinators
   /** Writes the markers of transactions in the partitions that this broker leads. */
   readonly markers: Pick<Markers, 'write'>

@@ -62,7 +62,10 @@ import type { ValidationThread } from './partitions/validation-threads.ts'
 import { type BrokerLogMemory, LocalReplicas } from './replicas/local-replicas.ts'
 import { Retention } from './retention/retention.ts'
 import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
+import { DeletedJobs } from './share/deleted-jobs.ts'
+import { QueueHolds } from './share/queue-holds.ts'
 import { ShareGroups } from './share/share-groups.ts'
+import { Subscriptions } from './share/subscriptions.ts'
 import { LostOffsets } from './snapshots/lost-offsets.ts'
 import { PeerOffsets } from './snapshots/peer-offsets.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
@@ -140,6 +143,9 @@ export class LocalBroker implements Broker {
   readonly producerIds: ProducerIds
   readonly coordinators: Coordinators
   readonly shareGroups: ShareGroups
+  readonly subscriptions: Subscriptions
+  readonly #queueHolds: QueueHolds
+  readonly #deletedJobs: DeletedJobs
   readonly deadLetters: DeadLetterWriter
   readonly transactions: TransactionCoordinators
   readonly markers: Markers
@@ -344,6 +350,9 @@ export class LocalBroker implements Broker {
       clock, settings, image, partitions, calls, coordinators, controller, onEvent,
       random: world.random, loopBudget, deadLetters: this.deadLetters,
     })
+    this.subscriptions = new Subscriptions({ clock, image, calls, coordinators, partitions, controller })
+    this.#queueHolds = new QueueHolds({ clock, image, calls, partitions, onEvent })
+    this.#deletedJobs = new DeletedJobs({ clock, image, calls, partitions, shareGroups: this.shareGroups })
 
     // Transactions.
     const markers = new Markers({ nodeId, clock, image, partitions, groups: coordinators, calls })
@@ -380,7 +389,7 @@ export class LocalBroker implements Broker {
       peers: () => [...image.brokers.keys()].filter((id) => id !== nodeId && this.isAlive(id)),
     })
     this.retention = new Retention({
-      clock, agreedClock: this.agreedClock, loopBudget, settings, partitions, onEvent,
+      clock, agreedClock: this.agreedClock, loopBudget, settings, partitions, queueHolds: this.#queueHolds, onEvent,
       maintainObjects: (partition) => opened.remoteTier?.maintain(partition),
     })
     this.logCleaner = new LogCleaner({
@@ -541,6 +550,8 @@ export class LocalBroker implements Broker {
    */
   async releaseWaiting(): Promise<void> {
     this.purgatory.close()
+    this.#queueHolds.close()
+    this.#deletedJobs.close()
     this.shareGroups.close()
     // Ignore a failure: a coordinator that cannot commit has refused its requests already.
     await Promise.allSettled([this.#groups.settle()])

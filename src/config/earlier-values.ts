@@ -29,12 +29,11 @@ export function isAddedAtLevel4(name: string, text: string): boolean {
   return addedAtLevel4.has(name) || (enabledAtLevel4.has(name) && text === 'true')
 }
 
-const addedAtLevel6: ReadonlySet<string> = new Set(['lograft.retention.prompt'])
-
-/** Whether the releases below feature level 6 lack a setting that all brokers must apply alike. */
-export function isAddedAtLevel6(name: string): boolean {
-  return addedAtLevel6.has(name)
-}
+/** The settings that all brokers must apply alike, and that the releases below feature level 6 lack, with their features. */
+export const addedAtLevel6: ReadonlyMap<string, 'promptRetention' | 'declaredQueues'> = new Map([
+  ['lograft.retention.prompt', 'promptRetention'],
+  ['lograft.queue', 'declaredQueues'],
+])
 
 /** Whether a value is invalid, but earlier releases ignored its setting. It must not keep a broker from starting. */
 export function isIgnoredValue(name: string, text: string): boolean {

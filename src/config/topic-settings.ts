@@ -34,6 +34,8 @@ export interface TopicSettings {
   /** Infinity also for a `cleanup.policy` without delete. */
   readonly retentionBytes: number
   readonly retentionMs: number
+  /** `lograft.queue`: retention spares the unfinished jobs of the share group with the topic's name. */
+  readonly isQueue: boolean
   /** `lograft.retention.prompt`. */
   readonly hasPromptRetention: boolean
   /** Whether retention acts at each deadline, instead of every `log.retention.check.interval.ms`. */
@@ -78,6 +80,12 @@ export function topicConfigOf(name: string, value: string | null): string {
  * @source org.apache.kafka.storage.internals.log.LogConfig#validateTopicLogConfigValues
  */
 export function checkTopicConfigs(configs: ReadonlyMap<string, string>): void {
+  const policy = configs.get('cleanup.policy') ?? 'delete'
+  if (configs.get('lograft.queue') === 'true' && policy !== 'delete')
+    throw invalidSetting(
+      'cleanup.policy',
+      `must be delete in a queue (lograft.queue), not '${policy}': only that policy spares unfinished jobs and frees the space of finished ones`,
+    )
   const [min, max] = [configs.get('min.compaction.lag.ms'), configs.get('max.compaction.lag.ms')]
   if (min === undefined || max === undefined || Number(min) <= Number(max)) return
   throw new Refused(
@@ -123,9 +131,10 @@ export function topicSettings(
     settings.describe(broker).source !== 'default' || configs.has((table[broker] as Row<unknown>).topic ?? '')
   const limit = (n: number) => (n === unlimited ? Number.POSITIVE_INFINITY : n)
   const isTiered = value('remote.storage.enable')
-  // A tiered topic is never compacted, even if the default that it inherits has changed since it was checked.
+  const isQueue = value('lograft.queue')
+  // A tiered topic or a queue is never compacted, even if the default that it inherits has changed since it was checked.
   const policies = listItems(unusable.size > 0 ? '' : value('log.cleanup.policy')).filter(
-    (policy) => !isTiered || policy !== 'compact',
+    (policy) => !(isTiered || isQueue) || policy !== 'compact',
   )
   const isCompacted = policies.includes('compact')
   const retention = (n: number) =>
@@ -168,6 +177,7 @@ export function topicSettings(
     minInsyncReplicas: value('min.insync.replicas'),
     retentionBytes,
     retentionMs,
+    isQueue,
     hasPromptRetention: isPrompt,
     actsAtDeadlines: isDerived('log.retention.check.interval.ms'),
     rollWindowMs: isDerived('log.roll.ms') ? rollWindowMsOf(retentionMs) : Infinity,

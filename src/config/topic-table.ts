@@ -176,6 +176,15 @@ export const topicTable = {
       { min: 1024 },
     ),
   ),
+  'lograft.queue': topicOnly(
+    'lograft.queue',
+    boolean(
+      false,
+      'Whether the topic is the queue of the share group with the same name. Retention then keeps the records that this group has not finished, ' +
+        'and a partition refuses producers once it holds retention.bytes from the oldest of them on. `lograft queue create` sets it.',
+      { refusedByBroker: { true: 'is for single topics' } },
+    ),
+  ),
   'lograft.snapshot.keep': topicOnly(
     'lograft.snapshot.keep',
     int(1, 'How many snapshots of each partition are kept with cleanup.policy=snapshot.', { min: 1 }),

@@ -14,6 +14,8 @@ export interface RetentionLimits {
 export interface ReadableEnds {
   readonly highWatermark: number
   readonly lastStableOffset: number
+  /** The oldest unfinished job of a declared queue. */
+  readonly unfinishedFrom?: number
 }
 
 /** A segment whose times have been checked against the clocks of all replicas. */
@@ -29,7 +31,13 @@ export interface SegmentRetention<Segment = SegmentSummary> {
   /** The setting whose limit the segment exceeds; null while it exceeds none. */
   readonly rule: 'retention.ms' | 'retention.bytes' | null
   /** Why it stays although it exceeds a limit; null when it is removed, or exceeds none. */
-  readonly heldBy: 'high watermark' | 'open transaction' | 'clocks' | 'earlier segment' | null
+  readonly heldBy:
+    | 'high watermark'
+    | 'open transaction'
+    | 'unfinished jobs'
+    | 'clocks'
+    | 'earlier segment'
+    | null
   /** The time after which retention.ms removes it; `Infinity`: never. */
   readonly expiresMs: number
   /** How many bytes have to be appended until retention.bytes removes it; `Infinity`: never. */
@@ -85,7 +93,7 @@ export function decideRetention<Segment extends SegmentSummary & Partial<Pick<Ag
     const bytesLeft = Math.max(0, segment.bytes - excess)
     const rule = isTooOld ? 'retention.ms' : bytesLeft === 0 ? 'retention.bytes' : null
     const isDisputed = bytesLeft > 0 && (segment.agreedAgeMs ?? Infinity) <= retentionMs
-    const hold = isEarlierKept ? 'earlier segment' : isDisputed ? 'clocks' : whyUnreadable(segment, ends)
+    const hold = isEarlierKept ? 'earlier segment' : isDisputed ? 'clocks' : whyNeeded(segment, ends)
     const heldBy = rule === null ? null : hold
     const expiresMs = Math.max(earlierExpiresMs, segment.lastAppendMs + retentionMs)
     excess -= segment.bytes
@@ -97,9 +105,10 @@ export function decideRetention<Segment extends SegmentSummary & Partial<Pick<Ag
   })
 }
 
-function whyUnreadable({ endOffset }: SegmentSummary, ends: ReadableEnds): SegmentRetention['heldBy'] {
+function whyNeeded({ endOffset }: SegmentSummary, ends: ReadableEnds): SegmentRetention['heldBy'] {
   if (endOffset > ends.highWatermark) return 'high watermark'
-  return endOffset > ends.lastStableOffset ? 'open transaction' : null
+  if (endOffset > ends.lastStableOffset) return 'open transaction'
+  return endOffset > (ends.unfinishedFrom ?? Infinity) ? 'unfinished jobs' : null
 }
 
 /**

@@ -17,19 +17,28 @@ interface Cluster {
   readonly image: Readonly<ClusterState>
 }
 
-/** Returns why a topic may not get dead letters, or null. The topic need not exist. */
-export function targetFault({ settings, image }: Cluster, name: string): string | null {
+const remedy = (name: string, config: string) => `run \`lograft topic alter ${name} --config ${config}\``
+
+/** Returns why a group may not name a topic for its dead letters, or null. The topic need not exist, or consent yet. */
+export function namingFault({ settings, image }: Cluster, name: string): string | null {
   if (name.startsWith('__') || name === schemasTopicName || reservedNameRefusal(name) !== null)
     return `the name '${name}' is reserved for internal topics`
   const prefix = settings.get(prefixSetting)
   if (!name.startsWith(prefix)) return `topic '${name}' does not start with '${prefix}' (${prefixSetting})`
   const topic = image.topics.byName(name)
-  if (topic === undefined) return null
-  const remedy = (config: string) => `run \`lograft topic alter ${name} --config ${config}\``
+  if (topic === undefined || !sharedTopicSettings(settings, topic).isCompacted) return null
+  return `topic '${name}' is compacted, so it would lose dead letters that share a key: name a different topic, or ${remedy(name, 'cleanup.policy=delete')}`
+}
+
+/** Returns why a topic may not get dead letters, or null. The topic need not exist. */
+export function targetFault(cluster: Cluster, name: string): string | null {
+  const topic = cluster.image.topics.byName(name)
   // Only the topic's own config counts, because a broker's default would open every topic.
-  if (topic.configs.get(consentConfig) !== 'true')
-    return `topic '${name}' does not accept dead letters: ${remedy(`${consentConfig}=true`)}`
-  if (sharedTopicSettings(settings, topic).isCompacted)
-    return `topic '${name}' is compacted, so it would lose dead letters that share a key: name a different topic, or ${remedy('cleanup.policy=delete')}`
-  return null
+  const hasConsent = topic === undefined || topic.configs.get(consentConfig) === 'true'
+  return (
+    namingFault(cluster, name) ??
+    (hasConsent
+      ? null
+      : `topic '${name}' does not accept dead letters: ${remedy(name, `${consentConfig}=true`)}`)
+  )
 }

@@ -5,6 +5,7 @@
 
 import { Refused } from '../../base/errors.ts'
 import type { FetchedOffsets, FetchOffsetsCommand } from '../../machines/groups/commands.ts'
+import type { GroupStart, NamedPartitionId } from '../../machines/groups/modern/start-positions.ts'
 import type { ShareReplies } from '../../machines/share-state/commands.ts'
 import type { ClusterController } from '../controller/cluster-controller.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
@@ -78,7 +79,7 @@ export class Coordinators {
   /** The latest offsets of a group, without those of deleted topics. @throws Refused */
   async fetchOffsets(query: Omit<FetchOffsetsCommand, 'type'>): Promise<FetchedOffsets> {
     const coordinator = this.forGroup(query.groupId)
-    await this.#confirm(query.groupId)
+    await this.#confirm(this.partitionOf(query.groupId))
     const fetch = () => coordinator.execute({ type: 'fetchOffsets', ...query })
     const found = await fetch()
     const isStale = await forgetDeletedTopics(coordinator, found.committedFor, this.#options)
@@ -88,7 +89,7 @@ export class Coordinators {
   /** The latest delivery state of a share group, without that of deleted topics. @throws Refused */
   async readShareState(groupId: string): Promise<ShareReplies['readShareState']['partitions']> {
     const coordinator = this.forGroup(groupId)
-    await this.#confirm(groupId)
+    await this.#confirm(this.partitionOf(groupId))
     const read = async () => (await coordinator.execute({ type: 'readShareState', groupId })).partitions
     const found = await read()
     const topics = new Map(found.map(({ topic: name, topicId }) => [topicId, { name, topicId }]))
@@ -97,14 +98,27 @@ export class Coordinators {
       : found
   }
 
+  /** Where one share group, or each on a partition of the groups' topic, has come to in some partitions. @throws Refused */
+  async readGroupStarts(
+    index: number,
+    {
+      groupId,
+      partitions,
+    }: { readonly groupId: string | null; readonly partitions: readonly NamedPartitionId[] },
+  ): Promise<readonly GroupStart[]> {
+    const coordinator = this.forPartition(index)
+    if (coordinator === undefined) throw new Refused('NOT_COORDINATOR')
+    await this.#confirm(index)
+    return (await coordinator.execute({ type: 'readGroupStarts', only: groupId, partitions })).starts
+  }
+
   /**
-   * Resolves when no other broker can have coordinated the group since the call. A read needs this to return
+   * Resolves when no other broker can have led this partition of the groups' topic since the call. A read needs this to return
    * the latest state (R-35). A command does not: it is committed only if this broker leads.
    * @throws Refused COORDINATOR_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER
    */
-  async #confirm(groupId: string): Promise<void> {
+  async #confirm(index: number): Promise<void> {
     const { image, partitions } = this.#options
-    const index = this.partitionOf(groupId)
     const topic = image.topics.byName(groupsTopicName)
     if (topic !== undefined) await partitions.get(topic.id, index)?.replica.confirmLeadership()
   }

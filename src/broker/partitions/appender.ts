@@ -1,16 +1,17 @@
 /** Decides whether a produced batch may enter the log of a partition, and proposes it. */
+
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import * as batch from '../../records/batch.ts'
 import { validateHeader } from '../../records/validate.ts'
 import { type ValidBatch, type Verdict, validateRecords } from '../../records/validate-records.ts'
-import type { Proposed, Replica } from '../../replica/replica.ts'
+import type { Proposed } from '../../replica/replica.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { produceRules } from './component-settings.ts'
+import { type QueuePartition, queueLimitRefusal } from './queue-limit.ts'
 import { type TrafficMeter, UncommittedBatches } from './traffic.ts'
 import { checkTransaction, type TransactionVerification } from './transactions.ts'
 
@@ -50,11 +51,8 @@ export interface AppendResult {
 }
 
 /** What an append needs of `Partition`. */
-interface AppendTarget {
+interface AppendTarget extends QueuePartition {
   readonly topic: Topic
-  readonly name: string
-  readonly replica: Replica
-  readonly settings: TopicSettings
   refusal(clientEpoch: number): ErrorName | null
 }
 
@@ -138,7 +136,8 @@ export class Appender {
       this.#options.space?.refusal() ??
       shortageRefusal(partition) ??
       options.refusal ??
-      options.overtaking
+      options.overtaking ??
+      queueLimitRefusal(partition)
     if (refusal) throw refusal
     const proposed = partition.replica.propose(records)
     this.uncommitted?.add(proposed, records.length)

@@ -128,7 +128,7 @@ export function produceRules(
     validatesCompressed: settings.validatesCompressed,
     needsKeys: settings.isCompacted,
     needsSchemaIds: settings.validatesValueSchemas,
-    retentionMs: settings.retentionMs,
+    retentionMs: settings.isQueue ? Infinity : settings.retentionMs,
     allowsDelays,
   }
 }

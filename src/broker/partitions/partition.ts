@@ -9,6 +9,7 @@
  * transactions only. A fetch between that bound and the log end offset waits, because the record there may soon
  * be committed.
  */
+
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -41,6 +42,7 @@ import { DeferredRecords, type RecordSource } from './deferred-records.ts'
 import { hasMachine } from './internal-topics.ts'
 import { keyOf } from './partition-table.ts'
 import { ProposalQueue } from './proposal-queue.ts'
+import type { QueueStart } from './queue-limit.ts'
 import { knowsSchemas, loadSchemas, type RegisteredSchemas } from './schema-validation.ts'
 import {
   appendMarker,
@@ -91,6 +93,8 @@ export class Partition {
    * every turn.
    */
   publishedEpoch = -1
+  /** Where the unfinished jobs of a declared queue begin; see share/queue-holds.ts. */
+  queueStart: QueueStart | null = null
   readonly #onDamaged: (fault: Faulted) => void
   readonly #remoteReader: RemoteLogs | undefined
   #remote: RemoteLog | undefined

@@ -18,8 +18,9 @@ export function oldestAgeMsOf({ nowMs, decisions }: RetentionPlan): number | nul
   return segment === undefined || segment.bytes === 0 ? null : nowMs - segment.firstAppendMs
 }
 
-/** For how long the oldest record has outlived `retention.ms` and its grace; 0 if it has not. */
+/** For how long the oldest record has outlived `retention.ms` and its grace; 0 if it has not, or if a queue needs it. */
 export function overdueMsOf(plan: RetentionPlan): number {
+  if (plan.decisions[0]?.heldBy === 'unfinished jobs') return 0
   const { retentionMs } = plan.limits
   return Math.max(0, (oldestAgeMsOf(plan) ?? 0) - retentionMs - graceMsOf(retentionMs))
 }

@@ -4,6 +4,7 @@
  * `log.retention.check.interval.ms`. The logs of machines are trimmed below their images instead
  * (executor/image-writer.ts).
  */
+
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -24,6 +25,8 @@ import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { isInternalTopic } from '../partitions/internal-topics.ts'
 import { limitEvents } from '../partitions/limit-events.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { unfinishedFrom } from '../partitions/queue-limit.ts'
+import type { QueueHolds } from '../share/queue-holds.ts'
 import { DeadlineQueue } from './deadline-queue.ts'
 import { type RetentionPlan, untilExpiryMs } from './outlook.ts'
 import { type Present, SegmentAges } from './segment-ages.ts'
@@ -34,6 +37,7 @@ export interface RetentionOptions {
   readonly loopBudget: LoopBudget
   readonly settings: Settings
   readonly partitions: Pick<HostedPartitions, 'all' | 'onConfigured'>
+  readonly queueHolds: Pick<QueueHolds, 'checkFinished'>
   /** Makes the leader of a tiered partition remove expired objects, and list those of its first index object. */
   readonly maintainObjects: (partition: Partition) => void
   readonly onEvent: (event: BrokerEvent) => void
@@ -50,7 +54,7 @@ interface Watched {
 }
 
 const unlimited: RetentionLimits = { retentionMs: Infinity, retentionBytes: Infinity }
-/** The delay of a check that no change announces: after a refusal, and while an index object comes first. */
+/** The delay of a check that no change announces: after a refusal, and while an index object or unfinished jobs come first. */
 const retryMs = 1000
 
 export class Retention extends BackgroundLoop {
@@ -95,7 +99,9 @@ export class Retention extends BackgroundLoop {
     const present = this.#presentOf(partition)
     const aged = segments.map((segment) => ages.of(segment, present))
     const nowMs = present.latestMs
-    return { nowMs, limits: effective, decisions: decideRetention(aged, effective, nowMs, partition) }
+    const { highWatermark, lastStableOffset } = partition
+    const ends = { highWatermark, lastStableOffset, unfinishedFrom: unfinishedFrom(partition) }
+    return { nowMs, limits: effective, decisions: decideRetention(aged, effective, nowMs, ends) }
   }
 
   /** The time until the first periodic check that is at least `delayMs` away. */
@@ -190,13 +196,14 @@ export class Retention extends BackgroundLoop {
     // An index object has the age of its newest records, so it hides the deadline of its oldest.
     const isHidden = log.manifest.entries[0]?.kind === 'index'
     if (isHidden) maintainObjects(partition)
-    this.#checks.set(watched, Math.min(untilExpiryMs(plan), isHidden ? retryMs : Infinity))
+    const isPolled = isHidden || plan.decisions[0]?.heldBy === 'unfinished jobs'
+    this.#checks.set(watched, Math.min(untilExpiryMs(plan), isPolled ? retryMs : Infinity))
   }
 
   async #delete(watched: Watched, to: number): Promise<void> {
     const { partition } = watched
-    const { name, start: from, replica } = partition
-    watched.deletion = replica.advanceLogStart(to).finally(() => (watched.deletion = null))
+    const { name, start: from } = partition
+    watched.deletion = this.#advanceLogStart(partition, to).finally(() => (watched.deletion = null))
     await watched.deletion
     this.#changed(watched)
     if (partition.settings.actsAtDeadlines) this.#options.maintainObjects(partition)
@@ -208,6 +215,11 @@ export class Retention extends BackgroundLoop {
       from,
       to,
     })
+  }
+
+  async #advanceLogStart(partition: Partition, to: number): Promise<void> {
+    if (partition.settings.isQueue) await this.#options.queueHolds.checkFinished(partition, to)
+    await partition.replica.advanceLogStart(to)
   }
 
   #presentOf({ replica }: Partition): Present {

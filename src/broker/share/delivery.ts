@@ -5,6 +5,7 @@
  * One fetch at a time may read and acquire: it *claims* the partition first. Waiting fetches are offered the claim in
  * their order of arrival, so new records wake one of them and not all.
  */
+
 import { Refused } from '../../base/errors.ts'
 import type { ShareConfig } from '../../config/group-settings.ts'
 import { Alarm } from '../../io/alarm.ts'
@@ -13,6 +14,7 @@ import type { Clock, Random } from '../../io/world.ts'
 import type { WriteShareState } from '../../machines/share-state/commands.ts'
 import { emptyQueueState, noWaitingChanges, type SharePartitionId } from '../../machines/share-state/state.ts'
 import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
+import { isQueueOf } from '../partitions/queue-limit.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
 import { Archiver, type DeadLetterSink } from './archiver.ts'
@@ -31,7 +33,7 @@ export interface DeliveryHost {
   readonly clock: Clock
   readonly random: Random
   readonly deadLetters: DeadLetterSink
-  readonly store: Pick<StateStore, 'open' | 'write' | 'catchUp'>
+  readonly store: Pick<StateStore, 'open' | 'write' | 'catchUp' | 'startOf'>
   readonly counters: ShareCounters
   readonly failures: Pick<FailureLog, 'add'>
   configOf(groupId: string): ShareConfig
@@ -238,6 +240,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
     const version = ++this.#stored.version
     const share = this.#loaded()
     const waiting = share.waiting.capture()
+    const offset = Math.min(share.startOffset, share.archiving[0]?.firstOffset ?? Infinity)
     counters.stateWrites++
     try {
       await this.#store({ ...this.#stored, ...share.progress(), waiting: waiting.changes })
@@ -247,6 +250,8 @@ export class Delivery implements PartitionWatcher, WrittenState {
     }
     waiting.confirm()
     this.#stored.baseVersion = version
+    if (isQueueOf(this.partition.topic, this.groupId) && !this.isClosed)
+      this.partition.queueStart = { leaderEpoch: this.#leaderEpoch, offset }
   }
 
   written(): void {
@@ -316,7 +321,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
     if (share === null) return Infinity
     const { maxRecordLocks } = this.config
     const nowMs = this.#host.clock.now()
-    if (share.wake(nowMs, maxRecordLocks)) {
+    if (share.wake(nowMs, maxRecordLocks, this.partition.localStart)) {
       if (share.waiting.needsWrite) this.#writer.markDirty()
       this.#setDueAlarm(nowMs)
     }

@@ -30,8 +30,9 @@ export function retryPolicyOf(
     const waitMs = type === 'fixed' ? delayMs : Math.min(delayMs * 2 ** (attempts - 1), maxMs)
     // End the wait before retention deletes the record, so that it gets its remaining attempts and its dead letter.
     segments ??= segmentsOfBothTiers(partition.replica.log)
+    const { isQueue, retentionMs } = partition.settings
     const latestMs =
-      (segmentOf(segments, offset)?.lastAppendMs ?? nowMs) + waitMsMaxOf(partition.settings.retentionMs)
+      (segmentOf(segments, offset)?.lastAppendMs ?? nowMs) + waitMsMaxOf(isQueue ? Infinity : retentionMs)
     return Math.ceil(Math.min(nowMs + waitMs * (1 - jitter * random.float()), latestMs, deliverAtMaxMs))
   }
   return { deliveryCountLimit, hasDeadLetters, dueMsAfter }

@@ -52,6 +52,9 @@ export type FailureCause = 'release' | 'reject' | 'expiry' | 'disconnect'
 /** Is told of each delivery that ends without acceptance, and whether it was the last one of its records. */
 export type FailureListener = (range: DeliveryRange, cause: FailureCause, isDiscarded: boolean) => void
 
+/** How many records may await their dead letters before they slow the partition down. Each write of the state has them all. */
+export const archivingMax = 10_000
+
 export class SharePartition {
   readonly waiting: WaitingList
   /** While a broker has no memory for more waiting records, they count against the limit on locks. */
@@ -65,6 +68,7 @@ export class SharePartition {
   #archiving: FailedRange[]
   #discarded: number
   #logStart = 0
+  #localStart = 0
 
   constructor(stored: ShareProgress & QueueState, onFailure: FailureListener = () => {}) {
     const { endOffset, unfinished } = stored
@@ -150,9 +154,19 @@ export class SharePartition {
     return true
   }
 
-  /** Makes waiting records available that are due, as far as there are free locks. Returns whether there were any. */
-  wake(nowMs: number, maxRecordLocks: number): boolean {
-    const due = this.waiting.takeDue(nowMs, maxRecordLocks - this.#usedLocks)
+  /**
+   * Makes waiting records available that are due, as far as there are free locks. Returns whether there were any.
+   * @param localStart records below it need a download. They have a limit of their own, so that they cannot keep
+   *   local ones from workers while the object store is unavailable
+   */
+  wake(nowMs: number, maxRecordLocks: number, localStart = 0): boolean {
+    this.#localStart = localStart
+    const free = maxRecordLocks - this.#usedLocks
+    const remoteMax = Math.min(free, maxRecordLocks - this.#awaitingDownload)
+    const due = [
+      ...this.waiting.takeDue(nowMs, remoteMax, 0, localStart),
+      ...this.waiting.takeDue(nowMs, free, localStart),
+    ]
     if (due.length === 0) return false
     let last: Span | undefined
     for (const { offset, attempts } of due) {
@@ -168,9 +182,22 @@ export class SharePartition {
     return true
   }
 
-  /** Records that await their dead letters count too, so that an unwritable dead-letter topic cannot fill the memory. */
+  /**
+   * The locks that members hold, or that the next fetches will take. Records that await their dead letters count only
+   * beyond `archivingMax`, so that an unwritable dead-letter topic cannot fill the memory.
+   */
   get #usedLocks(): number {
-    return this.#inFlight + recordsIn(this.#archiving)
+    return this.#inFlight - this.#awaitingDownload + Math.max(0, recordsIn(this.#archiving) - archivingMax)
+  }
+
+  /** The available records that are only in the object store. */
+  get #awaitingDownload(): number {
+    let count = 0
+    for (const { first, end, owner } of this.#spans) {
+      if (first >= this.#localStart) break
+      if (owner === null) count += Math.min(end, this.#localStart) - first
+    }
+    return count
   }
 
   /** Whether the limits allow a further record from `endOffset` on. */

@@ -3,13 +3,16 @@
  * confirm that it still leads, and then replaces exactly that epoch. So a deposed leader can never take the state back
  * from its successor, and every write of an earlier owner is either in the loaded state or fenced.
  */
+
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { ShareConfig } from '../../config/group-settings.ts'
 import { exponentialBackoff, type TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
+import { isKnown } from '../../machines/groups/modern/start-positions.ts'
 import { noLeaderEpoch, noStateEpoch } from '../../machines/share-state/state.ts'
 import type { IsolationLevel, Partition } from '../partitions/partition.ts'
 import type { LoadedState, StateStore } from './state-store.ts'
+import { offsetResetOf, subscribedOffsetOf } from './subscriptions.ts'
 
 export interface LoadedPartition {
   readonly groupId: string
@@ -27,12 +30,12 @@ export class StateLoader {
   /** Why the last attempt has failed, if waiting is unlikely to help. */
   failure: Refused | null = null
   readonly #clock: Clock
-  readonly #store: Pick<StateStore, 'open' | 'catchUp'>
+  readonly #store: Pick<StateStore, 'open' | 'catchUp' | 'startOf'>
   readonly #scope: TaskScope
   /** The log's ends at the first attempt, so that `latest` skips no record that arrives while the state is loading. */
   #firstEnds: ReadableEnds | null = null
 
-  constructor(clock: Clock, scope: TaskScope, store: Pick<StateStore, 'open' | 'catchUp'>) {
+  constructor(clock: Clock, scope: TaskScope, store: Pick<StateStore, 'open' | 'catchUp' | 'startOf'>) {
     this.#clock = clock
     this.#store = store
     this.#scope = scope
@@ -80,17 +83,20 @@ export class StateLoader {
     // Catch up first: the choice is final, and a worker may have set share.auto.offset.reset through another broker
     // just before it fetched.
     await this.#store.catchUp()
-    const { partition } = target
-    const { autoOffsetReset, isolationLevel } = target.config
+    const { groupId, partition, config } = target
+    const { topic, index } = partition
+    const start = await this.#store.startOf({ groupId, topic: topic.name, topicId: topic.id, index })
+    const reset = offsetResetOf(groupId, config, topic, start)
     // For read_committed, the end is the last stable offset, because a transaction that was open may still commit.
-    const end = ends[isolationLevel]
-    if (autoOffsetReset === 'latest') return end
-    if (autoOffsetReset === 'earliest') return partition.start
-    const found = await partition.offsetForTime(
-      Math.max(0, this.#clock.now() - autoOffsetReset),
-      isolationLevel,
-    )
-    return found?.offset ?? end
+    const offsets = [reset === 'earliest' ? partition.start : ends[config.isolationLevel]]
+    let sinceMs = typeof reset === 'number' ? this.#clock.now() - reset : Infinity
+    if (start !== null && isKnown(start))
+      offsets.push(subscribedOffsetOf(start, reset, config), intactEndOf(partition, start))
+    // The partition had no leader at the subscription, so only the timestamps tell which records came later.
+    else if (start !== null && reset !== 'earliest') sinceMs = Math.min(sinceMs, start.timeMs)
+    const found =
+      sinceMs === Infinity ? null : await partition.offsetForTime(Math.max(0, sinceMs), config.isolationLevel)
+    return Math.min(...offsets, found?.offset ?? Infinity)
   }
 }
 

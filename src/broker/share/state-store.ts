@@ -1,8 +1,10 @@
 /** Connects the leader of a partition with the coordinator that stores a share group's delivery state. */
+
 import { Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { checkEnabled, isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { NamedPartitionId, PartitionStart } from '../../machines/groups/modern/start-positions.ts'
 import type {
   OpenedShareState,
   OpenShareState,
@@ -16,6 +18,7 @@ import {
 } from '../../machines/share-state/state.ts'
 import { WaitingRecords } from '../../machines/share-state/waiting-records.ts'
 import { shareCalls } from '../../protocol/peer/share-calls.ts'
+import { startCalls } from '../../protocol/peer/start-calls.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { Controller } from '../controller/controller.ts'
 import { type Coordinators, groupPartition } from '../groups/coordinators.ts'
@@ -108,6 +111,13 @@ export class StateStore {
     if (request.waiting.added.length > 0) checkEnabled(image, 'jobQueues', 'a delayed record')
     await calls.callLeader(coordinator, shareCalls.writeState, request)
     return { waitingMax: Infinity }
+  }
+
+  /** The partition as it was when the group subscribed; null if that is not stored. @throws Refused */
+  async startOf(id: NamedPartitionId & { readonly groupId: string }): Promise<PartitionStart | null> {
+    const { calls, image } = this.#options
+    if (!isEnabled(image, 'startPositions')) return null
+    return (await calls.callLeader(this.#coordinatorOf(id), startCalls.position, id)).starts[0] ?? null
   }
 
   /** Resolves when this broker knows every group config that was set before the call. @throws Refused */

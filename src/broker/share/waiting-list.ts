@@ -58,10 +58,10 @@ export class WaitingList {
     this.#unconfirmed.push(record)
   }
 
-  /** Removes and returns the oldest records that are due. */
-  takeDue(nowMs: number, countMax: number): WaitingRecord[] {
+  /** Removes and returns the oldest records in [from, end) that are due. */
+  takeDue(nowMs: number, countMax: number, from = 0, end = Infinity): WaitingRecord[] {
     if (countMax <= 0 || this.needsWrite || this.records.earliestMs > nowMs) return []
-    const due = this.records.due(nowMs, countMax)
+    const due = this.records.due(nowMs, countMax, from, end)
     const offsets = due.map(({ offset }) => offset)
     this.#table = this.records.with([], offsets)
     for (const offset of offsets) this.#unconfirmed.push({ offset })

@@ -1,7 +1,7 @@
 /** AlterConfigs, which resets settings that it does not name, and IncrementalAlterConfigs (KIP-339). */
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { targetFault } from '../../broker/dead-letters/target-rules.ts'
+import { namingFault } from '../../broker/dead-letters/target-rules.ts'
 import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
 import { checkGroupConfigs, deadLetterTopicConfig } from '../../config/group-settings.ts'
 import { isDynamicStore, parseScopedName, scopedName } from '../../config/scoped-names.ts'
@@ -112,10 +112,10 @@ async function alterGroup(broker: Broker, groupId: string, alteration: Alteratio
 
 /** Kafka checks this only at a write. Here dead letters that cannot be written would eventually stop the queue. */
 async function checkDeadLetterTopic(broker: Broker, topic: string): Promise<void> {
-  if (topic === '' || targetFault(broker, topic) === null) return
+  if (topic === '' || namingFault(broker, topic) === null) return
   // The cause may just have been corrected through a different broker.
   await broker.controller.catchUp()
-  const fault = targetFault(broker, topic)
+  const fault = namingFault(broker, topic)
   if (fault !== null) throw invalidSetting(deadLetterTopicConfig, `cannot be set: ${fault}`)
 }
 

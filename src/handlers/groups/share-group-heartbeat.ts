@@ -13,9 +13,9 @@ export const shareGroupHeartbeatHandler = handler(
   ShareGroupHeartbeat,
   shareGroupHeartbeatAccess,
   (request, context) =>
-    respondToHeartbeat(context, request, () => {
-      const { image, features } = context.broker
-      const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames: topics } = request
+    respondToHeartbeat(context, request, async () => {
+      const { image, features, subscriptions } = context.broker
+      const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames: topics, offsetReset } = request
       checkEnabled(image, 'shareGroups', 'a share group', features.level)
       checkNotBlank({ MemberId: memberId, GroupId: groupId, RackId: rackId })
       checkRequest(
@@ -30,7 +30,8 @@ export const shareGroupHeartbeatHandler = handler(
         memberEpoch !== joinEpoch || (topics?.length ?? 0) > 0,
         'a joining member must send SubscribedTopicNames',
       )
-      return {
+      checkRequest(['', 'earliest', 'latest'].includes(offsetReset), 'OffsetReset must be earliest or latest')
+      const command = {
         type: 'shareHeartbeat',
         groupId,
         memberId,
@@ -39,6 +40,8 @@ export const shareGroupHeartbeatHandler = handler(
         topics,
         ...identityOf(context),
         canDefer: false,
-      }
+      } as const
+      await subscriptions.beforeHeartbeat(command, offsetReset)
+      return command
     }),
 )

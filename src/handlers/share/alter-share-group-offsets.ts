@@ -30,7 +30,7 @@ export const alterShareGroupOffsetsHandler = handler(
           })
           return { topicName, topicId, partitions: rows }
         })
-        const { image, shareGroups } = context.broker
+        const { image, shareGroups, subscriptions } = context.broker
         // Store the leader epoch, so that the partition's next leader can tell if records were lost since the reset.
         const withEpochs = await mapBounded([...offsets.values()], async (offset) => ({
           ...offset,
@@ -39,6 +39,7 @@ export const alterShareGroupOffsetsHandler = handler(
         // Skip topics that were deleted meanwhile, so that their state is not created again.
         const existing = withEpochs.filter(({ topicId }) => image.topics.byId(topicId) !== undefined)
         await coordinator.execute({ type: 'alterShareOffsets', groupId, offsets: existing })
+        await subscriptions.subscribe(groupId, new Set(existing.map(({ topic }) => topic)))
         return { ...noError, responses }
       },
       (error) => ({ ...error, responses: [] }),

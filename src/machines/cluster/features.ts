@@ -60,6 +60,10 @@ export const featureLevels = {
   jobQueues: 5,
   /** `lograft.retention.prompt` can be set, and new topics default to it. */
   promptRetention: 6,
+  /** `lograft.queue` can be set. */
+  declaredQueues: 6,
+  /** A share group stores its start position when it subscribes, and leaders ask coordinators about both. */
+  startPositions: 6,
   /** The leader epochs of a re-created topic begin above those of its predecessor. */
   epochFloors: 6,
   /** A history in the object store can be discarded. A cluster that begins at this level delays deletions there. */

@@ -1,6 +1,6 @@
 /** Configs as the cluster stores them: checked, and in a form that every broker at its feature level can apply. */
 import { Refused } from '../../base/errors.ts'
-import { isAddedAtLevel4, isAddedAtLevel6 } from '../../config/earlier-values.ts'
+import { addedAtLevel6, isAddedAtLevel4 } from '../../config/earlier-values.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { retiredSettings } from '../../config/retired-settings.ts'
 import type { Row } from '../../config/row.ts'
@@ -55,11 +55,8 @@ export function checkDynamic(name: SettingName): void {
 /** Returns the value of a topic config or broker setting. Throws if the feature level does not allow it yet. */
 function atLevel(state: Readonly<ClusterState>, name: string, text: string): string {
   const setting = isSettingName(name) ? name : topicSettingDefaults.get(name)
-  const feature = isAddedAtLevel6(setting ?? name)
-    ? 'promptRetention'
-    : isAddedAtLevel4(setting ?? name, text)
-      ? 'addedConfigs'
-      : null
+  const feature =
+    addedAtLevel6.get(setting ?? name) ?? (isAddedAtLevel4(setting ?? name, text) ? 'addedConfigs' : null)
   if (feature === null || isEnabled(state, feature)) return text
   throw invalidSetting(
     name,

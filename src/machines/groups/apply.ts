@@ -35,6 +35,8 @@ export function applyGroupChange(state: GroupsState, change: GroupChange): void 
     case 'memberTargeted':
     case 'memberRemoved':
     case 'targetCompleted':
+    case 'startPositionStored':
+    case 'startPositionsForgotten':
       applyModernChange(recordOf(state, change.groupId), change)
       return
     case 'shareStateSet':

@@ -6,6 +6,7 @@ import type { Phase } from './group.ts'
 import type { Offer } from './member.ts'
 import type { Deferred, ModernCommand, ModernReplies } from './modern/commands.ts'
 import type { ModernGroupType, ModernPhase } from './modern/group.ts'
+import type { StartCommand, StartReplies } from './modern/start-positions.ts'
 
 export interface JoinCommand extends Offer {
   readonly type: 'join'
@@ -221,6 +222,7 @@ export interface GroupListing {
 export type GroupCommand =
   | ModernCommand
   | ShareCommand
+  | StartCommand
   | JoinCommand
   | SyncCommand
   | HeartbeatCommand
@@ -241,6 +243,7 @@ export type GroupCommand =
   | { readonly type: 'expire' }
 
 export type GroupReplies = ModernReplies &
+  StartReplies &
   ShareReplies & {
     join: JoinReply
     sync: SyncReply

@@ -38,6 +38,11 @@ export const groupsFootprint: Footprint<GroupsState, GroupCommand, GroupChange> 
       case 'installTarget':
         // Allow for the copies: each partition is in a target, in an assignment, and in the table of owners.
         return { kind: 'group members', bytes: 8 * heapBytesOf(command.targets), isRequired: true }
+      case 'storeStartPositions':
+        return {
+          kind: 'group members',
+          bytes: newGroupBytes(state, command.groupId) + heapBytesOf(command.positions),
+        }
       case 'openShareState':
         return shareGrowth(state, command.groupId, [command])
       case 'alterShareOffsets':
@@ -56,7 +61,7 @@ function measureMembers({ groups, live }: Readonly<GroupsState>): number {
   let bytes = heapBytesOf(live)
   for (const { membership, modern } of groups.values()) {
     if (membership.members.length > 0) bytes += heapBytesOf(membership)
-    if (modern !== null && modern.members.size > 0) bytes += heapBytesOf(modern)
+    if (modern !== null) bytes += heapBytesOf(modern.members.size > 0 ? modern : modern.startPositions)
   }
   return bytes
 }

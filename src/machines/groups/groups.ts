@@ -30,6 +30,7 @@ import { checkGroupLimit, groupOf } from './lookup.ts'
 import { type ClusterReader, type Context, emptyCluster } from './modern/context.ts'
 import { decideModern, interceptClassic } from './modern/decide.ts'
 import { expireMembers, startTimers } from './modern/removal.ts'
+import { decideStart } from './modern/start-decisions.ts'
 import { commitOffsets, deleteOffsets, fetchOffsets } from './offsets.ts'
 import { openJoinPhase } from './rebalance.ts'
 import { withStoredMarks } from './replay-groups.ts'
@@ -91,6 +92,10 @@ function decide(context: Context, command: GroupCommand): GroupDecision {
     case 'alterShareOffsets':
     case 'deleteShareOffsets':
       return decideDelivery(context, command)
+    case 'storeStartPositions':
+    case 'readStartPosition':
+    case 'readGroupStarts':
+      return decideStart(context, command)
     case 'join': {
       const group =
         command.memberId === '' ? groupOrNew(state, command.groupId, settings) : memberGroup(state, command)

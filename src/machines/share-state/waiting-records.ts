@@ -63,14 +63,15 @@ export class WaitingRecords {
     return count
   }
 
-  /** The first `countMax` records that are due, in offset order, so that a backlog reads the log sequentially. */
-  due(nowMs: number, countMax: number): WaitingRecord[] {
+  /** The first `countMax` due records in [from, end), in offset order, so that a backlog reads the log sequentially. */
+  due(nowMs: number, countMax: number, from = 0, end = Infinity): WaitingRecord[] {
     const due: WaitingRecord[] = []
     for (const page of this.#pages) {
-      if (page.earliestMs > nowMs) continue
+      if (page.firstOffset >= end) break
+      if (page.earliestMs > nowMs || page.lastOffset < from) continue
       for (const record of unpackPage(page.bytes)) {
         if (due.length >= countMax) return due
-        if (record.dueMs <= nowMs) due.push(record)
+        if (record.dueMs <= nowMs && record.offset >= from && record.offset < end) due.push(record)
       }
     }
     return due

@@ -17,6 +17,8 @@ export const ShareGroupHeartbeat = api({
     memberEpoch: int32,
     rackId: string.nullable.or(null),
     subscribedTopicNames: array(string).nullable.or(null),
+    /** lograft's own field in a join: 'earliest' or 'latest' replaces share.auto.offset.reset for these topics. */
+    offsetReset: string.or('').tag(10_000),
   },
   response: heartbeatResponse,
 })

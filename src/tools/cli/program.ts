@@ -17,6 +17,7 @@ import { addDeadLetter } from './declarations/dead-letter.ts'
 import { addGroup } from './declarations/group.ts'
 import { addLog } from './declarations/log.ts'
 import { addProduce } from './declarations/produce.ts'
+import { addQueue } from './declarations/queue.ts'
 import { addQuota } from './declarations/quota.ts'
 import { addRun } from './declarations/run.ts'
 import { addSchema } from './declarations/schema.ts'
@@ -88,6 +89,7 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
     produce: addProduce,
     consume: addConsume,
     group: addGroup,
+    queue: addQueue,
     schema: addSchema,
     'dead-letter': addDeadLetter,
     snapshot: addSnapshot,

@@ -17,7 +17,7 @@ t.test('a topic that may not get dead letters is rejected when it is configured'
   const refused = async (topic: string, message: RegExp) =>
     t.match(await set(topic), { error: 'INVALID_CONFIG', message })
   await node.createTopic(target)
-  await refused(target, /does not accept dead letters/)
+  t.match(await set(target), { error: 'NONE' }, 'as in Kafka, the consent may follow')
   await node.createTopic('dlq.keyed', 1, { ...consent, 'cleanup.policy': 'compact,delete' })
   await refused('dlq.keyed', /is compacted.*lograft topic alter dlq.keyed --config cleanup.policy=delete/)
   await refused('failed', /does not start with 'dlq.'/)
@@ -102,16 +102,19 @@ t.test('a created topic ignores a compacting default, and dead letters wait whil
   }),
 )
 
-t.test('pending dead letters stop the partition at its limit, until the config is deleted', (t) =>
+t.test('pending dead letters take no locks, and are discarded when the config is deleted', (t) =>
   Queue.run({}, async (queue) => {
     await queue.configure({ 'share.partition.max.record.locks': '100' })
     await queue.createTarget({ 'max.message.bytes': '100' })
     for (const count of [100, 20]) await queue.send(count)
     queue.work()
     await queue.untilFailure(/its configs reject even a dead letter without a copy/)
-    t.equal(queue.acknowledged, 100)
-    await queue.configure({ [topicConfig]: null })
     await queue.cluster.until(() => queue.acknowledged === 120)
+    await queue.configure({ [topicConfig]: null })
+    const admin = queue.client.admin()
+    await queue.cluster.until(
+      async () => (await admin.groupOffsets(await admin.describeGroup('workers')))[0]?.lag === 0,
+    )
     t.strictSame(await queue.sources(0), [])
   }),
 )

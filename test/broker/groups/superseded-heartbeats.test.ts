@@ -23,7 +23,9 @@ for (const api of [ConsumerGroupHeartbeat, ShareGroupHeartbeat]) {
         const join = abandoned.ask(api, { ...member, memberEpoch: 0, subscribedTopicNames: ['old'] })
         await cluster.pass(5)
         const response = await current.ask(api, { ...member, memberEpoch, subscribedTopicNames: ['new'] })
-        t.equal(response?.errorCode, 0)
+        // A share group stores its start position before it admits the member.
+        const isEarly = api === ShareGroupHeartbeat && later === 'leave'
+        t.equal(errorName(response?.errorCode ?? -1), isEarly ? 'UNKNOWN_MEMBER_ID' : 'NONE')
         t.equal(errorName((await join)?.errorCode ?? -1), 'COORDINATOR_LOAD_IN_PROGRESS')
         const { members } = await cluster.withClient((client) => client.admin().describeGroup(groupId))
         t.strictSame(

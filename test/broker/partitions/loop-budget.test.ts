@@ -53,7 +53,12 @@ t.test('retention and scrubbing keep turns of the event loop short', async (t) =
     const sweeper =
       sweep === 'scrubber'
         ? new Scrubber(options)
-        : new Retention({ ...options, agreedClock, maintainObjects: () => {} })
+        : new Retention({
+            ...options,
+            agreedClock,
+            maintainObjects: () => {},
+            queueHolds: { checkFinished: async () => {} },
+          })
     sweeper.start()
     await clock.advance(options.settings.get('log.retention.check.interval.ms'))
     while (work.ms < 1000) await new Promise(setImmediate)

@@ -3,7 +3,7 @@ import t from 'tap'
 import { Refused } from '../../../src/base/errors.ts'
 import { type Acknowledgement, acknowledgementTypes } from '../../../src/broker/share/acknowledgements.ts'
 import { Acquisition, type AcquisitionOptions, overshootMax } from '../../../src/broker/share/acquisition.ts'
-import { SharePartition } from '../../../src/broker/share/share-partition.ts'
+import { archivingMax, SharePartition } from '../../../src/broker/share/share-partition.ts'
 import { type DeliveryRange, emptyQueueState, lagOf } from '../../../src/machines/share-state/state.ts'
 import { runs } from '../../machines/properties/hostile.ts'
 import fc from '../../support/fast-check.ts'
@@ -59,6 +59,30 @@ t.test(
     t.same(deliveries, ['0-7#1', '0-7#2', '0-7#3', '0-3#4', '0-0#5', '1-1#5', '2-2#5'])
   },
 )
+
+t.test(
+  'due records that await a download take no locks, and a bounded number of them is available',
+  async (t) => {
+    const share = fresh()
+    const [localStart, maxRecordLocks] = [300, 100]
+    for (let offset = 0; offset < 310; offset++) share.delay(offset, 5, maxRecordLocks)
+    for (const _ of [1, 2]) share.wake(5, maxRecordLocks, localStart)
+    t.equal(share.inFlight, 110)
+    const acquisition = new Acquisition({ ...defaults, maxRecordLocks, isRecordLimit: true })
+    share.acquire(localStart, 1000, acquisition)
+    t.equal(text(acquisition.ranges), '300-399#1')
+  },
+)
+
+t.test('records that await their dead letters take locks only beyond their own bound', async (t) => {
+  const share = fresh()
+  const policy = { ...upTo(1), hasDeadLetters: true }
+  for (let rounds = 0; rounds < 200; rounds++) {
+    acquire(share, [1_000_000], { maxRecordLocks: 100, isRecordLimit: true })
+    share.release('a', policy)
+  }
+  t.equal(share.endOffset, archivingMax + 100)
+})
 
 t.test('one slow record does not hold up the records after it', async (t) => {
   const share = fresh()

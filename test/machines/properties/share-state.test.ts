@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import t from 'tap'
 import type { GroupCommand } from '../../../src/machines/groups/commands.ts'
 import { groupsMachine } from '../../../src/machines/groups/groups.ts'
+import { emptyCluster } from '../../../src/machines/groups/modern/context.ts'
 import { groupSettingDefaults } from '../../../src/machines/groups/settings.ts'
 import { listProgress, storedProgress } from '../../../src/machines/share-state/state.ts'
 import { packRecords } from '../../../src/machines/share-state/waiting-records.ts'
@@ -52,7 +53,27 @@ const commands: fc.Arbitrary<GroupCommand> = fc.oneof(
       startOffset: fc.nat(3),
     }),
   }),
+  command('storeStartPositions', {
+    groupId,
+    positions: listOf(
+      fields({
+        topic,
+        topicId,
+        timeMs: offset,
+        offsetReset: fc.constantFrom('', 'earliest', 'latest'),
+        partitions: listOf(
+          fields({
+            logStart: offset,
+            lastStableOffset: offset,
+            highWatermark: offset,
+            leaderEpoch: numberOf(-1, 1),
+          }),
+        ),
+      }),
+    ),
+  }),
   fc.oneof(
+    command('readGroupStarts', { only: groupId, partitions: listOf(fields({ ...partition, topic })) }),
     command('deleteShareOffsets', { groupId, topicIds: listOf(topicId) }),
     command('deleteGroup', { groupId }),
     command('forgetTopics', { topics: listOf(fields({ name: topic, topicId })) }),
@@ -65,7 +86,10 @@ t.test(
   'the delivery state that the coordinator accepts applies on a follower and survives an image',
   async (t) => {
     assertAlwaysApplies(t, {
-      machine: groupsMachine(groupSettingDefaults),
+      machine: groupsMachine(groupSettingDefaults, {
+        ...emptyCluster,
+        topics: { byName: () => undefined, byId: (id) => ({ name: 'jobs', id, placements: [] }) },
+      }),
       commands,
       resolve(command, { delivery }) {
         if (command.type !== 'openShareState' && command.type !== 'writeShareState') return command
@@ -74,8 +98,9 @@ t.test(
           return command.replaces === current ? { ...command, replaces: stateEpoch } : command
         return command.stateEpoch === current ? { ...command, stateEpoch } : command
       },
-      replicated: ({ delivery }) => [
+      replicated: ({ delivery, groups }) => [
         delivery,
+        [...groups.values()].map(({ modern }) => modern?.startPositions),
         [...delivery.groups]
           .flatMap(([id, topics]) => listProgress(id, topics))
           .map(({ waiting }) => waiting.chunks()),
@@ -96,6 +121,8 @@ t.test(
         'shareFailuresSet',
         'shareWaitingChanged',
         'shareTopicsDeleted',
+        'startPositionStored',
+        'startPositionsForgotten',
       ],
       runs: 40,
     })

@@ -2,12 +2,17 @@
  * Counts the jobs of share groups on their coordinator, for DescribeJobs and the metrics. The stored state covers the
  * offsets that a group has fetched, and the leaders count the rest (docs/internals/services.md).
  */
+
 import { Refused } from '../../../base/errors.ts'
 import { groupBy } from '../../../base/maps.ts'
-import { withTimeout } from '../../../io/waiting.ts'
 import { isEnabled } from '../../../machines/cluster/features.ts'
 import { modernGroupOf } from '../../../machines/groups/lookup.ts'
 import { subscribedTopicsOf } from '../../../machines/groups/modern/group.ts'
+import {
+  isKnown,
+  type PartitionStart,
+  partitionStartOf,
+} from '../../../machines/groups/modern/start-positions.ts'
 import type { GroupsState } from '../../../machines/groups/state.ts'
 import {
   noLeaderEpoch,
@@ -17,11 +22,11 @@ import {
 } from '../../../machines/share-state/state.ts'
 import { type JobCounts, type JobState, jobStates } from '../../../protocol/apis/describe-jobs.ts'
 import { jobCalls } from '../../../protocol/peer/job-calls.ts'
-import type { PeerCall } from '../../../protocol/peer/peer-call.ts'
 import { replayGroupOf } from '../../../protocol/replay-marks.ts'
 import type { Broker } from '../../broker.ts'
-import type { PartitionId } from '../../cluster/peer-calls.ts'
+import { askLeaders, type LeaderCaller } from '../../cluster/ask-leaders.ts'
 import { groupsTopicName } from '../../partitions/internal-topics.ts'
+import { offsetResetOf, subscribedOffsetOf } from '../../share/subscriptions.ts'
 import type { GroupJobs } from '../../status.ts'
 import type { JobOrigin } from './leader-counts.ts'
 
@@ -31,6 +36,8 @@ interface Tally extends JobOrigin, Record<JobState, number> {
   readonly deadLetterTopic: string | null
   /** By partition; undefined where the group has not fetched yet. */
   readonly progress: readonly (StoredProgress | undefined)[]
+  /** By partition; null before the group has subscribed. */
+  readonly starts: readonly (PartitionStart | null)[]
   readonly incomplete: Set<JobState>
 }
 
@@ -64,7 +71,8 @@ const deadLetterTopicOf = ({ shareGroups }: Broker, groupId: string): string | n
 
 function talliesOf(broker: Broker, state: Readonly<GroupsState>, groupId: string): Tally[] {
   const { topics } = broker.image
-  const subscribed = subscribedTopicsOf(modernGroupOf(state, groupId, 'share')) ?? []
+  const group = modernGroupOf(state, groupId, 'share')
+  const subscribed = [...subscribedTopicsOf(group), ...group.startPositions.keys()]
   const stored = state.delivery.groups.get(groupId)
   const fetched = [...(stored?.keys() ?? [])].flatMap((id) => topics.byId(id)?.name ?? [])
   return [...new Set([...subscribed, ...fetched])]
@@ -74,6 +82,7 @@ function talliesOf(broker: Broker, state: Readonly<GroupsState>, groupId: string
       ...{ groupId, topic, topicId, ready: 0, delayed: 0, active: 0, failed: 0 },
       deadLetterTopic: deadLetterTopicOf(broker, groupId),
       progress: placements.map((_, index) => stored?.get(topicId)?.get(index)),
+      starts: placements.map((_, index) => partitionStartOf(group, { topic, topicId, index })),
       incomplete: new Set(),
     }))
 }
@@ -89,17 +98,23 @@ async function count(broker: Broker, tallies: readonly Tally[]): Promise<GroupJo
 async function addPartitions(broker: Broker, tallies: readonly Tally[]): Promise<void> {
   const queries = tallies.flatMap((tally) => {
     const { groupId, topicId } = tally
-    const { autoOffsetReset } = broker.shareGroups.configOf(groupId)
+    const config = broker.shareGroups.configOf(groupId)
+    const topic = broker.image.topics.byId(topicId)
+    if (topic === undefined) return []
     return tally.progress.flatMap((stored, index) => {
+      const start = tally.starts[index] ?? null
+      const reset = offsetResetOf(groupId, config, topic, start)
+      const query = { tally, stored, groupId, topicId, index }
       const { endOffset = 0, leaderEpoch = noLeaderEpoch } = stored ?? {}
-      if (stored !== undefined || autoOffsetReset === 'earliest')
-        return { tally, stored, groupId, topicId, index, endOffset, leaderEpoch }
-      // With `latest` there are no jobs before the first fetch. With a duration they depend on its time.
-      if (autoOffsetReset !== 'latest') tally.incomplete.add('ready').add('delayed')
-      return []
+      if (stored !== undefined || reset === 'earliest') return { ...query, endOffset, leaderEpoch }
+      // With a duration, and in a partition that had no leader at the subscription, the first fetch decides by time.
+      if (reset !== 'latest' || (start !== null && !isKnown(start)))
+        tally.incomplete.add('ready').add('delayed')
+      if (start === null || !isKnown(start)) return []
+      return { ...query, endOffset: subscribedOffsetOf(start, reset, config), leaderEpoch: start.leaderEpoch }
     })
   })
-  for (const [{ tally, stored }, backlog] of await askLeaders(broker, jobCalls.backlog, queries)) {
+  for (const [{ tally, stored }, backlog] of await askLeaders(callerOf(broker), jobCalls.backlog, queries)) {
     tally.failed += recordsIn(stored?.archiving ?? [])
     if (tally.deadLetterTopic === null) tally.failed += stored?.discarded ?? 0
     if (backlog?.isComplete !== true) tally.incomplete.add('ready').add('delayed')
@@ -140,7 +155,7 @@ async function addDeadLetters(broker: Broker, tallies: readonly Tally[]): Promis
       }
     },
   )
-  const marked = await askLeaders(broker, jobCalls.replayMarks, targets)
+  const marked = await askLeaders(callerOf(broker), jobCalls.replayMarks, targets)
   const queries = marked.flatMap(([{ target, origins }, marks]) => {
     if (marks === undefined) {
       for (const { incomplete } of origins) incomplete.add('failed')
@@ -152,7 +167,7 @@ async function addDeadLetters(broker: Broker, tallies: readonly Tally[]): Promis
       return { topicId: target.id, index, offset, leaderEpoch, metadata, origins }
     })
   })
-  for (const [{ origins }, result] of await askLeaders(broker, jobCalls.deadLetters, queries)) {
+  for (const [{ origins }, result] of await askLeaders(callerOf(broker), jobCalls.deadLetters, queries)) {
     for (const [at, tally] of origins.entries()) {
       tally.failed += result?.counts[at] ?? 0
       if (result?.isComplete !== true) tally.incomplete.add('failed')
@@ -160,28 +175,4 @@ async function addDeadLetters(broker: Broker, tallies: readonly Tally[]): Promis
   }
 }
 
-/** Makes one call to each leader, and pairs every query with its result, if that has arrived in time. */
-async function askLeaders<Sent, Query extends Sent & PartitionId, Result extends { readonly at: number }>(
-  { calls, world }: Broker,
-  call: PeerCall<{ queries: readonly Sent[] }, { results: readonly Result[] }>,
-  all: readonly Query[],
-): Promise<(readonly [Query, Result | undefined])[]> {
-  const byLeader = groupBy(all, (query) => calls.leaderOrSelf(query))
-  const lists = [...byLeader].map(async ([leader, queries]) => {
-    const results = new Map<number, Result>()
-    try {
-      // A call to this broker has no timeout of its own, and its disk may have stalled.
-      const response = await withTimeout(
-        world.clock,
-        calls.call(leader, call, { queries }),
-        call.timeoutMs,
-        () => null,
-      )
-      for (const result of response?.results ?? []) results.set(result.at, result)
-    } catch (error) {
-      if (!(error instanceof Refused)) throw error
-    }
-    return queries.map((query, at) => [query, results.get(at)] as const)
-  })
-  return (await Promise.all(lists)).flat()
-}
+const callerOf = ({ calls, world }: Broker): LeaderCaller => ({ calls, clock: world.clock })

@@ -1,68 +1,35 @@
 /**
- * The assignor of share groups. Each cohort gets all partitions of its topics, and each of its members at least one.
- * When there are more members than partitions, all partitions are shared by about equally many. Members keep their
- * previous partitions where the balance allows. @source KIP-932
+ * The assignor of share groups. Locks keep members apart, so each gets all partitions of its topics, and none is idle
+ * while a partition has records. A group that is too large for that gives each member a run of consecutive partitions.
+ * The runs begin at even distances, so that all partitions have about equally many members.
  */
 import type { Steps } from '../../../base/steps.ts'
+import { sumOf } from '../../../base/sum.ts'
 import type { Assignment } from '../modern/partitions.ts'
 import { WorkCounter } from '../work-counter.ts'
 import { type Cohort, collectTargets, type PartitionKey } from './assignor.ts'
-import { uniformAssignor } from './uniform.ts'
 
-interface SharedPartition extends PartitionKey {
-  members: number
-}
+/**
+ * Limits members times partitions. Every member's assignment is stored again in each group epoch, and each of its
+ * fetches visits its partitions.
+ */
+export const assignedPairsMax = 20_000
 
 export function* shareAssignor(cohorts: readonly Cohort[]): Steps<Map<string, Assignment>> {
   const work = new WorkCounter()
-  const targets = new Map<string, Assignment>()
-  for (const cohort of cohorts) {
-    const count = cohort.topics.reduce((sum, { partitions }) => sum + partitions, 0)
-    if (count === 0) continue
-    const assigned =
-      count >= cohort.members.length ? yield* uniformAssignor([cohort]) : yield* sharePartitions(cohort, work)
-    for (const [id, target] of assigned) targets.set(id, target)
-    if (work.isStepOver(4 * count)) yield
-  }
-  return targets
-}
-
-/** Assigns fewer partitions than members. Each member gets one, and some a second, so that all are equally shared. */
-function* sharePartitions({ topics, members }: Cohort, work: WorkCounter): Steps<Map<string, Assignment>> {
-  const byTopic = new Map(
-    topics.map(({ topicId, partitions }) => [
-      topicId,
-      Array.from({ length: partitions }, (_, index): SharedPartition => ({ topicId, index, members: 0 })),
-    ]),
-  )
-  const all = [...byTopic.values()].flat()
-  const sharing = Math.ceil(members.length / all.length)
-  const holders = members.map(({ id, target }) => ({
-    id,
-    previous: [...target].flatMap(([topicId, indexes]) =>
-      indexes.flatMap((index) => byTopic.get(topicId)?.[index] ?? []),
-    ),
-    held: [] as SharedPartition[],
-  }))
-  let seconds = sharing * all.length - members.length
-  const take = (held: SharedPartition[], candidates: readonly SharedPartition[]): void => {
-    const partition = candidates.find((one) => one.members < sharing && !held.includes(one))
-    if (partition === undefined || (held.length === 1 && seconds === 0)) return
-    if (held.length === 1) seconds--
-    partition.members++
-    held.push(partition)
-  }
-  for (const { held, previous } of holders) if (previous.length === 1) take(held, previous)
-  for (const { held, previous } of holders) if (previous.length > 1) take(held, previous)
-  for (const { held, previous } of holders) if (held.length === 1) take(held, previous)
-  for (const size of [0, 1]) {
-    for (const { held } of holders) {
-      if (held.length === size) take(held, all)
-      if (work.isStepOver(1 + all.length / 16)) yield
+  const widthMax = Math.floor(assignedPairsMax / sumOf(cohorts, ({ members }) => members.length))
+  const runs: [string, PartitionKey[]][] = []
+  for (const { topics, members } of cohorts) {
+    const all = topics.flatMap(({ topicId, partitions }) =>
+      Array.from({ length: partitions }, (_, index) => ({ topicId, index })),
+    )
+    const width = Math.min(all.length, Math.max(widthMax, Math.ceil(all.length / members.length)))
+    for (const [at, { id }] of members.entries()) {
+      const first = width === all.length ? 0 : Math.floor((at * all.length) / members.length)
+      const wrapped = Math.max(0, first + width - all.length)
+      runs.push([id, all.slice(0, wrapped).concat(all.slice(first, first + width))])
     }
+    if (work.isStepOver(all.length)) yield
   }
-  return yield* collectTargets(
-    holders.map(({ id, held }) => [id, held] as const),
-    work,
-  )
+  return yield* collectTargets(runs, work)
 }

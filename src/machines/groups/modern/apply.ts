@@ -40,6 +40,14 @@ export function applyModernChange(record: GroupRecord, change: ModernChange): vo
       group.assignmentEpoch = change.assignmentEpoch
       if (change.topics !== null) group.topics = new Map(change.topics.map((topic) => [topic.name, topic]))
       return
+    case 'startPositionStored': {
+      const { topic, topicId, timeMs, offsetReset, partitions } = change
+      group.startPositions.set(topic, { topic, topicId, timeMs, offsetReset, partitions })
+      return
+    }
+    case 'startPositionsForgotten':
+      for (const topic of change.topics) group.startPositions.delete(topic)
+      return
   }
 }
 

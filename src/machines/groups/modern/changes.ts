@@ -5,6 +5,7 @@
 
 import type { Shape } from '../../../protocol/field.ts'
 import { array, bool, bytes, int32, int64, layout, string, struct, uuid } from '../../../protocol/notation.ts'
+import { partitionOffsetsShape } from '../../../protocol/peer/start-calls.ts'
 import type { AssignedTopic, ModernGroup, ModernGroupType } from './group.ts'
 import { type MemberProgress, type ModernMember, type Profile, subscriptionOf } from './member.ts'
 import {
@@ -14,6 +15,7 @@ import {
   listAssignment,
   type PartitionList,
 } from './partitions.ts'
+import type { StartPosition } from './start-positions.ts'
 
 interface OfMember {
   readonly groupId: string
@@ -48,6 +50,9 @@ export type ModernChange =
       /** The assigned topics; null when they are those of the previous assignment. */
       readonly topics: readonly AssignedTopic[] | null
     }
+  /** This change and the next require feature level 6. */
+  | ({ readonly type: 'startPositionStored'; readonly groupId: string } & StartPosition)
+  | { readonly type: 'startPositionsForgotten'; readonly groupId: string; readonly topics: readonly string[] }
 
 type Change<T extends ModernChange['type']> = Extract<ModernChange, { type: T }>
 
@@ -180,6 +185,25 @@ export const modernChangeKinds = {
     toWire: same,
     fromWire: same,
   },
+  startPositionStored: {
+    kind: 50,
+    layout: define('startPositionStored', {
+      groupId: string,
+      topic: string,
+      topicId: uuid,
+      timeMs: int64,
+      offsetReset: string,
+      partitions: array(partitionOffsetsShape),
+    }),
+    toWire: same,
+    fromWire: same,
+  },
+  startPositionsForgotten: {
+    kind: 51,
+    layout: define('startPositionsForgotten', { groupId: string, topics: array(string) }),
+    toWire: same,
+    fromWire: same,
+  },
 }
 
 /** Returns the changes that recreate a member with its profile, progress and target. */
@@ -201,5 +225,8 @@ export function changesToRebuild(group: Readonly<ModernGroup>, changedMs: number
     { type: 'modernGroupCreated', groupId, groupType, epoch, changedMs },
     ...[...group.members.values()].flatMap((member) => memberChanges(groupId, member)),
     { type: 'targetCompleted', groupId, assignmentEpoch, topics: [...group.topics.values()] },
+    ...[...group.startPositions.values()].map(
+      (position): ModernChange => ({ type: 'startPositionStored', groupId, ...position }),
+    ),
   ]
 }

@@ -8,6 +8,7 @@
  */
 import { Refused } from '../../../base/errors.ts'
 import type { ModernMember, Subscription } from './member.ts'
+import type { StartPosition } from './start-positions.ts'
 
 export type ModernGroupType = 'consumer' | 'share'
 
@@ -27,6 +28,8 @@ export interface ModernGroup {
   readonly subscriptions: Map<string, { readonly subscription: Subscription; members: number }>
   /** Member ids by topic id and partition, including partitions that are being revoked. Empty in a share group. */
   readonly owners: Map<string, Map<number, string>>
+  /** By the name of each topic to which a share group has subscribed. They outlast its members, and the topic. */
+  readonly startPositions: Map<string, StartPosition>
 }
 
 export interface AssignedTopic {
@@ -46,6 +49,7 @@ export function newModernGroup(id: string, type: ModernGroupType, epoch: number)
     instances: new Map(),
     subscriptions: new Map(),
     owners: new Map(),
+    startPositions: new Map(),
   }
 }
 

@@ -60,7 +60,8 @@ export function* computeTarget(
   const { cohorts, topics } = yield* resolveSubscriptions(group.members, inputs)
   const isUnchanged = !group.isStale && isSameTopics(group.topics, topics)
   // Always recompute with a regular expression: ACLs can change one member's matches while the group's topics stay.
-  if (isUnchanged && !group.hasRegex) return null
+  // Recompute a share group's too, because a coordinator of an earlier release has given each member only a part.
+  if (isUnchanged && !group.hasRegex && group.type !== 'share') return null
   const assignor =
     group.type === 'share' ? shareAssignorName : preferredAssignor(group.members, inputs.consumerAssignors)
   const computed = yield* (assignors.get(assignor) ?? uniformAssignor)(cohorts)

@@ -3,7 +3,7 @@ import t from 'tap'
 import { runSteps } from '../../../../src/base/steps.ts'
 import type { Assignor, Cohort } from '../../../../src/machines/groups/assignors/assignor.ts'
 import { rangeAssignor } from '../../../../src/machines/groups/assignors/range.ts'
-import { shareAssignor } from '../../../../src/machines/groups/assignors/share.ts'
+import { assignedPairsMax, shareAssignor } from '../../../../src/machines/groups/assignors/share.ts'
 import { uniformAssignor } from '../../../../src/machines/groups/assignors/uniform.ts'
 import type { Assignment } from '../../../../src/machines/groups/modern/partitions.ts'
 import fc from '../../../support/fast-check.ts'
@@ -147,17 +147,33 @@ t.test('range: topics are co-partitioned, and static members are ordered by inst
   )
 })
 
-t.test('share: every member has a partition and every partition a member, both in balance', async (t) => {
+t.test('share: every member has all partitions of its topics', async (t) => {
   forHistories(shareAssignor, fc.oneof(anyShape, homogeneous), (cohorts, targets) => {
-    for (const cohort of cohorts.filter(({ topics }) => topics.length > 0)) {
-      const owned = cohort.members.map(({ id }) => listOf(targets.get(id)))
-      const loads = owned.map(({ length }) => length)
-      const sharing = partitionsOf(cohort).map((one) => owned.filter((list) => list.includes(one)).length)
-      assert.ok(Math.min(...loads, ...sharing) >= 1)
-      assert.ok(spread(loads) <= 1 && spread(sharing) <= 1, `loads ${loads}, sharing ${sharing}`)
-    }
+    for (const cohort of cohorts)
+      for (const { id } of cohort.members) assert.deepEqual(listOf(targets.get(id)), partitionsOf(cohort))
   })
   t.pass()
+})
+
+t.test('share: a group beyond the bound covers all partitions evenly', async (t) => {
+  for (const [members, partitions, width] of [
+    [200, 100, 100],
+    [200, 101, 100],
+    [1000, 21, 20],
+    [7, 9001, 2857],
+    [3, 30_001, 10_001],
+  ] as const) {
+    const targets = runSteps(
+      shareAssignor(cohortsOf({ counts: [partitions], masks: Array(members).fill(-1) })),
+    )
+    const sharing = Array<number>(partitions).fill(0)
+    for (const target of targets.values()) {
+      assert.equal(new Set(target.get('t0')).size, width)
+      for (const index of target.get('t0') ?? []) sharing[index] = (sharing[index] ?? 0) + 1
+    }
+    t.ok(Math.min(...sharing) >= 1 && spread(sharing) <= 1, `${members} members, ${partitions} partitions`)
+    t.ok(members * width <= Math.max(assignedPairsMax, partitions + members))
+  }
 })
 
 t.test('the assignors yield regularly while they assign 50,000 partitions', async (t) => {

@@ -1,0 +1,33 @@
+/** The option `from` of a share consumer. */
+import { queuesSinceLevel } from '../../src/protocol/queues.ts'
+import { alterConfigs, describeConfigs } from '../admin/admin-configs.ts'
+import { featureLevelOf } from '../admin/admin-features.ts'
+import { asKafkaError } from '../base/errors.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import type { ShareSettings } from './share-settings.ts'
+
+const resetConfig = 'share.auto.offset.reset'
+
+/** The value of share.auto.offset.reset that `from` stands for; '' without the option. */
+export function offsetResetOf({ from }: ShareSettings): string {
+  return from === undefined ? '' : from === 'beginning' ? 'earliest' : 'latest'
+}
+
+/**
+ * Sets the group config, which is all that Kafka offers. A worker need not have the right to do that if the broker takes
+ * the position from its heartbeat, or if the config has that value already.
+ * @throws KafkaError
+ */
+export async function setOffsetReset(cluster: Cluster, settings: ShareSettings): Promise<void> {
+  const reset = offsetResetOf(settings)
+  if (reset === '') return
+  const group = { type: 'group', name: settings.groupId } as const
+  try {
+    await alterConfigs(cluster, group, { [resetConfig]: reset }, {})
+  } catch (cause) {
+    if (asKafkaError(cause).code !== 'GROUP_AUTHORIZATION_FAILED') throw cause
+    if ((await featureLevelOf(cluster)) >= queuesSinceLevel) return
+    const [stored] = await describeConfigs(cluster, group, [resetConfig]).catch(() => [])
+    if (stored?.value !== reset) throw cause
+  }
+}
