@@ -1,5 +1,6 @@
 /** Builds docker/Dockerfile with buildah, without a network: the base images are made here, and npm reads its cache. */
 import { execFile, execFileSync } from 'node:child_process'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { devices, type Image } from './container.ts'
@@ -68,6 +69,7 @@ async function makeBaseImage(buildah: Buildah, system: string, name: string): Pr
   const container = await buildah('from', 'scratch')
   const root = await buildah('mount', container)
   execFileSync('cp', ['-a', `${join(baseSystems, system)}/.`, root])
+  rmSync(join(root, 'usr/local'), { recursive: true })
   execFileSync('cp', ['-a', `${baseImageNode}/.`, join(root, 'usr/local')])
   await buildah(
     'config',
