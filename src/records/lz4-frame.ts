@@ -147,13 +147,17 @@ function readFrameHeader(bytes: Buffer, isStrict: boolean): Frame {
 function sizeBound(bytes: Buffer, frame: Frame): number {
   const end = bytes.length - (frame.contentChecksum ? 8 : 4)
   let bound = 0
+  let hasEmptyBlock = false
   let at = frame.blocksAt
   for (; at < end; at += frame.blockChecksums ? 8 : 4) {
     const word = bytes.readUInt32LE(at)
     const size = word & ~storedPlain
-    // An uncompressed block may have the full size. A compressed one is smaller, or it would not be
-    // compressed.
-    if (size === 0 || size > frame.blockSizeMax) throw corrupt(`a block of ${size} bytes`)
+    // An uncompressed block may be empty, or have the full size. A word of 0 is the end mark.
+    if (word === 0 || size > frame.blockSizeMax) throw corrupt(`a block of ${size} bytes`)
+    // Kafka's Java client takes an empty block for the end mark.
+    if (frame.isStrict && hasEmptyBlock && size > 0)
+      throw corrupt('Java clients cannot read past an empty block')
+    hasEmptyBlock ||= size === 0
     bound += word >= storedPlain ? size : Math.min(frame.blockSizeMax, size * ratioMax)
     at += size
   }

@@ -66,6 +66,15 @@ for (const codec of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
   })
 }
 
+t.test('an lz4 frame may have empty blocks, but Java clients read nothing after one', async (t) => {
+  const [empty, letter] = ['00000080', '0100008041']
+  const frameOf = (...blocks: string[]) => Buffer.from(`04224d18604082${blocks.join('')}00000000`, 'hex')
+  t.equal(String(expandProduced('lz4', frameOf(letter, empty, empty), maxBytes).records), 'A')
+  t.equal(String(expand('lz4', frameOf(empty, letter, empty, letter), maxBytes)), 'AA')
+  t.throws(() => expandProduced('lz4', frameOf(letter, empty, letter), maxBytes), /Java clients/)
+  t.throws(() => expand('lz4', frameOf(letter, '00000000', letter), maxBytes), CorruptPayload)
+})
+
 t.test(
   'lz4 blocks that only some decoders accept are refused from producers, and read when stored',
   async (t) => {
