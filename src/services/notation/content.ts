@@ -1,12 +1,20 @@
 /** Converts a key, a value or the value of a header to bytes, where no schema is involved. */
 import { integerOfJson, isText } from '../registry/json-scalars.ts'
-import { type Json, normalizeJson, withNumbers } from '../registry/json-text.ts'
-import { type ContentEncoding, encodingNamed, isJsonRecord, type Members, type Part } from './members.ts'
+import { JsonSpan } from '../registry/json-span.ts'
+import { normalizeJson, withNumbers } from '../registry/json-text.ts'
+import {
+  type ContentEncoding,
+  encodingNamed,
+  type Members,
+  objectOf,
+  type Part,
+  type Written,
+} from './members.ts'
 
 export interface WrittenContent {
   readonly members: Members
   readonly part: Part
-  readonly shown: Json | undefined
+  readonly shown: Written | undefined
   /** The bytes of `keyBase64` or `valueBase64`. */
   readonly original: Buffer | undefined
   /** The encoding that the record itself states. */
@@ -14,8 +22,8 @@ export interface WrittenContent {
 }
 
 /** @param details what a read over HTTP says about this content @throws InvalidRecord */
-export function writtenContent(members: Members, part: Part, details: Json | undefined): WrittenContent {
-  const { truncated, encoding } = isJsonRecord(details) ? details : {}
+export function writtenContent(members: Members, part: Part, details: Written | undefined): WrittenContent {
+  const { truncated, encoding } = objectOf(details) ?? {}
   if (truncated === true || (members.json[`${part}Truncated`] ?? false) !== false)
     members.fail(part, 'is truncated: read the record again without maxValueBytes')
   return {
@@ -58,7 +66,7 @@ const isJsonNull = ({ members, part, original }: WrittenContent): boolean =>
 /** Returns the JSON without whitespace, and with its numbers as they were written. @throws InvalidRecord */
 export function compactJsonOf({ members, part, shown }: WrittenContent): string {
   try {
-    return withNumbers(JSON.stringify(shown))
+    return shown instanceof JsonSpan ? shown.compact() : withNumbers(JSON.stringify(shown))
   } catch {
     return members.fail(part, 'is nested too deeply')
   }
@@ -78,7 +86,7 @@ function jsonBytes(content: WrittenContent): Buffer {
   return original !== undefined && isUnedited(json, () => original.toString()) ? original : Buffer.from(json)
 }
 
-const hexBytes = (json: Json): Buffer | null =>
+const hexBytes = (json: Written): Buffer | null =>
   isText(json) && json.length % 2 === 0 && !/[^\da-f]/i.test(json) ? Buffer.from(json, 'hex') : null
 
 function integerBytes({ members, part, shown, original }: WrittenContent): Buffer {

@@ -1,7 +1,8 @@
 /** The members of a record in JSON (docs/records.md), and typed access to them. */
 import { parseChoice } from '../../base/choices.ts'
 import { bytesOfJson, describeJson, integerOfJson, isText } from '../registry/json-scalars.ts'
-import type { Json, JsonObject } from '../registry/json-text.ts'
+import { JsonSpan } from '../registry/json-span.ts'
+import { type Json, markedNumber, numberLiteral } from '../registry/json-text.ts'
 
 export type Part = 'key' | 'value'
 
@@ -25,26 +26,59 @@ export class InvalidRecord extends Error {
   /** The path of the invalid member, such as `headers.0`. */
   readonly field: string | undefined
 
-  constructor(message: string, field?: string) {
-    super(message)
+  constructor(message: string, field?: string, options?: ErrorOptions) {
+    super(message, options)
     this.field = field
   }
 }
 
-export const isJsonRecord = (json: Json | undefined): json is JsonObject =>
-  typeof json === 'object' && json !== null && !Array.isArray(json)
+/** JSON with its numbers marked. A list or object of a text stays a span unless the notation looks into it. */
+export type Written = Json | JsonSpan | WrittenObject
+type WrittenObject = { readonly [name: string]: Written }
+
+/** Parses a span unless it is a list or an object. */
+function unwrapped(json: Written): Written {
+  if (!(json instanceof JsonSpan) || json.depth > 0) return json
+  const { text } = json
+  const value: Json = JSON.parse(text)
+  return typeof value === 'number' && `${value}` !== text ? markedNumber(text) : value
+}
+
+/** Returns the members of an object; null for any other value. */
+export function objectOf(json: Written | undefined): WrittenObject | null {
+  if (!(json instanceof JsonSpan))
+    return typeof json === 'object' && !Array.isArray(json) ? (json as WrittenObject | null) : null
+  return json.isObject
+    ? Object.fromEntries(Array.from(json.members(), ([name, value]) => [name, unwrapped(value)]))
+    : null
+}
+
+/** Returns the items of a list; null for any other value. */
+export function listOf(json: Written | undefined): readonly Written[] | null {
+  if (json instanceof JsonSpan) return json.isList ? [...json.items()] : null
+  return Array.isArray(json) ? json : null
+}
+
+export function describeWritten(json: Written): string {
+  const value = unwrapped(json)
+  return describeJson(value instanceof JsonSpan ? (value.isList ? [] : {}) : value)
+}
 
 export const shortName = (name: string): string => (name.length > 60 ? `${name.slice(0, 60)}...` : name)
 
 /** A record or a header. An optional member that is null counts as absent. Every method throws InvalidRecord. */
 export class Members {
-  readonly json: JsonObject
+  readonly json: WrittenObject
   readonly #path: string | undefined
 
   /** @param path that of a header */
-  constructor(json: Json, known: readonly string[], path?: string) {
-    if (!isJsonRecord(json))
-      throw new InvalidRecord(`${path ?? 'a record'} must be a JSON object, not ${describeJson(json)}`, path)
+  constructor(written: Written, known: readonly string[], path?: string) {
+    const json = objectOf(written)
+    if (json === null)
+      throw new InvalidRecord(
+        `${path ?? 'a record'} must be a JSON object, not ${describeWritten(written)}`,
+        path,
+      )
     const unknown = Object.keys(json).find((name) => !known.includes(name))
     if (unknown !== undefined) {
       const field = `${path === undefined ? '' : `${path}.`}${shortName(unknown)}`
@@ -63,10 +97,14 @@ export class Members {
   }
 
   /** @param convert returns null or undefined for an invalid value */
-  optional<T>(name: string, expected: string, convert: (given: Json) => T | null | undefined): T | undefined {
+  optional<T>(
+    name: string,
+    expected: string,
+    convert: (given: Written) => T | null | undefined,
+  ): T | undefined {
     const given = this.json[name] ?? null
     if (given === null) return undefined
-    return convert(given) ?? this.fail(name, `must be ${expected}, not ${describeJson(given)}`)
+    return convert(given) ?? this.fail(name, `must be ${expected}, not ${describeWritten(given)}`)
   }
 
   text(name: string): string | undefined {
@@ -95,11 +133,11 @@ export class Members {
 
 const anyEncoding = `one of ${contentEncodings.join(', ')}`
 
-export const encodingNamed = (json: Json | undefined): ContentEncoding | undefined =>
+export const encodingNamed = (json: Written | undefined): ContentEncoding | undefined =>
   (isText(json) && parseChoice(json, contentEncodings)) || undefined
 
 /** Also accepts a string of digits, as which many serializers write 64-bit numbers. */
-export function safeIntegerOf(json: Json): number | null {
-  const value = typeof json === 'number' ? json : Number(integerOfJson(isText(json) ? json.trim() : json))
+export function safeIntegerOf(json: Written): number | null {
+  const value = Number(isText(json) ? integerOfJson(json.trim()) : (numberLiteral(json) ?? Number.NaN))
   return Number.isSafeInteger(value) ? value : null
 }

@@ -13,19 +13,23 @@ import {
 import { parseInstant, parseTime } from '../../base/times.ts'
 import { parseAmount } from '../../base/units.ts'
 import { describeJson, isText } from '../registry/json-scalars.ts'
-import type { Json } from '../registry/json-text.ts'
+import { JsonSpan } from '../registry/json-span.ts'
+import { numberLiteral } from '../registry/json-text.ts'
 import { EncryptionRequired, encodingFailure, type ValueCodec } from '../registry/value-codec.ts'
 import { compactJsonOf, contentBytes, isUnedited, type WrittenContent, writtenContent } from './content.ts'
 import {
   type ContentEncoding,
+  describeWritten,
   headerMembers,
   InvalidRecord,
-  isJsonRecord,
+  listOf,
   Members,
+  objectOf,
   type Part,
   recordMembers,
   safeIntegerOf,
   shortName,
+  type Written,
 } from './members.ts'
 
 /** What flags, parameters or a topic's declaration say about all keys, values or headers. */
@@ -75,13 +79,13 @@ export interface ParsedRecord {
 export const needsSchema = (content: ParsedContent): content is DecodedContent =>
   content !== null && 'json' in content
 
-/** @param json with its numbers marked, as by `splitRecords` @throws InvalidRecord */
-export function parseJsonRecord(json: Json, defaults: RecordDefaults = {}): ParsedRecord {
+/** @throws InvalidRecord */
+export function parseJsonRecord(json: Written, defaults: RecordDefaults = {}): ParsedRecord {
   const record = new Members(json, recordMembers)
   const { value: shown, valueBase64 = null, topic } = record.json
   if (shown === undefined && valueBase64 === null)
     record.fail('value', 'is missing: a tombstone needs "value":null')
-  const details = isJsonRecord(record.json.details) ? record.json.details : {}
+  const details = objectOf(record.json.details) ?? {}
   const headers = headersOf(
     record,
     details.headers,
@@ -111,8 +115,8 @@ function delayOf(record: Members): Pick<ParsedRecord, 'delay'> {
     : record.fail('delayMs', 'cannot be combined with deliverAt')
 }
 
-function durationOf(json: Json): number | null {
-  const ms = parseAmount(isText(json) ? json : describeJson(json), 'milliseconds')
+function durationOf(json: Written): number | null {
+  const ms = parseAmount(isText(json) ? json : `${Number(numberLiteral(json) ?? Number.NaN)}`, 'milliseconds')
   return ms !== null && ms >= 0 ? ms : null
 }
 
@@ -188,7 +192,7 @@ function copiedText(content: WrittenContent, defaults: ContentDefaults): Buffer 
 
 function isJsonDocument(text: string): boolean {
   try {
-    return JSON.parse(text) instanceof Object
+    return JsonSpan.of(text).depth > 0
   } catch {
     return false
   }
@@ -203,24 +207,25 @@ const isBinary = ({ encoding, original }: WrittenContent): boolean =>
 
 function headersOf(
   record: Members,
-  details: Json | undefined,
+  details: Written | undefined,
   encoding: ContentEncoding | undefined,
 ): HeaderBytes[] {
-  const headerOf = (json: Json, place: string | number, ownDetails?: Json): HeaderBytes => {
+  const headerOf = (json: Written, place: string | number, ownDetails?: Written): HeaderBytes => {
     const header = new Members(json, headerMembers, `headers.${place}`)
     return {
       key: header.text('name') ?? header.text('key') ?? header.fail('name', 'is missing'),
       value: contentBytes(writtenContent(header, 'value', ownDetails), encoding),
     }
   }
-  const headers = record.json.headers ?? []
-  if (isJsonRecord(headers))
-    return Object.entries(headers).map(([name, value]) => headerOf({ name, value }, shortName(name)))
-  if (typeof headers !== 'object')
-    return record.fail('headers', `must be an object or a list, not ${describeJson(headers)}`)
+  const written = record.json.headers ?? []
+  const byName = objectOf(written)
+  if (byName !== null)
+    return Object.entries(byName).map(([name, value]) => headerOf({ name, value }, shortName(name)))
+  const headers =
+    listOf(written) ?? record.fail('headers', `must be an object or a list, not ${describeWritten(written)}`)
+  const all = listOf(details) ?? []
   // Details are matched by position, which means nothing once a header has been added or removed.
-  const all: readonly Json[] = Array.isArray(details) && details.length === headers.length ? details : []
-  return headers.map((item, at) => headerOf(item, at, all[at]))
+  return headers.map((item, at) => headerOf(item, at, all.length === headers.length ? all[at] : undefined))
 }
 
 /** Reuses the original bytes as far as the JSON and the schema allow. @throws InvalidRecord */

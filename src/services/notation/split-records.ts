@@ -1,34 +1,30 @@
 /** Finds the records in JSON text, for `parseJsonRecord`. */
-import { messageOf } from '../../base/errors.ts'
-import { type Json, parseMarked } from '../registry/json-text.ts'
-import { InvalidRecord, isJsonRecord } from './members.ts'
+import { InvalidJson, JsonSpan } from '../registry/json-span.ts'
+import { InvalidRecord } from './members.ts'
 
-/** Parses a record, a list of records, or a page of the HTTP API. @throws InvalidRecord */
-export function splitRecords(text: string): readonly Json[] {
-  try {
-    const records = recordsIn(JSON.parse(text))
-    // Keeping the digits of numbers costs a second pass, which most records do not need.
-    return records.some(mayHoldNumbers) ? recordsIn(parseMarked(text)) : records
-  } catch (error) {
-    throw new InvalidRecord(
-      `it is not valid JSON: ${messageOf(error).replace(/ \(line \d+ column \d+\)/, '')}`,
-    )
+/**
+ * Splits a record, a list of records, or a page of the HTTP API. The whole text is validated first.
+ * @throws InvalidRecord, whose cause is an InvalidJson
+ */
+export function splitRecords(text: string): Iterable<JsonSpan> {
+  const json = spanOf(text)
+  let list = json
+  let isPage = false
+  for (const [name, value] of json.isObject ? json.members() : []) {
+    if (name === 'records') list = value
+    if (name === 'next') isPage = value.text.startsWith('"')
   }
+  return list.isList && (isPage || list === json) ? list.items() : [json]
 }
 
-function recordsIn(json: Json): readonly Json[] {
-  const isPage = isJsonRecord(json) && typeof json.next === 'string'
-  const list = isPage ? json.records : json
-  return Array.isArray(list) ? list : [json]
-}
-
-function mayHoldNumbers(record: Json): boolean {
-  if (!isJsonRecord(record)) return false
-  const { key, value, headers } = record
-  const ofHeaders: unknown[] = Array.isArray(headers)
-    ? headers.map((header: Json) => (isJsonRecord(header) ? header.value : null))
-    : Object.values(isJsonRecord(headers) ? headers : {})
-  return [key, value, ...ofHeaders].some((content) => typeof (content ?? '') !== 'string')
+function spanOf(text: string): JsonSpan {
+  try {
+    return JsonSpan.of(text)
+  } catch (cause) {
+    if (!(cause instanceof InvalidJson)) throw cause
+    const reason = cause.message.replace(/ \(line \d+ column \d+\)/, '')
+    throw new InvalidRecord(`it is not valid JSON: ${reason}`, undefined, { cause })
+  }
 }
 
 const indentedLengthMax = 64 * 1024 * 1024
@@ -42,7 +38,7 @@ export class RecordLines {
   #open: { text: string; readonly closing: string } | null = null
 
   /** Returns the records that this line completes. @throws InvalidRecord */
-  push(line: string): readonly Json[] {
+  push(line: string): Iterable<JsonSpan> {
     const open = this.#open
     if (open === null) {
       // This also removes the byte-order mark of a file that was appended to another.
@@ -59,7 +55,7 @@ export class RecordLines {
   }
 
   /** Returns the records of a value that is still open at the end of the input. @throws InvalidRecord */
-  end(): readonly Json[] {
+  end(): Iterable<JsonSpan> {
     const open = this.#open
     this.#open = null
     return open === null ? [] : splitRecords(open.text)

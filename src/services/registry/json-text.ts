@@ -1,5 +1,6 @@
 /** Parses and writes JSON without losing digits. A number that JavaScript would alter is "marked": held as a string. */
-import { randomUUID } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
+import { JsonSpan, TextBuilder } from './json-span.ts'
 
 export type Json = string | number | boolean | null | readonly Json[] | JsonObject
 export type JsonObject = { readonly [name: string]: Json }
@@ -11,14 +12,21 @@ const tokens =
  * This prefix identifies a number that is held as a string while its JSON is in memory. It is random, so that no
  * string of a user is taken for such a number.
  */
-const mark = `${randomUUID()}:`
+const mark = `${randomBytes(9).toString('base64url')}:`
 const marked = new RegExp(`"${mark}([-+.\\deE]+)"`, 'g')
 
 const isLongInteger = (token: string): boolean => /^-?\d{16,}$/.test(token)
 const isRewritten = (token: string): boolean => !token.startsWith('"') && `${Number(token)}` !== token
 
 function markWhere(text: string, needsMark: (token: string) => boolean): string {
-  return text.replace(tokens, (token) => (needsMark(token) ? `"${mark}${token}"` : token))
+  const output = new TextBuilder()
+  let copied = 0
+  for (const { 0: token, index } of text.matchAll(tokens)) {
+    if (!needsMark(token)) continue
+    output.add(`${text.slice(copied, index)}"${mark}${token}"`)
+    copied = index + token.length
+  }
+  return output.toString() + text.slice(copied)
 }
 
 /** Marks the integers that JavaScript may round, so that `withNumbers` can restore them. */
@@ -50,7 +58,7 @@ export function parseMarked(text: string, markText = markAllNumbers): Json {
 }
 
 /** Removes the whitespace from JSON, and keeps its numbers as they were written. */
-export const normalizeJson = (text: string): string => rewriteExactly(text, (same) => same)
+export const normalizeJson = (text: string): string => JsonSpan.of(text).compact()
 
 /** Like JSON.parse, but integers beyond 2^53 are bigints. */
 export function parseWithBigints(text: string): unknown {

@@ -9,7 +9,7 @@ import {
   serializeContent,
 } from '../../services/notation/parse-record.ts'
 import { RecordLines } from '../../services/notation/split-records.ts'
-import type { Json } from '../../services/registry/json-text.ts'
+import type { JsonSpan } from '../../services/registry/json-span.ts'
 import { encodingFailure, type ValueCodec } from '../../services/registry/value-codec.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'
 import { InvalidLine } from './errors.ts'
@@ -78,7 +78,7 @@ export class RecordEncoder {
     }
   }
 
-  async #recordOf(json: Json): Promise<InputRecord> {
+  async #recordOf(json: JsonSpan): Promise<InputRecord> {
     const defaultsOf = (part: Part) => ({ schema: this.#schemas[part] ?? undefined })
     const {
       key,

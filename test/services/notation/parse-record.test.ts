@@ -4,7 +4,7 @@ import { RecordLines } from '../../../src/services/notation/split-records.ts'
 
 function parse(text: string) {
   const reader = new RecordLines()
-  return [...text.split('\n').flatMap((line) => reader.push(line)), ...reader.end()].map((json) =>
+  return [...text.split('\n').flatMap((line) => [...reader.push(line)]), ...reader.end()].map((json) =>
     parseJsonRecord(json),
   )
 }

@@ -2,7 +2,13 @@
 import type { ProducerRecord } from '../../../../client/client.ts'
 import { parseChoice } from '../../../base/choices.ts'
 import type { Disk } from '../../../io/world.ts'
-import { InvalidRecord, isJsonRecord, type Part, recordMembers } from '../../../services/notation/members.ts'
+import {
+  InvalidRecord,
+  objectOf,
+  type Part,
+  recordMembers,
+  type Written,
+} from '../../../services/notation/members.ts'
 import {
   type ContentDefaults,
   type DecodedContent,
@@ -12,7 +18,6 @@ import {
   serializeContent,
 } from '../../../services/notation/parse-record.ts'
 import { RecordLines } from '../../../services/notation/split-records.ts'
-import type { Json } from '../../../services/registry/json-text.ts'
 import type { ValueCodec } from '../../../services/registry/value-codec.ts'
 import { hintFor } from '../check-options.ts'
 import { DeclarationError, type FileLine } from './declaration-error.ts'
@@ -76,8 +81,8 @@ function seedsOfFile(
     fields.invalid('repartition', 'true or false')
   const lines = readDeclaredFile(disk, path, namedAt, recordFileMiBMax).split('\n')
   const reader = new RecordLines()
-  const seedsAt = (at: FileLine, read: () => readonly Json[]) =>
-    located(at, () => read().map((json) => seedOf(at, json, schemas)))
+  const seedsAt = (at: FileLine, read: () => Iterable<Written>) =>
+    located(at, () => Array.from(read(), (json) => seedOf(at, json, schemas)))
   const seeds = [
     ...lines.flatMap((text, index) => seedsAt({ path, line: index + 1 }, () => reader.push(text))),
     ...seedsAt({ path, line: lines.length }, () => reader.end()),
@@ -87,12 +92,12 @@ function seedsOfFile(
 
 function seedOf(
   at: FileLine,
-  json: Json,
+  json: Written,
   schemas: SchemaChoices,
   defaults: ContentDefaults = {},
 ): SeedRecord {
   // A record with an offset was read from a topic, so whatever it shows without a schema has to stay as it is.
-  const isCopy = isJsonRecord(json) && json.offset !== undefined
+  const isCopy = objectOf(json)?.offset !== undefined
   const defaultsOf = (part: Part) => ({ ...defaults, schema: schemas[part] ?? undefined })
   return {
     ...parseJsonRecord(json, isCopy ? {} : { key: defaultsOf('key'), value: defaultsOf('value') }),

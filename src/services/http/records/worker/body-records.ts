@@ -2,20 +2,20 @@
 
 import { messageOf } from '../../../../base/errors.ts'
 import { RecordLines, splitRecords } from '../../../notation/split-records.ts'
-import type { Json } from '../../../registry/json-text.ts'
+import { InvalidJson, type JsonSpan } from '../../../registry/json-span.ts'
 import { RecordFault } from '../record-fault.ts'
 
 const recordsMax = 10_000
 
 export interface BodyRecords {
-  readonly records: readonly Json[]
+  readonly records: readonly JsonSpan[]
   /** The line on which a record begins. */
-  lineOf(index: number): Promise<number | undefined>
+  lineOf(index: number): number | undefined
 }
 
 /** @throws RecordFault */
-export async function bodyRecords(text: string, isNdjson: boolean): Promise<BodyRecords> {
-  const body = isNdjson || text.trim() === '' ? ofLines(text) : await ofDocument(text)
+export function bodyRecords(text: string, isNdjson: boolean): BodyRecords {
+  const body = isNdjson || text.trim() === '' ? ofLines(text) : ofDocument(text)
   if (body.records.length === 0) throw new RecordFault('the body has no record')
   if (body.records.length > recordsMax)
     throw new RecordFault(`the body has more than ${recordsMax} records: send them in several requests`)
@@ -23,11 +23,11 @@ export async function bodyRecords(text: string, isNdjson: boolean): Promise<Body
 }
 
 function ofLines(text: string): BodyRecords {
-  const found: { json: Json; line: number }[] = []
+  const found: { json: JsonSpan; line: number }[] = []
   const reader = new RecordLines()
   let line = 0
-  const add = (records: readonly Json[]): void => {
-    for (const json of records.slice(0, recordsMax + 1)) found.push({ json, line })
+  const add = (records: Iterable<JsonSpan>): void => {
+    for (const json of limited(records)) found.push({ json, line })
   }
   try {
     for (const source of text.split(text.includes('\n') ? '\n' : '\r')) {
@@ -39,20 +39,26 @@ function ofLines(text: string): BodyRecords {
   } catch (error) {
     throw notJson(line, error)
   }
-  return { records: found.map(({ json }) => json), lineOf: async (index) => found[index]?.line }
+  return { records: found.map(({ json }) => json), lineOf: (index) => found[index]?.line }
 }
 
-async function ofDocument(text: string): Promise<BodyRecords> {
+function ofDocument(text: string): BodyRecords {
   try {
-    return {
-      records: splitRecords(text),
-      lineOf: async (index) => (await outline(text, /^\s*\[/.test(text) ? 1 : 0)).lines[index],
-    }
+    const records = limited(splitRecords(text))
+    return { records, lineOf: (index) => records[index] && lineAt(text, records[index].start) }
   } catch (error) {
-    const isNdjson = /^\s*\{.*\}\s*\n\s*\{/.test(text)
+    const isNdjson = /^\s*\{.*\}[^\S\n]*\n\s*\{/.test(text)
     const advice = isNdjson ? '; for one record per line, send Content-Type: application/x-ndjson' : ''
-    throw notJson((await outline(text, 0)).errorLine, error, advice)
+    const { cause } = error as Error
+    throw notJson(cause instanceof InvalidJson ? lineAt(text, cause.position) : undefined, error, advice)
   }
+}
+
+/** Stops at the first record that is too many. */
+function limited(records: Iterable<JsonSpan>): JsonSpan[] {
+  const taken: JsonSpan[] = []
+  for (const record of records) if (taken.push(record) > recordsMax) break
+  return taken
 }
 
 function notJson(line: number | undefined, error: unknown, advice = ''): RecordFault {
@@ -60,34 +66,9 @@ function notJson(line: number | undefined, error: unknown, advice = ''): RecordF
   return new RecordFault(messageOf(error).replace(/^it\b/, what) + advice, { line })
 }
 
-/** The lines of the values at `depth`, and that of the first error. JSON.parse tells neither. */
-async function outline(text: string, depth: number): Promise<{ lines: number[]; errorLine?: number }> {
-  const { visit } = await import('jsonc-parser')
-  const found: { lines: number[]; errorLine?: number } = { lines: [] }
-  let level = 0
-  const value = (line: number): void => void (level === depth && found.lines.push(line + 1))
-  const begin = (_offset: number, _length: number, line: number): void => {
-    value(line)
-    level++
-  }
-  const end = (): void => void level--
-  try {
-    visit(
-      text,
-      {
-        onObjectBegin: begin,
-        onArrayBegin: begin,
-        onObjectEnd: end,
-        onArrayEnd: end,
-        onLiteralValue: (_value, _offset, _length, line) => value(line),
-        onError: (_error, _offset, _length, line) => {
-          found.errorLine ??= line + 1
-        },
-      },
-      { disallowComments: true },
-    )
-  } catch {
-    // Deep nesting has exhausted the stack, so the later lines stay unknown.
-  }
-  return found
+function lineAt(text: string, position: number): number {
+  const lineBreak = /\r\n?|\n/g
+  let line = 1
+  while (lineBreak.test(text) && lineBreak.lastIndex <= position) line++
+  return line
 }

@@ -7,7 +7,7 @@ import { type DelayOptions, partitionOfKey, withDelay } from '../../../../../cli
 import { BatchBuilder, type RecordContent } from '../../../../records/records.ts'
 import type { ProduceRules } from '../../../../records/validate.ts'
 import { validateRecords } from '../../../../records/validate-records.ts'
-import { InvalidRecord, isJsonRecord } from '../../../notation/members.ts'
+import { InvalidRecord } from '../../../notation/members.ts'
 import {
   type ContentDefaults,
   type DecodedContent,
@@ -15,7 +15,7 @@ import {
   parseJsonRecord,
   serializeContent,
 } from '../../../notation/parse-record.ts'
-import type { Json } from '../../../registry/json-text.ts'
+import type { JsonSpan } from '../../../registry/json-span.ts'
 import { schemaIdOf, type ValueCodec } from '../../../registry/value-codec.ts'
 import type { Encoding } from '../../operations/records.ts'
 import { RecordFault } from '../record-fault.ts'
@@ -23,7 +23,7 @@ import { type SchemaName, schemaNameOf, type UsableSchema } from '../scan-result
 import { type BodyRecords, bodyRecords } from './body-records.ts'
 import { bodyText } from './body-text.ts'
 import { cachedCodec } from './codec-cache.ts'
-import { depthMax, isTooDeep } from './json-depth.ts'
+import { depthMax } from './json-depth.ts'
 
 export interface FieldOptions {
   readonly encoding: Encoding
@@ -102,7 +102,7 @@ const schemasMax = 100
 export async function encode(task: EncodeTask): Promise<Encoded | SchemasNeeded> {
   const { body, charset, isNdjson, fields, schemas, target } = task
   const text = bodyText(Buffer.from(body.buffer, body.byteOffset, body.byteLength), charset)
-  const parsed = await bodyRecords(text, isNdjson)
+  const parsed = bodyRecords(text, isNdjson)
   const defaults = {
     key: defaultsOf(fields.key),
     value: defaultsOf(fields.value),
@@ -133,14 +133,14 @@ export async function encode(task: EncodeTask): Promise<Encoded | SchemasNeeded>
     } catch (error) {
       const fault =
         error instanceof InvalidRecord ? new RecordFault(error.message, { field: error.field }) : error
-      throw fault instanceof RecordFault ? await located(fault, parsed, index) : fault
+      throw fault instanceof RecordFault ? located(fault, parsed, index) : fault
     }
   }
   if (missing.size > 0) return { missingSchemas: [...missing], body }
   try {
     return batches?.build() ?? { bytes: new Uint8Array(), batches: [], timestamps: [], schemaIds: [] }
   } catch (error) {
-    throw error instanceof RecordFault ? await located(error, parsed, (error.place.record ?? 1) - 1) : error
+    throw error instanceof RecordFault ? located(error, parsed, (error.place.record ?? 1) - 1) : error
   }
 }
 
@@ -160,9 +160,10 @@ const defaultsOf = ({ encoding, schema, message }: FieldOptions): ContentDefault
 })
 
 /** A key or value that is written with encoding=json must be readable with it. */
-function checkDepth(record: Json, fields: EncodeTask['fields']): void {
-  for (const field of ['key', 'value'] as const) {
-    if (fields[field].encoding === 'json' && isJsonRecord(record) && isTooDeep(record[field]))
+function checkDepth(record: JsonSpan, fields: EncodeTask['fields']): void {
+  if (record.depth <= depthMax || !record.isObject) return
+  for (const [field, { depth }] of record.members()) {
+    if ((field === 'key' || field === 'value') && fields[field].encoding === 'json' && depth > depthMax)
       throw new RecordFault(
         `the ${field} is nested deeper than ${depthMax} levels; send it as a string with encoding=text`,
         { field },
@@ -177,8 +178,8 @@ async function codecOf(schema: UsableSchema | string, field: string): Promise<Va
   return codec
 }
 
-async function located(fault: RecordFault, body: BodyRecords, index: number): Promise<RecordFault> {
-  const line = await body.lineOf(index)
+function located(fault: RecordFault, body: BodyRecords, index: number): RecordFault {
+  const line = body.lineOf(index)
   const { status, code, place, message } = fault
   const where = `${line === undefined ? '' : `line ${line}, `}record ${index + 1}`
   return new RecordFault(`${where}: ${message}`, { status, code, ...place, line, record: index + 1 })

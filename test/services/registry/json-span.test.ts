@@ -1,0 +1,98 @@
+import { execFileSync } from 'node:child_process'
+import t from 'tap'
+import { JsonSpan } from '../../../src/services/registry/json-span.ts'
+import { rewriteExactly } from '../../../src/services/registry/json-text.ts'
+import fc from '../../support/fast-check.ts'
+
+const spaced = (token: fc.Arbitrary<string>) => {
+  const space = fc.constantFrom('', '', ' ', '\r\n\t')
+  return fc.tuple(space, token, space).map((parts) => parts.join(''))
+}
+const strings = fc
+  .constantFrom(
+    ...['', 'a', 'b', '\\u0061', '0', '1', '10', '01', '-1', '4294967294', '4294967295', '__proto__'],
+    ...['\\\\', '\\"', '\\/\\n', ' ,:{[1.0', 'é😀', '\\ud83d\\ude00', '\\ud83d', '\ud83d', '\u2028\x7f'],
+  )
+  .map((content) => `"${content}"`)
+const words = fc.constantFrom(
+  '0',
+  '-0',
+  '7.0',
+  '1e400',
+  '1E+2',
+  '12345678901234567890',
+  'true',
+  'false',
+  'null',
+)
+const { json } = fc.letrec<{ json: string }>((tie) => ({
+  json: spaced(
+    fc.oneof(
+      { maxDepth: 4 },
+      words,
+      strings,
+      fc.array(tie('json'), { maxLength: 4 }).map((items) => `[${items.join() || ' '}]`),
+      fc
+        .array(fc.tuple(spaced(strings), tie('json')), { maxLength: 5 })
+        .map((members) => `{${members.map((member) => member.join(':')).join()}}`),
+    ),
+  ),
+}))
+
+t.test('the compact text is that of JSON.stringify, with the numbers as they were written', async () => {
+  const isSame = (text: string) => JsonSpan.of(text).compact() === rewriteExactly(text, (same) => same)
+  fc.assert(fc.property(json, isSame), { numRuns: 2000 })
+})
+
+t.test('a span has the items and members that JSON.parse finds', async () => {
+  const rebuild = (span: JsonSpan): unknown => {
+    if (span.isList) return Array.from(span.items(), rebuild)
+    if (!span.isObject) return JSON.parse(span.text)
+    return Object.fromEntries(Array.from(span.members(), ([name, value]) => [name, rebuild(value)]))
+  }
+  const isSame = (text: string) =>
+    JSON.stringify(rebuild(JsonSpan.of(text))) === JSON.stringify(JSON.parse(text))
+  fc.assert(fc.property(json, isSame), { numRuns: 500 })
+})
+
+t.test('damaged text is accepted exactly when JSON.parse accepts it', async () => {
+  const accepts = (parse: () => unknown): boolean => {
+    try {
+      parse()
+      return true
+    } catch (error) {
+      if (error instanceof SyntaxError) return false
+      throw error
+    }
+  }
+  const inserted = fc.constantFrom('', ...'"\\,:[]{}0.e- x\n\0\ufeff')
+  const agrees = (valid: string, position: number, removed: number, insert: string) => {
+    const at = position % valid.length
+    const text = valid.slice(0, at) + insert + valid.slice(at + removed)
+    return accepts(() => JsonSpan.of(text)) === accepts(() => JSON.parse(text))
+  }
+  fc.assert(fc.property(json, fc.nat(), fc.nat(2), inserted, agrees), { numRuns: 5000 })
+})
+
+t.test('depth costs no stack, and an error has its position', async (t) => {
+  const nested = (levels: number) => '['.repeat(levels) + ']'.repeat(levels)
+  t.equal(JsonSpan.of(nested(20_000)).compact(), nested(20_000))
+  t.equal(JsonSpan.of(nested(1e6)).depth, 1e6)
+  t.throws(() => JsonSpan.of(nested(1e5)).compact(), RangeError)
+  t.throws(() => JsonSpan.of('[1, 2,]'), { position: 6 })
+  t.throws(() => JsonSpan.of(`${nested(1e6)} x`), { position: 2e6 + 1, message: 'Unexpected "x" in JSON' })
+})
+
+t.test('a value of 3 MB is parsed in a heap of 40 MB, whatever its values', async (t) => {
+  const url = (path: string) => JSON.stringify(new URL(`../../../src/services/${path}`, import.meta.url))
+  const program = `
+    import { splitRecords } from ${url('notation/split-records.js')}
+    import { parseJsonRecord } from ${url('notation/parse-record.js')}
+    for (const item of ['7.0', ' {}']) {
+      const listOf = (one) => '[' + (one + ',').repeat(3e6 / (item.length + 1)) + '0]'
+      const [record] = splitRecords('{"value":' + listOf(item) + '}')
+      console.log(String(parseJsonRecord(record).value) === listOf(item.trim()))
+    }`
+  const flags = ['--max-old-space-size=40', '--input-type=module', '--eval', program]
+  t.equal(execFileSync(process.execPath, flags, { encoding: 'utf8' }), 'true\ntrue\n')
+})
