@@ -79,7 +79,7 @@ t.test('depth costs no stack, and an error has its position', async (t) => {
   t.equal(JsonSpan.of(nested(20_000)).compact(), nested(20_000))
   t.equal(JsonSpan.of(nested(1e6)).depth, 1e6)
   t.throws(() => JsonSpan.of(nested(1e5)).compact(), RangeError)
-  t.throws(() => JsonSpan.of('[1, 2,]'), { position: 6 })
+  t.throws(() => JsonSpan.of('[1, 2,]'), { position: 6, message: /JSON/ })
   t.throws(() => JsonSpan.of(`${nested(1e6)} x`), { position: 2e6 + 1, message: 'Unexpected "x" in JSON' })
 })
 

@@ -1,4 +1,4 @@
-/** The brokers, the balancer, and the quorum of the controllers. */
+/** The brokers, their partitions, the balancer, and the quorum of the controllers. */
 import { linkTo } from '../address.ts'
 import { type ResponseFrom, useRoute } from '../api/call.ts'
 import { defaultPollMs } from '../api/use-query.ts'
@@ -8,12 +8,13 @@ import { Badge, Loaded, Message, Notice, type Tone } from '../ui/states.tsx'
 import { Table } from '../ui/table.tsx'
 import { Count, Size, Text } from '../ui/text.tsx'
 import { DiskSpace, useBrokers } from './broker.tsx'
+import { failoverPollMs, Leadership } from './leadership.tsx'
 
 const polled = { pollMs: defaultPollMs }
 
 export function ClusterPage() {
-  const cluster = useRoute('GET /api/cluster', {}, polled)
-  const stats = useRoute('GET /api/stats/cluster', {}, polled).value
+  const cluster = useRoute('GET /api/cluster', {}, { pollMs: failoverPollMs })
+  const stats = useRoute('GET /api/stats/cluster', {}, { pollMs: 2 * failoverPollMs }).value
   const balancer = useRoute('GET /api/cluster/balancer', {}, polled)
   const details = useBrokers().value
   const detailsOf = (id: number) => details?.find(({ nodeId }) => nodeId === id)
@@ -23,7 +24,8 @@ export function ClusterPage() {
   // As in Kafka, the description of the cluster leaves out brokers that are down.
   const down = (stats?.brokers ?? [])
     .filter(({ nodeId }) => !cluster.value?.brokers.some((broker) => broker.nodeId === nodeId))
-    .map(({ nodeId, isReachable }) => ({ nodeId, isReachable, host: null, port: null, rack: null }))
+    .map(({ nodeId }) => ({ nodeId, isReachable: false, host: null, port: null, rack: null }))
+  const brokers = [...(cluster.value?.brokers ?? []), ...down].sort((a, b) => a.nodeId - b.nodeId)
   return (
     <Page
       title="Cluster"
@@ -36,12 +38,12 @@ export function ClusterPage() {
       }
     >
       <Loaded query={cluster}>
-        {({ brokers, controllerId }) => (
+        {({ controllerId }) => (
           <>
             <Card title="Brokers">
               <Table
                 label="Brokers"
-                rows={[...brokers, ...down].sort((a, b) => a.nodeId - b.nodeId)}
+                rows={brokers}
                 keyOf={({ nodeId }) => nodeId}
                 columns={[
                   {
@@ -126,6 +128,7 @@ export function ClusterPage() {
                 ]}
               />
             </Card>
+            <Leadership brokers={brokers} />
             <Card title="Balancer">
               <Loaded query={balancer}>{(value) => <Balancer {...value} />}</Loaded>
             </Card>

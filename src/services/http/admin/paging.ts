@@ -2,7 +2,7 @@
 
 const compare = (a: string | number, b: string | number): number => (a < b ? -1 : a > b ? 1 : 0)
 
-function matching<Item>(all: readonly Item[], nameOf: (item: Item) => string, search = ''): Item[] {
+export function matching<Item>(all: readonly Item[], nameOf: (item: Item) => string, search = ''): Item[] {
   const text = search.trim().toLowerCase()
   return all.filter((item) => nameOf(item).toLowerCase().includes(text))
 }

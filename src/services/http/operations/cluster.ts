@@ -73,6 +73,15 @@ const quorum = {
   observers: Type.Array(Replica),
 }
 
+const Placement = Type.Object({
+  topic: Type.String(),
+  partition: Type.Integer(),
+  leader: Type.Integer({ description: '-1 while there is none' }),
+  leaderEpoch: Type.Integer(),
+  replicas: Type.Array(Type.Integer()),
+  inSync: Type.Array(Type.Integer()),
+})
+
 export const clusterApi = operations('cluster', {
   'GET /api/cluster': {
     id: 'getCluster',
@@ -84,6 +93,17 @@ export const clusterApi = operations('cluster', {
     summary: 'Describe the quorum of the controllers',
     description: 'The lag of a member that cannot be reached is unknown.',
     responses: { 200: Type.Object(quorum) },
+  },
+  'GET /api/cluster/partitions': {
+    id: 'listClusterPartitions',
+    summary: 'List the leader and the replicas of each partition',
+    description: 'It lists and counts only the topics with Describe. Internal topics come last.',
+    query: strict({
+      search: Type.Optional(Type.String({ description: 'only topics with this text in their name' })),
+      offset: Type.Integer({ minimum: 0, default: 0 }),
+      limit: Type.Integer({ minimum: 1, maximum: 1000, default: 100 }),
+    }),
+    responses: { 200: Type.Object({ items: Type.Array(Placement), total: Type.Integer() }) },
   },
   'GET /api/cluster/balancer': {
     id: 'getClusterBalancer',

@@ -26,6 +26,32 @@ export function clusterTasks(t: Test, context: TaskContext): void {
     await tab.rows('Groups with the most lag', 'analytics')
   })
 
+  t.test('the cluster page lists a page of partitions, and filters them', async (t) => {
+    const tab = await openTab(t, context)
+    await tab.go('cluster')
+    t.equal((await tab.rows('Leaders and followers', 'Leader')).length, 20)
+    await tab.fill({ 'Filter by topic': 'tenant-1234' })
+    t.match(await tab.rows('Leaders and followers', 'tenant-1234'), [['tenant-1234.events', '0', 'Leader']])
+  })
+
+  t.test('the cluster page shows a failover, and the return of the broker', async (t) => {
+    const cluster = await startCluster({ nodes: 3, http: true, topics: ['orders'] })
+    t.teardown(() => cluster.stop())
+    const leader = await cluster.leader('orders')
+    const tab = await openTab(t, {
+      ...context,
+      url: cluster.brokers.find((one) => one !== leader)?.http ?? '',
+    })
+    const roleOfLeader = async (shown: RegExp) =>
+      (await tab.rows('Leaders and followers', shown))[0]?.[leader.nodeId + 1]
+    await tab.go('cluster')
+    t.equal(await roleOfLeader(/Follower.*Follower/), 'Leader')
+    await leader.kill()
+    t.equal(await roleOfLeader(/Down.*Leader|Leader.*Down/), 'Down')
+    await leader.restart()
+    t.match(await roleOfLeader(/Follower.*Follower/), /Follower|Leader/)
+  })
+
   t.test('a lost broker shows in the overview, the topics, their quorums and the cluster', async (t) => {
     const cluster = await startCluster({
       nodes: 3,

@@ -22,6 +22,7 @@ const withoutCredentials = [...probes, '/', '/console', '/console/*', '/api/sess
 const successOf = (route: string): number => (urlOf(route) === '/console' ? 302 : 200)
 const withoutRights: Readonly<Record<string, unknown>> = {
   'GET /api/topics': { items: [], next: null },
+  'GET /api/cluster/partitions': { items: [], total: 0 },
   'GET /api/groups': { items: [], next: null },
   'GET /api/stats/topics': { items: [], total: 0, unreportedBrokers: [] },
   'GET /api/stats/groups': { items: [], total: 0, unreportedBrokers: [] },
