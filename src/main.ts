@@ -109,21 +109,24 @@ export interface StartOptions {
   readonly listenHttp?: ListenHttp
   /** The history for the console's charts begins with the first request for it, instead of at the start. */
   readonly samplesOnDemand?: boolean
-  /** For a broker that shares its machine with others under `lograft start --brokers`. */
+  /** For a broker that shares its machine with others under `lograft start --brokers` or `lograft dev`. */
   readonly supervision?: HostLink | undefined
   /** Test hooks for a broker that runs inside a test's process. No flag or setting can set them. */
   readonly embedding?: Embedding
 }
 
 /** What joins a broker to its supervisor. */
-export interface HostLink extends HostStatus {
+export interface HostLink {
   /** How many brokers share the cores, the memory and the disk. */
   readonly brokers: number
+  /** Absent if each of them is a service of its own. */
+  readonly host: HostStatus | undefined
   serving(parts: SupervisedParts): void
 }
 
 export interface SupervisedParts {
   readonly broker: LocalBroker
+  readonly services: BrokerServices
   /** Returns this broker's metrics in Prometheus' text format, whether it has an HTTP port or not. */
   scrape(): Promise<string>
 }
@@ -370,7 +373,8 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     const loop = options.world === undefined ? measureLoop(world, options) : null
     const gateway = new Gateway(broker, server, new BrokerTopics(broker), options.clientRuntime)
     schemas.connect(new RegistrySupport(broker), gateway)
-    options.embedding?.connected?.({ gateway, schemas, workers })
+    const services = { gateway, schemas, workers }
+    options.embedding?.connected?.(services)
     const figures = (): Figures => ({
       connections: server.connections,
       ...server.memory,
@@ -406,7 +410,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
       authorizer: broker.authorizer,
       schemas,
       status,
-      host: options.supervision,
+      host: options.supervision?.host,
       reports,
       clock: world.clock,
       workers,
@@ -418,10 +422,10 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
       onEvent,
     }
     http?.serve(gateway, context)
-    options.supervision?.serving({ broker, scrape: lazyScraper(gateway, context) })
+    options.supervision?.serving({ broker, services, scrape: lazyScraper(gateway, context) })
     tls.reportUnused()
     reportPeerLimits(settings, onEvent)
-    broker.membership.hostReadiness.start({ isSupervised: options.supervision !== undefined })
+    broker.membership.hostReadiness.start({ isSupervised: context.host !== undefined })
     if (options.checksClusterSize === true) broker.membership.checkSize()
     const stop = once(async () => {
       health.stop()

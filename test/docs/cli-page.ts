@@ -32,6 +32,35 @@ precedence, and [Securing clients](security/clients.md) describes the file for \
 
 ${flagTable(root, clientFlags)}
 
+## When a command refuses or asks
+
+If \`KAFKA_BROKERS\` has chosen the cluster, a command that [changes something](command-line.md#commands-that-change-something) first looks for others:
+
+| besides \`KAFKA_BROKERS\` | the command |
+|---|---|
+| a different cluster responds at \`127.0.0.1:9092\` | refuses with exit code 2, and names both |
+| the current context, or \`LOGRAFT_CONTEXT\`, is a different cluster or cannot be reached | refuses likewise |
+| either is the same cluster under a second address, judging by its id, its brokers, and the ids and leader epochs of its topics | runs |
+| \`127.0.0.1:9092\` is closed, is not Kafka, needs TLS or SASL, or is silent for 5 seconds | runs |
+
+The \`schema\` commands compare \`SCHEMA_REGISTRY_URL\` in the same way with
+\`http://127.0.0.1:8081\` and the context's registry.
+
+\`lograft run\` adds the addresses of its cluster to \`LOGRAFT_RUN_ADDRESSES\`, and addresses in that list are used without a check. A script under it
+can still point \`KAFKA_BROKERS\` at a different cluster.
+
+Whether a [destructive command](command-line.md#questions) asks first depends on who has started it:
+
+| the command is | asks |
+|---|---|
+| typed at a shell, also after \`npx\`, \`pnpm exec\`, \`sudo\` or \`ssh -t\` | yes |
+| started by a shell script, \`npm run\`, \`make\`, \`xargs\` or any other program that shares its terminal | no |
+| started directly by \`docker exec\` or \`docker run\`, even with \`-it\` | no |
+| run with \`CI\` set, or with stdin, stdout or stderr redirected | no |
+
+The command tells these apart by its parent processes. A shell function, a file read with \`source\`, and a script's \`exec lograft\` look typed, so
+pass \`--yes\` there. On Windows, only \`CI\`, redirection, npm and make are recognized.
+
 ${commands.map(section).join('\n\n')}
 `
 }

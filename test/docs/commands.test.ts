@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
-import { moveLeadingFlags } from '../../src/tools/cli/leading-flags.ts'
+import { moveLeadingFlags, subcommandOf } from '../../src/tools/cli/leading-flags.ts'
 import { program } from '../../src/tools/cli/program.ts'
 
 const root = new URL('../../../', import.meta.url)
@@ -15,7 +15,7 @@ function unknownIn(line: string): string[] {
   let command = lograft
   for (const word of words) {
     if (command.commands.length === 0 || !/^[a-z-]+$/.test(word) || word.startsWith('-')) break
-    const subcommand = command.commands.find((each) => each.name() === word)
+    const subcommand = subcommandOf(command, word)
     if (subcommand === undefined) return [word]
     command = subcommand
   }

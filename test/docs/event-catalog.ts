@@ -6,6 +6,8 @@ type Entry = readonly [levels: string, meaning: string, action?: string]
 export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
   'Process and configuration': {
     'ready': ['stdout', 'The broker accepts clients. Printed only with `--json`, with its addresses and cluster id. `bootstrap` is the primary listener. Unless that is the only one and PLAINTEXT, `listeners` has the `name`, `protocol`, `bootstrap` and `advertised` of each. With `--brokers`, `brokers` has the id, pid and addresses of each.'],
+    'down': ['stdout', 'A broker of [`lograft dev --json`](command-line.md#a-local-cluster) has ended.'],
+    'restarted': ['stdout', 'A broker of `lograft dev --json` serves again, in a new process.'],
     'figures': ['info', 'A snapshot of connections, memory, waiting fetches and event loop delay, requested with `kill -USR2 PID`. With `--json` it goes to stdout.'],
     'config.ignored': ['warn', 'A setting or environment variable is unknown or invalid, or has no effect on lograft.', 'Correct or remove it.'],
     'replica.selector.unknown': ['warn', '`replica.selector.class` names a class that lograft does not have, so consumers read from leaders.', 'See [fetching from followers](operations.md#fetching-from-followers).'],

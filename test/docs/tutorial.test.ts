@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
+import { runVariables } from '../../src/tools/cli/contexts/cluster-choice.ts'
 import { freePortsAt } from '../support/ports.ts'
 import { quote, runPage } from './page-shell.ts'
 
@@ -16,10 +17,12 @@ const install = [
 ].join(' && ')
 
 t.test('the commands of the tutorial print what the page shows', async (t) => {
-  // The page's ports are 9N81, 9N92 and 9N93 for broker N.
-  const thousands = await freePortsAt([1, 2, 3].flatMap((n) => [81, 92, 93].map((port) => n * 100 + port)))
+  const base = 1000 * (await freePortsAt([81, 82, 83, 92, 93, 94]))
+  const variables = Object.entries(runVariables(`127.0.0.1:${base + 92}`, '', {}))
+  const exports = variables.map(([name, value]) => `${name}=${quote(value)}`).join(' ')
   const local = page
-    .replace(/\b9(?=(\d|\$\{1\})(81|92|93)\b)/g, String(thousands))
-    .replace('npm install /path/to/lograft', () => `${install} && export no_proxy='*'`)
+    .replace('lograft dev --nodes', 'lograft dev --port 9092 --http-port 8081 --nodes')
+    .replace(/\b(?:80(?=8[123])|90(?=9[234]))(\d\d)\b/g, (_, port) => String(base + Number(port)))
+    .replace(/npm install .*lograft.*/, () => `${install} && export no_proxy='*' ${exports}`)
   t.equal(await runPage(t, local, {}, 60_000), page.match(/^\$ /gm)?.length)
 })

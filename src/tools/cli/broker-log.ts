@@ -6,13 +6,22 @@
 import type { Logger } from 'pino'
 import type { BrokerEvent } from '../../base/event.ts'
 import { withSourceFrames } from '../../io/stack-traces.ts'
+import { UsageError } from './errors.ts'
 import { printMessage } from './terminal.ts'
 
 const levels = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof levels)[number]
 
-export function isLogLevel(text: string): text is LogLevel {
+function isLogLevel(text: string): text is LogLevel {
   return (levels as readonly string[]).includes(text)
+}
+
+/** @param text the value of LOGRAFT_LOG_LEVEL @throws UsageError */
+export function parseLogLevel(text: string | undefined, fallback: LogLevel): LogLevel {
+  if (text === undefined || text === '') return fallback
+  if (!isLogLevel(text))
+    throw new UsageError(`LOGRAFT_LOG_LEVEL must be debug, info, warn or error, not '${text}'`)
+  return text
 }
 
 const withSources = (value: unknown): unknown => (typeof value === 'string' ? withSourceFrames(value) : value)

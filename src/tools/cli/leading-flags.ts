@@ -13,7 +13,7 @@ export function moveLeadingFlags(root: Command, words: readonly string[]): strin
   const flags: string[] = []
   for (let command = root; command.commands.length > 0; ) {
     const [word = ''] = rest
-    const subcommand = command.commands.find((each) => each.name() === word)
+    const subcommand = subcommandOf(command, word)
     if (selectingFlag.test(word)) flags.push(...rest.splice(0, word.includes('=') ? 1 : 2))
     else if (subcommand === undefined || word === 'help') return [...names, ...rest]
     else {
@@ -22,4 +22,8 @@ export function moveLeadingFlags(root: Command, words: readonly string[]): strin
     }
   }
   return [...names, ...flags, ...rest]
+}
+
+export function subcommandOf(command: Command, word: string): Command | undefined {
+  return command.commands.find((each) => each.name() === word || each.aliases().includes(word))
 }

@@ -14,6 +14,7 @@ import { addCompletion } from './declarations/completion.ts'
 import { addConsume } from './declarations/consume.ts'
 import { addContext } from './declarations/context.ts'
 import { addDeadLetter } from './declarations/dead-letter.ts'
+import { addDev } from './declarations/dev.ts'
 import { addGroup } from './declarations/group.ts'
 import { addLog } from './declarations/log.ts'
 import { addProduce } from './declarations/produce.ts'
@@ -27,7 +28,7 @@ import { addTopic } from './declarations/topic.ts'
 import { addTransaction } from './declarations/transaction.ts'
 import { addUser } from './declarations/user.ts'
 import { CommandError, exitCodes } from './errors.ts'
-import { moveLeadingFlags } from './leading-flags.ts'
+import { moveLeadingFlags, subcommandOf } from './leading-flags.ts'
 import { acceptChoiceSpellings } from './option-values.ts'
 import { OutputLost, outputFailure, printBug, printMessage, watchStdout } from './terminal.ts'
 
@@ -84,6 +85,7 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
     )
   const groups: Readonly<Record<string, (root: Command) => void>> = {
     start: () => addStart(root, version, hooks),
+    dev: () => addDev(root, version),
     run: () => addRun(root, words),
     topic: addTopic,
     produce: addProduce,
@@ -108,6 +110,7 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
   for (const [name, add] of Object.entries(groups))
     if (name === first || !Object.hasOwn(groups, first)) add(root)
   for (const command of [root, ...root.commands]) if (command.commands.length > 0) addHelp(command)
+  for (const group of root.commands) subcommandOf(group, 'list')?.alias('ls')
   acceptChoiceSpellings(root)
   return root
 }
@@ -135,7 +138,7 @@ function addHelp(group: Command): void {
       for (const name of names) {
         // What follows a command without subcommands are its arguments.
         if (command.commands.length === 0) break
-        const subcommand = command.commands.find((each) => each.name() === name)
+        const subcommand = subcommandOf(command, name)
         if (subcommand === undefined) {
           // Parsing the name ends with commander's error for it, which suggests a similar command.
           await command.parseAsync([name], { from: 'user' })

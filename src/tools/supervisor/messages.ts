@@ -13,6 +13,10 @@ export interface StartedBroker extends BrokerAddresses {
   readonly notices: readonly string[]
 }
 
+export interface ReadyBroker extends StartedBroker {
+  readonly pid: number
+}
+
 /** Why a broker, or a whole host, has ended. */
 export type BrokerEnding =
   /** By a signal or at the supervisor's request, and in order. */
@@ -41,6 +45,10 @@ export interface BrokerCalls {
   /** The ids that a new broker of this host must not take: removed ones, and those of other hosts. */
   unusableIds(): Promise<number[]>
   removeBrokers(nodeIds: readonly number[]): Promise<BrokerRemoval>
+  /** Resolves when these brokers are registered and can be reached. */
+  awaitBrokers(nodeIds: readonly number[]): Promise<void>
+  /** Applies a declaration file. Resolves with the mistake in it, or null. */
+  declare(declaration: { readonly file: string; readonly isFirstStart: boolean }): Promise<string | null>
   stop(): Promise<void>
 }
 

@@ -1,6 +1,7 @@
 /** One broker through all its processes: watches the present one, and starts the next after a back-off. */
 import type { Readiness } from '../../broker/readiness/readiness.ts'
 import { exponentialBackoff, TaskScope } from '../../io/task-scope.ts'
+import { withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ChildBroker } from './child-broker.ts'
 import { CallFailed } from './ipc-channel.ts'
@@ -85,9 +86,8 @@ export class SupervisedBroker {
     })
   }
 
-  /** Returns the delay in ms, which doubles while the broker keeps ending. */
-  restartLater(): number {
-    const delayMs = restartDelay(++this.#failures)
+  /** Returns the delay in ms, which by default doubles while the broker keeps ending. */
+  restartLater(delayMs = restartDelay(++this.#failures)): number {
     this.#scope.setTimer(delayMs, () => {
       this.#restarts++
       this.start()
@@ -140,6 +140,25 @@ export class SupervisedBroker {
   #isPresent(child: ChildBroker): boolean {
     return this.#state.name !== 'down' && this.#state.child === child
   }
+}
+
+/** Stops the brokers, and kills those that take longer than `withinMs`. Resolves with what went wrong. */
+export async function stopBrokers(
+  brokers: readonly SupervisedBroker[],
+  clock: Pick<Clock, 'setTimer'>,
+  withinMs: number,
+): Promise<string[]> {
+  const problems = brokers.map(async (broker) => {
+    const stopped = broker.stop()
+    const ending = await withTimeout(clock, stopped, withinMs, () => null)
+    if (ending !== null) return ending.kind === 'failed' ? [`broker ${broker.nodeId}: ${ending.reason}`] : []
+    broker.kill()
+    await stopped
+    return [
+      `broker ${broker.nodeId} was killed because its shutdown took too long; the next start recovers its data`,
+    ]
+  })
+  return (await Promise.all(problems)).flat()
 }
 
 /** Resolves with null when a call fails, which it does when its process ends. `onEnded` deals with that. */

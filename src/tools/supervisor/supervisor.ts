@@ -16,8 +16,8 @@ import type { Figures } from '../../main.ts'
 import type { ChildBroker } from './child-broker.ts'
 import { CallFailed } from './ipc-channel.ts'
 import { idForSlot, type StoredBrokers, slotOf } from './layout.ts'
-import type { BrokerEnding, StartedBroker } from './messages.ts'
-import { SupervisedBroker, unlessCallFails } from './supervised-broker.ts'
+import type { BrokerEnding, ReadyBroker } from './messages.ts'
+import { SupervisedBroker, stopBrokers, unlessCallFails } from './supervised-broker.ts'
 
 export interface SupervisorOptions {
   readonly firstId: number
@@ -28,10 +28,6 @@ export interface SupervisorOptions {
   /** Moves away the directory of a further broker that has left the cluster. */
   setAside(nodeId: number): void
   readonly onEvent: (event: BrokerEvent) => void
-}
-
-export interface ReadyBroker extends StartedBroker {
-  readonly pid: number
 }
 
 /** Below Prometheus' default timeout of 10 s, so that one slow broker does not cost the metrics of all. */
@@ -65,21 +61,10 @@ export class Supervisor {
   }
 
   /** Stops all brokers, and kills those that take longer than `withinMs`. Resolves with what went wrong. */
-  async stop(withinMs: number): Promise<string[]> {
+  stop(withinMs: number): Promise<string[]> {
     this.#phase = 'stopping'
     this.#publishReadiness()
-    const problems = this.#inOrder().map(async (broker) => {
-      const stopped = broker.stop()
-      const ending = await withTimeout(this.#options.clock, stopped, withinMs, () => null)
-      if (ending !== null)
-        return ending.kind === 'failed' ? [`broker ${broker.nodeId}: ${ending.reason}`] : []
-      broker.kill()
-      await stopped
-      return [
-        `broker ${broker.nodeId} was killed because its shutdown took too long; the next start recovers its data`,
-      ]
-    })
-    return (await Promise.all(problems)).flat()
+    return stopBrokers(this.#inOrder(), this.#options.clock, withinMs)
   }
 
   /** The host is ready when all its brokers are, because a rolling restart takes the next host down as a whole. */

@@ -17,6 +17,7 @@ t.test('the help texts', async (t) => {
   const commands = [
     [],
     ['start'],
+    ['dev'],
     ['run'],
     ['topic'],
     ['topic', 'create'],

@@ -2,14 +2,23 @@
 import type { Admin, Producer } from '../../../../client/client.ts'
 import { messageOf, Refused } from '../../../base/errors.ts'
 import { brokerPrincipal } from '../../../base/request-origin.ts'
+import type { LocalBroker } from '../../../broker/local-broker.ts'
+import type { BrokerServices } from '../../../main.ts'
 import { GatewayClient } from '../../../services/gateway/gateway-client.ts'
-import { createMissingTopic, whenBrokersRegistered } from '../initial-topics.ts'
-import type { KitContext } from '../kit-context.ts'
-import { pendingReplication } from '../pending-work.ts'
+import { createMissingTopic } from '../initial-topics.ts'
 import { applySchemas } from './apply-schemas.ts'
 import type { ClusterDeclaration, DeclaredTopic } from './declaration.ts'
 import { DeclarationError } from './declaration-error.ts'
 import { type EncodedSeed, encodeSeed } from './seed-records.ts'
+
+/** A broker of a cluster in which all brokers have registered. */
+export interface DeclarationTarget {
+  readonly broker: LocalBroker
+  readonly services: BrokerServices
+  readonly nowMs: number
+  /** Resolves when the other brokers have caught up. */
+  readonly replicated: () => Promise<void>
+}
 
 const seedsInFlightMax = 1000
 /** Above any record that a broker accepts, so that only max.message.bytes limits their size. */
@@ -21,20 +30,15 @@ const requestBytesMax = 128 * 1024 * 1024
  * @throws DeclarationError
  */
 export async function applyDeclaration(
-  context: KitContext,
+  { broker, services, nowMs, replicated }: DeclarationTarget,
   declaration: ClusterDeclaration,
   isFirstStart: boolean,
 ): Promise<void> {
-  const { view, waits, clock } = context
-  const replicated = () => waits.until('startCluster', () => pendingReplication(view))
-  await whenBrokersRegistered(context)
-  await replicated()
-  const { broker, instance } = view.informed
-  const schemas = await applySchemas(instance.services, declaration, clock.now())
+  const schemas = await applySchemas(services, declaration, nowMs)
   const seeds = declaration.topics.flatMap(({ name, records }) =>
     records.map((seed) => encodeSeed(name, seed, schemas)),
   )
-  const client = new GatewayClient(instance.services.gateway, {
+  const client = new GatewayClient(services.gateway, {
     origin: { listener: 'TESTKIT', principal: brokerPrincipal(broker.nodeId), address: '127.0.0.1' },
     clientId: 'lograft-declaration',
     event: 'registry.client',

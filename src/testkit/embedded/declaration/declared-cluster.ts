@@ -2,9 +2,12 @@
 import { readIdentity } from '../../../broker/storage/identity.ts'
 import { nodeWorld } from '../../../io/node-world.ts'
 import { type Cluster, kitContextOf, launchCluster } from '../cluster.ts'
+import { whenBrokersRegistered } from '../initial-topics.ts'
+import type { KitContext } from '../kit-context.ts'
 import { type ClusterOptions, initialTopics } from '../options.ts'
+import { pendingReplication } from '../pending-work.ts'
 import type { Platform } from '../platform.ts'
-import { applyDeclaration } from './apply-declaration.ts'
+import { applyDeclaration, type DeclarationTarget } from './apply-declaration.ts'
 import { readDeclaration } from './declaration.ts'
 
 export async function launchDeclaredCluster(
@@ -18,10 +21,21 @@ export async function launchDeclaredCluster(
   const isFirstStart = context.view.nodes.every(({ disk, dataDir }) => readIdentity(disk, dataDir) === null)
   const cluster = await launchCluster({ ...options, http }, platform, context)
   try {
-    await context.waits.keepingAlive(() => applyDeclaration(context, declaration, isFirstStart))
+    await context.waits.keepingAlive(async () =>
+      applyDeclaration(await targetOf(context), declaration, isFirstStart),
+    )
     return cluster
   } catch (error) {
     await cluster.stop()
     throw error
   }
+}
+
+async function targetOf(context: KitContext): Promise<DeclarationTarget> {
+  const { view, waits, clock } = context
+  const replicated = () => waits.until('startCluster', () => pendingReplication(view))
+  await whenBrokersRegistered(context)
+  await replicated()
+  const { broker, instance } = view.informed
+  return { broker, services: instance.services, nowMs: clock.now(), replicated }
 }

@@ -4,6 +4,7 @@ import {
   type ClusterDescription,
   type FeatureDescription,
   KafkaError,
+  type Logger,
   type OngoingReassignment,
   type QuorumDescription,
   type QuorumReplica,
@@ -31,7 +32,7 @@ import {
   replicationConfigsOf,
   throttledTopicsOf,
 } from '../replication-configs.ts'
-import { print, printJson, printTable } from '../terminal.ts'
+import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { findUnconfirmedLeaders } from '../unconfirmed-leaders.ts'
 import { type ClientFlags, withClientOptions } from '../with-client.ts'
 
@@ -39,16 +40,30 @@ type StatusFlags = ClientFlags & { readonly check?: boolean }
 
 export function runClusterStatus(flags: StatusFlags): Promise<void> {
   return withClientOptions(flags, async (options) => {
-    const connections = new Cluster(settingsOf(options))
+    const connections = new Cluster(settingsOf({ ...options, logger: waitingLogger() }))
     await reportStatus(connections, flags).finally(() => connections.close())
   })
+}
+
+/** Says once that the command is waiting. Each of its requests would otherwise warn of the same cause. */
+function waitingLogger(): Logger {
+  let hasWarned = false
+  const warn = (_details: object, message: string): void => {
+    if (!hasWarned)
+      printWarning(
+        `waiting for the cluster, which may be starting: ${message.replace(/^.*?retrying after an error: /, '')}`,
+      )
+    hasWarned = true
+  }
+  return { debug: () => {}, info: () => {}, warn, error: warn }
 }
 
 async function reportStatus(connections: Cluster, flags: StatusFlags): Promise<void> {
   const admin = new Admin(connections, {})
   const controller = new Admin(connections, { timeoutMs: controllerTimeoutMs })
-  const [cluster, topics, quorum, reassignments, features, balancer] = await Promise.all([
-    admin.describeCluster(),
+  // Reach a broker first, or the short waits for the controller would end while the cluster is still starting.
+  const cluster = await admin.describeCluster()
+  const [topics, quorum, reassignments, features, balancer] = await Promise.all([
     admin.listTopics({ internal: true }),
     nullIfUnavailable(controller.describeQuorum()),
     nullIfUnavailable(controller.listPartitionReassignments()),
@@ -77,9 +92,10 @@ async function reportStatus(connections: Cluster, flags: StatusFlags): Promise<v
   const problems = problemsOf(status)
   const tiered = topics.filter(({ name }) => configs.get(name)?.isTiered)
   const failingUploads = await findFailingUploads(controller, partitionsOf(tiered))
-  await (flags.json === true
-    ? printJson({ ...status, failingUploads, isHealthy: problems.length === 0 })
-    : printStatus(status).then(() => printFailingUploads(failingUploads)))
+  const summary = process.stdout.isTTY ? describeStart(status, balancer) : null
+  if (flags.json === true) await printJson({ ...status, failingUploads, isHealthy: problems.length === 0 })
+  else if (summary !== null) await print(summary)
+  else await printStatus(status).then(() => printFailingUploads(failingUploads))
   if (flags.check === true && problems.length > 0)
     throw new CommandError(`the cluster is not healthy: ${problems.join(', ')}`)
 }
@@ -233,6 +249,19 @@ function toQuorumStatus({ leader, epoch, highWatermark, voters, observers }: Quo
     })
   const replicas = [...voters.map(row('voter')), ...observers.map(row('observer'))]
   return { leader: nullIfUnknown(leader), epoch, highWatermark, replicas }
+}
+
+/** Describes a cluster that has no topics yet, and controllers that have never joined; null for any other. */
+function describeStart(
+  { clusterId, topics, brokers }: Status,
+  balancer: BalancerDescription | null,
+): string | null {
+  if (topics > 0 || balancer === null) return null
+  const awaited = brokers
+    .map(({ nodeId }) => nodeId)
+    .filter((id) => !balancer.brokers.some(({ nodeId }) => nodeId === id))
+  if (awaited.length === 0) return null
+  return `cluster ${clusterId} is starting: ${brokers.length - awaited.length} of ${brokers.length} brokers have joined, waiting for ${brokerNames(awaited)}`
 }
 
 async function printStatus(status: Status): Promise<void> {

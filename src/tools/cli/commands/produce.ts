@@ -1,7 +1,14 @@
 /** `lograft produce` */
 import { isUtf8 } from 'node:buffer'
 import { createReadStream, statSync } from 'node:fs'
-import type { KafkaError, Producer, ProducerOptions, RecordMetadata } from '../../../../client/client.ts'
+import {
+  type Admin,
+  BrokerRefused,
+  type KafkaError,
+  type Producer,
+  type ProducerOptions,
+  type RecordMetadata,
+} from '../../../../client/client.ts'
 import { hasDelay, looksLikeDuration } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { toUtf8 } from '../../../io/text-encoding.ts'
@@ -49,16 +56,33 @@ class DeliveryReport {
   /** Why the last line that was read did not become a record. */
   invalidLine: string | null = null
   readonly partitions = new Map<number, PartitionSummary>()
+  /** Whether the topic did not exist at the start. Only known on a terminal. */
+  isTopicNew = false
+
+  /** @param isTyped whether a person types the lines, who sees the result of each at once */
+  constructor(
+    readonly topic: string,
+    readonly isTyped: boolean,
+  ) {}
 
   /** The delivery callback that all records share, because a closure for each would cost more than the record. */
   readonly add = (error: KafkaError | null, metadata: RecordMetadata | null): void => {
     if (metadata === null) {
       this.failed++
       this.firstError ??= error
+      if (this.isTyped) printMessage(`not stored: ${messageOf(toCommandError(error))}`)
       return
     }
     this.sent++
     const { partition, offset } = metadata
+    if (this.sent === 1 && this.isTopicNew)
+      printMessage(`created topic ${this.topic} with the cluster's defaults`)
+    if (this.isTyped)
+      printMessage(
+        offset < 0
+          ? `sent to partition ${partition}`
+          : `stored in partition ${partition} at offset ${offset}`,
+      )
     const summary = this.partitions.get(partition)
     if (summary === undefined) {
       this.partitions.set(partition, { partition, records: 1, firstOffset: offset, lastOffset: offset })
@@ -70,6 +94,7 @@ class DeliveryReport {
   }
 }
 
+const endOfInput = process.platform === 'win32' ? 'Ctrl-Z' : 'Ctrl-D'
 const reminderMs = 1_000
 const stillSending =
   'lograft: interrupted, and waiting until the brokers have stored what was read; a second signal exits immediately'
@@ -79,7 +104,10 @@ export async function runProduce(topic: string, flags: ProduceFlags): Promise<vo
   const separator = flags.keySeparator === undefined ? null : parseKeySeparator(flags.keySeparator)
   const input = openInput(flags.file)
   const interrupted = interruptSignal()
-  const report = new DeliveryReport()
+  const report = new DeliveryReport(
+    topic,
+    isInteractive() && input.stream === process.stdin && process.stdin.isTTY,
+  )
   let reminder: NodeJS.Timeout | undefined
   interrupted.addEventListener('abort', () => {
     input.stream.destroy()
@@ -99,6 +127,9 @@ export async function runProduce(topic: string, flags: ProduceFlags): Promise<vo
         // Set no effective limit in the client, so that the broker decides by the topic's max.message.bytes.
         requestBytesMax: lineBytesMax * 2,
       })
+      report.isTopicNew = isInteractive() && (await isMissing(client.admin(), topic))
+      if (report.isTyped)
+        printMessage(`Type one record per line for topic ${topic}. ${endOfInput} ends the input.`)
       await sendLines(topic, flags, parse, producer, input, report, interrupted)
       await producer.flush()
     })
@@ -108,6 +139,17 @@ export async function runProduce(topic: string, flags: ProduceFlags): Promise<vo
   }
   warnOfInput(report, flags)
   await printReport(topic, flags, report, interrupted.aborted)
+}
+
+async function isMissing(admin: Admin, topic: string): Promise<boolean> {
+  try {
+    await admin.describeTopics([topic])
+    return false
+  } catch (error) {
+    // A broker's other refusals are left to the producer, which reports them with its records.
+    if (!(error instanceof BrokerRefused)) throw error
+    return error.code === 'UNKNOWN_TOPIC_OR_PARTITION'
+  }
 }
 
 function checkFlags(flags: ProduceFlags): void {
@@ -247,11 +289,13 @@ async function printReport(
   isInterrupted: boolean,
 ): Promise<void> {
   const { sent, failed, firstError } = report
+  const partitions = [...report.partitions.values()].sort((a, b) => a.partition - b.partition)
   if (flags.json === true) {
-    const partitions = [...report.partitions.values()].sort((a, b) => a.partition - b.partition)
     await printJson({ topic, records: sent, failed, partitions })
   } else if (isInteractive()) {
-    printMessage(`${count(sent, 'record')} to ${topic}`)
+    const records = count(sent, 'record')
+    if (flags.acks === '0') printMessage(`sent ${records} to topic ${topic}, without waiting for the broker`)
+    else printMessage(`stored ${records} in topic ${topic}${describePlaces(partitions)}`)
   }
   if (firstError !== null) {
     const reason = messageOf(toCommandError(firstError))
@@ -265,6 +309,20 @@ async function printReport(
       `line ${report.lines}: ${report.invalidLine}; stopped after storing ${count(sent, 'record')}`,
     )
   if (isInterrupted) throw new CommandError(`interrupted after ${count(sent, 'record')}`)
+}
+
+const listedPartitionsMax = 4
+
+/** Returns ': partition 0 at offset 7, partition 2 at offsets 0-1'. */
+function describePlaces(partitions: readonly PartitionSummary[]): string {
+  if (partitions.length === 0) return ''
+  if (partitions.length > listedPartitionsMax)
+    return `, in ${partitions.length} partitions; --json lists the offsets`
+  const places = partitions.map(
+    ({ partition, firstOffset: first, lastOffset: last }) =>
+      `partition ${partition} at ${first === last ? `offset ${first}` : `offsets ${first}-${last}`}`,
+  )
+  return `: ${places.join(', ')}`
 }
 
 interface Input {

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs'
 import { furtherBrokersDirectory } from '../../../broker/storage/host-directory.ts'
 import type { RunningBroker } from '../../../main.ts'
-import { BrokerLog, isLogLevel, type LogLevel } from '../broker-log.ts'
-import { CommandError, exitCodes, UsageError } from '../errors.ts'
+import { BrokerLog, parseLogLevel } from '../broker-log.ts'
+import { CommandError, exitCodes } from '../errors.ts'
 import { openBroker, StartFailed } from '../start/open-broker.ts'
 import {
   exitOnBug,
@@ -18,7 +18,7 @@ import { printMessage, traceLines } from '../terminal.ts'
 
 export async function runStart(flags: StartFlags, version: string, onStarted?: () => void): Promise<void> {
   const options = brokerOptions(flags, process.env)
-  const log = new BrokerLog(logLevel(process.env.LOGRAFT_LOG_LEVEL))
+  const log = new BrokerLog(parseLogLevel(process.env.LOGRAFT_LOG_LEVEL, 'info'))
   for (const message of options.warnings) log.write({ level: 'warn', event: 'config.ignored', message })
   exitOnBug()
   // Listen for SIGUSR2 from the start, because without a handler it would end the process.
@@ -72,11 +72,4 @@ async function runBroker(
   if (fence !== null) printMessage(`lograft: ${fence}`)
   // Exits even if a handle was left open by mistake.
   process.exit(fence === null ? exitCodes.done : permanentCode)
-}
-
-function logLevel(text: string | undefined): LogLevel {
-  if (text === undefined || text === '') return 'info'
-  if (!isLogLevel(text))
-    throw new UsageError(`LOGRAFT_LOG_LEVEL must be debug, info, warn or error, not '${text}'`)
-  return text
 }

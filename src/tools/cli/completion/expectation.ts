@@ -1,7 +1,7 @@
 /** Derives from the declarations of the commands what may be typed at the cursor. */
 
 import type { Argument, Command, Option } from 'commander'
-import { moveLeadingFlags } from '../leading-flags.ts'
+import { moveLeadingFlags, subcommandOf } from '../leading-flags.ts'
 
 export interface Suggestion {
   readonly text: string
@@ -60,7 +60,7 @@ function follow(root: Command, words: readonly string[]): Typed {
       if (word === option.long || word === option.short) typed.pending = option
       else typed.flags[option.attributeName()] = word.replace(/^--[^=]*=|^-./, '')
     } else {
-      const subcommand = typed.command.commands.find((each) => each.name() === word)
+      const subcommand = subcommandOf(typed.command, word)
       if (subcommand === undefined) typed.argumentCount++
       else if (word !== 'help') typed.command = subcommand
     }

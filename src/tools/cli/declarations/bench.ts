@@ -39,7 +39,11 @@ export function addBench(root: Command): void {
 function addRunFlags(command: Command, effect: CommandEffect, defaultDuration: string): Command {
   return addClientFlags(command, effect)
     .option('--duration <SECONDS>', `stop after this time (default: ${defaultDuration})`, seconds(0.001))
-    .option('--records <N>', 'stop after this number of records', values.integer('The number of records', 1))
+    .option(
+      '-n, --records <N>',
+      'stop after this number of records',
+      values.integer('The number of records', 1),
+    )
     .option('--timeout <SECONDS>', 'a record that takes longer is an error', seconds(0.001), 30)
 }
 
@@ -74,12 +78,12 @@ function addLoadFlags(command: Command, recordBytesMin: number): Command {
       values.byteCount('The batch size', 1, recordBytesMax),
     )
     .option(
-      '--partitions <N>',
+      '-p, --partitions <N>',
       "of a new topic (default: the cluster's)",
       values.integer('The number of partitions', 1, 2 ** 31 - 1),
     )
     .option(
-      '--replication-factor <N>',
+      '-r, --replication-factor <N>',
       "of a new topic (default: the cluster's)",
       values.integer('The replication factor', 1, 32767),
     )

@@ -27,8 +27,8 @@ nor does min.insync.replicas of a topic whose configs you may not describe.
   addClientFlags(cluster.command('reassign'), ({ list }) => list !== true)
     .description('Move partitions to other brokers.')
     .option('--topic <NAME>', 'move partitions of this topic', values.once(String))
-    .option('--partition <N>', 'move only this partition', values.once(partition))
-    .option('--replicas <ID,...>', 'the new replicas, the preferred leader first', values.parseBrokerIds)
+    .option('-p, --partition <N>', 'move only this partition', values.once(partition))
+    .option('-r, --replicas <ID,...>', 'the new replicas, the preferred leader first', values.parseBrokerIds)
     .option(
       '--file <FILE>',
       "read reassignments in the JSON format of Kafka's kafka-reassign-partitions",
@@ -171,7 +171,7 @@ function addClusterRebalance(cluster: Command): void {
       values.byteCount('The throttle', 1000),
     )
     .option(
-      '--replication-factor <N>',
+      '-r, --replication-factor <N>',
       'raise topics with fewer replicas to this number',
       values.integer('The replication factor', 1, 32767),
     )

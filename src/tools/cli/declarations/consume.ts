@@ -24,12 +24,12 @@ export function addConsume(root: Command): void {
         'with share, the group is a queue, and each printed record is acknowledged (default: classic)',
       ).choices(['classic', 'consumer', 'share']),
     )
-    .option('--partition <N>', 'read only this partition', values.once(values.integer('A partition', 0)))
+    .option('-p, --partition <N>', 'read only this partition', values.once(values.integer('A partition', 0)))
     .addOption(
       selection('--search <TEXT>', 'only records with this text in the key, value or headers, in any case'),
     )
     .addOption(selection('--filter <TERMS>', "only records whose fields match, such as 'value.cents > 500'"))
-    .option('--count <N>', 'stop after this number of records', values.integer('The count', 1))
+    .option('-n, --count <N>', 'stop after this number of records', values.integer('The count', 1))
     .option('--format <FORMAT>', 'the format of a record, see below (default: %v\\n)')
     .option('--exit-at-end', 'stop at the end offsets that the partitions had when the command started')
     .addOption(isolationOption())

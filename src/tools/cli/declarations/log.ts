@@ -24,7 +24,7 @@ function addLogRepair(log: Command): void {
     .description('Keep the intact records of damaged logs that have no other replica.')
     .option('--topic <TOPIC>', 'only this topic (default: all)')
     .option(
-      '--partition <N>',
+      '-p, --partition <N>',
       'only this partition of the topic',
       values.integer('A partition', 0, 2 ** 31 - 1),
     )

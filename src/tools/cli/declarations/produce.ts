@@ -27,7 +27,7 @@ export function addProduce(root: Command): void {
         .default('all'),
     )
     .option(
-      '--partition <N>',
+      '-p, --partition <N>',
       'send all records to this partition (default: chosen by key)',
       values.integer('A partition', 0),
     )

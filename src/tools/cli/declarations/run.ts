@@ -16,7 +16,7 @@ export function addRun(root: Command, words: readonly string[]): void {
     .usage('[options] -- COMMAND [ARGUMENT...]')
     .description('Start a cluster in memory, run a command such as a test suite, and stop the cluster.')
     .option(
-      '--nodes <N>',
+      '-n, --nodes <N>',
       'the number of brokers (default: 1)',
       values.integer('The number of brokers', 1, 100),
     )

@@ -7,7 +7,7 @@ export function addSnapshot(root: Command): void {
   const snapshot = root
     .command('snapshot')
     .description("Save, list and restore snapshots of an application's state.")
-  const partition = new Option('--partition <N>', 'the partition that the state was built from')
+  const partition = new Option('-p, --partition <N>', 'the partition that the state was built from')
     .argParser(values.integer('A partition', 0))
     .makeOptionMandatory()
   const offset = values.integer('An offset', 0)

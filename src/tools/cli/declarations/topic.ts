@@ -11,12 +11,12 @@ export function addTopic(root: Command): void {
   addClientFlags(topic.command('create <NAME>'), 'changes')
     .description('Create a topic.')
     .option(
-      '--partitions <N>',
+      '-p, --partitions <N>',
       "the number of partitions (default: the cluster's num.partitions)",
       partitions,
     )
     .option(
-      '--replication-factor <N>',
+      '-r, --replication-factor <N>',
       "replicas of each partition (default: the cluster's default.replication.factor)",
       values.integer('The replication factor', 1, 32767),
     )
@@ -36,7 +36,7 @@ export function addTopic(root: Command): void {
     .action(async (names, options) => (await import('../commands/topic.ts')).runTopicDescribe(names, options))
   addClientFlags(topic.command('alter <NAME>'), 'changes')
     .description('Add partitions or change configs.')
-    .option('--partitions <N>', 'the new total number of partitions', partitions)
+    .option('-p, --partitions <N>', 'the new total number of partitions', partitions)
     .option(
       '--config <NAME=VALUE>',
       'set a config, such as retention.bytes=10GiB; may be repeated',
@@ -66,7 +66,7 @@ export function addTopic(root: Command): void {
     )
     .option('--as <NAME>', 'the name of the new topic (default: the old name)', values.once(String))
     .option(
-      '--replication-factor <N>',
+      '-r, --replication-factor <N>',
       "replicas of each partition (default: the cluster's default.replication.factor)",
       values.integer('The replication factor', 1, 32767),
     )
@@ -116,10 +116,11 @@ function addTrimming(topic: Command): void {
   const partition = values.integer('A partition', 0)
   const add = (name: string) =>
     addClientFlags(topic.command(`${name} <NAME>`), 'changes')
-      .option('--partition <N>', 'only this partition; may be repeated', (text, previous: number[] = []) => [
-        ...previous,
-        partition(text),
-      ])
+      .option(
+        '-p, --partition <N>',
+        'only this partition; may be repeated',
+        (text, previous: number[] = []) => [...previous, partition(text)],
+      )
       .option('--dry-run', 'only show what would change')
       .addOption(yesOption())
       .addHelpText(

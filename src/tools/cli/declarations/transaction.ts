@@ -27,7 +27,7 @@ export function addTransaction(root: Command): void {
   addClientFlags(transaction.command('abort [TRANSACTIONAL-ID]'), 'changes')
     .description('Abort an open transaction.')
     .option('--topic <TOPIC>', 'abort a hanging transaction in this topic')
-    .option('--partition <N>', 'its partition', values.integer('A partition', 0))
+    .option('-p, --partition <N>', 'its partition', values.integer('A partition', 0))
     .option(
       '--start-offset <N>',
       'its first offset, as find-hanging shows it',

@@ -1,4 +1,5 @@
-/** The program of one broker under `lograft start --brokers`. It takes its options from the supervisor. */
+/** The program of one broker under `lograft start --brokers` or `lograft dev`. It takes its options from the supervisor. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Refused } from '../../../base/errors.ts'
 import type { Readiness } from '../../../broker/readiness/readiness.ts'
 import { Settings, type SettingsSnapshot } from '../../../config/settings.ts'
@@ -17,6 +18,8 @@ export interface BrokerLaunch {
   readonly options: Omit<BrokerOptions, 'settings'> & { readonly settings: SettingsSnapshot }
   /** How many brokers share the machine. */
   readonly brokers: number
+  /** Whether they are one service, with one HTTP port. */
+  readonly isOfHost: boolean
   readonly logLevel: LogLevel
 }
 
@@ -55,15 +58,24 @@ const supervisor = new IpcChannel<SupervisorCalls<BrokerLaunch>, BrokerCalls>(pr
   figures: async () => (await opened.promise).broker.figures(),
   unusableIds: async () => unusableIds((await serving.promise).broker),
   removeBrokers: async (nodeIds) => removeBrokers((await serving.promise).broker, nodeIds),
+  awaitBrokers: async (nodeIds) => {
+    const { broker } = await serving.promise
+    while (!nodeIds.every((id) => broker.image.brokers.has(id) && broker.isAlive(id))) await sleep(10)
+  },
+  declare: async ({ file, isFirstStart }) => {
+    const { applyDeclarationFile } = await import('./dev-declaration.ts')
+    return applyDeclarationFile(await serving.promise, file, isFirstStart)
+  },
   stop: async () => stopRequest.resolve(),
 })
 
-async function run({ options, brokers, logLevel }: BrokerLaunch): Promise<BrokerEnding> {
+async function run({ options, brokers, isOfHost, logLevel }: BrokerLaunch): Promise<BrokerEnding> {
   const log = new BrokerLog(logLevel, { node: options.nodeId })
   const opening = openBroker({ ...options, settings: Settings.from(options.settings) }, log, {
     brokers,
-    readiness: () => hostReadiness,
-    scrape: () => supervisor.call('scrapeHost'),
+    host: isOfHost
+      ? { readiness: () => hostReadiness, scrape: () => supervisor.call('scrapeHost') }
+      : undefined,
     serving: (parts) => {
       serving.resolve(parts)
       serving = { ...serving, promise: Promise.resolve(parts) }

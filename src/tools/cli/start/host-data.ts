@@ -5,6 +5,7 @@ import { messageOf } from '../../../base/errors.ts'
 import type { BrokerEvent } from '../../../base/event.ts'
 import { furtherBrokerDirectory, furtherBrokersDirectory } from '../../../broker/storage/host-directory.ts'
 import { DataFolderRefused, directoryInUse, readIdentity } from '../../../broker/storage/identity.ts'
+import type { Settings } from '../../../config/settings.ts'
 import type { Disk } from '../../../io/world.ts'
 import { firstIdOf } from '../../supervisor/layout.ts'
 import type { BrokerOptions } from '../start-options.ts'
@@ -46,15 +47,15 @@ export function claimDirectory(disk: Disk, options: BrokerOptions, storedIds: re
 }
 
 /**
- * Makes the peer ports of a standalone host require a secret, or any user of the machine could bypass SASL and ACLs.
+ * Makes the peer ports of a cluster on one machine require a secret, or any user of the machine could bypass SASL and ACLs.
  * The modes for a rollout do not apply, because all its brokers start together.
  */
-export function securePeerPorts({ dataDir, settings }: BrokerOptions): void {
+export function securePeerPorts(settings: Settings, secretDirectory: string): void {
   settings.set('lograft.peer.secret.mode', 'require', 'flag')
   // These connections stay on loopback, for which a certificate is rarely valid.
   settings.set('lograft.peer.tls.mode', 'allow', 'flag')
   if (settings.get('lograft.peer.secret.file') !== '') return
-  const path = `${furtherBrokersDirectory(dataDir)}/secret`
+  const path = `${secretDirectory}/secret`
   // Each start has a new secret, because a copy of the directory may have exposed the last one.
   rmSync(path, { force: true })
   writeFileSync(path, randomBytes(32).toString('hex'), { mode: 0o600, flag: 'wx' })

@@ -11,7 +11,7 @@ import type { BrokerOptions } from '../start-options.ts'
 /** What the first broker remembers of its cluster; empty for a new data directory. */
 export type Remembered = Pick<DirectoryIdentity, 'voters' | 'seeds'>
 
-const portMax = 65_535
+export const portMax = 65_535
 /** Where the ports between the brokers of a standalone host begin, relative to those for clients. */
 const peerPortDistance = 1000
 
@@ -48,7 +48,11 @@ const ownVoter = (options: BrokerOptions, remembered: Remembered) =>
   votersOf(options, remembered).find(({ id }) => id === options.nodeId)
 
 /** An advertised port moves as far as the port that is listened on, which fits a range of forwarded ports. */
-function listenersAt({ listeners }: BrokerOptions, first: readonly number[], ports: readonly number[]) {
+export function listenersAt(
+  { listeners }: BrokerOptions,
+  first: readonly number[],
+  ports: readonly number[],
+) {
   return listeners.map((listener, at) => {
     const { advertised } = listener
     const port = ports[at] ?? 0

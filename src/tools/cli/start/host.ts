@@ -1,21 +1,18 @@
 /** `lograft start --brokers N`: runs several brokers under a supervisor until it receives a signal. */
 
-import { type AddressInfo, createServer, type Server } from 'node:net'
 import { defaultHostName, idStride } from '../../../base/hosts.ts'
 import { furtherBrokerIds, furtherBrokersDirectory } from '../../../broker/storage/host-directory.ts'
 import { readIdentity } from '../../../broker/storage/identity.ts'
 import { NodeClock } from '../../../io/node-clock.ts'
 import { NodeDisk } from '../../../io/node-disk.ts'
-import { coreLimit, heapFlagBytes, heapLimit, memoryLimit } from '../../../io/node-limits.ts'
-import { threadFile } from '../../../io/package-files.ts'
-import { forkBroker } from '../../supervisor/child-broker.ts'
-import { automaticCount, brokerMemoryBytesMin, sortStored } from '../../supervisor/layout.ts'
+import { coreLimit, memoryLimit } from '../../../io/node-limits.ts'
+import { automaticCount, sortStored } from '../../supervisor/layout.ts'
 import type { BrokerEnding } from '../../supervisor/messages.ts'
 import { Supervisor } from '../../supervisor/supervisor.ts'
 import { CommandError, exitCodes, UsageError } from '../errors.ts'
 import type { BrokerOptions } from '../start-options.ts'
 import { printMessage, traceLines } from '../terminal.ts'
-import type { BrokerLaunch } from './host-broker.ts'
+import { checkMemory, forkConfiguredBroker, withFreePorts } from './child-brokers.ts'
 import { claimDirectory, securePeerPorts, setAside } from './host-data.ts'
 import { hostPorts, isStandalone, optionsOfBroker } from './host-options.ts'
 import { startFailureOf } from './open-broker.ts'
@@ -53,7 +50,8 @@ export async function runHost(options: BrokerOptions, context: StartContext): Pr
   const { count, storedIds } = sizeOf(options)
   checkLimits(options, count)
   const remembered = orStartFailure(options, () => claimDirectory(new NodeDisk(), options, storedIds))
-  if (isStandalone(options, remembered)) orStartFailure(options, () => securePeerPorts(options))
+  if (isStandalone(options, remembered))
+    orStartFailure(options, () => securePeerPorts(options.settings, furtherBrokersDirectory(options.dataDir)))
   const slots = await withFreePorts([
     ...hostPorts(options, remembered, count),
     options.http ? [options.http.port] : [],
@@ -69,20 +67,11 @@ export async function runHost(options: BrokerOptions, context: StartContext): Pr
     stored: sortStored(storedIds, count),
     clock: new NodeClock(),
     launch: (nodeId, servesHttp) =>
-      forkBroker<BrokerLaunch>({
-        program: threadFile('tools/cli/start/host-broker.js'),
-        nodeFlags: [...process.execArgv, ...heapFlags(count)],
-        launch: {
-          options: {
-            ...optionsOfBroker(options, remembered, slots, nodeId),
-            http: servesHttp ? http : undefined,
-            settings: settings.snapshot(),
-          },
-          brokers: count,
-          logLevel: log.level,
-        },
-        scrapeHost: () => supervisor.scrape(),
-      }),
+      forkConfiguredBroker(
+        { ...optionsOfBroker(options, remembered, slots, nodeId), http: servesHttp ? http : undefined },
+        { brokers: count, logLevel: log.level },
+        () => supervisor.scrape(),
+      ),
     setAside: (nodeId) => log.write(setAside(options.dataDir, nodeId)),
     onEvent: log.write,
   })
@@ -110,11 +99,7 @@ function checkLimits({ nodeId }: BrokerOptions, count: number): void {
       `--brokers needs a node id below ${idStride}, not ${nodeId}, because the further brokers take ids that are ${idStride} apart`,
     )
   }
-  const [has, needs] = [memoryLimit(), brokerMemoryBytesMin].map((bytes) => Math.floor(bytes / 2 ** 20))
-  if (memoryLimit() / count < brokerMemoryBytesMin)
-    throw new UsageError(
-      `--brokers ${count} needs ${needs} MiB of memory for each, and there are ${has} MiB in all`,
-    )
+  checkMemory('--brokers', count)
 }
 
 function orStartFailure<T>(options: BrokerOptions, work: () => T): T {
@@ -123,27 +108,4 @@ function orStartFailure<T>(options: BrokerOptions, work: () => T): T {
   } catch (error) {
     throw startFailureOf(error, options)
   }
-}
-
-/** Replaces each 0 with a free port, so that a broker keeps its ports when it is restarted. */
-async function withFreePorts(slots: readonly (readonly number[])[]): Promise<number[][]> {
-  const servers: Server[] = []
-  const freePort = (): Promise<number> =>
-    new Promise((resolve, reject) => {
-      const server = createServer((socket) => socket.destroy())
-      servers.push(server)
-      server.once('error', (error) => reject(new CommandError(`no free port was found: ${error.message}`)))
-      server.listen(0, '127.0.0.1', () => resolve((server.address() as AddressInfo).port))
-    })
-  try {
-    return await Promise.all(slots.map((ports) => Promise.all(ports.map(async (port) => port || freePort()))))
-  } finally {
-    await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))))
-  }
-}
-
-/** Node would size each heap for the whole machine. Half of a broker's share leaves the rest to its buffers. */
-function heapFlags(count: number): string[] {
-  const bytes = Math.min(heapLimit(), memoryLimit() / count / 2)
-  return heapFlagBytes() !== null ? [] : [`--max-old-space-size=${Math.floor(bytes / 2 ** 20)}`]
 }
