@@ -30,26 +30,14 @@
  * A write that finds the disk full, or no free descriptor, is no fault: `shortage` is set, the files keep their
  * last whole batch, and what was appended stays in memory until a later `sync` can write it.
  *
- * The directory of a partition:
- *
- *     <base offset, 20 digits>.log    batches of a segment, as received             segment.ts
- *     <base offset>.index             their places, by offset and time; a cache     segment-index.ts
- *     <offset>.producers              producer states at that offset; a cache       producer-snapshots.ts
- *     journal                         marks, truncations, base and manifest         journal-format.ts
- *     barrier                         the position up to which all is durable       barrier.ts
- *     clean                           written by `close`, removed by any change     clean-marker.ts
- *     <offset>-<epoch>.image          state of the machine that lives on the log    images.ts
- *     compacted-offset                up to where the log is compacted; a cache     cleaner-offset.ts
- *     removal-offset                  up to where tombstones may be removed         cleaner-offset.ts
- *     <offset>-<end>.swap             a compacted segment on its way into place     segment-swap.ts
- *
  * Invariants:
  * - Offsets and positions are dense, and epochs never decrease.
  * - A batch carries the epoch that the journal gives its position.
  * - The barrier is never ahead of what is durable in these files. The write-ahead log (wal/) may hold more.
  * - Recovery never truncates below the barrier. It refuses such a log, and leaves the files as they are.
  *
- * segmented-log.ts opens logs. dump.ts and verify.ts read the files of a log that is not open.
+ * broker/storage/layout.ts lists the files. segmented-log.ts opens logs.
+ * dump.ts and verify.ts read the files of a log that is not open.
  */
 
 import type { Faulted, OutOfResources } from '../base/errors.ts'

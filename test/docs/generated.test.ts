@@ -4,6 +4,7 @@ import t from 'tap'
 import { apisPage } from './apis-page.ts'
 import { cliPage } from './cli-page.ts'
 import { clientDeclarations, clientPage, defaults } from './client-page.ts'
+import { dataDirectoryPage } from './data-directory-page.ts'
 import { eventCatalog } from './event-catalog.ts'
 import { eventsInSource } from './event-scan.ts'
 import { eventsPage } from './events-page.ts'
@@ -18,6 +19,7 @@ const pages = {
   'apis.md': apisPage,
   'cli.md': cliPage,
   'client-reference.md': clientPage,
+  'data-directory.md': dataDirectoryPage,
   'events.md': eventsPage,
   'http-reference.md': httpPage,
   'metrics.md': metricsPage,

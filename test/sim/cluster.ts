@@ -76,6 +76,7 @@ export class Cluster extends Machines<VirtualClock> {
       },
       onStateChange: (what) => recorder.trace(what),
       onProcessEnd: () => stateChecker.processEnded(nodeId),
+      onUndeclaredFile: (path) => recorder.violate(`${path} is not declared in src/broker/storage/layout.ts`),
     }
   }
 

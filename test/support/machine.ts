@@ -13,6 +13,7 @@ import { ProcessClock } from '../../src/testkit/world/process-clock.ts'
 import type { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { type DiskFault, type DiskOperation, SimDisk } from '../../src/testkit/world/sim-disk.ts'
 import type { SimNet } from '../../src/testkit/world/sim-net.ts'
+import { isDeclared } from './declared-files.ts'
 import { isPoisoned, PoisonedBuffers } from './poisoned-buffers.ts'
 import { type SettingValues, settingsOf } from './settings.ts'
 
@@ -35,6 +36,8 @@ export interface MachineOptions {
   readonly onEvent: (event: BrokerEvent) => void
   /** Called with each change of the process, for the trace. */
   readonly onStateChange?: (what: string) => void
+  /** Called when something is created in the data directory that src/broker/storage/layout.ts lacks. */
+  readonly onUndeclaredFile?: (path: string) => void
   /** Called when the process has ended. */
   readonly onProcessEnd?: () => void
   /** Whether reads, writes and syncs complete without time passing. */
@@ -374,6 +377,10 @@ export class Machine {
   }
 
   #operation(operation: DiskOperation): DiskFault | undefined {
+    const { kind, path } = operation
+    const isNewName =
+      (kind === 'create' || kind === 'mkdir' || kind === 'rename') && path.startsWith(`${this.dataDir}/`)
+    if (isNewName && !isDeclared(path.slice(this.dataDir.length + 1))) this.#options.onUndeclaredFile?.(path)
     const fault = this.onDisk?.(operation)
     // Without power the machine sends nothing more, even if the process continues to the end of its turn.
     if (fault === 'powerOff' && !this.#options.keepsLeaks) this.#end('poweredOff')

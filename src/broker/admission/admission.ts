@@ -213,7 +213,10 @@ export class Admission {
     onEvent(rollbackAccepted(dataDirectory.path, 'the controllers'))
   }
 
-  /** Whether a controller with a majority accepts this disk now. A broker that was replaced must not outbid its successor. */
+  /**
+   * Whether a controller with a majority accepts this disk now. A broker that was replaced must not raise its disk epoch
+   * above its replacement's.
+   */
   async #isRegistered(): Promise<boolean> {
     const { replica, peers, nodeId } = this.#options
     if (replica.isReady)

@@ -24,6 +24,13 @@ export const lostStateBugs: readonly Bug[] = [
     ],
   },
   {
+    name: 'a broker writes a file that the layout does not declare',
+    caughtBy: /is not declared in/,
+    seed: 0,
+    scenario: lostFiles('directory'),
+    edits: [edit('broker/storage/data-directory', '/lock`', '/pid`')],
+  },
+  {
     name: 'the barrier is never synced, so a missing last segment passes for a torn tail',
     caughtBy: violations.lostAtRestart,
     seed: 4,
