@@ -116,6 +116,17 @@ t.test('groups of all three types keep their offsets and lose their members', as
   t.equal(offset, 1)
 })
 
+t.test('a share group keeps its start position in a partition from which it has not fetched', async (t) => {
+  const site = await Site.start(t, { topics: [{ name: 'orders', partitions: 1 }] })
+  const admin = site.client.admin()
+  await admin.resetOffsets('share', { topics: ['orders'], to: 'end', type: 'share' })
+  await admin.createPartitions('orders', 2)
+  await site.client.producer().send({ topic: 'orders', partition: 1, value: 'a' })
+  await site.backup()
+  const { client } = await site.restored()
+  t.match((await client.admin().jobCounts('share')).topics, [{ topic: 'orders', ready: 1 }])
+})
+
 t.test('configs, quotas, schemas and snapshots come along, and replication throttles do not', async (t) => {
   const topics = [
     {

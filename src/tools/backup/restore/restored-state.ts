@@ -85,7 +85,10 @@ export function restoredGroups(old: Readonly<GroupsState>): GroupsState {
     const emptied = { ...membership, generation, protocol: null, leader: null, members: [], changedMs }
     state.groups.set(groupId, {
       membership: hadMembers ? emptied : membership,
-      modern: modern && newModernGroup(groupId, modern.type, modern.epoch + 1),
+      modern: modern && {
+        ...newModernGroup(groupId, modern.type, modern.epoch + 1),
+        startPositions: modern.startPositions,
+      },
       offsets,
       pending: new Map(),
     })
