@@ -166,6 +166,7 @@ export {
 } from './registry/schema-registry.ts'
 export type { OAuthBearerOptions, PasswordOptions, SaslOptions } from './security/sasl-options.ts'
 export type { BearerToken, TokenProvider } from './security/tokens.ts'
+export { type PostponeOptions, PostponeRecord } from './share/postpone-record.ts'
 export {
   type Acknowledgement,
   LockLost,

@@ -22,6 +22,7 @@ export type ErrorCode =
   | 'SERDE_UNAVAILABLE'
   | 'REGISTRY_FAILED'
   | 'TLS_FAILED'
+  | 'RECORD_POSTPONED'
   | 'RECORD_REJECTED'
   | 'LOCK_LOST'
 

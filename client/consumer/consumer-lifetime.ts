@@ -23,9 +23,13 @@ export class ConsumerLifetime {
    * Lets the client and the signal close the consumer. An aborted signal does so at once, so the consumer must be
    * complete.
    */
-  begin(consumer: Closeable, signal: AbortSignal | undefined): void {
-    const { brokers, settings } = this.#cluster
-    const close = (): void => void consumer.close({ timeoutMs: settings.requestTimeoutMs })
+  begin(
+    consumer: Closeable,
+    signal: AbortSignal | undefined,
+    closeOptions: { timeoutMs?: number } = { timeoutMs: this.#cluster.settings.requestTimeoutMs },
+  ): void {
+    const { brokers } = this.#cluster
+    const close = (): void => void consumer.close(closeOptions)
     const unregister = this.#cluster.register(consumer, (reason) => this.scope.cancel(reason))
     if (signal !== undefined) this.scope.onCancel(onAbort(signal, close))
     this.scope.onCancel((reason) => {

@@ -2,9 +2,12 @@
  * Reads the headers that say where a dead letter came from. Anybody who may write to its topic can forge them, so a
  * replay shows the destination first, and writes with the rights of its user.
  */
+import {
+  type DeadLetterHeader,
+  deadLetterHeaderKey,
+  deadLetterHeaderPrefix,
+} from '../../src/protocol/dead-letter-headers.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
-
-export const headerPrefix = '__dlq.errors.'
 
 /** Where and why a record failed. A field is null when its header is missing or malformed. */
 export interface DeadLetter {
@@ -45,7 +48,7 @@ function bigEndian(bytes: Buffer): number {
 
 const conventions: readonly Convention[] = [
   {
-    prefix: headerPrefix,
+    prefix: deadLetterHeaderPrefix,
     origin: '',
     group: 'group',
     reasons: ['message'],
@@ -124,11 +127,12 @@ interface BrokerOrigin {
   readonly leaderEpoch: number | null
 }
 
-/** Returns null unless a broker may have written the dead letter: this client adds the error's class. */
+/** Returns null unless a broker may have written the dead letter: only this client adds a class without a topic id. */
 export function brokerOriginOf(headers: readonly RecordHeader[]): BrokerOrigin | null {
-  const bytesOf = (name: string) => lastValue(headers, headerPrefix + name)
-  if (conventionOf(headers)?.prefix !== headerPrefix || bytesOf('class') !== null) return null
+  const bytesOf = (name: DeadLetterHeader) => lastValue(headers, deadLetterHeaderKey(name))
   const topicId = bytesOf('topic.id')?.toString('utf8', 0, textBytesMax) ?? null
+  if (conventionOf(headers)?.prefix !== deadLetterHeaderPrefix) return null
+  if (topicId === null && bytesOf('class') !== null) return null
   const epoch = bytesOf('leader.epoch')
   return { topicId, leaderEpoch: epoch && decimal(epoch) }
 }

@@ -2,13 +2,13 @@
  * Copies records that cannot be handled to a dead-letter topic. A record counts as done only after its copy is stored.
  */
 
+import { deadLetterHeaderPrefix, deadLetterHeaders } from '../../src/protocol/dead-letter-headers.ts'
 import { asKafkaError } from '../base/errors.ts'
 import type { FailureDescription } from '../base/failure.ts'
 import { partitionName } from '../base/partition.ts'
 import type { ProducerRecord } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ProducerOptions } from '../producer/producer-settings.ts'
-import { headerPrefix } from './dead-letter-headers.ts'
 import type { Delivery } from './handler.ts'
 
 /** The producer's size limit is high, so that only the dead-letter topic's own limit applies. */
@@ -117,15 +117,15 @@ export class DeadLetters {
   #copyOf(delivery: Delivery, failure: FailureDescription, { isTruncated, hasDetails }: Form) {
     const { topic, partition, offset, key, value, headers, deliveryCount } = delivery.original()
     const { reason, className, code, stack } = failure
-    const origin = Object.entries({
+    const origin = deadLetterHeaders({
       ...{ topic, partition, offset, group: this.#groupId ?? '', 'delivery.count': deliveryCount },
       message: reason,
       ...(isTruncated && { truncated: true }),
-      ...(hasDetails && { class: className, ...(code !== null && { code }), stack }),
-    }).map(([name, text]) => ({ key: `${headerPrefix}${name}`, value: String(text) }))
+      ...(hasDetails && { class: className, code, stack }),
+    })
     // A null value would be a tombstone in a compacted topic.
     if (isTruncated) return { topic: this.#topic, key, value: '', headers: origin }
-    const own = headers.filter((header) => !header.key.startsWith(headerPrefix))
+    const own = headers.filter((header) => !header.key.startsWith(deadLetterHeaderPrefix))
     return { topic: this.#topic, key, value, headers: [...own, ...origin] }
   }
 }

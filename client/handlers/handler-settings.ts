@@ -16,8 +16,9 @@ import type { FailureHook } from './failure-hook.ts'
 export interface DeadLetterOptions {
   readonly topic: string
   /**
-   * The delivery after which a record that still fails goes to `topic`, by default 5. In a share group it must be
-   * below the group's share.delivery.count.limit, and is one less by default.
+   * The delivery after which a record that still fails goes to `topic`, by default 5. In a share group it
+   * counts failed attempts, and is the group's share.delivery.count.limit by default and at most. Without leases, as on
+   * Apache Kafka, it counts all deliveries and must be below that limit, by default by one.
    */
   readonly deliveriesMax?: number
 }
@@ -29,14 +30,15 @@ export interface HandlerOptions {
   /**
    * How long a record whose handler has failed waits for its next delivery. It occupies no handler meanwhile. By
    * default 500 ms, doubling up to 30 s. A function gets the number of deliveries so far. In a share group the record
-   * stays locked meanwhile, and a shutdown or crash ends the delay early. There is no delay after the group's last
-   * delivery, and by default none if the group has a backoff; both need DescribeConfigs on the group.
+   * waits at the broker. There is no delay after the group's last attempt, and by default none if the group has a backoff.
+   * Without leases, as on Apache Kafka, these two rules need DescribeConfigs on the group, the record stays locked
+   * meanwhile, and a shutdown or crash ends the delay early.
    */
   readonly retryDelayMs?: number | ((deliveryCount: number) => number)
   /**
    * The topic for records that are rejected or keep failing. Without this option, a share group discards such a record
    * unless the group has a dead-letter topic of its own, and a consumer retries it without limit. The client's user
-   * needs Write on the topic, and for a share group also DescribeConfigs on the group. If a dead letter cannot be
+   * needs Write on the topic, and for a share group without leases also DescribeConfigs on the group. If a dead letter cannot be
    * written, the consumer logs why and keeps trying. The record stays unfinished meanwhile, and in a share group it
    * counts towards `concurrency`.
    */
@@ -45,9 +47,9 @@ export interface HandlerOptions {
    * A handler that takes longer has failed, and its signal is aborted. Infinity means no limit, and a consumer's
    * default is `maxPollIntervalMs`.
    *
-   * In a share consumer, a handler that ignores the signal counts towards `concurrency` until it returns. In a consumer
-   * it keeps its key for this time once more. After that, or when a rebalance has given up on it, it no longer counts
-   * and may overlap with later records of its key.
+   * A handler that ignores the signal keeps its place in `concurrency`, and in a consumer its key, for this time once
+   * more. After that, or when a rebalance has given up on it, it no longer counts and may overlap with later records of
+   * its key.
    */
   readonly handlerTimeoutMs?: number
   /**

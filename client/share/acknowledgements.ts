@@ -1,14 +1,16 @@
 /** Acknowledgements as ShareFetch and ShareAcknowledge carry them. */
 import { addTo } from '../../src/base/maps.ts'
 import { acknowledgeType } from '../../src/protocol/apis/share-acknowledge.ts'
+import { type outcome, outcomeKinds } from '../../src/protocol/leases.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
 import type { OffsetRange } from './acquired-records.ts'
-import type { RecordLock } from './record-lock.ts'
+import type { RecordLock, Report } from './record-lock.ts'
 
 export interface PendingAcknowledgement extends OffsetRange {
   readonly type: number
   /** null for offsets without a record. */
   readonly lock: RecordLock | null
+  readonly report: Report | null
 }
 
 /** The acknowledgements of one partition in a request. A broker applies all of them or none. */
@@ -27,7 +29,11 @@ const types = {
 export function acknowledgementOf(lock: RecordLock): PendingAcknowledgement {
   const type =
     lock.outcome === null ? acknowledgeType.renew : types[lock.isSentAsAccepted ? 'accepted' : lock.outcome]
-  return { firstOffset: lock.offset, lastOffset: lock.offset, type, lock }
+  return { firstOffset: lock.offset, lastOffset: lock.offset, type, lock, report: lock.report }
+}
+
+export function announcementOf(lock: RecordLock, report: Report): PendingAcknowledgement {
+  return { firstOffset: lock.offset, lastOffset: lock.offset, type: acknowledgeType.renew, lock, report }
 }
 
 export function acknowledgedTopics(partitions: readonly PartitionAcknowledgements[]) {
@@ -40,20 +46,45 @@ export function acknowledgedTopics(partitions: readonly PartitionAcknowledgement
   return [...topics].map(([topicId, rows]) => ({ topicId, partitions: rows }))
 }
 
+type WireOutcome = (typeof outcome)['in']
+
 interface Batch {
   firstOffset: number
   lastOffset: number
   acknowledgeTypes: [number]
+  outcome: WireOutcome | null
 }
 
-/** Brokers require ascending offsets. Neighbours of the same type share a batch. */
+/** Brokers require ascending offsets. Neighbours of the same type share a batch, unless they have a report. */
 function batchesOf(items: readonly PendingAcknowledgement[]): Batch[] {
   const batches: Batch[] = []
-  for (const { firstOffset, lastOffset, type } of items.toSorted((a, b) => a.firstOffset - b.firstOffset)) {
+  for (const item of items.toSorted((a, b) => a.firstOffset - b.firstOffset)) {
+    const { firstOffset, lastOffset, type } = item
+    const outcome = outcomeOf(item)
     const last = batches.at(-1)
-    if (last?.lastOffset === firstOffset - 1 && last.acknowledgeTypes[0] === type)
-      last.lastOffset = lastOffset
-    else batches.push({ firstOffset, lastOffset, acknowledgeTypes: [type] })
+    const isJoined = last?.lastOffset === firstOffset - 1 && last.acknowledgeTypes[0] === type
+    if (isJoined && last.outcome === null && outcome === null) last.lastOffset = lastOffset
+    else batches.push({ firstOffset, lastOffset, acknowledgeTypes: [type], outcome })
   }
   return batches
+}
+
+function outcomeOf({ report, lock }: PendingAcknowledgement): WireOutcome | null {
+  if (report === null) return null
+  const { kind, delayMs = 0, dueMs = 0, copyTopic = null } = report
+  const failure = kind === 'failed' ? (lock?.failure ?? null) : null
+  // Only a dead letter of the broker has room for the stack, which is most of the bytes.
+  const isLast = lock?.outcome === 'rejected' || (lock?.attempt ?? 0) >= (lock?.lease?.deliveryLimit ?? 0)
+  return {
+    kind: outcomeKinds.indexOf(kind),
+    delayMs: Math.min(Math.ceil(delayMs), Number.MAX_SAFE_INTEGER),
+    dueMs,
+    reason: failure && {
+      message: failure.reason,
+      className: failure.className,
+      code: failure.code,
+      stack: isLast && copyTopic === null ? failure.stack : null,
+    },
+    copyTopic,
+  }
 }

@@ -1,4 +1,6 @@
 /**
+ * For plain locks, whose broker does not count crashes; isolation.ts has the rules for leases.
+ *
  * Pauses fetching during the last delivery of a record whose earlier workers may have crashed. The broker delivers it
  * alone, but the next fetch could acquire the record that caused the crashes, or further victims.
  */
@@ -33,7 +35,8 @@ export class CrashGuard {
 
   acquired(lock: RecordLock): void {
     // The broker never isolates the first two deliveries, whatever the limit.
-    if (lock.record.deliveryCount > 2 && !this.#failedHere.has(keyOf(lock))) void this.#guardIfLast(lock)
+    if (lock.lease === null && lock.record.deliveryCount > 2 && !this.#failedHere.has(keyOf(lock)))
+      void this.#guardIfLast(lock)
   }
 
   failed(lock: RecordLock): void {

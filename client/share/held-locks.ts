@@ -1,14 +1,26 @@
-/** The locks of one share session, and the acknowledgements and renewals that it has yet to send. */
+/**
+ * The locks of one share session, and the acknowledgements and renewals that it has yet to send. Leases move between
+ * sessions, one partition at a time. In between, they are in a `HeldLocks` without a session.
+ */
+import { acknowledgeType } from '../../src/protocol/apis/share-acknowledge.ts'
 import type { KafkaError } from '../base/errors.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
 import { partitionKey } from '../consumer/topic-names.ts'
 import {
   acknowledgementOf,
+  announcementOf,
   type PartitionAcknowledgements,
   type PendingAcknowledgement,
 } from './acknowledgements.ts'
 import type { OffsetRange } from './acquired-records.ts'
-import { LockLost, type LockOwner, RecordLock, type ShareRecord } from './record-lock.ts'
+import {
+  type Lease,
+  LockLost,
+  type LockOwner,
+  RecordLock,
+  type Report,
+  type ShareRecord,
+} from './record-lock.ts'
 
 export interface LockListener {
   /** The lock has got its outcome. `settled` follows. */
@@ -44,8 +56,20 @@ class PartitionLocks implements LockOwner {
       return
     }
     this.undecided.delete(lock.offset)
+    // A request may name an offset only once, so the outcome replaces an unsent announcement.
+    if ((lock.lease?.crashes ?? 0) > 0) this.pending = this.pending.filter((item) => item.lock !== lock)
     this.pending.push(acknowledgementOf(lock))
     this.#listener.acknowledgementsPending()
+  }
+
+  announce(lock: RecordLock, report: Report): void {
+    this.pending.push(announcementOf(lock, report))
+    this.#listener.acknowledgementsPending()
+  }
+
+  /** The locks without an outcome, and those whose outcome is unsent. */
+  all(): Set<RecordLock> {
+    return new Set([...this.undecided.values(), ...this.pending.flatMap(({ lock }) => lock ?? [])])
   }
 
   /**
@@ -56,9 +80,9 @@ class PartitionLocks implements LockOwner {
     const lost = [...this.undecided.values()].filter((lock) => isLost?.(lock) ?? true)
     for (const { offset } of lost) this.undecided.delete(offset)
     const unsent: RecordLock[] = []
-    this.pending = this.pending.filter(({ lock }) => {
+    this.pending = this.pending.filter(({ lock, type }) => {
       if (isLost !== undefined && (lock === null || !isLost(lock))) return true
-      if (lock !== null) unsent.push(lock)
+      if (lock !== null && type !== acknowledgeType.renew) unsent.push(lock)
       return false
     })
     if (lost.length + unsent.length === 0) return
@@ -66,7 +90,7 @@ class PartitionLocks implements LockOwner {
     // The application's listeners run last, because they may acknowledge other records.
     for (const lock of lost) lock.loss = error
     for (const lock of lost) lock.lose(error)
-    for (const lock of unsent) this.#listener.settled(lock, error)
+    for (const lock of unsent) this.#listener.settled(lock, lock.sendError ?? error)
   }
 }
 
@@ -91,6 +115,61 @@ export class HeldLocks {
     return this.#some(({ pending }) => pending.length > 0)
   }
 
+  /** The partitions in which there may be locks. */
+  get partitions(): PartitionId[] {
+    return [...this.#partitions.values()].map(({ partition }) => partition)
+  }
+
+  has(key: string): boolean {
+    return this.#partitions.has(key)
+  }
+
+  /** Hands over the leases of a partition, even if there are none: the broker may know of some that never arrived. */
+  moveTo(other: HeldLocks, partition: PartitionId): void {
+    const key = partitionKey(partition)
+    // Both have the partition only if these are plain locks of an earlier leader, from before an upgrade.
+    if (other.has(key)) this.#partitions.get(key)?.lose(() => new LockLost('the leader has changed'))
+    else other.#partitions.set(key, this.#of(partition))
+    other.#durationMs ||= this.#durationMs
+    other.checkAt = 0
+    this.#partitions.delete(key)
+  }
+
+  /** Forgets the partitions without locks, except those for which `isKept` holds. */
+  prune(isKept: (partition: PartitionId) => boolean = () => false): void {
+    for (const [key, { partition, undecided, pending }] of this.#partitions)
+      if (undecided.size + pending.length === 0 && !isKept(partition)) this.#partitions.delete(key)
+  }
+
+  /** Returns the offsets to claim. Acknowledgements without a lock are dropped, because their records come again. */
+  claim(partition: PartitionId): number[] {
+    const locks = this.#of(partition)
+    locks.pending = locks.pending.filter(({ lock }) => lock !== null)
+    return [...locks.all()].map(({ offset }) => offset)
+  }
+
+  /** @param sentAt the leases last from this time at the earliest */
+  claimed(partition: PartitionId, lost: readonly number[], sentAt: number, durationMs: number): void {
+    const locks = this.#of(partition)
+    const offsets = new Set(lost)
+    this.#durationMs = durationMs
+    for (const lock of locks.all()) this.#extend(lock, sentAt)
+    locks.lose(
+      () => new LockLost('the broker no longer holds it for this member'),
+      ({ offset }) => offsets.has(offset),
+    )
+  }
+
+  /** Keeps acknowledgements that may not have arrived, to send them again after a claim. */
+  putBack({ partition, items }: PartitionAcknowledgements, error: KafkaError): void {
+    for (const { lock, type } of items)
+      if (lock !== null && type !== acknowledgeType.renew) lock.sendError = error
+    const isCurrent = ({ lock, type }: PendingAcknowledgement): boolean =>
+      type !== acknowledgeType.renew || (lock?.outcome === null && lock.loss === null)
+    const locks = this.#of(partition)
+    locks.pending = [...items.filter(isCurrent), ...locks.pending]
+  }
+
   /** How long a fetch may delay the next request. A handler that has run for long can afford a later confirmation. */
   patienceMs(now: number): number {
     if (this.hasPending) return 0
@@ -110,6 +189,7 @@ export class HeldLocks {
     records: readonly ShareRecord[],
     now: number,
     durationMs: number,
+    leaseOf: (offset: number) => Lease | null,
   ): RecordLock[] {
     const locks = this.#of(partition)
     this.#durationMs = durationMs
@@ -122,7 +202,7 @@ export class HeldLocks {
       )
     }
     return records.map((record) => {
-      const lock = new RecordLock(record, partition, locks)
+      const lock = new RecordLock(record, partition, leaseOf(record.offset), locks)
       locks.undecided.set(lock.offset, lock)
       this.#extend(lock, now)
       return lock
@@ -132,24 +212,23 @@ export class HeldLocks {
   /** Acknowledges offsets that no handler gets. */
   skip(partition: PartitionId, ranges: readonly OffsetRange[], type: number): void {
     for (const { firstOffset, lastOffset } of ranges)
-      this.#of(partition).pending.push({ firstOffset, lastOffset, type, lock: null })
+      this.#of(partition).pending.push({ firstOffset, lastOffset, type, lock: null, report: null })
   }
 
   /** Gives up expired locks: one of them in a request would make the broker refuse the others of its partition. */
   expire(now: number): void {
     if (now < this.checkAt) return
     const why = this.canRenew
-      ? 'it was not renewed in time, because the broker was slow or the event loop was blocked'
+      ? 'it was not renewed in time, because the broker was slow or unreachable, or the event loop was blocked'
       : `it lasts ${this.#durationMs} ms, and the broker does not renew locks`
     this.checkAt = Infinity
-    for (const [key, locks] of this.#partitions) {
+    for (const locks of this.#partitions.values()) {
       locks.lose(
         () => new LockLost(why),
         ({ expiresAt }) => expiresAt <= now,
       )
       for (const { renewAt, expiresAt } of locks.undecided.values())
         this.checkAt = Math.min(this.checkAt, this.canRenew ? renewAt : Infinity, expiresAt)
-      if (locks.undecided.size + locks.pending.length === 0) this.#partitions.delete(key)
       for (const { lock } of locks.pending) this.checkAt = Math.min(this.checkAt, lock?.expiresAt ?? Infinity)
     }
   }
@@ -188,7 +267,10 @@ export class HeldLocks {
   }
 
   settle({ items }: PartitionAcknowledgements, error: KafkaError | null): void {
-    for (const { lock } of items) if (lock !== null) this.#listener.settled(lock, error)
+    for (const { lock, type } of items) {
+      if (type === acknowledgeType.renew) lock?.announced(error === null)
+      else if (lock !== null) this.#listener.settled(lock, error)
+    }
   }
 
   /** Gives up the locks of one partition, or all. */

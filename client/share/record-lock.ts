@@ -1,4 +1,5 @@
 /** One delivery of a record to a share consumer, from its acquisition until its acknowledgement. */
+import type { LeaseTerms, OutcomeKind } from '../../src/protocol/leases.ts'
 import { KafkaError } from '../base/errors.ts'
 import type { FailureDescription } from '../base/failure.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
@@ -7,7 +8,7 @@ import type { EndSettlement } from '../telemetry/instruments.ts'
 
 export type ShareRecord = DeliveredRecord
 
-/** Returning accepts the record, throwing `RejectRecord` rejects it, and throwing anything else releases it. */
+/** Returning accepts the record, throwing `RejectRecord` rejects it, `PostponeRecord` postpones it, and anything else releases it. */
 export type ShareHandler<R = ShareRecord> = Handler<R>
 
 export type Outcome = 'accepted' | 'released' | 'rejected'
@@ -23,8 +24,8 @@ export interface Acknowledgement {
 }
 
 /**
- * A share consumer has lost its lock with the connection, the leader or by expiry. The record may be delivered again,
- * to any member of the group.
+ * A share consumer has lost its lock by expiry or, unless it is a lease, with the connection or the leader. The record
+ * may be delivered again, to any member of the group.
  */
 export class LockLost extends KafkaError {
   override name = 'LockLost'
@@ -33,45 +34,90 @@ export class LockLost extends KafkaError {
   }
 }
 
-/** The session in which a record was acquired. */
+/** What the broker says about a record whose lock is a lease. */
+export interface Lease extends LeaseTerms {
+  /** The earlier deliveries that have ended without an acknowledgement. They are part of `deliveryCount`. */
+  readonly crashes: number
+  /** Whether the record ran alone in its member at the last of them. */
+  readonly hasCrashedAlone: boolean
+}
+
+/** What the acknowledgement of a lease says besides its outcome. See src/protocol/leases.ts. */
+export interface Report {
+  readonly kind: OutcomeKind
+  readonly delayMs?: number
+  readonly dueMs?: number
+  readonly copyTopic?: string | null
+}
+
+/** Sends the acknowledgements of a record. */
 export interface LockOwner {
   acknowledge(lock: RecordLock): void
+  announce(lock: RecordLock, report: Report): void
 }
 
 export class RecordLock extends Delivery {
   readonly partition: PartitionId
+  /** null for a plain lock, which ends with its connection or leader, and whose every delivery uses an attempt. */
+  readonly lease: Lease | null
   /** Monotonic milliseconds. */
   renewAt = Infinity
   expiresAt = Infinity
   /** The application has seen the record, and expects to hear of its acknowledgement. */
   isDelivered = false
   outcome: Outcome | null = null
-  /** Set for a rejected record that has its dead letter, if the broker would write another. */
+  report: Report | null = null
+  /** Set for a rejected plain lock whose record has its dead letter, if the broker would write another. */
   isSentAsAccepted = false
   cause: unknown
   /** Set when the delivery counts as failed. */
   failure: FailureDescription | null = null
   loss: KafkaError | null = null
+  /** Why an acknowledgement that may have taken effect is sent again. */
+  sendError: KafkaError | null = null
   /** With OpenTelemetry, from the outcome until its confirmation. */
   endSettlement: EndSettlement | null = null
   readonly #owner: LockOwner
+  #onAnnounced: ((isConfirmed: boolean) => void) | null = null
 
-  constructor(record: ShareRecord, partition: PartitionId, owner: LockOwner) {
+  constructor(record: ShareRecord, partition: PartitionId, lease: Lease | null, owner: LockOwner) {
     super(record)
     this.partition = partition
+    this.lease = lease
     this.#owner = owner
+  }
+
+  /** 1 at first, and one more after each failure. */
+  get attempt(): number {
+    return this.record.deliveryCount - (this.lease?.crashes ?? 0)
+  }
+
+  /** Tells the broker that the handler is about to start. Resolves with whether the broker has stored that. */
+  announce(kind: 'starting' | 'startingAlone'): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#onAnnounced = resolve
+      this.#owner.announce(this, { kind })
+    })
+  }
+
+  announced(isConfirmed: boolean): void {
+    this.#onAnnounced?.(isConfirmed)
+    this.#onAnnounced = null
   }
 
   lose(reason: KafkaError): void {
     this.loss ??= reason
+    this.announced(false)
     if (this.outcome === null) this.abort(reason)
   }
 
-  /** Only the first outcome counts. */
-  acknowledge(outcome: Outcome, cause?: unknown): void {
+  /** Only the first outcome counts. The broker gets `report` only if this is a lease. */
+  acknowledge(outcome: Outcome, cause?: unknown, report: Report | null = null): void {
     if (this.outcome !== null) return
     this.outcome = outcome
     this.cause = cause
+    this.report = this.lease && report
+    this.announced(false)
     this.#owner.acknowledge(this)
   }
 }

@@ -29,6 +29,7 @@ import {
 import { drainTimeOf } from '../handlers/handler-settings.ts'
 import type { Instruments } from '../telemetry/instruments.ts'
 import { GroupConfigCache } from './group-configs.ts'
+import { isPostponement } from './postpone-record.ts'
 import type { RecordLock, ShareHandler } from './record-lock.ts'
 import { ShareDeadLetters } from './share-dead-letters.ts'
 import { ShareFetcher } from './share-fetcher.ts'
@@ -50,6 +51,8 @@ export class ShareConsumer {
   /** null until the consumer has started. */
   #workers: Workers | null = null
   #hasRun = false
+  /** Whether a broker has said that the group is a declared queue's. */
+  #isQueue = false
   /** As of the call of `run`. */
   #instruments: Instruments | null = null
   /** What `run` rejects with. */
@@ -69,13 +72,16 @@ export class ShareConsumer {
       { cluster, settings, purpose: lifetime.fetchPurpose, member: this.#member },
       {
         demand: () => this.#workers?.demand ?? 0,
-        acquired: (locks) => this.#workers?.add(locks),
+        acquired: (locks) => {
+          this.#isQueue ||= locks[0]?.lease?.isQueue === true
+          this.#workers?.add(locks)
+        },
         decided: (lock) => this.#traceSettlement(lock),
         settled: (lock, error) => this.#report(lock, error),
         failed: (error) => this.#fail(error),
       },
     )
-    lifetime.begin(this, settings.signal)
+    lifetime.begin(this, settings.signal, {})
   }
 
   /** The partitions that the consumer fetches from at present. Other members may have them as well. */
@@ -114,12 +120,13 @@ export class ShareConsumer {
   /**
    * Stops acquiring records, waits for the running handlers, sends their acknowledgements and leaves the group, all
    * within `timeoutMs`. Handlers that take too long get their signal aborted, and their records are delivered again.
-   * `timeoutMs` is 30 s by default. A handler may call this, but must not await it.
+   * `timeoutMs` defaults to `closeTimeoutMs`, and may be Infinity. A handler may call this, but must not await it.
    * @throws InvalidArgument for invalid options, and nothing else
    */
   async close(options: { timeoutMs?: number } = {}): Promise<void> {
     checkOptions('close', options, ['timeoutMs'])
-    const { timeoutMs = this.#cluster.settings.requestTimeoutMs } = options
+    const defaultMs = this.#isQueue ? Infinity : this.#cluster.settings.requestTimeoutMs
+    const { timeoutMs = this.#settings.closeTimeoutMs ?? defaultMs } = options
     checkMinimum('timeoutMs', timeoutMs, 0)
     this.#closing ??= this.#close(timeoutMs)
     // A second call may have a shorter timeout than the first.
@@ -175,8 +182,9 @@ export class ShareConsumer {
     this.#workers?.stop()
     // Either wait may be cut short: the records that are still locked then are delivered again.
     await scope.withTimeout(stopped, drainTimeOf(timeoutMs), 'close').catch(() => {})
+    this.#workers?.interrupt()
     await scope.race(this.#fetcher.close()).catch(() => {})
-    await this.#member.leave(timeoutMs)
+    await this.#member.leave(Math.min(timeoutMs, this.#cluster.settings.requestTimeoutMs))
     this.#end()
   }
 
@@ -211,7 +219,7 @@ export class ShareConsumer {
       } catch (thrown) {
         this.#fail(thrown)
       }
-    } else if (error !== null || outcome !== 'accepted') {
+    } else if (error !== null || (outcome !== 'accepted' && !isPostponement(cause))) {
       const what = `offset ${offset} of ${partitionName(record)} (delivery ${deliveryCount})`
       const why =
         error === null

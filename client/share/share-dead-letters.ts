@@ -1,4 +1,6 @@
 /** Fits the `deadLetter` option of a share consumer to its group's delivery limit and dead-letter topic. */
+import { leasesLevel } from '../../src/protocol/leases.ts'
+import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import type { FailureDescription } from '../base/failure.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -11,6 +13,7 @@ export class ShareDeadLetters {
   readonly #cluster: Cluster
   readonly #copies: DeadLetters
   readonly #configs: GroupConfigCache
+  readonly #options: DeadLetterOptions
   #hasWarned = false
 
   /** @throws KafkaError; InvalidArgument when the group's delivery limit is too low */
@@ -22,23 +25,37 @@ export class ShareDeadLetters {
   ): Promise<ShareDeadLetters> {
     const { groupId } = configs
     const limit = (await configs.read())?.deliveryLimit ?? null
-    const deliveriesMax = deliveriesMaxOf(cluster, groupId, options, limit)
+    const hasLeases = (findFeatureLevel(await describeFeatures(cluster))?.level ?? 0) >= leasesLevel
+    const deliveriesMax = deliveriesMaxOf(cluster, groupId, options, limit, hasLeases)
     const copies = await DeadLetters.open(cluster, createProducer, groupId, options.topic, deliveriesMax)
-    return new ShareDeadLetters(cluster, copies, configs)
+    return new ShareDeadLetters(cluster, copies, configs, options)
   }
 
-  private constructor(cluster: Cluster, copies: DeadLetters, configs: GroupConfigCache) {
+  private constructor(
+    cluster: Cluster,
+    copies: DeadLetters,
+    configs: GroupConfigCache,
+    options: DeadLetterOptions,
+  ) {
+    this.#options = options
     this.#cluster = cluster
     this.#copies = copies
     this.#configs = configs
   }
 
-  get deliveriesMax(): number {
-    return this.#copies.deliveriesMax
+  get topic(): string {
+    return this.#options.topic
   }
 
-  /** As `DeadLetters.write`, and keeps the broker from writing a second dead letter. Only this one has the error. */
+  /** The attempt after which a record that still fails is copied. */
+  attemptsMaxOf({ lease }: RecordLock): number {
+    if (lease === null) return this.#copies.deliveriesMax
+    return Math.min(this.#options.deliveriesMax ?? Infinity, lease.deliveryLimit)
+  }
+
+  /** As `DeadLetters.write`. For a plain lock it also keeps the broker from writing a second dead letter. */
   async write(lock: RecordLock, failure: FailureDescription, isWanted: () => boolean): Promise<boolean> {
+    if (lock.lease !== null) return this.#copies.write(lock, failure, isWanted)
     const [configs, isStored] = await Promise.all([
       this.#configs.recent(),
       this.#copies.write(lock, failure, isWanted),
@@ -60,21 +77,25 @@ export class ShareDeadLetters {
   }
 }
 
-/** If a consumer dies before it has copied a record to the dead-letter topic, the record needs a delivery left. */
+/**
+ * The attempts of a plain lock. If its consumer dies before it has copied the record to the dead-letter topic, the record
+ * needs a delivery left. A lease needs none, because a crash uses no attempt.
+ */
 function deliveriesMaxOf(
   cluster: Cluster,
   groupId: string,
   options: DeadLetterOptions,
   limit: number | null,
+  hasLeases: boolean,
 ): number {
   const { deliveriesMax = (limit ?? limitDefault) - 1 } = options
-  if (limit !== null && deliveriesMax >= limit) {
+  if (limit !== null && deliveriesMax > limit - (hasLeases ? 0 : 1)) {
     throw new InvalidArgument(
-      `deadLetter.deliveriesMax (${deliveriesMax}) must be below ${limitConfig} of group ${groupId} (${limit}), ` +
+      `deadLetter.deliveriesMax (${deliveriesMax}) must ${hasLeases ? 'not exceed' : 'be below'} ${limitConfig} of group ${groupId} (${limit}), ` +
         'or the group could discard a record before it is copied: lower the one or raise the other',
     )
   }
-  if (limit === null && options.deliveriesMax === undefined) {
+  if (limit === null && !hasLeases && options.deliveriesMax === undefined) {
     cluster.settings.logger.warn(
       { groupId },
       `share consumer: ${limitConfig} of group ${groupId} cannot be read and is assumed to be ${limitDefault}; with a ` +

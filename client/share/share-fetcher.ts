@@ -1,10 +1,13 @@
 /** Runs the share sessions of a consumer: decides which broker gets which request next, and backs off after errors. */
-import { asKafkaError, BrokerRefused, type KafkaError } from '../base/errors.ts'
+import { addTo } from '../../src/base/maps.ts'
+import { asKafkaError, BrokerRefused, ClientClosed, type KafkaError } from '../base/errors.ts'
 import { partitionName } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import { isSecurityFailure } from '../base/security-errors.ts'
+import type { PartitionId } from '../consumer/member-session.ts'
 import { type NamedPartition, partitionKey } from '../consumer/topic-names.ts'
 import { planFetches, restMsOf } from './fetch-plan.ts'
+import { HeldLocks } from './held-locks.ts'
 import type { RecordLock } from './record-lock.ts'
 import { type SessionContext, type SessionListener, ShareSession } from './share-session.ts'
 
@@ -26,6 +29,10 @@ interface Backoff {
 }
 
 const expiryCheckMs = 100
+/** How often the consumer asks for the leaders while leases await one, or may have got a different one. */
+const leaderCheckMs = 250
+
+const claimKey = (partition: PartitionId): string => `claim ${partitionKey(partition)}`
 
 const finalCodes = new Set<string>([
   'GROUP_AUTHORIZATION_FAILED',
@@ -35,17 +42,20 @@ const finalCodes = new Set<string>([
 ])
 
 export class ShareFetcher implements SessionListener {
+  readonly unclaimed = new HeldLocks(this)
   readonly #context: SessionContext
   readonly #listener: ShareFetcherListener
   readonly #task: ScheduledTask
   /** By node id. The session that has fetched last comes last. */
   readonly #sessions = new Map<number, ShareSession>()
   #assignment: ReadonlyMap<string, NamedPartition> = new Map()
-  /** By node id or partition key; 'metadata' for the lookup of leaders. */
+  /** By node id, partition key or `claimKey`; 'metadata' for the lookup of leaders. */
   readonly #backoffs = new Map<number | string, Backoff>()
   /** When each session has last begun a fetch, in monotonic ms. */
   readonly #fetchedAt = new WeakMap<ShareSession, number>()
   #isRefreshing = false
+  /** When the leaders of leases may be looked up again, in monotonic ms. */
+  #leaderCheckAt = 0
   #onStopped: (() => void) | null = null
   #onClosed: (() => void) | null = null
 
@@ -54,6 +64,7 @@ export class ShareFetcher implements SessionListener {
     this.#listener = listener
     const { clock, scope } = context.cluster
     this.#task = new ScheduledTask(clock, scope, () => this.#run())
+    scope.onCancel((reason) => this.unclaimed.lose(reason))
   }
 
   get assignment(): Iterable<NamedPartition> {
@@ -116,11 +127,19 @@ export class ShareFetcher implements SessionListener {
     else this.#backOff(key, `share consumer of ${partitionName(partition)}`, error)
   }
 
+  leasesChanged(partition: PartitionId, error: KafkaError | null): void {
+    if (error === null) this.#backoffs.delete(claimKey(partition))
+    else this.#backOff(claimKey(partition), `leases of group ${this.#context.settings.groupId}`, error)
+  }
+
   #run(): void {
     const { cluster, settings } = this.#context
     const now = cluster.clock.monotonic()
+    const claims = this.#claimsByLeader(now)
+    // Closing a session would end the unclaimed leases that its broker has.
+    const mayRetire = this.unclaimed.partitions.length === 0
     const { byLeader, isComplete } = this.#partitionsByLeader(now)
-    for (const nodeId of byLeader.keys()) {
+    for (const nodeId of [...byLeader.keys(), ...claims.keys()]) {
       if (!this.#sessions.has(nodeId))
         this.#sessions.set(nodeId, new ShareSession(nodeId, this.#context, this))
     }
@@ -129,12 +148,13 @@ export class ShareFetcher implements SessionListener {
     for (const session of this.#sessions.values()) {
       session.locks.expire(now)
       if (session.reserved.until > now) reserved += session.reserved.records
-      if (this.#onClosed !== null && !session.isConnected) this.#sessions.delete(session.nodeId)
+      if (this.#onClosed !== null && mayRetire && !session.isConnected) this.#sessions.delete(session.nodeId)
       if (session.isBusy) continue
       const partitions = byLeader.get(session.nodeId)
-      if (this.#maintain(session, partitions, now)) continue
+      if (this.#maintain(session, partitions, claims.get(session.nodeId), now)) continue
       if (partitions !== undefined) candidates.push(session)
-      else if (this.#onClosed !== null || (isComplete && !session.locks.hasUndecided)) this.#retire(session)
+      else if (mayRetire && (this.#onClosed !== null || (isComplete && !session.locks.hasUndecided)))
+        this.#retire(session)
     }
     const demand = {
       wanted: this.#listener.demand(),
@@ -161,7 +181,7 @@ export class ShareFetcher implements SessionListener {
       } else if (session.locks.hasPending) session.acknowledge()
     })
     if (reserved === 0) this.#onStopped?.()
-    if (this.#sessions.size === 0) this.#onClosed?.()
+    if (this.#sessions.size === 0 && mayRetire) this.#onClosed?.()
     this.#task.runAt(this.#nextRunAt(now, restsEnd))
   }
 
@@ -169,17 +189,20 @@ export class ShareFetcher implements SessionListener {
   #maintain(
     session: ShareSession,
     partitions: ReadonlyMap<string, unknown> | undefined,
+    claims: readonly PartitionId[] | undefined,
     now: number,
   ): boolean {
     const { locks, nodeId } = session
     if (!session.isOpen) {
-      if (partitions === undefined) return false
+      if (partitions === undefined && claims === undefined) return false
       if (this.#isBackingOff(nodeId, now)) return true
       if (!session.isConnected) session.connect()
+      else if (claims !== undefined) session.claim(claims)
       return session.isBusy
     }
     const renewals = locks.takeRenewals(now)
     if (renewals.length > 0) session.renew(renewals)
+    else if (claims !== undefined) session.claim(claims)
     // A fetch would add the partitions of its acknowledgements to the session, and may wait before it confirms them.
     else if (
       locks.hasPending &&
@@ -196,11 +219,67 @@ export class ShareFetcher implements SessionListener {
 
   #nextRunAt(now: number, restsEnd: readonly number[]): number {
     const times = [...this.#backoffs.values()].map(({ until }) => until).concat(restsEnd)
-    for (const { locks, reserved } of this.#sessions.values()) {
+    times.push(this.#leaderCheckAt, this.unclaimed.checkAt)
+    for (const { locks, reserved, overdueAt } of this.#sessions.values()) {
       // A renewal that is due waits for the request in flight, and its lock may expire meanwhile.
-      times.push(locks.checkAt > now ? locks.checkAt : now + expiryCheckMs, reserved.until)
+      times.push(locks.checkAt > now ? locks.checkAt : now + expiryCheckMs, reserved.until, overdueAt)
     }
     return times.reduce((earliest, time) => (time > now ? Math.min(earliest, time) : earliest), Infinity)
+  }
+
+  /** Takes the leases from brokers that no longer lead, and returns those that can be claimed now. */
+  #claimsByLeader(now: number): Map<number, PartitionId[]> {
+    const { cluster, settings } = this.#context
+    const topics = settings.topics.flatMap((name) => cluster.metadata.usableTopic(name, now) ?? [])
+    const byId = new Map(topics.map((topic) => [topic.topicId, topic]))
+    const leaderOf = ({ topicId, partition }: PartitionId) =>
+      byId.get(topicId)?.partitions[partition]?.leader ?? -1
+    let needsLeaders = false
+    for (const session of this.#sessions.values()) {
+      // A broker that has lost its power closes no connection, so only the metadata can tell of its successor.
+      const isOverdue = session.hasLeases && session.overdueAt <= now
+      needsLeaders ||= isOverdue
+      if (session.isBusy && !isOverdue) continue
+      const moved = session
+        .leasedPartitions()
+        .filter((one) => leaderOf(one) >= 0 && leaderOf(one) !== session.nodeId)
+      if (!isOverdue) for (const partition of moved) session.surrender(partition)
+      else if (moved.length > 0) session.abandon()
+    }
+    // An application that stops the cluster before the client must not wait for its leases to expire.
+    if (this.#onClosed !== null && cluster.brokers.isUnreachable)
+      this.unclaimed.lose(new ClientClosed('share consumer'))
+    this.unclaimed.expire(now)
+    const before = this.unclaimed.partitions
+    this.unclaimed.prune((partition) => this.#assignment.has(partitionKey(partition)))
+    for (const partition of before)
+      if (!this.unclaimed.has(partitionKey(partition))) this.#backoffs.delete(claimKey(partition))
+    const claims = new Map<number, PartitionId[]>()
+    for (const partition of this.unclaimed.partitions) {
+      const leader = leaderOf(partition)
+      if (leader < 0 || this.#isBackingOff(claimKey(partition), now) || this.#isBackingOff(leader, now))
+        needsLeaders = true
+      else addTo(claims, leader, partition)
+    }
+    if (needsLeaders && now >= this.#leaderCheckAt) void this.#checkLeaders()
+    return claims
+  }
+
+  async #checkLeaders(): Promise<void> {
+    const { cluster, settings } = this.#context
+    this.#leaderCheckAt = Infinity
+    // A failure needs no report: the fetches meet it too, and a lease that cannot be claimed expires.
+    await cluster.metadata.refresh(settings.topics).catch(() => {})
+    this.#leaderCheckAt = cluster.clock.monotonic() + leaderCheckMs
+    this.wake()
+  }
+
+  /** A fetch has to wait for the claim, which would otherwise return its records. */
+  #awaitsClaim(key: string, leader: number): boolean {
+    if (this.unclaimed.has(key)) return true
+    for (const session of this.#sessions.values())
+      if (session.nodeId !== leader && session.mayHoldLeases(key)) return true
+    return false
   }
 
   /** `isComplete` is false when a partition is left out for the moment. */
@@ -214,7 +293,7 @@ export class ShareFetcher implements SessionListener {
       if (topic !== undefined && topic.topicId !== partition.topicId) continue
       const leader = topic?.partitions[partition.partition]?.leader ?? -1
       isLeaderMissing ||= leader < 0 || metadata.cachedTopic(partition.topic, now) === undefined
-      if (leader < 0 || this.#isBackingOff(key, now)) isComplete = false
+      if (leader < 0 || this.#isBackingOff(key, now) || this.#awaitsClaim(key, leader)) isComplete = false
       else
         byLeader.set(leader, (byLeader.get(leader) ?? new Map<string, NamedPartition>()).set(key, partition))
     }

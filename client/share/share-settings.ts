@@ -26,9 +26,15 @@ export interface ShareConsumerOptions extends HandlerOptions {
   /**
    * The most records that wait for a handler. A consumer acquires one record for each free handler and, when handlers
    * take less than 50 ms, as many more as they finish in that time. It releases those that no handler has started after
-   * 5 s or at shutdown, which counts as a delivery; 0 avoids that.
+   * 5 s or at shutdown. Without leases, as on Apache Kafka, that counts as a delivery; 0 avoids it.
    */
   readonly prefetchMax?: number
+  /**
+   * The default of `timeoutMs` in `close`, which also applies to `client.close()` and `signal`. With Infinity, a
+   * shutdown waits for each running handler up to its `handlerTimeoutMs`. That is the default in a declared queue, and
+   * elsewhere it is the client's `requestTimeoutMs`.
+   */
+  readonly closeTimeoutMs?: number
   /** fetch.max.wait.ms */
   readonly fetchWaitMs?: number
   /** fetch.max.bytes */
@@ -44,7 +50,7 @@ export interface ShareConsumerOptions extends HandlerOptions {
   readonly signal?: AbortSignal
 }
 
-const optional = ['from', 'deadLetter', 'onFailure', 'onAcknowledgement', 'signal'] as const
+const optional = ['from', 'closeTimeoutMs', 'deadLetter', 'onFailure', 'onAcknowledgement', 'signal'] as const
 type Optional = (typeof optional)[number]
 
 export type ShareSettings = Required<Omit<ShareConsumerOptions, Optional>> &
@@ -93,6 +99,10 @@ export function shareSettingsOf(options: ShareConsumerOptions): ShareSettings {
     throw invalid('from', "'beginning' or 'end'", from)
   if (onAcknowledgement !== undefined && typeof onAcknowledgement !== 'function')
     throw invalid('onAcknowledgement', 'a function', onAcknowledgement)
+  if (options.closeTimeoutMs !== undefined) {
+    checkTypes({ closeTimeoutMs: 0 }, options)
+    checkMinimum('closeTimeoutMs', options.closeTimeoutMs, 0)
+  }
   const settings = {
     ...defaults,
     ...withoutUndefined(options),

@@ -1,5 +1,5 @@
 /** Runs the application's handler for acquired records, at most `concurrency` at a time, and decides their outcomes. */
-import { TimedOut } from '../base/errors.ts'
+import { ClientClosed, TimedOut } from '../base/errors.ts'
 import type { FailureDescription } from '../base/failure.ts'
 import { partitionName } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
@@ -10,8 +10,10 @@ import { type Invoker, isRejection, isSerdeOutage, RejectRecord } from '../handl
 import { handlerDefaults, retryDelayOf } from '../handlers/handler-settings.ts'
 import { CrashGuard } from './crash-guard.ts'
 import type { GroupConfigCache, GroupConfigs } from './group-configs.ts'
+import { causesCrashes, concurrencyFor, mustRunAlone } from './isolation.ts'
+import { isPostponement, type PostponeRecord } from './postpone-record.ts'
 import { Prefetch } from './prefetch.ts'
-import type { RecordLock } from './record-lock.ts'
+import type { RecordLock, Report } from './record-lock.ts'
 import type { ShareDeadLetters } from './share-dead-letters.ts'
 import type { ShareSettings } from './share-settings.ts'
 
@@ -27,10 +29,17 @@ export interface FailureRules {
   readonly deadLetters: ShareDeadLetters | null
 }
 
+/** What a handler has thrown, which may be any value. */
+interface Failure {
+  readonly cause: unknown
+}
+
 /** A prefetched record that waits this long, because the handlers have become slow, is left to other members. */
 const waitingMsMax = 5_000
 /** With more records in their retry delay, the consumer acquires fewer new ones. */
 const delayedMax = 1_000
+
+const unstarted: Report = { kind: 'unstarted' }
 
 export class Workers {
   readonly #cluster: Cluster
@@ -45,11 +54,16 @@ export class Workers {
   /** The values are monotonic deadlines, in ascending order. */
   readonly #waiting = new Map<RecordLock, number>()
   readonly #running = new Map<RecordLock, number>()
+  /** Plain locks in their retry delay, or postponed. Leases wait at the broker instead. */
   readonly #delayed = new Map<RecordLock, { readonly timer: Timer; readonly cause: unknown }>()
-  /** Handlers that are still running, although their timeout has decided the outcome. */
-  readonly #timedOut = new Set<RecordLock>()
-  /** Handlers that have not returned, even after their timeout, and writes of dead letters. */
-  #active = 0
+  /** The records that occupy a handler, or whose dead letter is being written. */
+  readonly #active = new Set<RecordLock>()
+  /** The waiting and active records that have been part of crashes, with the concurrency that each allows. */
+  readonly #suspects = new Map<RecordLock, number>()
+  /** Handlers that are still running after their timeout, with the time at which they stop counting. */
+  readonly #timedOut = new Map<RecordLock, number>()
+  /** Ends the wait for a handler, with the error of its timeout. */
+  readonly #interrupts = new Map<RecordLock, (failure: Failure) => void>()
   #isStopped = false
   #onIdle: (() => void) | null = null
 
@@ -74,15 +88,39 @@ export class Workers {
   /** The number of further records to acquire. */
   get demand(): number {
     if (this.#isStopped || !this.#crashGuard.allowsFetch()) return 0
-    const taken = this.#active + this.#waiting.size + Math.max(0, this.#delayed.size - delayedMax)
+    if (this.#suspects.size > 0)
+      return this.#waiting.size > 0 ? 0 : Math.max(0, this.#concurrency - this.#occupied)
+    const taken = this.#occupied + this.#waiting.size + Math.max(0, this.#delayed.size - delayedMax)
     return Math.max(0, this.#settings.concurrency + this.#prefetch.records - taken)
+  }
+
+  get #occupied(): number {
+    return this.#active.size + this.#timedOut.size
+  }
+
+  /** The most handlers that may run beside the active suspects. */
+  get #concurrency(): number {
+    let most = this.#settings.concurrency
+    for (const [lock, allowed] of this.#suspects) if (this.#active.has(lock)) most = Math.min(most, allowed)
+    return most
   }
 
   add(locks: readonly RecordLock[]): void {
     const deadline = this.#cluster.clock.monotonic() + waitingMsMax
+    const { concurrency } = this.#settings
     for (const lock of locks) {
-      this.#waiting.set(lock, deadline)
       this.#crashGuard.acquired(lock)
+      const crashesMax = this.#attemptsMax(lock)
+      // Rejecting such a record needs no handler, so it does not wait for one.
+      if (lock.lease !== null && causesCrashes(lock.lease, crashesMax)) {
+        void this.#occupy(lock)
+        continue
+      }
+      this.#waiting.set(lock, deadline)
+      if (lock.lease === null || lock.lease.crashes === 0) continue
+      const allowed = concurrencyFor(lock.lease, crashesMax, concurrency)
+      if (allowed < concurrency || mustRunAlone(lock.lease.crashes, crashesMax))
+        this.#suspects.set(lock, allowed)
     }
     if (this.#isStopped) void this.#giveBackWaiting()
     this.#watchdog.runAt(deadline)
@@ -96,6 +134,7 @@ export class Workers {
     void this.#giveBackWaiting()
   }
 
+  /** Resolves when all handlers have returned or timed out. */
   idle(): Promise<void> {
     return new Promise((resolve) => {
       this.#onIdle = resolve
@@ -103,29 +142,63 @@ export class Workers {
     })
   }
 
-  /** A release would start the group's backoff. Closing the session does not, but has to wait for the running handlers. */
+  /** Aborts the handlers of leases. A shutdown is no fault of their records, so these deliveries do not count. */
+  interrupt(): void {
+    const reason = new ClientClosed('share consumer')
+    for (const lock of this.#active) {
+      if (lock.lease === null || lock.outcome !== null) continue
+      lock.abort(reason)
+      lock.acknowledge('released', reason, unstarted)
+    }
+  }
+
+  /** Releasing a plain lock would start the group's backoff. Closing the session does not, but has to wait for the running handlers. */
   async #giveBackWaiting(): Promise<void> {
-    const locks = [...this.#waiting.keys()].filter(mayGiveBack)
-    for (const lock of locks) this.#waiting.delete(lock)
-    if (locks.length > 0 && (await this.#configs.recent())?.hasBackoff === false)
-      for (const lock of locks) lock.acknowledge('released')
+    const plain: RecordLock[] = []
+    for (const lock of [...this.#waiting.keys()].filter(mayGiveBack)) {
+      if (lock.lease !== null) this.#giveBack(lock)
+      else if (this.#waiting.delete(lock)) plain.push(lock)
+    }
+    if (plain.length > 0 && (await this.#configs.recent())?.hasBackoff === false)
+      for (const lock of plain) lock.acknowledge('released')
+  }
+
+  #giveBack(lock: RecordLock): void {
+    this.#waiting.delete(lock)
+    this.#suspects.delete(lock)
+    lock.acknowledge('released', undefined, unstarted)
   }
 
   #startWaiting(): void {
+    const { clock, scope } = this.#cluster
     for (const lock of this.#waiting.keys()) {
-      if (this.#active >= this.#settings.concurrency || this.#cluster.scope.isCancelled) break
+      const allowed = Math.min(this.#concurrency, this.#suspects.get(lock) ?? Infinity)
+      if (scope.isCancelled || (this.#occupied >= allowed && lock.loss === null)) break
       this.#waiting.delete(lock)
       // A handler that has blocked the event loop may have outlasted the lock.
-      if (lock.loss === null && lock.expiresAt > this.#cluster.clock.monotonic())
-        void this.#occupy(this.#work(lock))
+      if (lock.loss === null && lock.expiresAt > clock.monotonic()) void this.#occupy(lock)
+      else this.#suspects.delete(lock)
     }
-    if (this.#active === 0) this.#onIdle?.()
+    if (this.#suspects.size > 0) this.#keepOnlyNextSuspect()
+    if (this.#active.size === 0) this.#onIdle?.()
   }
 
-  async #occupy(work: Promise<void>): Promise<void> {
-    this.#active++
-    await work
-    this.#active--
+  /** A crash counts for waiting records too. So none waits, except a suspect for which the running handlers make room. */
+  #keepOnlyNextSuspect(): void {
+    const isIsolating = [...this.#suspects.keys()].some((lock) => this.#active.has(lock))
+    const next = isIsolating ? undefined : [...this.#waiting.keys()].find((lock) => this.#suspects.has(lock))
+    for (const lock of this.#waiting.keys()) if (lock !== next && lock.lease !== null) this.#giveBack(lock)
+  }
+
+  async #occupy(lock: RecordLock): Promise<void> {
+    this.#active.add(lock)
+    await this.#work(lock)
+    this.#active.delete(lock)
+    this.#suspects.delete(lock)
+    this.#freed()
+  }
+
+  #freed(): void {
     this.#startWaiting()
     this.#listener.workerFreed()
   }
@@ -133,23 +206,65 @@ export class Workers {
   async #work(lock: RecordLock): Promise<void> {
     const { clock } = this.#cluster
     const { deliveryCount } = lock.record
+    const verdict = this.#verdictOn(lock)
+    if (verdict === null && this.#suspects.has(lock) && !(await this.#announce(lock)))
+      return this.#giveBack(lock)
     lock.isDelivered = true
-    if (deliveryCount > (this.#deadLetters?.deliveriesMax ?? Infinity))
-      return this.#reject(lock, new RejectRecord(`none of ${deliveryCount - 1} deliveries was acknowledged`))
+    if (verdict !== null) return this.#reject(lock, new RejectRecord(verdict))
     const startedAt = clock.monotonic()
-    const failure = await this.#handle(lock)
+    const failure = await this.#handleInTime(lock)
     this.#prefetch.handled(clock.monotonic() - startedAt, deliveryCount)
-    this.#running.delete(lock)
-    if (this.#timedOut.delete(lock)) return
+    if (this.#timedOut.has(lock)) this.#prefetch.reset()
+    if (lock.outcome !== null) return
     if (failure === null) lock.acknowledge('accepted')
-    else if (isSerdeOutage(failure.cause)) lock.acknowledge('released', failure.cause)
+    else if (isSerdeOutage(failure.cause)) lock.acknowledge('released', failure.cause, unstarted)
+    else if (isPostponement(failure.cause)) this.#postpone(lock, failure.cause)
     else await this.#fail(lock, failure.cause)
   }
 
+  /** Returns why a record fails without a handler, if it does. */
+  #verdictOn(lock: RecordLock): string | null {
+    const { lease, attempt } = lock
+    const attemptsMax = this.#attemptsMax(lock)
+    if (lease !== null && causesCrashes(lease, attemptsMax))
+      return `${lease.crashes} workers have crashed or stalled with this record, the last one while it ran alone`
+    if (this.#deadLetters === null || attempt <= attemptsMax) return null
+    return lease === null
+      ? `none of ${attempt - 1} deliveries was acknowledged`
+      : `${attempt - 1} attempts have failed`
+  }
+
+  /** This also waits until the records that were given back are safe from a crash. */
+  async #announce(lock: RecordLock): Promise<boolean> {
+    const isAlone = mustRunAlone(lock.lease?.crashes ?? 0, this.#attemptsMax(lock))
+    return (
+      (await lock.announce(isAlone ? 'startingAlone' : 'starting')) &&
+      lock.outcome === null &&
+      !this.#isStopped
+    )
+  }
+
+  #attemptsMax(lock: RecordLock): number {
+    return this.#deadLetters?.attemptsMaxOf(lock) ?? lock.lease?.deliveryLimit ?? Infinity
+  }
+
+  /** Resolves when the handler has returned or timed out. */
+  #handleInTime(lock: RecordLock): Promise<Failure | null> {
+    return new Promise((resolve) => {
+      this.#interrupts.set(lock, resolve)
+      void this.#handle(lock).then((failure) => {
+        this.#interrupts.delete(lock)
+        this.#running.delete(lock)
+        resolve(failure)
+        if (this.#timedOut.delete(lock)) this.#freed()
+      })
+    })
+  }
+
   /**
-   * While a serde is unavailable the record keeps its lock and its handler, because a release would use up a delivery.
+   * While a serde is unavailable the record keeps its lock and its handler, because every other record would fail too.
    */
-  async #handle(lock: RecordLock): Promise<{ readonly cause: unknown } | null> {
+  async #handle(lock: RecordLock): Promise<Failure | null> {
     const cluster = this.#cluster
     for (let outages = 0; ; outages++) {
       try {
@@ -174,14 +289,35 @@ export class Workers {
     this.#watchdog.runAt(deadline)
   }
 
+  /** A plain lock cannot be postponed, so its record waits here and then gets a handler again. */
+  #postpone(lock: RecordLock, cause: PostponeRecord): void {
+    const { delayMs, dueMs } = cause.until
+    if (lock.lease !== null || lock.loss !== null || this.#isStopped) {
+      lock.acknowledge('released', cause, { kind: 'postponed', delayMs, dueMs })
+      return
+    }
+    const { clock, scope } = this.#cluster
+    const timer = scope.setTimer(Math.max(delayMs, dueMs - clock.now()), () => {
+      this.#delayed.delete(lock)
+      if (lock.loss !== null) return lock.acknowledge('released', cause)
+      this.#waiting.set(lock, Infinity)
+      this.#startWaiting()
+    })
+    this.#delayed.set(lock, { cause, timer })
+  }
+
   async #fail(lock: RecordLock, cause: unknown): Promise<void> {
-    const { deliveryCount } = lock.record
-    if (isRejection(cause) || deliveryCount >= (this.#deadLetters?.deliveriesMax ?? Infinity))
-      return this.#reject(lock, cause)
+    const isLast = lock.attempt >= this.#attemptsMax(lock)
+    if (isRejection(cause) || (isLast && this.#deadLetters !== null)) return this.#reject(lock, cause)
     this.#report(lock, cause, 'retry')
+    if (lock.lease !== null)
+      return lock.acknowledge('released', cause, {
+        kind: 'failed',
+        delayMs: this.#retryDelayMs(lock, lock.lease),
+      })
     this.#crashGuard.failed(lock)
     const configs = this.#isStopped || this.#settings.retryDelayMs === 0 ? null : await this.#configs.recent()
-    const delayMs = this.#isStopped || lock.loss !== null ? 0 : this.#retryDelayMs(deliveryCount, configs)
+    const delayMs = this.#isStopped || lock.loss !== null ? 0 : this.#retryDelayMs(lock, configs)
     if (delayMs === 0) return lock.acknowledge('released', cause)
     this.#delayed.set(lock, {
       cause,
@@ -192,11 +328,12 @@ export class Workers {
   async #reject(lock: RecordLock, cause: unknown): Promise<void> {
     const deadLetters = this.#deadLetters
     const failure = this.#report(lock, cause, deadLetters === null ? 'discard' : 'deadLetter')
-    // After a lost lock the record comes again, unless this was its last delivery.
-    const isWanted = (): boolean =>
-      lock.loss === null || lock.record.deliveryCount > (deadLetters?.deliveriesMax ?? Infinity)
-    const isSafe = deadLetters === null || (await deadLetters.write(lock, failure, isWanted))
-    lock.acknowledge(isSafe ? 'rejected' : 'released', cause)
+    // After a lost lock the record comes again, unless this was the last delivery of a plain one.
+    const isLastDelivery = lock.lease === null && lock.attempt > this.#attemptsMax(lock)
+    const isWanted = (): boolean => lock.outcome === null && (lock.loss === null || isLastDelivery)
+    if (deadLetters === null || (await deadLetters.write(lock, failure, isWanted)))
+      lock.acknowledge('rejected', cause, { kind: 'failed', copyTopic: deadLetters?.topic ?? null })
+    else lock.acknowledge('released', cause, unstarted)
   }
 
   #report(lock: RecordLock, error: unknown, action: FailedDelivery['action']): FailureDescription {
@@ -207,11 +344,14 @@ export class Workers {
     return lock.failure
   }
 
-  #retryDelayMs(deliveryCount: number, configs: GroupConfigs | null): number {
-    if (deliveryCount >= (configs?.deliveryLimit ?? Infinity)) return 0
+  #retryDelayMs(
+    lock: RecordLock,
+    configs: Pick<GroupConfigs, 'deliveryLimit' | 'hasBackoff'> | null,
+  ): number {
+    if (lock.attempt >= (configs?.deliveryLimit ?? Infinity)) return 0
     if (configs?.hasBackoff === true && this.#settings.retryDelayMs === handlerDefaults.retryDelayMs) return 0
     try {
-      return retryDelayOf(this.#settings, deliveryCount)
+      return retryDelayOf(this.#settings, lock.record.deliveryCount)
     } catch (error) {
       this.#listener.failed(error)
       return 0
@@ -233,29 +373,34 @@ export class Workers {
       if (deadline <= now) this.#timeOut(lock)
       else next = Math.min(next, deadline)
     }
+    for (const [lock, deadline] of this.#timedOut) {
+      if (deadline > now) next = Math.min(next, deadline)
+      else if (this.#timedOut.delete(lock)) this.#freed()
+    }
     for (const [lock, deadline] of this.#waiting) {
       if (deadline > now) next = Math.min(next, deadline)
-      else if (lock.loss !== null || mayGiveBack(lock)) {
-        lock.acknowledge('released')
-        this.#waiting.delete(lock)
+      else if (lock.loss !== null || (mayGiveBack(lock) && !this.#suspects.has(lock))) {
+        this.#giveBack(lock)
         this.#prefetch.reset()
       }
     }
     this.#watchdog.runAt(next)
   }
 
+  /** The handler keeps its place for the same time once more. One that never returns must not stop the consumer. */
   #timeOut(lock: RecordLock): void {
+    const { handlerTimeoutMs } = this.#settings
     this.#running.delete(lock)
-    this.#timedOut.add(lock)
-    this.#prefetch.reset()
+    this.#timedOut.set(lock, this.#cluster.clock.monotonic() + handlerTimeoutMs)
     const what = `the handler of offset ${lock.offset} of ${partitionName(lock.record)} (handlerTimeoutMs)`
-    const error = new TimedOut(what, this.#settings.handlerTimeoutMs)
+    const error = new TimedOut(what, handlerTimeoutMs)
+    this.#interrupts.get(lock)?.({ cause: error })
+    this.#interrupts.delete(lock)
     lock.abort(error)
-    void this.#occupy(this.#fail(lock, error))
   }
 }
 
-/** A record that has used up deliveries before needs a handler, because this delivery may be its last. */
+/** A plain lock on a record that has used up deliveries before needs a handler, because this delivery may be its last. */
 function mayGiveBack(lock: RecordLock): boolean {
-  return lock.record.deliveryCount === 1
+  return lock.lease !== null || lock.record.deliveryCount === 1
 }

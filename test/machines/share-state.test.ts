@@ -5,7 +5,12 @@ import {
   type ShareCommand,
   type WriteShareState,
 } from '../../src/machines/share-state/commands.ts'
-import { emptyShareState, noWaitingChanges, storedProgress } from '../../src/machines/share-state/state.ts'
+import {
+  emptyShareState,
+  noLeases,
+  noWaitingChanges,
+  storedProgress,
+} from '../../src/machines/share-state/state.ts'
 import { packRecords } from '../../src/machines/share-state/waiting-records.ts'
 
 const id = { groupId: 'g', topicId: '11111111-1111-4111-8111-111111111111', index: 0 }
@@ -19,7 +24,14 @@ function owned() {
     return { reply, types: changes.map(({ type }) => type) }
   }
   run({ ...open, replaces: 0, intactEnd: 0 })
-  const progress = { endOffset: 10, unfinished: [], archiving: [], discarded: 0, waiting: noWaitingChanges }
+  const progress = {
+    endOffset: 10,
+    unfinished: [],
+    archiving: [],
+    discarded: 0,
+    waiting: noWaitingChanges,
+    leases: noLeases,
+  }
   const write = (fields: Partial<WriteShareState>) =>
     run({ type: 'writeShareState', ...id, stateEpoch: 1, version: 2, baseVersion: 1, ...progress, ...fields })
   return { state, run, write }

@@ -32,6 +32,7 @@ import type { GroupContext } from './groups/client-process.ts'
 import { ConsumerGroupWorkload } from './groups/consumer-group.ts'
 import { QueueWorkload } from './groups/queue.ts'
 import { Injector } from './injector.ts'
+import { MaintenanceWorkload } from './jobs/maintenance.ts'
 import { restoreQueue } from './jobs/restore.ts'
 import { OnCall } from './life-cycle/on-call.ts'
 import { Phases } from './phases.ts'
@@ -225,6 +226,8 @@ class Simulation {
         await new Healing(parts, this.#plan.balancer).run()
       }
     }
+    // The next phase may take brokers away without a plan.
+    if (this.#plan.queue?.maintenance !== undefined) await Promise.all(workloads)
     this.#enter('liveness')
     await this.#phases.liveness()
     await Promise.all(workloads)
@@ -296,7 +299,9 @@ function workloadsOf(context: GroupContext, cluster: Cluster): Map<string, Workl
   if (recreation !== null) workloads.set('recreation', new RecreationWorkload(context, recreation))
   if (consumerGroup !== null)
     workloads.set('consumer group', new ConsumerGroupWorkload(context, consumerGroup))
-  if (queue !== null) workloads.set('queue', new QueueWorkload(context, cluster, queue))
+  if (queue?.maintenance !== undefined)
+    workloads.set('queue', new MaintenanceWorkload(context, queue, queue.maintenance))
+  else if (queue !== null) workloads.set('queue', new QueueWorkload(context, cluster, queue))
   if (retention !== undefined)
     workloads.set('retention', new ExpiringTopicWorkload(context, cluster, retention))
   return workloads

@@ -31,9 +31,10 @@ export class Upgrades {
     else if (!this.#hasBegunToFinalize) machine.featureLevelMax = this.#earlierLevel
   }
 
-  /** Successive seeds go through the levels from which a rolling upgrade is possible. */
+  /** Successive seeds go through the levels from which a rolling upgrade is possible, unless the plan names one. */
   get #earlierLevel(): number {
-    return oldestPeerLevel + (this.#context.plan.seed % (newestLevel - oldestPeerLevel))
+    const { seed, previousLevel } = this.#context.plan
+    return previousLevel ?? oldestPeerLevel + (seed % (newestLevel - oldestPeerLevel))
   }
 
   /** Tries for a while, because every broker must take part. */

@@ -10,14 +10,15 @@ import { type DeadLetterConfig, deadLetterTopicConfig } from '../../config/group
 import { EventLimiter } from '../../io/event-limiter.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { Semaphore } from '../../io/waiting.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
-import type { FailedRange } from '../../machines/share-state/state.ts'
 import { deadLetterCalls } from '../../protocol/peer/dead-letter-calls.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { Controller } from '../controller/controller.ts'
 import { defaultTopic } from '../controller/new-topic.ts'
 import { sharedTopicSettings } from '../partitions/component-settings.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { type ArchivingRange, lengthOfReason } from '../share/failed-records.ts'
 import { type DeadLetter, type Omission, referenceBytes } from './dead-letter.ts'
 import type { DeadLetterMetrics } from './dead-letter-metrics.ts'
 import { appendLetters, type LetterAppenderOptions, type LetterRequest } from './letter-appender.ts'
@@ -70,7 +71,10 @@ export class DeadLetterWriter {
     const { clock, calls, onEvent } = options
     this.#options = options
     this.#events = new EventLimiter({ clock, onEvent, countMax: 1, intervalMs: 60_000 })
-    calls.serve(deadLetterCalls.append, (request) => appendLetters(options, request))
+    calls.serve(deadLetterCalls.appendWithReasons, (request) => appendLetters(options, request))
+    calls.serve(deadLetterCalls.append, ({ letters, ...route }) =>
+      appendLetters(options, { ...route, letters: letters.map((letter) => ({ ...letter, reason: null })) }),
+    )
   }
 
   get metrics(): DeadLetterMetrics {
@@ -85,7 +89,7 @@ export class DeadLetterWriter {
   async write(
     source: DeadLetterSource,
     config: DeadLetterConfig,
-    failed: readonly FailedRange[],
+    failed: readonly ArchivingRange[],
   ): Promise<number> {
     if (source.partition.topic.name === config.topic) {
       const what = 'get no further dead letter, because the group would consume that too, without end'
@@ -111,7 +115,7 @@ export class DeadLetterWriter {
   async #write(
     source: DeadLetterSource,
     config: DeadLetterConfig,
-    failed: readonly FailedRange[],
+    failed: readonly ArchivingRange[],
   ): Promise<number> {
     const { groupId, partition } = source
     checkLeader(partition)
@@ -124,7 +128,7 @@ export class DeadLetterWriter {
       index: partition.index,
       leaderEpoch,
     }
-    const references = lettersOf(failed, headersBytes / referenceBytes(origin))
+    const references = lettersOf(failed, referenceBytes(origin))
     const { letters, omissions, endOffset }: Draft = config.copiesRecord
       ? await this.#withOriginals(source, references, topic)
       : { letters: references, omissions: [], endOffset: (references.at(-1)?.offset ?? -1) + 1 }
@@ -143,9 +147,11 @@ export class DeadLetterWriter {
 
   /** @throws Refused with the broker that the operator has to look at */
   async #send(request: LetterRequest) {
-    const { calls } = this.#options
+    const { calls, image } = this.#options
     const leader = calls.leaderOrSelf(request.target)
     try {
+      if (isEnabled(image, 'leases'))
+        return await calls.call(leader, deadLetterCalls.appendWithReasons, request)
       return await calls.call(leader, deadLetterCalls.append, request)
     } catch (error) {
       if (!(error instanceof Refused)) throw error
@@ -256,12 +262,15 @@ function checkLeader(partition: Partition): void {
 }
 
 /** The first dead letters of the ranges, without originals. */
-function lettersOf(failed: readonly FailedRange[], countMax: number): DeadLetter[] {
+function lettersOf(failed: readonly ArchivingRange[], bytesEach: number): DeadLetter[] {
   const letters: DeadLetter[] = []
-  for (const { firstOffset, lastOffset, deliveryCount, isRejected } of failed) {
+  let bytes = 0
+  for (const { firstOffset, lastOffset, deliveryCount, isRejected, reason } of failed) {
     for (let offset = firstOffset; offset <= lastOffset; offset++) {
-      if (letters.length >= countMax) return letters
-      letters.push({ offset, deliveryCount, isRejected, original: null })
+      if (bytes >= headersBytes) return letters
+      letters.push({ offset, deliveryCount, isRejected, reason, original: null })
+      // A character takes up to three bytes.
+      bytes += bytesEach + 3 * lengthOfReason(reason)
     }
   }
   return letters

@@ -3,6 +3,8 @@
  * names it.
  * @source KIP-1191, Kafka's ShareGroupDLQRecordHelper and ShareGroupDLQManager
  */
+import { deadLetterHeaderPrefix, deadLetterHeaders } from '../../protocol/dead-letter-headers.ts'
+import type { FailureReason } from '../../protocol/leases.ts'
 import { BatchBuilder, type RecordContent, type RecordHeader, readRecords } from '../../records/records.ts'
 
 /** The share partition in which records have failed. */
@@ -20,6 +22,8 @@ export interface DeadLetter {
   readonly deliveryCount: number
   /** Otherwise the record has reached the delivery limit. */
   readonly isRejected: boolean
+  /** null unless the member has named one. */
+  readonly reason: FailureReason | null
   /** The failed record as an uncompressed batch of its own; null if it is not copied. */
   readonly original: Buffer | null
 }
@@ -32,30 +36,36 @@ export interface Omission {
 
 export type LetterRecord = Omit<RecordContent, 'timestamp'>
 
-const headerPrefix = '__dlq.errors.'
-
-function header(name: string, value: string | number): RecordHeader {
-  return { key: headerPrefix + name, value: Buffer.from(String(value)) }
+function headersOf(
+  origin: Origin,
+  { offset, deliveryCount, isRejected, reason }: DeadLetter,
+): RecordHeader[] {
+  const cause = isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.'
+  return deadLetterHeaders({
+    topic: origin.topic,
+    partition: origin.index,
+    offset,
+    group: origin.groupId,
+    'delivery.count': deliveryCount,
+    message: reason?.message ?? cause,
+    class: reason?.className ?? null,
+    code: reason?.code ?? null,
+    stack: reason?.stack ?? null,
+    // These tell a replay whether a different record has taken the offset.
+    'topic.id': origin.topicId,
+    'leader.epoch': origin.leaderEpoch,
+  })
 }
 
-function headersOf(origin: Origin, { offset, deliveryCount, isRejected }: DeadLetter): RecordHeader[] {
-  return [
-    header('topic', origin.topic),
-    header('partition', origin.index),
-    header('offset', offset),
-    header('group', origin.groupId),
-    header('delivery.count', deliveryCount),
-    header(
-      'message',
-      isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.',
-    ),
-    // Kafka lacks these headers. They tell a replay whether a different record has taken the offset.
-    header('topic.id', origin.topicId),
-    header('leader.epoch', origin.leaderEpoch),
-  ]
+/** The dead letter, followed by what to try if it is too large: without its stack, and without its reason. */
+export function shorterFormsOf(letter: DeadLetter): DeadLetter[] {
+  const { reason } = letter
+  if (reason === null) return [letter]
+  const withoutStack = reason.stack === null ? [] : [{ ...letter, reason: { ...reason, stack: null } }]
+  return [letter, ...withoutStack, { ...letter, reason: null }]
 }
 
-/** An upper bound on the size of a reference. */
+/** An upper bound on the size of a reference without a reason. */
 export function referenceBytes({ groupId, topic }: Origin): number {
   return 360 + topic.length + Buffer.byteLength(groupId)
 }
@@ -65,7 +75,7 @@ export function copyRecordOf(origin: Origin, letter: DeadLetter): LetterRecord |
   const { original } = letter
   const [record] = original === null ? [] : readRecords(original, 0, { maxExpandedBytes: original.length })
   if (record === undefined) return null
-  const own = record.headers.filter(({ key }) => !key.startsWith(headerPrefix))
+  const own = record.headers.filter(({ key }) => !key.startsWith(deadLetterHeaderPrefix))
   return { key: record.key, value: record.value, headers: [...own, ...headersOf(origin, letter)] }
 }
 

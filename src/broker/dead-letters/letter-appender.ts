@@ -2,6 +2,7 @@
  * Appends dead letters to a partition that this broker leads, under the rules of a produce request with acks=all. A
  * copy that the topic rejects is replaced with a reference, so that no record can block its queue.
  */
+import { assert } from '../../base/assert.ts'
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -24,6 +25,7 @@ import {
   type Omission,
   type Origin,
   referenceRecordOf,
+  shorterFormsOf,
 } from './dead-letter.ts'
 import { targetFault } from './target-rules.ts'
 
@@ -100,28 +102,40 @@ class LetterAppender {
 
   /** Returns one batch if the topic accepts that, and otherwise one for each dead letter. */
   async #batchesOf(letters: readonly DeadLetter[]): Promise<ValidBatch[]> {
-    const forms = letters.map((letter) => ({
-      offset: letter.offset,
-      copy: copyRecordOf(this.#origin, letter),
-      reference: () => referenceRecordOf(this.#origin, letter),
-    }))
-    const whole = await this.#validate(forms.map(({ copy, reference }) => copy ?? reference()))
+    const origin = this.#origin
+    const whole = await this.#validate(
+      letters.map((one) => copyRecordOf(origin, one) ?? referenceRecordOf(origin, one)),
+    )
     if (!('code' in whole)) return [whole]
     const batches: ValidBatch[] = []
-    for (const { offset, copy, reference } of forms) {
-      let verdict = await this.#validate([copy ?? reference()])
-      if ('code' in verdict && copy !== null) {
-        this.#omissions.push({ offset, reason: `the topic rejects the copy: ${verdict.detail}` })
-        verdict = await this.#validate([reference()])
-      }
-      if ('code' in verdict)
+    for (const letter of letters) batches.push(await this.#batchOf(letter))
+    return batches
+  }
+
+  /** The reason never displaces the copy. */
+  async #batchOf(letter: DeadLetter): Promise<ValidBatch> {
+    const forms = shorterFormsOf(letter)
+    let detail: string | undefined
+    for (const form of forms) {
+      const copy = copyRecordOf(this.#origin, form)
+      if (copy === null) break
+      const verdict = await this.#validate([copy])
+      if (!('code' in verdict)) return verdict
+      detail = verdict.detail
+      if (verdict.code !== 'MESSAGE_TOO_LARGE') break
+    }
+    if (detail !== undefined)
+      this.#omissions.push({ offset: letter.offset, reason: `the topic rejects the copy: ${detail}` })
+    for (const [at, form] of forms.entries()) {
+      const verdict = await this.#validate([referenceRecordOf(this.#origin, form)])
+      if (!('code' in verdict)) return verdict
+      if (at === forms.length - 1)
         throw new Refused(
           verdict.code,
           `its configs reject even a dead letter without a copy: ${verdict.detail}`,
         )
-      batches.push(verdict)
     }
-    return batches
+    assert(false, 'a dead letter has at least one form')
   }
 
   /** Returns a fault only if it lies in the records. @throws Refused for any other */

@@ -72,9 +72,10 @@ export class BrokerReports implements ClusterReports {
     broker.calls.serve(reportCalls.counters, counters)
     broker.calls.serve(reportCalls.load, () => ({ ...counters(), logBytes: this.#logBytes() }))
     broker.calls.serve(reportCalls.lags, ({ ageMsMax }) => this.#localLags(ageMsMax))
-    broker.calls.serve(reportCalls.deliveries, async ({ groupId, topicIds }) =>
-      (await loadDeliveryReport()).deliveryReport(broker, groupId, topicIds),
-    )
+    const deliveries = async ({ groupId, topicIds }: { groupId: string; topicIds: readonly string[] }) =>
+      (await loadDeliveryReport()).deliveryReport(broker, groupId, topicIds)
+    broker.calls.serve(reportCalls.deliveries, deliveries)
+    broker.calls.serve(reportCalls.deliveriesWithReasons, deliveries)
   }
 
   startSampling(): void {
@@ -136,10 +137,24 @@ export class BrokerReports implements ClusterReports {
 
   deliveries(groupId: string, topicIds: readonly string[]): Promise<Gathered<DeliveryReport>> {
     const { image, nodeId } = this.#broker
+    const request = { groupId, topicIds }
+    if (isEnabled(image, 'leases'))
+      return gather(this.#broker, reportCalls.deliveriesWithReasons, request, (report) => [report])
     const skipped = isEnabled(image, 'deliveryReports')
       ? []
       : [...image.brokers.keys()].filter((id) => id !== nodeId)
-    return gather(this.#broker, reportCalls.deliveries, { groupId, topicIds }, (report) => [report], skipped)
+    return gather(
+      this.#broker,
+      reportCalls.deliveries,
+      request,
+      ({ partitions, failures }) => [
+        {
+          partitions,
+          failures: failures.map((failure) => ({ ...failure, reason: null })),
+        },
+      ],
+      skipped,
+    )
   }
 
   #localLags(ageMsMax: number): Promise<LagReport> {

@@ -3,6 +3,8 @@ import type { DeliveryRange } from '../../machines/share-state/state.ts'
 
 export interface AcquisitionOptions {
   readonly memberId: string
+  /** Whether the locks are leases, which outlive the member's connection and this leader. */
+  readonly isLease: boolean
   /** When the locks expire, in monotonic ms. */
   readonly deadlineMs: number
   readonly maxRecords: number
@@ -14,13 +16,19 @@ export interface AcquisitionOptions {
   readonly deliveryCountLimit: number
 }
 
+/** `deliveryCount` includes the crashes. See `LeasedRange` for the other fields, which only leases have. */
+export interface AcquiredRange extends DeliveryRange {
+  readonly crashes: number
+  readonly hasCrashedAlone: boolean
+}
+
 /** By how many records an acquisition may exceed its limits to finish a batch. This bounds the stored state. */
 export const overshootMax = 10_000
 
 export class Acquisition {
   readonly options: AcquisitionOptions
   /** The acquired offset ranges, ascending. */
-  readonly ranges: DeliveryRange[] = []
+  readonly ranges: AcquiredRange[] = []
   count = 0
   /** Whether a limit has turned records away, after which no more are admitted. */
   #isOver = false
@@ -48,13 +56,13 @@ export class Acquisition {
   /**
    * Returns how many of `count` records may be redelivered. As in Kafka, records that have used half of their
    * attempts are delivered in ever smaller sets and, on the last attempt, alone. One record that crashes its consumer
-   * then does not take its neighbours to the delivery limit.
+   * then does not take its neighbours to the delivery limit. A member with leases isolates such records itself.
    * @param setSize how many records were first acquired together with these
    */
   admitAgain(count: number, attempts: number, setSize: number): number {
-    const { deliveryCountLimit: limit, maxRecords } = this.options
+    const { deliveryCountLimit: limit, maxRecords, isLease } = this.options
     const threshold = Math.max(2, Math.ceil(limit / 2))
-    if (attempts < threshold)
+    if (isLease || attempts < threshold)
       return this.#admit(count, this.#throttledMax === null ? maxRecords - this.count + this.#overshoot : 0)
     const isLast = attempts >= limit - 1
     if (this.count > 0 && (isLast || this.#throttledMax === null)) return this.#admit(count, 0)
@@ -67,18 +75,29 @@ export class Acquisition {
     this.#isOver = true
   }
 
-  add(firstOffset: number, lastOffset: number, deliveryCount: number): void {
-    const { batchSize, isRecordLimit } = this.options
+  add(
+    firstOffset: number,
+    lastOffset: number,
+    deliveryCount: number,
+    past = { crashes: 0, isAlone: false },
+  ): void {
+    const { batchSize, isRecordLimit, isLease } = this.options
+    const crashes = isLease ? past.crashes : 0
+    const hasCrashedAlone = isLease && past.isAlone
     const previous = this.ranges.at(-1)
     const isJoined =
       previous?.lastOffset === firstOffset - 1 &&
       previous.deliveryCount === deliveryCount &&
+      previous.crashes === crashes &&
+      previous.hasCrashedAlone === hasCrashedAlone &&
       (isRecordLimit || deliveryCount > 1 || firstOffset - previous.firstOffset < batchSize)
     if (isJoined) this.ranges.pop()
     this.ranges.push({
       firstOffset: isJoined ? previous.firstOffset : firstOffset,
       lastOffset,
       deliveryCount,
+      crashes,
+      hasCrashedAlone,
     })
     this.count += lastOffset - firstOffset + 1
   }

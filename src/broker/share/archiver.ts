@@ -6,7 +6,7 @@
 import { Refused } from '../../base/errors.ts'
 import type { DeadLetterConfig } from '../../config/group-settings.ts'
 import { exponentialBackoff, type TaskScope } from '../../io/task-scope.ts'
-import type { FailedRange } from '../../machines/share-state/state.ts'
+import type { ArchivingRange } from './failed-records.ts'
 import type { SharePartition } from './share-partition.ts'
 import type { LoadedPartition } from './state-loader.ts'
 import type { StateStore } from './state-store.ts'
@@ -14,7 +14,7 @@ import type { StateWriter } from './state-writer.ts'
 
 export interface DeadLetterSink {
   /** Resolves with the offset before which all these records have a committed dead letter. @throws Refused */
-  write(source: LoadedPartition, config: DeadLetterConfig, failed: readonly FailedRange[]): Promise<number>
+  write(source: LoadedPartition, config: DeadLetterConfig, failed: readonly ArchivingRange[]): Promise<number>
 }
 
 export interface ArchiverOptions {

@@ -3,16 +3,16 @@
  * clock and the stored state. It lives within one leader epoch and one state epoch.
  *
  * One fetch at a time may read and acquire: it *claims* the partition first. Waiting fetches are offered the claim in
- * their order of arrival, so new records wake one of them and not all.
+ * their order of arrival, so new records wake one of them and not all. That is unrelated to `claimLeases`.
  */
 
 import { Refused } from '../../base/errors.ts'
 import type { ShareConfig } from '../../config/group-settings.ts'
 import { Alarm } from '../../io/alarm.ts'
 import { TaskScope } from '../../io/task-scope.ts'
+import { withTimeout } from '../../io/waiting.ts'
 import type { Clock, Random } from '../../io/world.ts'
-import type { WriteShareState } from '../../machines/share-state/commands.ts'
-import { emptyQueueState, noWaitingChanges, type SharePartitionId } from '../../machines/share-state/state.ts'
+import type { InclusiveRange, SharePartitionId } from '../../machines/share-state/state.ts'
 import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
 import { isQueueOf } from '../partitions/queue-limit.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
@@ -24,16 +24,22 @@ import { type RetryPolicy, retryPolicyOf } from './retry-policy.ts'
 import type { DeletedRecords, InFlightRange, ShareCounters } from './share-metrics.ts'
 import { type Released, SharePartition } from './share-partition.ts'
 import { StateLoader } from './state-loader.ts'
-import type { StateStore } from './state-store.ts'
+import type { StateStore, WriteResult } from './state-store.ts'
 import { StateWriter, type WrittenState } from './state-writer.ts'
 
-export type ReleaseTime = 'now' | 'afterBackoff'
+/** A member closes its session by a request, or loses it with its connection. */
+export type SessionEnd = 'closed' | 'disconnected'
+
+interface ClaimingSession {
+  readonly memberId: string
+  readonly isClosed: boolean
+}
 
 export interface DeliveryHost {
   readonly clock: Clock
   readonly random: Random
   readonly deadLetters: DeadLetterSink
-  readonly store: Pick<StateStore, 'open' | 'write' | 'catchUp' | 'startOf'>
+  readonly store: Pick<StateStore, 'open' | 'write' | 'checkOwnership' | 'catchUp' | 'startOf'>
   readonly counters: ShareCounters
   readonly failures: Pick<FailureLog, 'add'>
   configOf(groupId: string): ShareConfig
@@ -46,6 +52,12 @@ export interface DeliveryHost {
 const ownershipCheckMs = 30_000
 /** The longest timer for a due time. Timers are monotonic, so this is how late a jump of the wall clock is noticed. */
 const dueCheckMs = 1000
+/** How long a member has to claim its leases on a new connection. It is also how late a crashed worker's jobs continue. */
+export const reconnectGraceMs = 5000
+/** How long a claim of leases waits for the state to load. */
+const loadWaitMs = 1000
+/** How long leases may await a write in a partition with one replica. Most are acknowledged sooner. */
+const lazyStoreMs = 20
 
 export class Delivery implements PartitionWatcher, WrittenState {
   readonly groupId: string
@@ -59,6 +71,8 @@ export class Delivery implements PartitionWatcher, WrittenState {
   readonly #archiver: Archiver
   readonly #expiryAlarm: Alarm
   readonly #dueAlarm: Alarm
+  readonly #storeAlarm: Alarm
+  readonly #loading: Promise<void>
   readonly #watchers = new Set<PartitionWatcher>()
   /** null until the state is loaded. */
   #share: SharePartition | null = null
@@ -88,8 +102,9 @@ export class Delivery implements PartitionWatcher, WrittenState {
     })
     this.#expiryAlarm = new Alarm(host.clock, this.#scope, () => this.#expire())
     this.#dueAlarm = new Alarm(host.clock, this.#scope, () => this.#checkWaiting())
+    this.#storeAlarm = new Alarm(host.clock, this.#scope, () => void this.#writer.markDirty())
     partition.watch(this)
-    void this.#load()
+    this.#loading = this.#load()
   }
 
   get isClosed(): boolean {
@@ -141,9 +156,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
     const intervalMs = this.#share?.isAtWaitingLimit === true ? dueCheckMs : ownershipCheckMs
     if (this.#share === null || this.#host.clock.monotonic() < this.#checkedAtMs + intervalMs) return
     try {
-      // Send the outdated version 0, so that the coordinator checks the state epoch but stores nothing.
-      const nothing = { ...emptyQueueState, endOffset: 0, unfinished: [], waiting: noWaitingChanges }
-      await this.#store({ ...this.#stored, ...nothing, version: 0 })
+      await this.#store((id) => this.#host.store.checkOwnership({ ...id, ...this.#stored }))
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       if (error.code === 'FENCED_STATE_EPOCH') this.fenced()
@@ -180,14 +193,56 @@ export class Delivery implements PartitionWatcher, WrittenState {
   }
 
   /**
-   * Applies acknowledgements at once, and resolves when they are durable. Resolves with false if there were only
-   * renewals, which need no write.
+   * Resolves when the records of an acquisition may be delivered. Its leases are then stored, so that the next leader
+   * honors them. That write also proves that no other leader has taken the state over.
+   * @throws Refused, after which they may be stored nevertheless
+   */
+  async storeLeases(): Promise<void> {
+    const { replica } = this.partition
+    if (replica.voters.length > 1) return await this.commit()
+    // Nobody can take over, so only a restart needs the leases. That is not worth delaying each job by a sync.
+    this.#storeAlarm.setBy(this.#host.clock.monotonic() + lazyStoreMs)
+    await replica.confirmLeadership()
+  }
+
+  /**
+   * Renews the leases that a member says it holds, and takes back its others. Resolves with the offsets that it has lost.
    * @throws Refused
    */
-  async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<boolean> {
+  async claimLeases(session: ClaimingSession, offsets: readonly number[]): Promise<number[]> {
+    const { clock } = this.#host
+    if (this.#share === null) await withTimeout(clock, this.#loading, loadWaitMs, () => {})
+    if (this.isClosed) throw new Refused('NOT_LEADER_OR_FOLLOWER', 'the leader of the partition has changed')
+    // The member may hold more by now, in the session that has replaced this one.
+    if (session.isClosed) throw new Refused('SHARE_SESSION_NOT_FOUND', 'the share session has ended')
+    if (this.#share === null)
+      throw (
+        this.failure ??
+        new Refused('REQUEST_TIMED_OUT', "the group's coordinator has not sent the delivery state yet")
+      )
+    const deadlineMs = clock.monotonic() + this.config.recordLockDurationMs
+    const { lost, hasChanged } = this.#share.claim(session.memberId, offsets, deadlineMs)
+    this.#expiryAlarm.setBy(this.#share.deadlineMs)
+    if (hasChanged) this.#changed()
+    return lost
+  }
+
+  /** Undoes an acquisition whose records have not reached their member. */
+  takeBack(memberId: string, ranges: readonly InclusiveRange[]): void {
+    this.#loaded().takeBack(memberId, ranges)
+    if (!this.isClosed) this.#changed()
+  }
+
+  /**
+   * Applies acknowledgements at once. Returns whether they need a `commit`, which renewals do not.
+   * @throws Refused
+   */
+  acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): boolean {
     const { isRenewEnabled, recordLockDurationMs } = this.config
     const { clock, counters } = this.#host
-    const renewals = acknowledgements.filter(({ type }) => type === 'renew').length
+    const renewals = acknowledgements.filter(
+      ({ type, outcome }) => type === 'renew' && outcome === undefined,
+    ).length
     if (renewals > 0 && !isRenewEnabled)
       throw new Refused(
         'INVALID_RECORD_STATE',
@@ -205,18 +260,28 @@ export class Delivery implements PartitionWatcher, WrittenState {
       counters.acknowledgedRecords[type] += lastOffset - firstOffset + 1
     if (renewals > 0) this.#expiryAlarm.setBy(renewedUntilMs)
     if (renewals === acknowledgements.length) return false
-    // Write even if nothing changed: the offsets may be finished in memory only, or this leader may be fenced.
-    const committed = this.#writer.commit()
     this.#continue()
-    await committed
+    // Write even if nothing changed: the offsets may be finished in memory only, or this leader may be fenced.
     return true
   }
 
-  /** Makes the records of a member available again. Their deliveries count either way. */
-  release(memberId: string, when: ReleaseTime): void {
-    if (this.#share === null) return
+  /** Resolves when the current state is durable. @throws Refused, after which it may be durable nevertheless */
+  commit(): Promise<void> {
+    return this.#writer.commit()
+  }
+
+  /** Plain locks end with their session, and back off unless the member has asked for that. Leases outlive a connection. */
+  endSession(memberId: string, end: SessionEnd): void {
+    const share = this.#share
+    if (share === null) return
     const policy = this.#retryPolicy()
-    this.#released(this.#share.release(memberId, when === 'now' ? { ...policy, dueMsAfter: null } : policy))
+    const graceEndMs = this.#host.clock.monotonic() + reconnectGraceMs
+    this.#released(
+      end === 'closed'
+        ? share.close(memberId, { ...policy, backoffMsAfter: null })
+        : share.disconnect(memberId, graceEndMs, policy),
+    )
+    this.#expiryAlarm.setBy(share.deadlineMs)
   }
 
   watch(watcher: PartitionWatcher): void {
@@ -241,9 +306,16 @@ export class Delivery implements PartitionWatcher, WrittenState {
     const share = this.#loaded()
     const waiting = share.waiting.capture()
     const offset = Math.min(share.startOffset, share.archiving[0]?.firstOffset ?? Infinity)
+    const state = {
+      ...this.#stored,
+      ...share.progress(),
+      leases: share.leaseState(),
+      waiting: waiting.changes,
+    }
+    this.#storeAlarm.cancel()
     counters.stateWrites++
     try {
-      await this.#store({ ...this.#stored, ...share.progress(), waiting: waiting.changes })
+      await this.#store((id) => this.#host.store.write({ ...id, ...state }))
     } catch (error) {
       counters.failedStateWrites++
       throw error
@@ -277,27 +349,22 @@ export class Delivery implements PartitionWatcher, WrittenState {
     if (opened === false || this.isClosed) return
     const { stateEpoch, version } = opened
     this.#stored = { stateEpoch, version, baseVersion: version }
-    this.#share = new SharePartition(opened, (range, cause, isDiscarded) => {
+    const { clock, failures } = this.#host
+    const leaseDeadlineMs = clock.monotonic() + this.config.recordLockDurationMs
+    this.#share = new SharePartition(opened, leaseDeadlineMs, (failure) => {
       const { topic, index } = this.partition
-      const timeMs = Math.round(this.#host.clock.now())
-      this.#host.failures.add(this.groupId, {
-        topicId: topic.id,
-        index,
-        timeMs,
-        cause,
-        isDiscarded,
-        ...range,
-      })
+      failures.add(this.groupId, { topicId: topic.id, index, timeMs: Math.round(clock.now()), ...failure })
     })
+    this.#expiryAlarm.setBy(this.#share.deadlineMs)
     this.partitionChanged()
     this.#continue()
   }
 
-  async #store(state: Omit<WriteShareState, keyof SharePartitionId>): Promise<void> {
+  async #store(call: (id: SharePartitionId) => Promise<WriteResult>): Promise<void> {
     const { groupId, partition } = this
     this.#checkedAtMs = this.#host.clock.monotonic()
     const id = { groupId, topicId: partition.topic.id, index: partition.index }
-    const { waitingMax } = await this.#host.store.write({ ...id, ...state })
+    const { waitingMax } = await call(id)
     const share = this.#loaded()
     share.isAtWaitingLimit = share.waiting.size > waitingMax
     if (share.isAtWaitingLimit) this.#host.waitingLimitReached(this)

@@ -1,7 +1,7 @@
 /** What becomes of a record whose delivery has failed. */
 
 import { partitionPoint } from '../../base/binary-search.ts'
-import type { ShareConfig } from '../../config/group-settings.ts'
+import type { BackoffConfig, ShareConfig } from '../../config/group-settings.ts'
 import type { Random } from '../../io/world.ts'
 import type { SegmentSummary } from '../../log/log.ts'
 import { segmentsOfBothTiers } from '../../log/retention.ts'
@@ -11,8 +11,11 @@ import type { Partition } from '../partitions/partition.ts'
 export interface RetryPolicy {
   readonly deliveryCountLimit: number
   readonly hasDeadLetters: boolean
-  /** When a record is due again after this many failed attempts; null if it is available at once. */
-  readonly dueMsAfter: ((attempts: number, offset: number) => number) | null
+  readonly nowMs: number
+  /** How long a record waits after this many failed attempts; null without a backoff. */
+  readonly backoffMsAfter: ((attempts: number) => number) | null
+  /** The latest due time at which a record still gets its attempts and its dead letter before retention deletes it. */
+  latestMsOf(offset: number): number
 }
 
 /** The policy for the failures at one moment. */
@@ -22,20 +25,29 @@ export function retryPolicyOf(
   nowMs: number,
   random: Pick<Random, 'float'>,
 ): RetryPolicy {
-  const hasDeadLetters = deadLetter !== null
-  if (backoff === null) return { deliveryCountLimit, hasDeadLetters, dueMsAfter: null }
-  const { type, delayMs, maxMs, jitter } = backoff
   let segments: readonly SegmentSummary[] | undefined
-  const dueMsAfter = (attempts: number, offset: number): number => {
-    const waitMs = type === 'fixed' ? delayMs : Math.min(delayMs * 2 ** (attempts - 1), maxMs)
-    // End the wait before retention deletes the record, so that it gets its remaining attempts and its dead letter.
-    segments ??= segmentsOfBothTiers(partition.replica.log)
-    const { isQueue, retentionMs } = partition.settings
-    const latestMs =
-      (segmentOf(segments, offset)?.lastAppendMs ?? nowMs) + waitMsMaxOf(isQueue ? Infinity : retentionMs)
-    return Math.ceil(Math.min(nowMs + waitMs * (1 - jitter * random.float()), latestMs, deliverAtMaxMs))
+  return {
+    deliveryCountLimit,
+    hasDeadLetters: deadLetter !== null,
+    nowMs,
+    backoffMsAfter: backoff && ((attempts) => backoffMsOf(backoff, attempts, random.float())),
+    latestMsOf(offset) {
+      segments ??= segmentsOfBothTiers(partition.replica.log)
+      const { isQueue, retentionMs } = partition.settings
+      const latestMs =
+        (segmentOf(segments, offset)?.lastAppendMs ?? nowMs) + waitMsMaxOf(isQueue ? Infinity : retentionMs)
+      return Math.min(latestMs, deliverAtMaxMs)
+    },
   }
-  return { deliveryCountLimit, hasDeadLetters, dueMsAfter }
+}
+
+function backoffMsOf(
+  { type, delayMs, maxMs, jitter }: BackoffConfig,
+  attempts: number,
+  chance: number,
+): number {
+  const fullMs = type === 'fixed' ? delayMs : Math.min(delayMs * 2 ** (attempts - 1), maxMs)
+  return fullMs * (1 - jitter * chance)
 }
 
 function segmentOf(segments: readonly SegmentSummary[], offset: number): SegmentSummary | undefined {

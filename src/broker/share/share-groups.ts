@@ -10,7 +10,7 @@ import type { ClusterState } from '../../machines/cluster/state.ts'
 import { waitingCountOf } from '../../machines/share-state/state.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DeadLetterSink } from './archiver.ts'
-import { Delivery, type DeliveryHost, type ReleaseTime } from './delivery.ts'
+import { Delivery, type DeliveryHost, type SessionEnd } from './delivery.ts'
 import { FailureLog } from './failure-log.ts'
 import { type DeletedRecords, type ShareMetrics, zeroCounters } from './share-metrics.ts'
 import { type SessionKey, ShareSession } from './share-session.ts'
@@ -136,17 +136,17 @@ export class ShareGroups implements DeliveryHost {
     throw new Refused('SHARE_SESSION_NOT_FOUND', 'this member has no share session on this broker')
   }
 
-  /** Closes a session, and releases the records that its member holds. If it asks for that, they have not failed. */
-  closeSession(session: ShareSession, when: ReleaseTime): void {
+  /** Closes a session, and tells the deliveries in which its member may hold records. */
+  closeSession(session: ShareSession, end: SessionEnd): void {
     if (session.isClosed) return
     // Remove the session first, so that its waiting fetch is not offered the released records.
     this.#remove(session)
     for (const delivery of this.#deliveries.get(session.groupId)?.values() ?? [])
-      delivery.release(session.memberId, when)
+      delivery.endSession(session.memberId, end)
   }
 
   connectionClosed(connection: string): void {
-    for (const session of this.#byConnection.get(connection) ?? []) this.closeSession(session, 'afterBackoff')
+    for (const session of this.#byConnection.get(connection) ?? []) this.closeSession(session, 'disconnected')
   }
 
   find(groupId: string, partition: Partition): Delivery | undefined {

@@ -54,6 +54,8 @@ export interface DeliveryFailure extends DeliveryRange {
   readonly cause: string
   /** Whether the records are never delivered again. */
   readonly isDiscarded: boolean
+  /** What the member has said, if anything. */
+  readonly reason: string | null
 }
 
 export function zeroCounters(): ShareCounters {

@@ -5,7 +5,11 @@
  *     -------> waiting ------> available ---------> acquired -------------------------> finished
  *                 ^                ^                 |   |                                 ^
  *                 +----------------+-----------------+   +------------------> archiving ---+
- *              with backoff    release, lock expiry      reject, delivery limit     dead letter committed
+ *              postponed,      unstarted, crashed,       reject, delivery limit     dead letter committed
+ *              or failed       or failed without delay
+ *
+ * Only a failure uses an attempt. A lease that ends without an acknowledgement is a crash, which is counted apart. A
+ * plain lock, as Kafka's consumers have, fails whenever it ends without acceptance.
  *
  * Only unfinished records are kept: available and acquired ones as spans of offsets in the same state, waiting ones in
  * a packed table. No fetch has reached the offsets from `endOffset` on; all others are finished.
@@ -13,33 +17,69 @@
  */
 import { partitionPoint } from '../../base/binary-search.ts'
 import { Refused } from '../../base/errors.ts'
-import {
-  type DeliveryRange,
-  type FailedRange,
-  type Failures,
-  type QueueState,
-  rangesWithin,
-  recordsIn,
-  type ShareProgress,
+import type {
+  DeliveryRange,
+  Failures,
+  InclusiveRange,
+  LeasedRange,
+  LeaseState,
+  QueueState,
+  ShareProgress,
 } from '../../machines/share-state/state.ts'
-import type { Acknowledgement } from './acknowledgements.ts'
+import type { FailureReason } from '../../protocol/leases.ts'
+import type { Acknowledgement, Outcome } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
+import { type ArchivingRange, FailedRecords } from './failed-records.ts'
 import type { RetryPolicy } from './retry-policy.ts'
 import type { DeletedRecords, InFlightRange } from './share-metrics.ts'
 import { WaitingList } from './waiting-list.ts'
+
+/**
+ * A `plain` lock ends with its member's session. A lease is `inherited` from the previous leader until its member
+ * claims it: the member may not know of the change yet, so the end of its session here says nothing about it.
+ */
+type LockKind = 'plain' | 'lease' | 'inherited'
 
 interface Span {
   first: number
   /** The offset after the span's last record. */
   end: number
-  /** Delivery attempts that have ended. */
+  /** Delivery attempts that have failed. */
   attempts: number
+  /** See `LeasedRange` for these two. */
+  crashes: number
+  isAlone: boolean
   /** The member that holds the lock; null while the records are available. */
   owner: string | null
+  lock: LockKind
   deadlineMs: number
+  /** The member whose lease has expired. It can claim the records as long as nobody has acquired them. */
+  lapsedOwner: string | null
   /** How many records were first acquired together with these. */
   setSize: number
 }
+
+function availableSpan(first: number, end: number, attempts: number, crashes = 0): Span {
+  const setSize = end - first
+  return {
+    first,
+    end,
+    attempts,
+    crashes,
+    isAlone: false,
+    owner: null,
+    lock: 'plain',
+    deadlineMs: 0,
+    lapsedOwner: null,
+    setSize,
+  }
+}
+
+/**
+ * Members reject a record that has crashed while it ran alone. After this many crashes beyond the delivery limit the
+ * broker ends it anyway, because it may crash its members before they can isolate it.
+ */
+export const spareCrashes = 10
 
 /** The records that a change has released for a retry, and those that have reached the delivery limit. */
 export interface Released {
@@ -47,10 +87,21 @@ export interface Released {
   archived: number
 }
 
-export type FailureCause = 'release' | 'reject' | 'expiry' | 'disconnect'
+/** A plain lock ends by `expiry` or `disconnect`, and a lease by a `crash`. */
+export type FailureCause = 'release' | 'reject' | 'expiry' | 'disconnect' | 'crash'
 
-/** Is told of each delivery that ends without acceptance, and whether it was the last one of its records. */
-export type FailureListener = (range: DeliveryRange, cause: FailureCause, isDiscarded: boolean) => void
+/** A delivery that has failed or crashed. */
+export interface FailedDelivery extends DeliveryRange {
+  readonly cause: FailureCause
+  /** The attempts that have failed, without crashes and a rejection. */
+  readonly attempts: number
+  /** Whether it was the last delivery of its records. */
+  readonly isDiscarded: boolean
+  /** What the member has said, if anything. */
+  readonly reason: string | null
+}
+
+const reasonOf = (message: string): FailureReason => ({ message, className: null, code: null, stack: null })
 
 /** How many records may await their dead letters before they slow the partition down. Each write of the state has them all. */
 export const archivingMax = 10_000
@@ -59,29 +110,38 @@ export class SharePartition {
   readonly waiting: WaitingList
   /** While a broker has no memory for more waiting records, they count against the limit on locks. */
   isAtWaitingLimit = false
-  readonly #onFailure: FailureListener
+  readonly #onFailure: (failure: FailedDelivery) => void
+  readonly #failed: FailedRecords
   /** The available and the acquired records, as ascending and disjoint spans. */
   #spans: Span[]
   #endOffset: number
   /** The number of offsets in `#spans`. */
   #inFlight = 0
-  #archiving: FailedRange[]
-  #discarded: number
   #logStart = 0
   #localStart = 0
 
-  constructor(stored: ShareProgress & QueueState, onFailure: FailureListener = () => {}) {
+  /** @param leaseDeadlineMs when the stored leases expire unless their members claim them */
+  constructor(
+    stored: ShareProgress & QueueState,
+    leaseDeadlineMs = 0,
+    onFailure: (failure: FailedDelivery) => void = () => {},
+  ) {
     const { endOffset, unfinished } = stored
     this.waiting = new WaitingList(stored.waiting)
-    this.#archiving = [...stored.archiving]
-    this.#discarded = stored.discarded
+    this.#failed = new FailedRecords(stored)
     this.#onFailure = onFailure
     this.#endOffset = endOffset
-    this.#spans = unfinished.map(({ firstOffset: first, lastOffset, deliveryCount: attempts }) => {
-      const setSize = lastOffset + 1 - first
-      this.#inFlight += setSize
-      return { first, end: lastOffset + 1, attempts, owner: null, deadlineMs: 0, setSize }
+    this.#spans = unfinished.map(({ firstOffset, lastOffset, deliveryCount }) => {
+      this.#inFlight += lastOffset + 1 - firstOffset
+      return availableSpan(firstOffset, lastOffset + 1, deliveryCount)
     })
+    for (const { firstOffset, lastOffset, memberId, crashes, isAlone } of stored.leases.ranges) {
+      for (const span of this.#within(firstOffset, lastOffset + 1)) {
+        span.crashes = crashes
+        span.isAlone = isAlone
+        if (memberId !== null) lock(span, memberId, 'inherited', leaseDeadlineMs)
+      }
+    }
   }
 
   /** The first offset that may still be delivered. */
@@ -94,8 +154,8 @@ export class SharePartition {
   }
 
   /** The records that await their dead letters, ascending. */
-  get archiving(): readonly FailedRange[] {
-    return this.#archiving.toSorted((a, b) => a.firstOffset - b.firstOffset)
+  get archiving(): readonly ArchivingRange[] {
+    return this.#failed.archiving
   }
 
   get inFlight(): number {
@@ -113,7 +173,7 @@ export class SharePartition {
     return earliest
   }
 
-  /** The state to store, besides `waiting`. It has no locks: under a new leader, acquired records are available. */
+  /** The state to store, besides `waiting` and `leaseState`. */
   progress(): ShareProgress & Failures {
     const unfinished: DeliveryRange[] = []
     for (const { first, end, attempts } of this.#spans) {
@@ -126,7 +186,19 @@ export class SharePartition {
         deliveryCount: attempts,
       })
     }
-    return { endOffset: this.#endOffset, unfinished, archiving: this.archiving, discarded: this.#discarded }
+    return { endOffset: this.#endOffset, unfinished, ...this.#failed.failures() }
+  }
+
+  /** Plain locks are not stored: under a new leader, their records are available. */
+  leaseState(): LeaseState {
+    const ranges: LeasedRange[] = []
+    for (const span of this.#spans) {
+      const { first, end, crashes, isAlone } = span
+      const memberId = span.lock === 'plain' ? null : span.owner
+      if (memberId !== null || crashes > 0)
+        ranges.push({ firstOffset: first, lastOffset: end - 1, memberId, crashes, isAlone })
+    }
+    return { ranges, ...this.#failed.storedReasons() }
   }
 
   /** The first offset from `from` on that can be acquired; Infinity when there is none until a record is finished. */
@@ -169,9 +241,9 @@ export class SharePartition {
     ]
     if (due.length === 0) return false
     let last: Span | undefined
-    for (const { offset, attempts } of due) {
-      if (last?.end !== offset || last.attempts !== attempts) {
-        last = { first: offset, end: offset, attempts, owner: null, deadlineMs: 0, setSize: 0 }
+    for (const { offset, attempts, crashes = 0 } of due) {
+      if (last?.end !== offset || last.attempts !== attempts || last.crashes !== crashes) {
+        last = availableSpan(offset, offset, attempts, crashes)
         this.#spans.push(last)
       }
       last.end++
@@ -187,7 +259,7 @@ export class SharePartition {
    * beyond `archivingMax`, so that an unwritable dead-letter topic cannot fill the memory.
    */
   get #usedLocks(): number {
-    return this.#inFlight - this.#awaitingDownload + Math.max(0, recordsIn(this.#archiving) - archivingMax)
+    return this.#inFlight - this.#awaitingDownload + Math.max(0, this.#failed.size - archivingMax)
   }
 
   /** The available records that are only in the object store. */
@@ -208,7 +280,7 @@ export class SharePartition {
 
   /** Acquires what is available of the batch with the offsets [first, end). Returns whether that was anything. */
   acquire(first: number, end: number, acquisition: Acquisition): boolean {
-    const { memberId: owner, deadlineMs } = acquisition.options
+    const { memberId, isLease, deadlineMs } = acquisition.options
     const before = acquisition.count
     for (let at = this.#indexOf(first); ; at++) {
       const span = this.#spans[at]
@@ -221,25 +293,29 @@ export class SharePartition {
       const count = acquisition.admitAgain(Math.min(span.end, end) - span.first, span.attempts, span.setSize)
       if (count === 0) break
       this.#split(span.first + count)
-      span.owner = owner
-      span.deadlineMs = deadlineMs
-      acquisition.add(span.first, span.end - 1, span.attempts + 1)
+      lock(span, memberId, isLease ? 'lease' : 'plain', deadlineMs)
+      acquisition.add(span.first, span.end - 1, rangeOf(span).deliveryCount, span)
     }
     if (first <= this.#endOffset && this.#endOffset < end) this.#acquireNew(end, acquisition)
     return acquisition.count > before
   }
 
   #acquireNew(batchEnd: number, acquisition: Acquisition): void {
-    const { memberId: owner, deadlineMs } = acquisition.options
+    const { memberId, isLease, deadlineMs } = acquisition.options
     const first = this.#endOffset
     const count = acquisition.admitNew(batchEnd - first, this.#usedLocks)
     if (count === 0) return
     const end = first + count
     const last = this.#spans.at(-1)
-    if (last?.end === first && last.attempts === 0 && acquisition.ranges.at(-1)?.lastOffset === first - 1) {
+    if (
+      last?.end === first &&
+      last.attempts + last.crashes === 0 &&
+      acquisition.ranges.at(-1)?.lastOffset === first - 1
+    ) {
       last.end = end
       last.setSize += count
-    } else this.#spans.push({ first, end, attempts: 0, owner, deadlineMs, setSize: count })
+    } else
+      this.#spans.push(lock(availableSpan(first, end, 0), memberId, isLease ? 'lease' : 'plain', deadlineMs))
     this.#endOffset = end
     this.#inFlight += count
     acquisition.add(first, end - 1, 1)
@@ -278,18 +354,13 @@ export class SharePartition {
   }
 
   /** Finishes the records before `end` of some ranges from `archiving`, whose dead letters are committed. */
-  archive(failed: readonly FailedRange[], end: number): void {
-    const written = new Set(failed)
-    this.#archiving = [
-      ...rangesWithin(failed, end, Infinity),
-      ...this.#archiving.filter((range) => !written.has(range)),
-    ]
+  archive(failed: readonly ArchivingRange[], end: number): void {
+    this.#failed.archive(failed, end)
   }
 
   /** Finishes some ranges from `archiving` without dead letters. */
-  discard(failed: readonly FailedRange[]): void {
-    this.archive(failed, Infinity)
-    this.#discarded += recordsIn(failed)
+  discard(failed: readonly ArchivingRange[]): void {
+    this.#failed.discard(failed)
   }
 
   /**
@@ -307,60 +378,189 @@ export class SharePartition {
     const ignoredBefore = policy.hasDeadLetters ? this.#logStart : this.startOffset
     const startOffset = Math.min(ignoredBefore, this.archiving[0]?.firstOffset ?? Infinity)
     for (const acknowledgement of acknowledgements) this.#checkOwner(memberId, acknowledgement, startOffset)
-    const outcome = { released: 0, archived: 0 }
+    const tally = { released: 0, archived: 0 }
     const ended = new Set<Span>()
-    for (const { firstOffset, lastOffset, type } of acknowledgements) {
+    for (const { firstOffset, lastOffset, type, outcome } of acknowledgements) {
       for (const span of this.#within(firstOffset, lastOffset + 1)) {
-        if (type === 'reject') this.#fail(span, type, policy)
-        if (type === 'renew') span.deadlineMs = renewedUntilMs
-        else if (type !== 'release' || this.#endAttempt(span, type, policy, outcome)) ended.add(span)
+        if (type === 'reject') this.#fail(span, type, policy, outcome?.reason ?? null, outcome?.copyTopic)
+        if (type === 'renew') renew(span, renewedUntilMs, outcome)
+        else if (type !== 'release' || this.#release(span, outcome, policy, tally)) ended.add(span)
       }
     }
     if (ended.size > 0) this.#remove((span) => ended.has(span))
-    return outcome
+    return tally
   }
 
-  /** Ends the attempts of a member whose session has closed. */
-  release(memberId: string, policy: RetryPolicy): Released {
-    return this.#releaseIf((span) => span.owner === memberId, 'disconnect', policy)
-  }
-
-  /** Ends the attempts whose locks have expired. */
-  expire(nowMs: number, policy: RetryPolicy): Released {
-    return this.#releaseIf((span) => span.owner !== null && span.deadlineMs <= nowMs, 'expiry', policy)
-  }
-
-  #releaseIf(isReleased: (span: Span) => boolean, cause: FailureCause, policy: RetryPolicy): Released {
-    const outcome = { released: 0, archived: 0 }
-    this.#remove((span) => isReleased(span) && this.#endAttempt(span, cause, policy, outcome))
-    return outcome
-  }
-
-  /** Ends a failed delivery. Returns whether the span has to be removed, because it is not available again at once. */
-  #endAttempt(span: Span, cause: FailureCause, policy: RetryPolicy, outcome: Released): boolean {
-    const { deliveryCountLimit, dueMsAfter } = policy
-    span.owner = null
-    span.attempts++
-    const isArchived = span.attempts >= deliveryCountLimit
-    outcome[isArchived ? 'archived' : 'released'] += span.end - span.first
-    if (isArchived) {
-      this.#fail(span, cause, policy)
-      return true
+  /**
+   * Renews the leases of a member on these offsets. Its other records are available again: the response that had them
+   * was lost, so they have not started. Returns the offsets that it no longer holds, and whether there is anything to store.
+   */
+  claim(
+    memberId: string,
+    offsets: readonly number[],
+    deadlineMs: number,
+  ): { lost: number[]; hasChanged: boolean } {
+    const claimed = new Set<Span>()
+    const lost: number[] = []
+    let hasChanged = false
+    for (const offset of offsets) {
+      const span = this.#spans[this.#indexOf(offset)]
+      const isHeld =
+        span !== undefined && span.first <= offset && (span.owner ?? span.lapsedOwner) === memberId
+      if (!isHeld) lost.push(offset)
+      else for (const one of this.#within(offset, offset + 1)) claimed.add(one)
     }
-    this.#onFailure(rangeOf(span), cause, false)
-    if (dueMsAfter === null) return false
-    const { first, end, attempts } = span
-    for (let offset = first; offset < end; offset++)
-      this.waiting.add({ offset, dueMs: dueMsAfter(attempts, offset), attempts })
+    for (const span of this.#spans) {
+      if (claimed.has(span)) {
+        hasChanged ||= span.owner === null || span.lock === 'plain'
+        if (span.owner === null) span.crashes--
+        lock(span, memberId, 'lease', deadlineMs)
+      } else if (span.owner === memberId) {
+        hasChanged = true
+        span.owner = null
+      }
+    }
+    return { lost, hasChanged }
+  }
+
+  /** Undoes an acquisition whose records have not reached their member. */
+  takeBack(memberId: string, ranges: readonly InclusiveRange[]): void {
+    for (const { firstOffset, lastOffset } of ranges)
+      for (const span of this.#within(firstOffset, lastOffset + 1))
+        if (span.owner === memberId) span.owner = null
+  }
+
+  /** A member has closed its session. It has not crashed, so its leases do not count as deliveries. */
+  close(memberId: string, policy: RetryPolicy): Released {
+    const tally = this.#endPlainLocks(memberId, policy)
+    for (const span of this.#leasesOf(memberId)) {
+      unlock(span)
+      tally.released += span.end - span.first
+    }
+    return tally
+  }
+
+  /** A member has lost its connection. It has until `graceEndMs` to claim its leases on a new one. */
+  disconnect(memberId: string, graceEndMs: number, policy: RetryPolicy): Released {
+    for (const span of this.#leasesOf(memberId)) span.deadlineMs = Math.min(span.deadlineMs, graceEndMs)
+    return this.#endPlainLocks(memberId, policy)
+  }
+
+  /** Ends the deliveries whose locks have expired. */
+  expire(nowMs: number, policy: RetryPolicy): Released {
+    const tally = { released: 0, archived: 0 }
+    this.#remove((span) => {
+      if (span.owner === null || span.deadlineMs > nowMs) return false
+      return span.lock === 'plain'
+        ? this.#endAttempt(span, 'expiry', policy, tally)
+        : this.#crash(span, policy, tally)
+    })
+    return tally
+  }
+
+  #leasesOf(memberId: string): Span[] {
+    return this.#spans.filter((span) => span.owner === memberId && span.lock === 'lease')
+  }
+
+  #endPlainLocks(memberId: string, policy: RetryPolicy): Released {
+    const tally = { released: 0, archived: 0 }
+    this.#remove(
+      (span) =>
+        span.owner === memberId &&
+        span.lock === 'plain' &&
+        this.#endAttempt(span, 'disconnect', policy, tally),
+    )
+    return tally
+  }
+
+  /** This and the next three methods return whether the span has to be removed, because it is not available at once. */
+  #release(span: Span, outcome: Outcome | undefined, policy: RetryPolicy, tally: Released): boolean {
+    if (outcome?.kind === 'postponed') return this.#postpone(span, outcome, policy, tally)
+    if (outcome?.kind !== 'unstarted') return this.#endAttempt(span, 'release', policy, tally, outcome)
+    unlock(span)
+    return false
+  }
+
+  #postpone(span: Span, outcome: Outcome, policy: RetryPolicy, tally: Released): boolean {
+    const dueMs = Math.max(outcome.dueMs, Math.ceil(policy.nowMs + outcome.delayMs))
+    if (dueMs > Math.max(Math.ceil(policy.nowMs), policy.latestMsOf(span.first))) {
+      // As a failure it ends with a dead letter, whereas retention would delete it while it waits.
+      const reason = reasonOf("the record was postponed beyond its topic's retention")
+      return this.#endAttempt(span, 'release', policy, tally, { reason, delayMs: dueMs - policy.nowMs })
+    }
+    this.#wait(span, () => dueMs)
     return true
   }
 
+  #endAttempt(
+    span: Span,
+    cause: FailureCause,
+    policy: RetryPolicy,
+    tally: Released,
+    { reason, delayMs }: Pick<Outcome, 'reason' | 'delayMs'> = { reason: null, delayMs: 0 },
+  ): boolean {
+    const { deliveryCountLimit, backoffMsAfter, nowMs } = policy
+    unlock(span)
+    span.attempts++
+    const isArchived = span.attempts >= deliveryCountLimit
+    tally[isArchived ? 'archived' : 'released'] += span.end - span.first
+    if (isArchived) {
+      this.#fail(span, cause, policy, reason)
+      return true
+    }
+    this.#report(span, cause, false, reason)
+    if (backoffMsAfter === null && delayMs === 0) return false
+    this.#wait(span, (offset) =>
+      Math.ceil(
+        Math.min(nowMs + delayMs + (backoffMsAfter?.(span.attempts) ?? 0), policy.latestMsOf(offset)),
+      ),
+    )
+    return true
+  }
+
+  /** No backoff follows a crash, because most records in one are healthy. */
+  #crash(span: Span, policy: RetryPolicy, tally: Released): boolean {
+    span.lapsedOwner = span.owner
+    span.owner = null
+    span.crashes++
+    const isArchived = span.crashes >= policy.deliveryCountLimit + spareCrashes
+    tally[isArchived ? 'archived' : 'released'] += span.end - span.first
+    if (isArchived)
+      this.#fail(
+        span,
+        'crash',
+        policy,
+        reasonOf(`${span.crashes} workers have crashed while they held the record`),
+      )
+    else this.#report(span, 'crash', false, null)
+    return isArchived
+  }
+
+  #wait({ first, end, attempts, crashes }: Span, dueMsOf: (offset: number) => number): void {
+    for (let offset = first; offset < end; offset++)
+      this.waiting.add({ offset, dueMs: dueMsOf(offset), attempts, crashes })
+  }
+
   /** Ends the last delivery of a span, which the caller removes. */
-  #fail(span: Span, cause: FailureCause, { hasDeadLetters }: RetryPolicy): void {
-    const range = rangeOf(span)
-    if (hasDeadLetters) this.#archiving.push({ ...range, isRejected: cause === 'reject' })
-    else this.#discarded += span.end - span.first
-    this.#onFailure(range, cause, true)
+  #fail(
+    span: Span,
+    cause: FailureCause,
+    { hasDeadLetters }: RetryPolicy,
+    reason: FailureReason | null,
+    copyTopic: string | null = null,
+  ): void {
+    this.#failed.add({ ...rangeOf(span), isRejected: cause === 'reject', reason }, hasDeadLetters, copyTopic)
+    this.#report(span, cause, true, reason)
+  }
+
+  #report(span: Span, cause: FailureCause, isDiscarded: boolean, reason: FailureReason | null): void {
+    this.#onFailure({
+      ...rangeOf(span),
+      attempts: span.attempts,
+      cause,
+      isDiscarded,
+      reason: reason?.message ?? null,
+    })
   }
 
   #checkOwner(memberId: string, { firstOffset, lastOffset }: Acknowledgement, startOffset: number): void {
@@ -410,6 +610,30 @@ export class SharePartition {
   }
 }
 
-function rangeOf({ first, end, attempts, owner }: Span): DeliveryRange {
-  return { firstOffset: first, lastOffset: end - 1, deliveryCount: owner === null ? attempts : attempts + 1 }
+function rangeOf({ first, end, attempts, crashes, owner }: Span): DeliveryRange {
+  return {
+    firstOffset: first,
+    lastOffset: end - 1,
+    deliveryCount: attempts + crashes + (owner === null ? 0 : 1),
+  }
+}
+
+function lock(span: Span, memberId: string, kind: LockKind, deadlineMs: number): Span {
+  span.owner = memberId
+  span.lock = kind
+  span.deadlineMs = deadlineMs
+  span.lapsedOwner = null
+  return span
+}
+
+/** Ends a delivery that was no crash. */
+function unlock(span: Span): void {
+  span.owner = null
+  span.isAlone = false
+}
+
+function renew(span: Span, deadlineMs: number, outcome: Outcome | undefined): void {
+  if (span.lock === 'inherited') span.lock = 'lease'
+  if (outcome === undefined) span.deadlineMs = deadlineMs
+  else span.isAlone = outcome.kind === 'startingAlone'
 }

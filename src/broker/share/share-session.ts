@@ -50,6 +50,8 @@ export class ShareSession implements SessionKey {
   /** The session epoch that the next request must carry. */
   epoch = 1
   isClosed = false
+  /** Whether the member has asked for leases, and the cluster's feature level allows them. */
+  hasLeases = false
 
   constructor({ groupId, memberId }: SessionKey, connection: string) {
     this.groupId = groupId

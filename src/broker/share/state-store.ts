@@ -12,9 +12,12 @@ import type {
 } from '../../machines/share-state/commands.ts'
 import {
   emptyQueueState,
+  isEmptyLeaseState,
   noLeaderEpoch,
+  noLeases,
   noWaitingChanges,
   type QueueState,
+  type SharePartitionId,
 } from '../../machines/share-state/state.ts'
 import { WaitingRecords } from '../../machines/share-state/waiting-records.ts'
 import { shareCalls } from '../../protocol/peer/share-calls.ts'
@@ -42,6 +45,9 @@ export interface WriteResult {
   readonly waitingMax: number
 }
 
+const levelUnknown = (): Refused =>
+  new Refused('UNSUPPORTED_VERSION', "the leader does not know the cluster's feature level yet")
+
 export class StateStore {
   readonly #limit: WaitingLimit
   readonly #options: StateStoreOptions
@@ -52,20 +58,26 @@ export class StateStore {
     const { calls, coordinators, partitions } = options
     const open = (request: OpenShareState) =>
       coordinators.forGroup(request.groupId).execute({ type: 'openShareState', ...request })
-    const write = (request: WriteShareState) =>
-      coordinators.forGroup(request.groupId).execute({ type: 'writeShareState', ...request })
-    calls.serve(shareCalls.openQueue, open)
-    calls.serve(shareCalls.writeQueue, async (request) => {
-      await write(request)
+    const write = async (request: WriteShareState): Promise<WriteResult> => {
+      await coordinators.forGroup(request.groupId).execute({ type: 'writeShareState', ...request })
       return { waitingMax: limit.partitionMaxAfter(request.waiting) }
+    }
+    calls.serve(shareCalls.openLeases, open)
+    calls.serve(shareCalls.writeLeases, write)
+    calls.serve(shareCalls.openQueue, async (request) => {
+      const opened = await open(request)
+      if (isEmptyLeaseState(opened.leases)) return opened
+      throw levelUnknown()
     })
+    calls.serve(shareCalls.writeQueue, (request) => write({ ...request, leases: noLeases }))
     calls.serve(shareCalls.readWaiting, (request) =>
       coordinators.forGroup(request.groupId).execute({ type: 'readWaitingRecords', ...request }),
     )
     calls.serve(shareCalls.openState, async (request) => {
       const opened = await open(request)
-      if (opened.waitingCount + opened.archiving.length + opened.discarded === 0) return opened
-      throw new Refused('UNSUPPORTED_VERSION', "the leader does not know the cluster's feature level yet")
+      const { waitingCount, archiving, discarded, leases } = opened
+      if (waitingCount + archiving.length + discarded === 0 && isEmptyLeaseState(leases)) return opened
+      throw levelUnknown()
     })
     calls.serve(shareCalls.writeState, async (request) => {
       await write({ ...request, ...emptyQueueState, baseVersion: 0, waiting: noWaitingChanges })
@@ -84,7 +96,9 @@ export class StateStore {
     const coordinator = this.#coordinatorOf(request)
     if (!isEnabled(image, 'jobQueues'))
       return { ...(await calls.callLeader(coordinator, shareCalls.openState, request)), ...emptyQueueState }
-    const opened = await calls.callLeader(coordinator, shareCalls.openQueue, request)
+    const opened = isEnabled(image, 'leases')
+      ? await calls.callLeader(coordinator, shareCalls.openLeases, request)
+      : { ...(await calls.callLeader(coordinator, shareCalls.openQueue, request)), leases: noLeases }
     let waiting = WaitingRecords.none
     while (waiting.size < opened.waitingCount) {
       const read = { ...request, stateEpoch: opened.stateEpoch, fromOffset: waiting.endOffset }
@@ -104,7 +118,9 @@ export class StateStore {
     const { calls, image } = this.#options
     const coordinator = this.#coordinatorOf(request)
     if (isEnabled(image, 'jobQueues')) {
-      const { waitingMax } = await calls.callLeader(coordinator, shareCalls.writeQueue, request)
+      const { waitingMax } = isEnabled(image, 'leases')
+        ? await calls.callLeader(coordinator, shareCalls.writeLeases, request)
+        : await calls.callLeader(coordinator, shareCalls.writeQueue, request)
       return { waitingMax: Math.min(waitingMax, this.#limit.partitionMaxAfter(request.waiting)) }
     }
     // A leader can read a delayed record before it learns of the level at which its predecessor accepted it.
@@ -118,6 +134,18 @@ export class StateStore {
     const { calls, image } = this.#options
     if (!isEnabled(image, 'startPositions')) return null
     return (await calls.callLeader(this.#coordinatorOf(id), startCalls.position, id)).starts[0] ?? null
+  }
+
+  /**
+   * Resolves if the state still has this owner, and stores nothing.
+   * @throws Refused as `write`
+   */
+  checkOwnership(
+    owner: SharePartitionId & Pick<WriteShareState, 'stateEpoch' | 'baseVersion'>,
+  ): Promise<WriteResult> {
+    // The coordinator checks the owner of a write before it ignores an outdated version, which 0 always is.
+    const nothing = { ...emptyQueueState, endOffset: 0, unfinished: [], waiting: noWaitingChanges }
+    return this.write({ ...owner, ...nothing, version: 0 })
   }
 
   /** Resolves when this broker knows every group config that was set before the call. @throws Refused */

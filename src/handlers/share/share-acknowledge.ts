@@ -20,19 +20,17 @@ export const shareAcknowledgeHandler = handler(ShareAcknowledge, shareAcknowledg
       const session = shareGroups.session(member)
       const isLast = request.shareSessionEpoch === shareSessionEpoch.close
       if (!isLast) session.advance(request.shareSessionEpoch)
-      const acknowledged = acknowledgeAll(requestedPartitions(request), member, request.isRenewAck, context)
-      if (isLast) shareGroups.closeSession(session, 'now')
+      const confirm = acknowledgeAll(requestedPartitions(request), member, request.isRenewAck, context)
+      if (isLast) shareGroups.closeSession(session, 'closed')
       const hints = new LeaderHints(context)
-      const responses = [...groupBy(await acknowledged, ({ topicId }) => topicId)].map(
-        ([topicId, results]) => ({
-          topicId,
-          partitions: results.map((result) => ({
-            partitionIndex: result.index,
-            ...result.error,
-            currentLeader: leaderHint(hints, result, result.error.errorCode),
-          })),
-        }),
-      )
+      const responses = [...groupBy(await confirm(), ({ topicId }) => topicId)].map(([topicId, results]) => ({
+        topicId,
+        partitions: results.map((result) => ({
+          partitionIndex: result.index,
+          ...result.error,
+          currentLeader: leaderHint(hints, result, result.error.errorCode),
+        })),
+      }))
       const acquisitionLockTimeoutMs = shareGroups.configOf(member.groupId).recordLockDurationMs
       return { ...noError, acquisitionLockTimeoutMs, responses, nodeEndpoints: hints.endpoints }
     },

@@ -9,7 +9,7 @@ import type { SessionPartition, ShareSession } from '../../broker/share/share-se
 import { onGroup } from '../../protocol/acl.ts'
 import type { RequestContext } from '../handler.ts'
 import type { ShareFetchResults } from './share-fetch-results.ts'
-import { ledPartition } from './share-request.ts'
+import { type AcknowledgeResult, ledPartition } from './share-request.ts'
 
 export interface ShareFetchLimits {
   readonly minBytes: number
@@ -55,23 +55,24 @@ export class ShareFetchPlan {
 
   /**
    * Resolves with false when the client has disconnected.
-   * @param written the deliveries whose state the request has just written
+   * @param confirm commits the request's acknowledgements
    */
-  async run(written: ReadonlySet<Delivery>): Promise<boolean> {
+  async run(confirm: () => Promise<readonly AcknowledgeResult[]>): Promise<boolean> {
     const { broker, permissions } = this.#context
     const { maxRecords, deadlineMs } = this.#limits
-    let proven = written
+    const confirmed = this.#session.hasLeases ? [] : await confirm()
+    let proven = new Set(confirmed.flatMap(({ written }) => written ?? []))
     let isOver = false
+    const waitMs = () => Math.max(0, Math.ceil(deadlineMs - broker.world.clock.monotonic()))
     try {
       for (;;) {
         this.#findSources()
-        const waitMs = Math.ceil(deadlineMs - broker.world.clock.monotonic())
         if (this.#sources.length === 0 || maxRecords <= 0) return true
-        isOver ||= waitMs <= 0 || this.#isUrgent
+        isOver ||= waitMs() <= 0 || this.#isUrgent
         const acquired = isOver || this.#hasMinBytes() ? await this.#acquire() : []
-        if (acquired.length > 0) await Promise.all(acquired.map((one) => this.#deliver(one, proven)))
+        await Promise.all([confirm(), ...acquired.map((one) => this.#deliver(one, proven))])
         if (acquired.length > 0 || isOver || this.#isUrgent) return true
-        const woken = await this.#wait(waitMs)
+        const woken = await this.#wait(waitMs())
         if (woken === 'abandoned') return false
         // Check the permission again, since it may have been revoked during a long wait. The next request gets the
         // error.
@@ -169,6 +170,7 @@ export class ShareFetchPlan {
     const { recordLockDurationMs, maxRecordLocks, deliveryCountLimit } = partition.config
     const acquisition = new Acquisition({
       memberId: this.#session.memberId,
+      isLease: this.#session.hasLeases,
       deadlineMs: broker.world.clock.monotonic() + recordLockDurationMs,
       maxRecords: left.records,
       isRecordLimit: this.#limits.isRecordLimit,
@@ -183,10 +185,15 @@ export class ShareFetchPlan {
         reserve,
       })
       transfer(records)
+      // The end of the session or of the delivery has not covered what was acquired during the read.
+      if (this.#session.isClosed || partition.isClosed) {
+        partition.takeBack(this.#session.memberId, acquisition.ranges)
+        return null
+      }
       // A last delivery ends the fetch, so that one crash cannot also end those of other partitions.
-      const isLastDelivery = acquisition.ranges.some(
-        ({ deliveryCount }) => deliveryCount >= deliveryCountLimit,
-      )
+      const isLastDelivery =
+        !this.#session.hasLeases &&
+        acquisition.ranges.some(({ deliveryCount }) => deliveryCount >= deliveryCountLimit)
       left.records = isLastDelivery ? 0 : left.records - acquisition.count
       left.bytes -= bytes
       return acquisition.count === 0 ? null : { ...source, acquisition, records }
@@ -206,17 +213,20 @@ export class ShareFetchPlan {
     { entry, partition, acquisition, records }: Acquired,
     proven: ReadonlySet<Delivery>,
   ): Promise<void> {
+    const { isLease, memberId } = acquisition.options
     try {
-      if (!proven.has(partition)) await partition.partition.replica.confirmLeadership()
+      if (isLease) await partition.storeLeases()
+      else if (!proven.has(partition)) await partition.partition.replica.confirmLeadership()
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       this.#results.failed(entry, error)
-      // Discard the delivery state in memory, so that this failed attempt does not count as a delivery.
-      partition.close()
+      // Either way, this failed attempt does not count as a delivery.
+      if (!isLease) partition.close()
+      else if (!this.#session.isClosed) partition.takeBack(memberId, acquisition.ranges)
+      return
     }
-    if (partition.isClosed) return
-    // Release the records if the session closed during the read: closing released only those acquired before.
-    if (this.#session.isClosed) partition.release(this.#session.memberId, 'now')
-    else this.#results.acquired(entry, records, acquisition.ranges)
+    // A lease is valid under the next leader too.
+    if ((isLease || !partition.isClosed) && !this.#session.isClosed)
+      this.#results.acquired(entry, records, acquisition.ranges)
   }
 }

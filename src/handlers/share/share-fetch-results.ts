@@ -14,6 +14,7 @@ interface Row extends PartitionId {
   acknowledgeError: ErrorFields
   records: readonly Buffer[]
   acquiredRecords: readonly DeliveryRange[]
+  lost: readonly number[]
 }
 
 export class ShareFetchResults {
@@ -29,6 +30,10 @@ export class ShareFetchResults {
 
   acquired(id: PartitionId, records: readonly Buffer[], acquiredRecords: readonly DeliveryRange[]): void {
     Object.assign(this.#row(id), { records, acquiredRecords, fetchError: noError })
+  }
+
+  claimed(id: PartitionId, lost: readonly number[]): void {
+    this.#row(id).lost = lost
   }
 
   failed(id: PartitionId, refused: Refused): void {
@@ -48,6 +53,7 @@ export class ShareFetchResults {
           currentLeader: leaderHint(hints, row, row.fetchError.errorCode, row.acknowledgeError.errorCode),
           records: row.records,
           acquiredRecords: row.acquiredRecords,
+          lost: row.lost,
         })),
       }),
     )
@@ -65,6 +71,7 @@ export class ShareFetchResults {
         acknowledgeError: noError,
         records: [],
         acquiredRecords: [],
+        lost: [],
       }
       this.#rows.set(key, row)
     }

@@ -1,10 +1,12 @@
 /**
- * ShareFetch: acknowledges, then acquires. The request acquires only after its acknowledgements are durable, so it
- * holds no new locks while it waits for the disk, and other members can use the locks that it has released.
+ * ShareFetch: acknowledges, claims leases, then acquires. With plain locks it acquires only after its acknowledgements
+ * are durable, so it holds no new locks while it waits for the disk. New leases share the write of the acknowledgements.
  */
 import { Refused } from '../../base/errors.ts'
 import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
-import type { ShareSession } from '../../broker/share/share-session.ts'
+import { isQueueOf } from '../../broker/partitions/queue-limit.ts'
+import { partitionKey, type ShareSession } from '../../broker/share/share-session.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import { shareSessionEpoch } from '../../protocol/apis/share-acknowledge.ts'
 import { ShareFetch, shareAcquireMode } from '../../protocol/apis/share-fetch.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
@@ -13,7 +15,13 @@ import { catchRefused, noError } from '../request-parts.ts'
 import { shareFetchAccess } from './access.ts'
 import { ShareFetchPlan } from './share-fetch-plan.ts'
 import { ShareFetchResults } from './share-fetch-results.ts'
-import { acknowledgeAll, requestedPartitions, sessionKeyOf } from './share-request.ts'
+import {
+  acknowledgeAll,
+  ledPartition,
+  type RequestedPartition,
+  requestedPartitions,
+  sessionKeyOf,
+} from './share-request.ts'
 
 type Request = RequestOf<typeof ShareFetch>
 type Response = ResponseInput<typeof ShareFetch> | NoResponse
@@ -31,7 +39,8 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
   const member = sessionKeyOf(request, context)
   const requested = requestedPartitions(request)
   const acknowledging = requested.filter(({ batches }) => batches.length > 0)
-  checkRequest(request, acknowledging.length > 0)
+  const claiming = requested.filter(({ claimed }) => claimed !== null)
+  checkRequest(request, acknowledging.length > 0, claiming.length > 0)
   const { shareSessionEpoch: epoch } = request
   let session: ShareSession
   try {
@@ -52,11 +61,12 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
   }
   const isLast = epoch === shareSessionEpoch.close
   if (!isLast) updateSession(session, request, requested, context)
-  const acknowledged = acknowledgeAll(acknowledging, member, request.isRenewAck, context)
-  if (isLast) shareGroups.closeSession(session, 'now')
+  const confirm = acknowledgeAll(acknowledging, member, request.isRenewAck, context)
+  if (isLast) shareGroups.closeSession(session, 'closed')
   const results = new ShareFetchResults(isLast ? acknowledging : requested)
-  const acknowledgements = await acknowledged
-  for (const result of acknowledgements) results.acknowledged(result, result.error)
+  if (!isLast && claiming.length > 0)
+    await Promise.all(claiming.map((one) => claimLeases(one, session, results, context)))
+  let isConnected = true
   const quotaBytes = isLast || request.maxBytes <= 0 ? null : context.quota.admitFetch()
   if (quotaBytes !== null) {
     const plan = new ShareFetchPlan(context, session, results, {
@@ -65,15 +75,45 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
       isRecordLimit: request.shareAcquireMode === shareAcquireMode.recordLimit,
       deadlineMs,
     })
-    const isConnected = await plan.run(new Set(acknowledgements.flatMap(({ written }) => written ?? [])))
-    if (!isConnected) return noResponse
+    isConnected = await plan.run(confirm)
   }
-  const acquisitionLockTimeoutMs = shareGroups.configOf(member.groupId).recordLockDurationMs
-  return { ...noError, acquisitionLockTimeoutMs, ...results.response(context) }
+  for (const result of await confirm()) results.acknowledged(result, result.error)
+  if (!isConnected) return noResponse
+  const { recordLockDurationMs, deliveryCountLimit, backoff } = shareGroups.configOf(member.groupId)
+  const namesake = context.broker.image.topics.byName(member.groupId)
+  const isQueue = namesake !== undefined && isQueueOf(namesake, member.groupId)
+  return {
+    ...noError,
+    acquisitionLockTimeoutMs: recordLockDurationMs,
+    leaseTerms: session.hasLeases
+      ? { deliveryLimit: deliveryCountLimit, hasBackoff: backoff !== null, isQueue }
+      : null,
+    ...results.response(context),
+  }
+}
+
+async function claimLeases(
+  requested: RequestedPartition,
+  session: ShareSession,
+  results: ShareFetchResults,
+  context: RequestContext,
+): Promise<void> {
+  try {
+    const partition = ledPartition(requested, context)
+    const entry = session.partitions.get(partitionKey(requested))
+    if (entry === undefined)
+      throw new Refused('INVALID_REQUEST', 'the request claims a partition that it forgets')
+    const delivery =
+      entry.delivery ?? entry.attach(context.broker.shareGroups.open(session.groupId, partition))
+    results.claimed(requested, await delivery.claimLeases(session, requested.claimed ?? []))
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error
+    results.failed(requested, error)
+  }
 }
 
 /** @throws Refused INVALID_REQUEST */
-function checkRequest(request: Request, hasAcknowledgements: boolean): void {
+function checkRequest(request: Request, hasAcknowledgements: boolean, hasClaims: boolean): void {
   const { maxBytes, minBytes, maxRecords, maxWaitMs, shareAcquireMode: mode } = request
   if (request.isRenewAck && [maxBytes, minBytes, maxRecords, maxWaitMs].some((value) => value !== 0))
     throw new Refused(
@@ -82,6 +122,11 @@ function checkRequest(request: Request, hasAcknowledgements: boolean): void {
     )
   if (request.shareSessionEpoch === shareSessionEpoch.open && hasAcknowledgements)
     throw new Refused('INVALID_REQUEST', 'the request that opens a share session cannot acknowledge records')
+  if (hasClaims && (hasAcknowledgements || maxRecords > 0 || !request.wantsLeases))
+    throw new Refused(
+      'INVALID_REQUEST',
+      'a claim must ask for leases, and can neither acknowledge nor acquire records',
+    )
   if (mode !== shareAcquireMode.batchOptimized && mode !== shareAcquireMode.recordLimit)
     throw new Refused('INVALID_REQUEST', `there is no share acquire mode ${mode}`)
 }
@@ -94,6 +139,7 @@ function updateSession(
   { broker }: RequestContext,
 ): void {
   if (request.shareSessionEpoch !== shareSessionEpoch.open) session.advance(request.shareSessionEpoch)
+  session.hasLeases = request.wantsLeases && isEnabled(broker.image, 'leases')
   const { size } = session.partitions
   for (const id of added) session.add(id)
   for (const { topicId, partitions } of request.forgottenTopicsData) {

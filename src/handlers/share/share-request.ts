@@ -20,6 +20,8 @@ type ShareRequest = RequestOf<typeof ShareAcknowledge>
 
 export interface RequestedPartition extends PartitionId {
   readonly batches: readonly AcknowledgementBatch[]
+  /** The offsets whose leases the member claims; null without a claim. */
+  readonly claimed: readonly number[] | null
 }
 
 export interface AcknowledgeResult extends PartitionId {
@@ -47,11 +49,11 @@ export function sessionKeyOf({ groupId, memberId }: ShareRequest, context: Reque
 
 /** Each partition once, with all acknowledgements that the request has for it. */
 export function requestedPartitions({ topics }: ShareRequest): RequestedPartition[] {
-  const byKey = new Map<string, PartitionId & { batches: AcknowledgementBatch[] }>()
+  const byKey = new Map<string, RequestedPartition & { batches: AcknowledgementBatch[] }>()
   for (const { topicId, partitions } of topics) {
-    for (const { partitionIndex: index, acknowledgementBatches } of partitions) {
+    for (const { partitionIndex: index, acknowledgementBatches, claimed } of partitions) {
       const key = partitionKey({ topicId, index })
-      const requested = byKey.get(key) ?? { topicId, index, batches: [] }
+      const requested = byKey.get(key) ?? { topicId, index, batches: [], claimed }
       for (const batch of acknowledgementBatches) requested.batches.push(batch)
       byKey.set(key, requested)
     }
@@ -82,29 +84,51 @@ export function ledPartition(
   return partition
 }
 
-/** Applies the acknowledgements before the first await, and resolves when they are durable or have failed. */
+/**
+ * Applies the acknowledgements, and returns a function that resolves when they are durable or have failed. The caller
+ * has to call it. What it changes before that shares their write.
+ */
 export function acknowledgeAll(
   requested: readonly RequestedPartition[],
   { groupId, memberId }: SessionKey,
   isRenewAck: boolean,
   context: RequestContext,
-): Promise<AcknowledgeResult[]> {
-  return Promise.all(
-    requested.map(async ({ batches, ...id }): Promise<AcknowledgeResult> => {
-      try {
-        const partition = ledPartition(id, context)
-        const acknowledgements = parseAcknowledgements(batches, isRenewAck)
-        if (acknowledgements.length === 0) return { ...id, error: noError, written: null }
-        const delivery = context.broker.shareGroups.find(groupId, partition)
-        if (delivery === undefined) throw noLocks()
-        const isWritten = await delivery.acknowledge(memberId, acknowledgements)
-        return { ...id, error: noError, written: isWritten ? delivery : null }
-      } catch (error) {
-        if (!(error instanceof Refused)) throw error
-        return { ...id, error: errorFields(error), written: null }
+): () => Promise<AcknowledgeResult[]> {
+  const applied = requested.map(({ topicId, index, batches }): AcknowledgeResult => {
+    const id = { topicId, index }
+    try {
+      const partition = ledPartition(id, context)
+      const acknowledgements = parseAcknowledgements(batches, isRenewAck)
+      if (acknowledgements.length === 0) return { ...id, error: noError, written: null }
+      const delivery = context.broker.shareGroups.find(groupId, partition)
+      if (delivery === undefined) throw noLocks()
+      return {
+        ...id,
+        error: noError,
+        written: delivery.acknowledge(memberId, acknowledgements) ? delivery : null,
       }
-    }),
-  )
+    } catch (error) {
+      return failed(id, error)
+    }
+  })
+  const commit = async (result: AcknowledgeResult): Promise<AcknowledgeResult> => {
+    try {
+      await result.written?.commit()
+      return result
+    } catch (error) {
+      return failed(result, error)
+    }
+  }
+  let committed: Promise<AcknowledgeResult[]> | undefined
+  return () => {
+    committed ??= Promise.all(applied.map(commit))
+    return committed
+  }
+}
+
+function failed({ topicId, index }: PartitionId, error: unknown): AcknowledgeResult {
+  if (!(error instanceof Refused)) throw error
+  return { topicId, index, error: errorFields(error), written: null }
 }
 
 /** The value of `currentLeader` for a partition with these errors. */

@@ -7,6 +7,7 @@
  * @source KIP-584
  */
 import { Refused } from '../../base/errors.ts'
+import { leasesLevel } from '../../protocol/leases.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import type { ClusterState } from './state.ts'
@@ -68,6 +69,8 @@ export const featureLevels = {
   epochFloors: 6,
   /** A history in the object store can be discarded. A cluster that begins at this level delays deletions there. */
   discardedHistories: 6,
+  /** The stored state of share groups has leases, crash counts, and the reasons of failures. */
+  leases: leasesLevel,
 } as const
 
 export type Feature = keyof typeof featureLevels

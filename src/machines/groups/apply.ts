@@ -42,6 +42,7 @@ export function applyGroupChange(state: GroupsState, change: GroupChange): void 
     case 'shareStateSet':
     case 'shareProgressed':
     case 'shareFailuresSet':
+    case 'shareLeasesSet':
     case 'shareWaitingChanged':
     case 'shareTopicsDeleted':
     case 'shareEpochReached':

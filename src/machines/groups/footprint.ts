@@ -1,6 +1,7 @@
 /** The heap that groups take. Offsets are the bulk, so they are counted by constants and not by `heapBytesOf`. */
 import { heapBytesOf, textBytes } from '../../base/heap-bytes.ts'
 import type { Footprint, Growth } from '../footprint.ts'
+import type { StoredProgress } from '../share-state/state.ts'
 import type { GroupChange } from './changes.ts'
 import type { CommitOffsetsCommand, GroupCommand } from './commands.ts'
 import type { GroupRecord, GroupsState } from './state.ts'
@@ -48,7 +49,7 @@ export const groupsFootprint: Footprint<GroupsState, GroupCommand, GroupChange> 
       case 'alterShareOffsets':
         return shareGrowth(state, command.groupId, command.offsets)
       case 'writeShareState':
-        return required(rangeBytes * (command.unfinished.length + command.archiving.length))
+        return required(progressBytes(command))
       default:
         return null
     }
@@ -71,11 +72,19 @@ function measureOffsets({ groups, producers, delivery }: Readonly<GroupsState>):
   for (const [groupId, record] of groups) bytes += groupBytes + textBytes(groupId) + recordBytes(record)
   for (const topics of delivery.groups.values()) {
     for (const partitions of topics.values()) {
-      for (const { unfinished, archiving } of partitions.values())
-        bytes += sharePartitionBytes + rangeBytes * (unfinished.length + archiving.length)
+      for (const stored of partitions.values()) bytes += sharePartitionBytes + progressBytes(stored)
     }
   }
   return bytes
+}
+
+function progressBytes({
+  unfinished,
+  archiving,
+  leases,
+}: Pick<StoredProgress, 'unfinished' | 'archiving' | 'leases'>): number {
+  const reasonBytes = leases.reasons.length === 0 ? 0 : heapBytesOf(leases.reasons)
+  return rangeBytes * (unfinished.length + archiving.length + 2 * leases.ranges.length) + reasonBytes
 }
 
 function recordBytes({ offsets, pending, modern }: GroupRecord): number {

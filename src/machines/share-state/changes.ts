@@ -1,8 +1,9 @@
 /** The replicated changes of the delivery state, their layouts, and how they apply. */
 import { assert } from '../../base/assert.ts'
-import { array, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
+import { array, int32, int64, layout, string, struct, uuid } from '../../protocol/notation.ts'
 import {
   failuresShape,
+  leaseStateShape,
   progressShape,
   sharePartitionShape,
   waitingChangesShape,
@@ -10,6 +11,8 @@ import {
 import {
   emptyQueueState,
   type Failures,
+  isEmptyLeaseState,
+  type LeaseState,
   listProgress,
   noStateEpoch,
   noWaitingChanges,
@@ -29,6 +32,7 @@ export type ShareChange =
   | ({ readonly type: 'shareStateSet' } & SharePartitionId & Omit<StoredProgress, keyof QueueState>)
   | ({ readonly type: 'shareProgressed'; readonly version: number } & SharePartitionId & ShareProgress)
   | ({ readonly type: 'shareFailuresSet' } & SharePartitionId & Failures)
+  | ({ readonly type: 'shareLeasesSet'; readonly leases: LeaseState } & SharePartitionId)
   | ({ readonly type: 'shareWaitingChanged' } & SharePartitionId & WaitingChanges)
   | { readonly type: 'shareTopicsDeleted'; readonly groupId: string; readonly topicIds: readonly string[] }
   /** Preserves `lastStateEpoch` in an image, since the state that had that epoch may have been deleted. */
@@ -40,6 +44,7 @@ const same = <T>(fields: T): T => fields
 const progressedShape = { ...sharePartitionShape, ...progressShape, version: int64 } as const
 const storedShape = { ...progressedShape, topic: string, stateEpoch: int64, leaderEpoch: int32 } as const
 const failuresSetShape = { ...sharePartitionShape, ...failuresShape } as const
+const leasesSetShape = { ...sharePartitionShape, leases: struct(leaseStateShape) } as const
 const waitingChangedShape = { ...sharePartitionShape, ...waitingChangesShape } as const
 
 /** Entries for the codec of the groups machine. */
@@ -49,6 +54,7 @@ export const shareChangeKinds = {
   shareEpochReached: { kind: 43, layout: layout({ stateEpoch: int64 }, v0), toWire: same, fromWire: same },
   shareFailuresSet: { kind: 44, layout: layout(failuresSetShape, v0), toWire: same, fromWire: same },
   shareWaitingChanged: { kind: 45, layout: layout(waitingChangedShape, v0), toWire: same, fromWire: same },
+  shareLeasesSet: { kind: 49, layout: layout(leasesSetShape, v0), toWire: same, fromWire: same },
   shareTopicsDeleted: {
     kind: 42,
     layout: layout({ groupId: string, topicIds: array(uuid) }, v0),
@@ -73,6 +79,7 @@ export function applyShareChange(state: ShareState, change: ShareChange): void {
       return
     case 'shareProgressed':
     case 'shareFailuresSet':
+    case 'shareLeasesSet':
       put(state, change, { ...existing(state, change), ...change })
       return
     case 'shareWaitingChanged': {
@@ -125,6 +132,7 @@ function put(
     waiting,
     archiving,
     discarded,
+    leases: stored.leases,
   })
   groups.set(groupId, group.set(topicId, partitions))
 }
@@ -140,11 +148,12 @@ export function changesToRebuildShareState({ groups, lastStateEpoch }: Readonly<
 }
 
 function changesToRebuildPartition(stored: SharePartitionId & StoredProgress): ShareChange[] {
-  const { waiting, archiving, discarded, ...progress } = stored
+  const { waiting, archiving, discarded, leases, ...progress } = stored
   const id = { groupId: stored.groupId, topicId: stored.topicId, index: stored.index }
   const changes: ShareChange[] = [{ type: 'shareStateSet', ...progress }]
   if (archiving.length + discarded > 0)
     changes.push({ type: 'shareFailuresSet', ...id, archiving, discarded })
+  if (!isEmptyLeaseState(leases)) changes.push({ type: 'shareLeasesSet', ...id, leases })
   for (const added of waiting.chunks())
     changes.push({ type: 'shareWaitingChanged', ...id, ...noWaitingChanges, added })
   return changes

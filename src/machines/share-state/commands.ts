@@ -4,8 +4,11 @@ import type { ShareChange } from './changes.ts'
 import {
   emptyQueueState,
   type Failures,
+  isEmptyLeaseState,
+  type LeaseState,
   listProgress,
   noLeaderEpoch,
+  noLeases,
   noStateEpoch,
   type SharePartitionId,
   type ShareProgress,
@@ -35,6 +38,7 @@ export interface OpenedShareState extends ShareProgress, Failures {
   readonly version: number
   /** The owner loads the records themselves with `readWaitingRecords`. */
   readonly waitingCount: number
+  readonly leases: LeaseState
 }
 
 interface Owner extends SharePartitionId {
@@ -50,6 +54,7 @@ export interface WriteShareState extends Owner, ShareProgress, Failures {
   /** The version of the last write that the owner saw committed, on which `waiting` builds. */
   readonly baseVersion: number
   readonly waiting: WaitingChanges
+  readonly leases: LeaseState
 }
 
 export interface StartOffset {
@@ -121,10 +126,10 @@ function open(state: Readonly<ShareState>, command: OpenShareState): Outcome {
   const stored = storedProgress(state, command)
   const current = stored ?? { stateEpoch: noStateEpoch, leaderEpoch: noLeaderEpoch, version: 0, endOffset: 0 }
   if (current.stateEpoch !== command.replaces) {
-    const withheld = { unfinished: [], archiving: [], discarded: 0, waitingCount: 0 }
+    const withheld = { unfinished: [], archiving: [], discarded: 0, waitingCount: 0, leases: noLeases }
     return { changes: [], reply: { ...current, ...withheld, isOwned: false } }
   }
-  const { waiting, archiving, discarded, ...progress } =
+  const { waiting, archiving, discarded, leases, ...progress } =
     stored === undefined
       ? { ...emptyQueueState, endOffset: command.initialOffset, unfinished: [] }
       : truncated(stored, command.intactEnd)
@@ -136,7 +141,7 @@ function open(state: Readonly<ShareState>, command: OpenShareState): Outcome {
   }
   return {
     changes: [{ type: 'shareStateSet', groupId, topicId, index, topic, ...owned }],
-    reply: { ...owned, archiving, discarded, waitingCount: waiting.size, isOwned: true },
+    reply: { ...owned, archiving, discarded, leases, waitingCount: waiting.size, isOwned: true },
   }
 }
 
@@ -152,6 +157,8 @@ function write(state: Readonly<ShareState>, command: WriteShareState): Outcome {
   const changes: ShareChange[] = [{ type: 'shareProgressed', ...id, version, endOffset, unfinished }]
   if (archiving.length + stored.archiving.length > 0 || discarded !== stored.discarded)
     changes.push({ type: 'shareFailuresSet', ...id, archiving, discarded })
+  if (!isEmptyLeaseState(command.leases) || !isEmptyLeaseState(stored.leases))
+    changes.push({ type: 'shareLeasesSet', ...id, leases: command.leases })
   if (waiting.added.length + waiting.removed.length > 0 || waiting.startOffset > stored.waiting.firstOffset)
     changes.push({ type: 'shareWaitingChanged', ...id, ...waiting })
   return { changes, reply: null }

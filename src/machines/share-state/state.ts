@@ -4,12 +4,16 @@
  * @source KIP-932
  */
 import { sumOf } from '../../base/sum.ts'
+import type { FailureReason } from '../../protocol/leases.ts'
 import { WaitingRecords } from './waiting-records.ts'
 
 /** Offsets from `firstOffset` to `lastOffset`, inclusive. */
-export interface DeliveryRange {
+export interface InclusiveRange {
   readonly firstOffset: number
   readonly lastOffset: number
+}
+
+export interface DeliveryRange extends InclusiveRange {
   readonly deliveryCount: number
 }
 
@@ -25,7 +29,7 @@ export interface FailedRange extends DeliveryRange {
 export interface ShareProgress {
   /** The first offset that no fetch has reached. */
   readonly endOffset: number
-  /** The unfinished ranges, ascending and disjoint. Their counts include only delivery attempts that have ended. */
+  /** The unfinished ranges, ascending and disjoint. Their counts are the attempts that have failed. */
   readonly unfinished: readonly DeliveryRange[]
 }
 
@@ -36,12 +40,44 @@ export interface Failures {
   readonly discarded: number
 }
 
+/** Unfinished records that a member has leased, or that have been part of a crash. */
+export interface LeasedRange extends InclusiveRange {
+  /** null while the records are available. */
+  readonly memberId: string | null
+  /** Leases that have ended without an acknowledgement. They use no attempts. */
+  readonly crashes: number
+  /** Whether a member has announced that they run alone, and has acknowledged nothing since. */
+  readonly isAlone: boolean
+}
+
+/** The part of the state that needs the feature `leases`. */
+export interface LeaseState {
+  /** Parts of `unfinished`, ascending and disjoint. */
+  readonly ranges: readonly LeasedRange[]
+  /** Why the ranges of `archiving` with these first offsets have failed. */
+  readonly reasons: readonly { readonly firstOffset: number; readonly reason: FailureReason }[]
+  /** The topic in which a member has last stored a dead letter itself. */
+  readonly copyTopic: string | null
+}
+
+export const noLeases: LeaseState = { ranges: [], reasons: [], copyTopic: null }
+
+export function isEmptyLeaseState({ ranges, reasons, copyTopic }: LeaseState): boolean {
+  return ranges.length + reasons.length === 0 && copyTopic === null
+}
+
 /** The part of the state that needs the feature `jobQueues`. */
 export interface QueueState extends Failures {
   readonly waiting: WaitingRecords
+  readonly leases: LeaseState
 }
 
-export const emptyQueueState: QueueState = { waiting: WaitingRecords.none, archiving: [], discarded: 0 }
+export const emptyQueueState: QueueState = {
+  waiting: WaitingRecords.none,
+  archiving: [],
+  discarded: 0,
+  leases: noLeases,
+}
 
 /** Changes of the waiting records. Applying them twice has the same result as applying them once. */
 export interface WaitingChanges {
@@ -123,12 +159,12 @@ export function waitingCountOf({ groups }: Readonly<ShareState>): number {
   return count
 }
 
-export function recordsIn(ranges: readonly DeliveryRange[]): number {
+export function recordsIn(ranges: readonly InclusiveRange[]): number {
   return sumOf(ranges, ({ firstOffset, lastOffset }) => lastOffset - firstOffset + 1)
 }
 
 /** The parts of the ranges that lie in [from, end). */
-export function rangesWithin<Range extends DeliveryRange>(
+export function rangesWithin<Range extends InclusiveRange>(
   ranges: readonly Range[],
   from: number,
   end: number,
@@ -162,6 +198,11 @@ export function truncated(state: ShareProgress & QueueState, end: number): Share
     waiting: state.waiting.within(0, end),
     archiving: rangesWithin(state.archiving, 0, end),
     discarded: state.discarded,
+    leases: {
+      ranges: rangesWithin(state.leases.ranges, 0, end),
+      reasons: state.leases.reasons.filter(({ firstOffset }) => firstOffset < end),
+      copyTopic: state.leases.copyTopic,
+    },
   }
 }
 

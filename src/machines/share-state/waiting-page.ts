@@ -2,7 +2,9 @@
  * Packs waiting records into bytes, which are the same in memory, in the coordinator's log and between brokers.
  * A record takes 3 to 8 bytes in practice:
  *
- *     varlong offset, varlong due time (each as the difference from the previous record), varint attempts
+ *     varlong offset, varlong due time (each as the difference from the previous record), varint counts
+ *
+ * The lowest byte of the counts holds the attempts, and the next one the crashes, which need the feature `leases`.
  */
 import { RecordCursor, writeVarint, writeVarlong } from '../../records/varints.ts'
 
@@ -10,8 +12,10 @@ export interface WaitingRecord {
   readonly offset: number
   /** When the record may be delivered, in ms since 1970. */
   readonly dueMs: number
-  /** Delivery attempts that have ended. */
+  /** Delivery attempts that have failed. */
   readonly attempts: number
+  /** See `LeasedRange`. Absent means none. */
+  readonly crashes?: number
 }
 
 /** At least one record, ascending by offset, with a summary that lets most queries skip the bytes. */
@@ -34,7 +38,7 @@ export function packPage(records: readonly WaitingRecord[]): WaitingPage {
   for (const record of records) {
     length = writeVarlong(scratch, length, record.offset - previous.offset)
     length = writeVarlong(scratch, length, record.dueMs - previous.dueMs)
-    length = writeVarint(scratch, length, record.attempts)
+    length = writeVarint(scratch, length, record.attempts | ((record.crashes ?? 0) << 8))
     previous = record
   }
   return waitingPageOf(scratch.subarray(0, length), records)
@@ -63,7 +67,9 @@ export function unpackPage(bytes: Buffer): WaitingRecord[] {
   while (cursor.at < cursor.end) {
     offset += cursor.varlong()
     dueMs += cursor.varlong()
-    records.push({ offset, dueMs, attempts: cursor.varint() })
+    const counts = cursor.varint()
+    const [attempts, crashes] = [counts & 0xff, counts >> 8]
+    records.push(crashes === 0 ? { offset, dueMs, attempts } : { offset, dueMs, attempts, crashes })
   }
   return records
 }

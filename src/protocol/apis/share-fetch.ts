@@ -1,3 +1,4 @@
+import { leaseTag, leaseTerms } from '../leases.ts'
 import { api, array, bool, int8, int16, int32, int64, records, string, uuid } from '../notation.ts'
 import { acknowledgedTopics, currentLeader, nodeEndpoints } from './share-acknowledge.ts'
 
@@ -29,6 +30,7 @@ export const ShareFetch = api({
     isRenewAck: bool.since(2),
     topics: acknowledgedTopics,
     forgottenTopicsData: array({ topicId: uuid, partitions: array(int32) }),
+    wantsLeases: bool.or(false).tag(leaseTag),
   },
   response: {
     throttleTimeMs: int32.or(0),
@@ -45,9 +47,21 @@ export const ShareFetch = api({
         acknowledgeErrorMessage: string.nullable.or(null),
         currentLeader,
         records,
-        acquiredRecords: array({ firstOffset: int64, lastOffset: int64, deliveryCount: int16 }),
+        acquiredRecords: array({
+          firstOffset: int64,
+          lastOffset: int64,
+          deliveryCount: int16,
+          /** With leases: how many of the earlier deliveries have ended without an acknowledgement. */
+          crashes: int8.or(0).tag(leaseTag),
+          /** With leases: the last of these was announced as `startingAlone`. */
+          hasCrashedAlone: bool.or(false).tag(leaseTag + 1),
+        }),
+        /** The claimed offsets that the member no longer holds. */
+        lost: array(int64).or([]).tag(leaseTag),
       }),
     }),
     nodeEndpoints,
+    /** null unless the member's locks are leases. */
+    leaseTerms: leaseTerms.nullable.or(null).tag(leaseTag),
   },
 })

@@ -18,6 +18,23 @@ const counters = {
   syncDurations: array(int64),
 }
 
+const deliveriesRequest = { groupId: string, topicIds: array(uuid) } as const
+const deliveredPartition = {
+  topicId: uuid,
+  index: int32,
+  acquired: int64,
+  awaitingRetry: int64,
+  ranges: array({ ...deliveryRange, memberId: string.nullable }),
+} as const
+const deliveryFailure = {
+  topicId: uuid,
+  index: int32,
+  ...deliveryRange,
+  timeMs: int64,
+  cause: string,
+  isDiscarded: bool,
+} as const
+
 export const reportCalls = {
   /** The release that the receiver runs. */
   version: peerCall({ kind: 115, timeoutMs, request: {}, response: { version: string } }),
@@ -93,23 +110,18 @@ export const reportCalls = {
   deliveries: peerCall({
     kind: 122,
     timeoutMs,
-    request: { groupId: string, topicIds: array(uuid) },
+    request: deliveriesRequest,
+    response: { partitions: array(deliveredPartition), failures: array(deliveryFailure) },
+  }),
+
+  /** Replaces `deliveries` with the feature `leases`. */
+  deliveriesWithReasons: peerCall({
+    kind: 153,
+    timeoutMs,
+    request: deliveriesRequest,
     response: {
-      partitions: array({
-        topicId: uuid,
-        index: int32,
-        acquired: int64,
-        awaitingRetry: int64,
-        ranges: array({ ...deliveryRange, memberId: string.nullable }),
-      }),
-      failures: array({
-        topicId: uuid,
-        index: int32,
-        ...deliveryRange,
-        timeMs: int64,
-        cause: string,
-        isDiscarded: bool,
-      }),
+      partitions: array(deliveredPartition),
+      failures: array({ ...deliveryFailure, reason: string.nullable }),
     },
   }),
 } as const

@@ -1,4 +1,5 @@
 /** The calls between a partition's leader and a share group's coordinator. See src/machines/share-state/commands.ts. */
+import { reasonShape } from '../leases.ts'
 import { array, bool, bytes, int8, int32, int64, string, struct, uuid } from '../notation.ts'
 import { peerCall } from './peer-call.ts'
 
@@ -12,6 +13,17 @@ export const failuresShape = {
   discarded: int64,
 } as const
 export const waitingChangesShape = { added: array(bytes), removed: array(int64), startOffset: int64 } as const
+export const leaseStateShape = {
+  ranges: array({
+    firstOffset: int64,
+    lastOffset: int64,
+    memberId: string.nullable,
+    crashes: int8,
+    isAlone: bool,
+  }),
+  reasons: array({ firstOffset: int64, reason: struct(reasonShape) }),
+  copyTopic: string.nullable,
+} as const
 
 const versionedProgress = { ...progressShape, stateEpoch: int64, version: int64 } as const
 const openRequest = {
@@ -24,6 +36,13 @@ const openRequest = {
 } as const
 const openResponse = { ...versionedProgress, leaderEpoch: int32, isOwned: bool } as const
 const writeRequest = { ...sharePartitionShape, ...versionedProgress } as const
+const openQueueResponse = { ...openResponse, ...failuresShape, waitingCount: int64 } as const
+const writeQueueRequest = {
+  ...writeRequest,
+  ...failuresShape,
+  baseVersion: int64,
+  waiting: struct(waitingChangesShape),
+} as const
 
 export const shareCalls = {
   openState: peerCall({ kind: 68, timeoutMs: 3000, request: openRequest, response: openResponse }),
@@ -33,12 +52,25 @@ export const shareCalls = {
     kind: 123,
     timeoutMs: 3000,
     request: openRequest,
-    response: { ...openResponse, ...failuresShape, waitingCount: int64 },
+    response: openQueueResponse,
   }),
   writeQueue: peerCall({
     kind: 113,
     timeoutMs: 3000,
-    request: { ...writeRequest, ...failuresShape, baseVersion: int64, waiting: struct(waitingChangesShape) },
+    request: writeQueueRequest,
+    response: { waitingMax: int64 },
+  }),
+  /** With the feature `leases`, this call and `writeLeases` replace the two above. */
+  openLeases: peerCall({
+    kind: 150,
+    timeoutMs: 3000,
+    request: openRequest,
+    response: { ...openQueueResponse, leases: struct(leaseStateShape) },
+  }),
+  writeLeases: peerCall({
+    kind: 151,
+    timeoutMs: 3000,
+    request: { ...writeQueueRequest, leases: struct(leaseStateShape) },
     response: { waitingMax: int64 },
   }),
   readWaiting: peerCall({

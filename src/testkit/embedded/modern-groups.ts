@@ -36,8 +36,8 @@ export function assignedPartitions(view: ClusterView, { members }: Readonly<Mode
 }
 
 /**
- * A record is done when it was accepted, or has failed for good and has its dead letter. One that is not due yet is not
- * awaited, because only the test can advance the clock.
+ * A record is done when it was accepted, or has failed for good and has its dead letter. One that is delayed or in the
+ * group's backoff is not awaited, because only the test can advance the clock. A worker's own retry delay is.
  * @throws Refused
  */
 export async function pendingDeliveries(
@@ -60,7 +60,12 @@ export async function pendingDeliveries(
     const start = startOffsetOf(stored)
     const leader = view.leader(topic, stored.index)
     const records = await recordsFrom(leader, start, 'read_committed')
-    const { length } = outstanding(records, stored, leader.broker.world.clock.now())
+    const { length } = outstanding(
+      records,
+      stored,
+      leader.broker.world.clock.now(),
+      leader.broker.shareGroups.configOf(groupId).backoff !== null,
+    )
     if (length > 0)
       pending.push(`group '${groupId}' has a lag of ${length} in ${name} (start offset ${start})`)
   }
@@ -68,8 +73,16 @@ export async function pendingDeliveries(
   return [...pending, ...[...unfetched].map((name) => `group '${groupId}' has not fetched ${name}`)]
 }
 
-function outstanding(records: readonly RecordView[], stored: StoredProgress, nowMs: number): RecordView[] {
-  const due = new Set(stored.waiting.due(nowMs, Infinity).map(({ offset }) => offset))
+function outstanding(
+  records: readonly RecordView[],
+  stored: StoredProgress,
+  nowMs: number,
+  hasBackoff: boolean,
+): RecordView[] {
+  const awaited = stored.waiting
+    .due(Infinity, Infinity)
+    .filter(({ dueMs, attempts }) => dueMs <= nowMs || (attempts > 0 && !hasBackoff))
+  const due = new Set(awaited.map(({ offset }) => offset))
   const ranges = [...stored.unfinished, ...stored.archiving]
   return records.filter(({ offset, headers }) => {
     if (offset < stored.endOffset)

@@ -2,44 +2,56 @@
 import t from 'tap'
 import { consent, copying, Queue, reject, target, topicConfig } from './queue.ts'
 
-t.test("a dead letter has Kafka's headers and partition, and by default no content", (t) =>
-  Queue.run({}, async (queue) => {
-    const [wide] = await queue.client.admin().createTopics([
-      { name: 'wide', partitions: 4 },
-      { name: target, partitions: 2, configs: consent },
-    ])
-    await queue.client
-      .producer()
-      .sendAll(
-        ['rejected', 'fine', 'failing'].map((value) => ({ topic: 'wide', partition: 3, key: 'k', value })),
+t.test(
+  "a dead letter has Kafka's headers and partition, the reason of its failure, and by default no content",
+  (t) =>
+    Queue.run({}, async (queue) => {
+      const [wide] = await queue.client.admin().createTopics([
+        { name: 'wide', partitions: 4 },
+        { name: target, partitions: 2, configs: consent },
+      ])
+      await queue.client
+        .producer()
+        .sendAll(
+          ['rejected', 'fine', 'failing'].map((value) => ({ topic: 'wide', partition: 3, key: 'k', value })),
+        )
+      queue.work(
+        async ({ offset }) => {
+          if (offset === 0) await reject()
+          if (offset === 2) throw new Error('again')
+        },
+        { topics: ['wide'] },
       )
-    queue.work(
-      async ({ offset }) => {
-        if (offset === 0) await reject()
-        if (offset === 2) throw new Error('again')
-      },
-      { topics: ['wide'] },
-    )
-    const letter = (source: number, count: number, message: string) => ({
-      partition: 1,
-      source,
-      content: 'null=null',
-      headers: [
-        'topic=wide',
-        'partition=3',
-        `offset=${source}`,
-        'group=workers',
-        `delivery.count=${count}`,
-        `message=${message}`,
-        `topic.id=${wide?.topicId}`,
-        'leader.epoch=1',
-      ].map((header) => `__dlq.errors.${header}`),
-    })
-    t.strictSame(await queue.letters(2), [
-      letter(0, 1, 'Offset rejected by client.'),
-      letter(2, 5, 'Offset delivery count exceeded the threshold.'),
-    ])
-  }),
+      const letter = (source: number, count: number, error: string[]) => ({
+        partition: 1,
+        source,
+        content: 'null=null',
+        headers: [
+          'topic=wide',
+          'partition=3',
+          `offset=${source}`,
+          'group=workers',
+          `delivery.count=${count}`,
+          ...error,
+          `topic.id=${wide?.topicId}`,
+          'leader.epoch=1',
+        ].map((header) => `__dlq.errors.${header}`),
+      })
+      const letters = await queue.letters(2)
+      const firstLines = letters.map((one) => ({
+        ...one,
+        headers: one.headers.map((text) => text.split('\n')[0]),
+      }))
+      t.strictSame(firstLines, [
+        letter(0, 1, [
+          'message=bad',
+          'class=RejectRecord',
+          'code=RECORD_REJECTED',
+          'stack=RejectRecord [RECORD_REJECTED]: bad',
+        ]),
+        letter(2, 5, ['message=again', 'class=Error', 'stack=Error: again']),
+      ])
+    }),
 )
 
 t.test('a copy comes from a batch of any codec, and has no forged headers', (t) =>
@@ -136,6 +148,32 @@ t.test("a client's dead letter replaces the broker's, also if the group gets its
     await cluster.pass(2000)
     t.strictSame(outcomes, ['rejected', 'rejected'])
     t.strictSame(await queue.contents(0), ['null=job', 'null=job'])
-    t.match(cluster.machine(1).broker?.figures().shareGroups?.acknowledgedRecords, { reject: 1, accept: 1 })
+    t.equal(queue.metric('written'), 0)
+  }),
+)
+
+t.test("below level 6, a dead letter has Kafka's message", (t) =>
+  Queue.run({ settings: { featureLevelMax: 5 } }, async (queue) => {
+    await queue.createTarget()
+    await queue.send(2)
+    queue.work(({ offset }) => (offset === 0 ? reject() : Promise.reject(new Error('again'))))
+    t.strictSame(
+      (await queue.letters(2)).map(({ headers }) => headers[5]),
+      ['Offset rejected by client.', 'Offset delivery count exceeded the threshold.'].map(
+        (text) => `__dlq.errors.message=${text}`,
+      ),
+    )
+  }),
+)
+
+t.test('a stack that makes a dead letter too large gives way to the copy', (t) =>
+  Queue.run({}, async (queue) => {
+    await queue.createTarget({ 'max.message.bytes': '800' })
+    await queue.configure(copying)
+    await queue.send(1, 'x'.repeat(200))
+    queue.work()
+    const [letter] = await queue.letters(1)
+    t.equal(letter?.content, `null=${'x'.repeat(200)}`)
+    t.match(letter?.headers.join(), /message=bad(?!.*stack)/s)
   }),
 )

@@ -5,6 +5,7 @@ const failure = (timeMs: number, isDiscarded = false) => ({
   ...{ topicId: 'id', index: 0, firstOffset: 0, lastOffset: 0, deliveryCount: 1, cause: 'release' },
   timeMs,
   isDiscarded,
+  reason: null,
 })
 
 t.test('retries displace only older retries', async (t) => {

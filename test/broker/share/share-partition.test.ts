@@ -9,11 +9,17 @@ import { runs } from '../../machines/properties/hostile.ts'
 import fc from '../../support/fast-check.ts'
 
 const defaults: AcquisitionOptions = {
-  ...{ memberId: 'a', deadlineMs: 10, maxRecords: 500, isRecordLimit: false, batchSize: 500 },
+  ...{ memberId: 'a', isLease: false, deadlineMs: 10, maxRecords: 500, isRecordLimit: false, batchSize: 500 },
   ...{ maxRecordLocks: 2000, deliveryCountLimit: 5 },
 }
 const empty = { ...emptyQueueState, endOffset: 0, unfinished: [] }
-const upTo = (deliveryCountLimit: number) => ({ deliveryCountLimit, hasDeadLetters: false, dueMsAfter: null })
+const upTo = (deliveryCountLimit: number) => ({
+  deliveryCountLimit,
+  hasDeadLetters: false,
+  nowMs: 0,
+  backoffMsAfter: null,
+  latestMsOf: () => Infinity,
+})
 const fresh = () => new SharePartition(empty)
 const text = (ranges: readonly DeliveryRange[]) =>
   ranges
@@ -53,7 +59,7 @@ t.test(
     const share = fresh()
     const deliveries = Array.from({ length: 7 }, () => {
       const ranges = acquire(share, [8])
-      share.release('a', upTo(5))
+      share.close('a', upTo(5))
       return text(ranges)
     })
     t.same(deliveries, ['0-7#1', '0-7#2', '0-7#3', '0-3#4', '0-0#5', '1-1#5', '2-2#5'])
@@ -79,7 +85,7 @@ t.test('records that await their dead letters take locks only beyond their own b
   const policy = { ...upTo(1), hasDeadLetters: true }
   for (let rounds = 0; rounds < 200; rounds++) {
     acquire(share, [1_000_000], { maxRecordLocks: 100, isRecordLimit: true })
-    share.release('a', policy)
+    share.close('a', policy)
   }
   t.equal(share.endOffset, archivingMax + 100)
 })
@@ -174,7 +180,7 @@ class Model {
         ])
         break
       case 'close':
-        share.release(step.member, limit)
+        share.close(step.member, limit)
         for (const record of records) if (record.owner === step.member) this.#endAttempt(record)
         break
       case 'wait':
@@ -311,7 +317,7 @@ t.test(
 
 t.test('each delivery that ends without acceptance is reported with its cause', async (t) => {
   const failures: string[] = []
-  const share = new SharePartition(empty, (range, cause, isDiscarded) => {
+  const share = new SharePartition(empty, 0, ({ cause, isDiscarded, ...range }) => {
     failures.push(`${text([range])} ${cause}${isDiscarded ? ', discarded' : ''}`)
   })
   acquire(share, [4])
@@ -328,7 +334,7 @@ t.test('each delivery that ends without acceptance is reported with its cause', 
   )
   acquire(share, [4])
   share.expire(10, upTo(2))
-  share.release('a', upTo(2))
+  share.close('a', upTo(2))
   t.strictSame(failures, [
     '1-1#1 reject, discarded',
     '2-2#1 release',

@@ -1,6 +1,7 @@
 /** The share consumer. The brokers need the settings of `quickGroups`. */
 import { once } from 'node:events'
 import type { Test } from 'tap'
+import { findFeatureLevel } from '../../../client/admin/admin-features.ts'
 import {
   type Acknowledgement,
   Client,
@@ -9,6 +10,7 @@ import {
   type ShareConsumerOptions,
   type ShareHandler,
 } from '../../../client/client.ts'
+import { leasesLevel } from '../../../src/protocol/leases.ts'
 import { until } from '../../support/until.ts'
 import { failure } from '../failure.ts'
 import { type ContractContext, readAll, values } from './context.ts'
@@ -28,6 +30,7 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
   const { client, admin, newTopic, fill } = context
   // Some of the tests wait for locks to expire.
   t.jobs = 16
+  const hasLeases = (findFeatureLevel(await admin.describeFeatures())?.level ?? 0) >= leasesLevel
 
   function work(t: Test, topic: string, handler: ShareHandler, options: Partial<ShareConsumerOptions> = {}) {
     const acknowledgements: Acknowledgement[] = []
@@ -135,8 +138,10 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
     t.match(acknowledgements[0]?.cause, { code: 'REQUEST_TIMED_OUT' })
   })
 
-  t.test('a record that keeps failing goes to the dead-letter topic before the delivery limit', async (t) => {
-    const [topic, dead] = [await queue(1, { 'share.delivery.count.limit': '3' }), await newTopic()]
+  t.test('a record that keeps failing goes to the dead-letter topic after its last attempt', async (t) => {
+    // A plain lock needs a delivery in reserve.
+    const limit = hasLeases ? '2' : '3'
+    const [topic, dead] = [await queue(1, { 'share.delivery.count.limit': limit }), await newTopic()]
     const { results } = work(t, topic, fails, { deadLetter: { topic: dead } })
     t.same(await results(2), ['0#1 released', '0#2 rejected'])
     const letters = await read(dead)
@@ -162,28 +167,33 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
       ],
     )
     const tooLate = work(t, topic, fails, { deadLetter: { topic: dead, deliveriesMax: 3 } })
-    t.match(await failure(tooLate.running), { code: 'INVALID_ARGUMENT', message: /must be below/ })
+    t.match(await failure(tooLate.running), {
+      code: 'INVALID_ARGUMENT',
+      message: /must (be below|not exceed)/,
+    })
   })
 
-  t.test('a record whose consumer died is copied to the dead-letter topic without a handler', async (t) => {
-    const [topic, dead] = [await queue(1, { 'share.delivery.count.limit': '2' }), await newTopic()]
-    const options = { deadLetter: { topic: dead } }
-    const { opened, open } = gate()
-    const dying = work(
-      t,
-      topic,
-      (_, { signal }) => {
-        open()
-        return once(signal, 'abort')
-      },
-      options,
-    )
-    await opened
-    await dying.worker.close({ timeoutMs: 0 })
-    t.same(await dying.results(1), ['0#1 accepted LOCK_LOST'])
-    t.same(await work(t, topic, () => t.fail('handled'), options).results(1), ['0#2 rejected'])
-    t.equal((await read(dead)).length, 1)
-  })
+  // With leases, closing is no crash: share/leases.test.ts has that case.
+  if (!hasLeases)
+    t.test('a record whose consumer died is copied to the dead-letter topic without a handler', async (t) => {
+      const [topic, dead] = [await queue(1, { 'share.delivery.count.limit': '2' }), await newTopic()]
+      const options = { deadLetter: { topic: dead } }
+      const { opened, open } = gate()
+      const dying = work(
+        t,
+        topic,
+        (_, { signal }) => {
+          open()
+          return once(signal, 'abort')
+        },
+        options,
+      )
+      await opened
+      await dying.worker.close({ timeoutMs: 0 })
+      t.same(await dying.results(1), ['0#1 accepted LOCK_LOST'])
+      t.same(await work(t, topic, () => t.fail('handled'), options).results(1), ['0#2 rejected'])
+      t.equal((await read(dead)).length, 1)
+    })
 
   t.test('closing the client waits for handlers, which can still produce', async (t) => {
     const [topic, output] = [await queue(3), await newTopic()]

@@ -1,33 +1,10 @@
 /** The share consumer on virtual time and under faults. contract/share-groups.ts has the ordinary cases. */
 import { createHash } from 'node:crypto'
-import { once } from 'node:events'
 import t from 'tap'
-import {
-  type Acknowledgement,
-  type Client,
-  RejectRecord,
-  type ShareConsumerOptions,
-  type ShareHandler,
-} from '../../../client/client.ts'
-import { errorCode } from '../../../src/base/error-codes.ts'
-import { ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
-import { summary } from '../contract/share-groups.ts'
-import { Interceptor } from '../interceptor.ts'
+import { RejectRecord, type ShareHandler } from '../../../client/client.ts'
 import { simulated } from '../simulated.ts'
 import { watch } from '../watch.ts'
-
-function work(client: Client, handler: ShareHandler, options: Partial<ShareConsumerOptions> = {}) {
-  const results: string[] = []
-  const onAcknowledgement = (one: Acknowledgement) => results.push(summary(one))
-  const worker = client.shareConsumer({
-    groupId: 'g',
-    topics: ['jobs'],
-    from: 'beginning',
-    onAcknowledgement,
-    ...options,
-  })
-  return { worker, results, running: worker.run(handler) }
-}
+import { work } from './work.ts'
 
 const threeLeaders = { nodes: 3, topics: [{ name: 'jobs', partitions: 3 }] }
 
@@ -71,21 +48,6 @@ t.test('prefetched records go to other members when the handler becomes slow', a
   })
 })
 
-t.test('the signal is aborted as soon as the broker is gone, and the record comes again', async (t) => {
-  await simulated({}, async ({ cluster, client, send, until }) => {
-    await send(1)
-    const signals: AbortSignal[] = []
-    const { results } = work(client, (_, { signal }) => signals.push(signal) === 1 && once(signal, 'abort'))
-    await until(() => signals.length === 1)
-    await cluster.brokers[0]?.kill()
-    await until(() => results.length === 1)
-    t.match(signals[0]?.reason, { code: 'LOCK_LOST', cause: { code: 'NETWORK_EXCEPTION' } })
-    await cluster.brokers[0]?.restart()
-    await until(() => results.length === 2)
-    t.match(results, ['0#1 accepted LOCK_LOST', /accepted$/])
-  })
-})
-
 t.test('an acknowledgement whose response is lost is reported as failed', async (t) => {
   await simulated({}, async ({ cluster, client, send, until }) => {
     await send(1)
@@ -94,23 +56,6 @@ t.test('an acknowledgement whose response is lost is reported as failed', async 
     t.same(results, ['0#1 accepted NETWORK_EXCEPTION'])
   })
 })
-
-t.test(
-  'a failed record waits for retryDelayMs, longer than its lock, without occupying the handler',
-  async (t) => {
-    await simulated({}, async ({ client, send, until }) => {
-      await send(2)
-      const startedAt: number[] = []
-      const handler: ShareHandler = ({ offset, deliveryCount }) => {
-        if (offset === 0 && startedAt.push(Date.now()) && deliveryCount === 1) throw new Error('later')
-      }
-      const { results } = work(client, handler, { retryDelayMs: 35_000 })
-      await until(() => results.length === 3)
-      t.same(results, ['1#1 accepted', '0#1 released', '0#2 accepted'])
-      t.equal(Math.round(((startedAt[1] ?? 0) - (startedAt[0] ?? 0)) / 1000), 35)
-    })
-  },
-)
 
 t.test('a rejected record stays locked while the dead-letter topic cannot be written', async (t) => {
   await simulated({ topics: ['jobs', 'dead'] }, async ({ cluster, client, logged, send, sleep, until }) => {
@@ -206,7 +151,7 @@ t.test('close waits for handlers no longer than its timeout, and then aborts the
     const start = Date.now()
     await Promise.all([worker.close({ timeoutMs: 10_000 }), running])
     t.ok(Date.now() - start <= 10_000)
-    t.same(results, ['0#1 accepted'])
+    t.same(results, ['0#1 accepted', '1#1 released'])
     t.same(
       signals.map(({ aborted }) => aborted),
       [false, true],
@@ -214,7 +159,7 @@ t.test('close waits for handlers no longer than its timeout, and then aborts the
     t.match(await client.admin().describeGroup('g'), { state: 'Empty' })
     const next = work(connect(), () => {})
     await until(() => next.results.length === 1)
-    t.same(next.results, ['1#2 accepted'])
+    t.same(next.results, ['1#1 accepted'])
   })
 })
 
@@ -244,27 +189,6 @@ t.test('a batch that one member cannot decompress is logged and released, never 
   })
 })
 
-t.test('a refused renewal aborts the handler, and the record comes again', async (t) => {
-  await simulated({}, async ({ connect, send, until }) => {
-    await send(1)
-    const interceptor = new Interceptor()
-    interceptor.on(ShareAcknowledge, async ({ isRenewAck }, forward) => {
-      const response = await forward()
-      if (isRenewAck) {
-        for (const row of response.responses.flatMap(({ partitions }) => partitions))
-          Object.assign(row, { errorCode: errorCode('INVALID_RECORD_STATE') })
-      }
-      return response
-    })
-    const client = connect('worker', { transport: interceptor.transport })
-    const signals: AbortSignal[] = []
-    const { results } = work(client, (_, { signal }) => signals.push(signal) === 1 && once(signal, 'abort'))
-    await until(() => results.length === 2)
-    t.match(signals[0]?.reason, { code: 'LOCK_LOST', cause: { code: 'INVALID_RECORD_STATE' } })
-    t.same(results, ['0#1 accepted LOCK_LOST', '0#2 accepted'])
-  })
-})
-
 t.test('an invalid result of retryDelayMs ends the run, and another member gets the record', async (t) => {
   await simulated({}, async ({ client, connect, send, until }) => {
     await send(1)
@@ -274,107 +198,4 @@ t.test('an invalid result of retryDelayMs ends the run, and another member gets 
     await until(() => results.length === 1)
     t.same(results, ['0#2 accepted'])
   })
-})
-
-t.test('a member that may not read the delivery limit warns, and assumes the default', async (t) => {
-  await simulated({ topics: ['jobs', 'dead'] }, async ({ cluster, client, logged, send, until }) => {
-    await send(1)
-    cluster.faults.failRequests({ api: 'DescribeConfigs', error: 'GROUP_AUTHORIZATION_FAILED' })
-    const { results } = work(client, () => Promise.reject(new Error('never')), {
-      deadLetter: { topic: 'dead' },
-    })
-    await until(() => results.length === 4)
-    t.same(results, ['0#1 released', '0#2 released', '0#3 released', '0#4 rejected'])
-    t.match(logged[0], /share.delivery.count.limit of group g cannot be read and is assumed to be 5/)
-    t.match(logged[1], /if it is set, a failed record gets a second dead letter from the broker/)
-    t.equal((await cluster.records('dead')).length, 1)
-  })
-})
-
-const fail = () => Promise.reject(new Error('no luck'))
-const configure = (client: Client, backoffMs: number, limit = 5) =>
-  client
-    .admin()
-    .alterConfigs(
-      { type: 'group', name: 'g' },
-      { 'lograft.share.backoff.ms': `${backoffMs}`, 'share.delivery.count.limit': `${limit}` },
-    )
-
-t.test('a job that ends its worker takes no other job to the delivery limit', async (t) => {
-  for (const [limit, partitions] of [
-    [5, 1],
-    [3, 3],
-  ] as const) {
-    await simulated({ topics: [{ name: 'jobs', partitions }] }, async ({ client, connect, send, sleep }) => {
-      await configure(client, 1000, limit)
-      await send(10, partitions)
-      const all: string[] = []
-      for (let restart = 0; restart <= limit; restart++) {
-        const crash = (): Promise<void> => worker.close({ timeoutMs: 0 })
-        const handler: ShareHandler = ({ value }) => {
-          if (String(value) === '3') void crash()
-          return sleep(200)
-        }
-        const { worker, results, running } = work(connect(), handler, { concurrency: 10 })
-        // A crashed member keeps its partitions until its session expires.
-        await Promise.race([running, sleep('60s')])
-        all.push(...results)
-      }
-      t.equal(
-        all.filter((result) => result.endsWith('accepted')).length,
-        9,
-        `limit ${limit}, ${partitions} partitions`,
-      )
-    })
-  }
-})
-
-t.test('jobs that merely throw have their last attempts at the same time', async (t) => {
-  await simulated({}, async ({ client, send, sleep }) => {
-    await send(10)
-    const { results } = work(client, () => sleep('10s').then(fail), { concurrency: 10, retryDelayMs: 0 })
-    await sleep('59s')
-    t.equal(results.length, 50)
-  })
-})
-
-t.test('close passes prefetched jobs on without a backoff, and early if the group has none', async (t) => {
-  for (const backoffMs of [0, 3_600_000]) {
-    await simulated({}, async ({ client, connect, send, sleep, until }) => {
-      await configure(client, backoffMs)
-      await send(100)
-      const first = work(client, ({ offset }) => offset === 40 && sleep('20s'))
-      await until(() => first.results.length === 40)
-      const closed = first.worker.close()
-      if (backoffMs > 0) await closed
-      const second = work(connect(), () => {})
-      await sleep('10s')
-      t.equal(second.results.length, 59)
-    })
-  }
-})
-
-t.test('a backoff replaces the default retry delay, and no delay follows the last attempt', async (t) => {
-  for (const [backoffMs, options, expected] of [
-    [3000, {}, [0, 0, 0]],
-    [3000, { retryDelayMs: 2000 }, [2000, 2000, 0]],
-    [0, {}, [500, 1000, 0]],
-  ] as const) {
-    await simulated({}, async ({ client, send, until }) => {
-      await configure(client, backoffMs, 3)
-      await send(1)
-      let failedAt = 0
-      const heldMs: number[] = []
-      work(client, fail, {
-        ...options,
-        fetchWaitMs: 200,
-        onFailure: () => {
-          failedAt = Date.now()
-        },
-        onAcknowledgement: () => heldMs.push(500 * Math.floor((Date.now() - failedAt) / 500)),
-      })
-      await until(() => heldMs.length === 3)
-      t.same(heldMs, expected)
-    })
-  }
 })

@@ -4,7 +4,7 @@ import type { GroupCommand } from '../../../src/machines/groups/commands.ts'
 import { groupsMachine } from '../../../src/machines/groups/groups.ts'
 import { emptyCluster } from '../../../src/machines/groups/modern/context.ts'
 import { groupSettingDefaults } from '../../../src/machines/groups/settings.ts'
-import { listProgress, storedProgress } from '../../../src/machines/share-state/state.ts'
+import { listProgress, noLeases, storedProgress } from '../../../src/machines/share-state/state.ts'
 import { packRecords } from '../../../src/machines/share-state/waiting-records.ts'
 import fc from '../../support/fast-check.ts'
 import { assertAlwaysApplies } from './always-applies.ts'
@@ -44,6 +44,11 @@ const commands: fc.Arbitrary<GroupCommand> = fc.oneof(
     unfinished: listOf(fields({ firstOffset: offset, lastOffset: offset, deliveryCount: numberOf(0, 4) })),
     archiving: fc.constantFrom([], [{ firstOffset: 1, lastOffset: 9, deliveryCount: 2, isRejected: true }]),
     discarded: fc.nat(1),
+    leases: fc.constantFrom(noLeases, {
+      ranges: [{ firstOffset: 2, lastOffset: 6, memberId: 'm', crashes: 1, isAlone: true }],
+      reasons: [{ firstOffset: 1, reason: { message: 'no', className: 'Error', code: null, stack: null } }],
+      copyTopic: 'failed',
+    }),
     baseVersion: numberOf(0),
     waiting: fc.record({
       added: ascending.map((offsets) =>
@@ -119,6 +124,7 @@ t.test(
         'shareStateSet',
         'shareProgressed',
         'shareFailuresSet',
+        'shareLeasesSet',
         'shareWaitingChanged',
         'shareTopicsDeleted',
         'startPositionStored',

@@ -103,7 +103,13 @@ export const groupBugs: readonly Bug[] = [
     caughtBy: /^queue-redelivered:/,
     seed: 0,
     scenario: withQueue({}, attacks(jobsTopic, 'isolate')),
-    edits: [edit('broker/share/delivery', 'await committed;', 'committed.catch(() => {});')],
+    edits: [
+      edit(
+        'handlers/share/share-request',
+        'await result.written?.commit();',
+        'result.written?.commit().catch(() => {});',
+      ),
+    ],
   },
   {
     name: 'a stored range of unfinished records includes the finished ones in between',
@@ -130,7 +136,7 @@ export const groupBugs: readonly Bug[] = [
     caughtBy: /^queue-count-lost:/,
     seed: 0,
     scenario: withQueue({ deliveryLimit: 5 }, attacks(jobsTopic, 'kill')),
-    edits: [edit(sharePartition, 'end: lastOffset + 1, attempts,', 'end: lastOffset + 1, attempts: 0,')],
+    edits: [edit(sharePartition, 'lastOffset + 1, deliveryCount)', 'lastOffset + 1, 0)')],
   },
   {
     name: 'a record is archived one delivery early',
@@ -168,16 +174,10 @@ export const groupBugs: readonly Bug[] = [
     edits: [edit('broker/share/acquire-batches', 'new AbortedFilter(aborted)', 'new AbortedFilter([])')],
   },
   {
-    name: 'records that were unfinished under the previous leader stay locked',
+    name: 'the leases of the previous leader never expire',
     caughtBy: /queue-stuck:/,
     seed: 0,
     scenario: withQueue({ workers: 1 }, attacks(jobsTopic, 'kill', 1500)),
-    edits: [
-      edit(
-        sharePartition,
-        'owner: null, deadlineMs: 0, setSize }',
-        "owner: 'gone', deadlineMs: Infinity, setSize }",
-      ),
-    ],
+    edits: [edit(sharePartition, "'inherited', leaseDeadlineMs)", "'inherited', Infinity)")],
   },
 ]

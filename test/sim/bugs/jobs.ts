@@ -1,7 +1,10 @@
-/** Bugs in delayed jobs, backoff and dead letters. */
+/** Bugs in delayed jobs, backoff, dead letters and leases. */
 import type { Fault } from '../faults.ts'
 import { deadLetterTopic, jobsTopic, type QueuePlan } from '../groups/plans.ts'
+import type { MaintenancePlan } from '../jobs/maintenance.ts'
+import { withMaintenance } from '../jobs/maintenance-plan.ts'
 import type { JobsPlan } from '../jobs/plan.ts'
+import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import { attacks, withQueue } from './groups.ts'
 
@@ -19,6 +22,10 @@ const withJobs = (
   faults: readonly Fault[] = [],
   queue: Partial<QueuePlan> = {},
 ) => withQueue({ ...queue, jobs: { ...usual, ...jobs } }, faults)
+
+/** Planned maintenance, whatever the seed stands for. Its remainder by 3 decides whether there is an upgrade. */
+const maintained = (changes: Partial<MaintenancePlan>) => (plan: Plan) =>
+  withMaintenance(plan, { hasCrashingJob: false, replacedEveryMs: Infinity, ...changes })
 
 const archiver = 'broker/share/archiver'
 const changes = 'machines/share-state/changes'
@@ -114,5 +121,46 @@ export const jobBugs: readonly Bug[] = [
     seed: 0,
     scenario: withJobs({ delays: 'none' }, attacks(jobsTopic, 'isolate'), { deliveryLimit: 2 }),
     edits: [edit(archiver, 'await writer.commit();', '')],
+  },
+  {
+    name: 'a new leader ignores the stored leases',
+    caughtBy: /^job-started-twice:/,
+    seed: 0,
+    scenario: maintained({}),
+    edits: [edit(sharePartition, "lock(span, memberId, 'inherited', leaseDeadlineMs);", ';')],
+  },
+  {
+    name: 'a lease ends with its connection',
+    caughtBy: /^job-started-twice:/,
+    seed: 0,
+    scenario: maintained({ concurrency: 4 }),
+    edits: [edit('broker/share/delivery', 'reconnectGraceMs = 5000', 'reconnectGraceMs = 0')],
+  },
+  {
+    name: 'a graceful shutdown does not wait for running jobs',
+    caughtBy: /^job-started-twice:/,
+    seed: 0,
+    scenario: maintained({ replacedEveryMs: 1000 }),
+    edits: [edit('../client/share/share-consumer', 'drainTimeOf(timeoutMs)', '0')],
+  },
+  {
+    name: 'a crash is blamed on every job of its worker',
+    caughtBy: /^healthy-dead-letter:/,
+    seed: 0,
+    scenario: maintained({ hasCrashingJob: true, concurrency: 4 }),
+    edits: [edit('../client/share/isolation', 'hasCrashedAlone && crashes >= crashesMax', 'crashes > 0')],
+  },
+  {
+    name: 'a worker does not fetch again after its claim',
+    caughtBy: /^worker-idle:/,
+    seed: 0,
+    scenario: maintained({}),
+    edits: [
+      edit(
+        '../client/share/share-fetcher',
+        'if (this.unclaimed.has(key))',
+        'if (this.unclaimed.has(key) || this.#leaderCheckAt > 0)',
+      ),
+    ],
   },
 ]

@@ -2,13 +2,16 @@
  * The deliveries of a share group, as its members see them on the wire.
  *
  * - queue-redelivered: a fetch that was sent after the confirmation of an accept or reject returns the record
- * - queue-count-lost: a fetch that was sent after the confirmation of a release does not show a higher delivery count
- * - queue-over-limit: a delivery count is above the limit
- * - queue-locked-twice: a leader hands out the same delivery of a record twice
+ * - queue-count-lost: a fetch that was sent after the confirmation of a failure does not show a higher delivery count
+ * - queue-over-limit: a delivery count, without its crashes, is above the limit
+ * - queue-locked-twice: a leader hands out a record that is locked
  */
 import { Delivery } from '../../../src/broker/share/delivery.ts'
+import { SharePartition } from '../../../src/broker/share/share-partition.ts'
+import { recordsIn } from '../../../src/machines/share-state/state.ts'
 import { acknowledgeType, ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
 import { ShareFetch } from '../../../src/protocol/apis/share-fetch.ts'
+import { outcomeKinds } from '../../../src/protocol/leases.ts'
 import type { RequestOf } from '../../../src/protocol/notation.ts'
 import { method, together } from '../bugs/patch.ts'
 import type { Context } from '../context.ts'
@@ -17,8 +20,8 @@ import { type Tap, tap } from './wire-tap.ts'
 type Acknowledged = RequestOf<typeof ShareAcknowledge>['topics']
 
 interface History {
-  /** How often any leader has locked the record. */
-  acquisitions: number
+  /** The highest delivery count with which any leader has locked the record. */
+  deliveryCount: number
   /** When an accept or reject was first confirmed. */
   finishedMs: number
   /** When an accept was first confirmed. */
@@ -50,7 +53,7 @@ export class Deliveries {
   }
 
   mayBeAtLimit(partition: string, offset: number): boolean {
-    return this.#historyOf(partition, offset).acquisitions >= this.#limit
+    return this.#historyOf(partition, offset).deliveryCount >= this.#limit
   }
 
   isAccepted(partition: string, offset: number): boolean {
@@ -71,16 +74,26 @@ export class Deliveries {
    * Returns a function that stops watching them.
    */
   watchLeaders(): () => void {
-    const counts = new WeakMap<Delivery, Map<number, number>>()
+    const { recorder } = this.#context
     const acquired = (delivery: Delivery, offset: number, deliveryCount: number): void => {
-      const before = counts.get(delivery) ?? new Map<number, number>()
-      if (deliveryCount <= (before.get(offset) ?? 0))
-        this.#context.recorder.violate(`queue-locked-twice: ${nameOf(delivery)} offset ${offset}`)
-      counts.set(delivery, before.set(offset, deliveryCount))
-      this.#historyOf(nameOf(delivery), offset).acquisitions++
+      const history = this.#historyOf(nameOf(delivery), offset)
+      history.deliveryCount = Math.max(history.deliveryCount, deliveryCount)
     }
     const logStarts = this.#logStarts
     return together(
+      method(SharePartition.prototype, 'acquire', (original) => {
+        return function (
+          this: SharePartition,
+          ...[first, end, acquisition]: Parameters<SharePartition['acquire']>
+        ) {
+          const lockedIn = () => recordsIn(this.inFlightRanges().filter(({ memberId }) => memberId !== null))
+          const expected = lockedIn() - acquisition.count
+          const result = original.call(this, first, end, acquisition)
+          if (lockedIn() - acquisition.count < expected)
+            recorder.violate(`queue-locked-twice: in the offsets ${first} to ${end - 1}`)
+          return result
+        }
+      }),
       method(Delivery.prototype, 'acquire', (original) => {
         return async function (this: Delivery, ...given: Parameters<Delivery['acquire']>) {
           const result = await original.apply(this, given)
@@ -116,7 +129,7 @@ export class Deliveries {
               for (const offset of offsetsOf(range)) {
                 const history = this.#historyOf(`${topicId}-${partitionIndex}`, offset)
                 const what = `${member} gets ${topicId}-${partitionIndex} offset ${offset}`
-                this.#delivered(what, history, range.deliveryCount, sentMs)
+                this.#delivered(what, history, range, sentMs)
                 held.set(history, range.deliveryCount)
               }
             }
@@ -126,7 +139,13 @@ export class Deliveries {
     ]
   }
 
-  #delivered(what: string, { finishedMs, releases }: History, count: number, sentMs: number): void {
+  #delivered(
+    what: string,
+    { finishedMs, releases }: History,
+    range: { deliveryCount: number; crashes: number },
+    sentMs: number,
+  ): void {
+    const count = range.deliveryCount
     const { recorder } = this.#context
     recorder.trace(`${what} in delivery ${count}`)
     recorder.count(count === 1 ? 'job delivered' : 'job delivered again')
@@ -134,7 +153,8 @@ export class Deliveries {
       recorder.violate(`queue-redelivered: ${what}, which was finished at ${finishedMs.toFixed(3)}`)
     if (releases.some(({ confirmedMs, deliveryCount }) => confirmedMs < sentMs && count <= deliveryCount))
       recorder.violate(`queue-count-lost: ${what} in delivery ${count} after its release`)
-    if (count > this.#limit) recorder.violate(`queue-over-limit: ${what} in delivery ${count}`)
+    if (count - range.crashes > this.#limit)
+      recorder.violate(`queue-over-limit: ${what} in delivery ${count}`)
   }
 
   #confirmed(
@@ -152,9 +172,12 @@ export class Deliveries {
       for (const offset of offsetsOf(batch)) {
         const type = batch.acknowledgeTypes[offset - batch.firstOffset] ?? batch.acknowledgeTypes[0]
         const history = this.#historyOf(`${topicId}-${index}`, offset)
-        const name = Object.entries(acknowledgeType).find(([, code]) => code === type)?.[0]
+        const kind = outcomeKinds[batch.outcome?.kind ?? -1] ?? 'failed'
+        const name =
+          kind === 'failed' ? Object.entries(acknowledgeType).find(([, code]) => code === type)?.[0] : kind
         recorder.trace(`${member} is confirmed ${name} of ${topicId}-${index} offset ${offset}`)
         recorder.count(`job confirmed: ${name}`)
+        if (kind !== 'failed') continue
         if (type === acknowledgeType.accept)
           history.acceptedMs = Math.min(history.acceptedMs, clock.monotonic())
         if (type === acknowledgeType.release)
@@ -168,7 +191,7 @@ export class Deliveries {
   #historyOf(partition: string, offset: number): History {
     const key = `${partition} ${offset}`
     const history = this.#histories.get(key) ?? {
-      acquisitions: 0,
+      deliveryCount: 0,
       finishedMs: Infinity,
       acceptedMs: Infinity,
       releases: [],

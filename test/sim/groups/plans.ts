@@ -2,6 +2,7 @@
 import type { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import type { SettingValues } from '../../support/settings.ts'
 import { pick } from '../context.ts'
+import type { MaintenancePlan } from '../jobs/maintenance.ts'
 import type { JobsPlan } from '../jobs/plan.ts'
 
 export const ownedTopic = 'owned'
@@ -30,6 +31,8 @@ export interface QueuePlan {
   readonly replicas: number
   /** Delays, backoff and dead letters. */
   readonly jobs?: JobsPlan
+  /** Replaces the usual workers and their checks. */
+  readonly maintenance?: MaintenancePlan
 }
 
 /** The session timeout of all members, their rebalance timeout, and the duration of a record's lock. */

@@ -26,4 +26,8 @@ export const jobCounters: readonly string[] = [
   'dead letter after a failed write',
   'dead letter resumed by the next leader',
   'dead letter resumed after a restore',
+  'dead letter of a crashing job',
+  'lease claimed',
+  'job leased after an upgrade',
+  'worker replaced gracefully',
 ]

@@ -1,4 +1,4 @@
-/** The plans of `--jobs`: a queue with delays, backoff and dead letters, under the faults of the other runs. */
+/** The plans of `--jobs`: a queue with delays, backoff and dead letters, under the faults of the other runs, or maintenance. */
 import type { BackoffConfig } from '../../../src/config/group-settings.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { accidentClients } from '../accidents/clients.ts'
@@ -9,6 +9,7 @@ import { noFeatures } from '../features.ts'
 import { deadLetterTopic, type QueuePlan, topicOfQueue } from '../groups/plans.ts'
 import { type Plan, planOf } from '../plan.ts'
 import { withFailingStore } from '../tiering/plan.ts'
+import { withMaintenance } from './maintenance-plan.ts'
 
 export interface JobsPlan {
   readonly codec: Plan['clients']['codecs'][number]
@@ -32,6 +33,7 @@ const firstFaultMs = 600
 export function jobsPlanFor(seed: number): Plan {
   const random = new SeededRandom(seed).fork('jobs')
   const drawn = planOf(seed, random.fork('plan'))
+  if (seed % 5 === 2) return withMaintenance(drawn)
   const { brokers } = drawn
   const durationMs = drawn.durationMs + 1500
   const queue = queueOf(seed, Math.min(brokers.length, 3), random.fork('queue'))

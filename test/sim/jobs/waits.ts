@@ -2,15 +2,16 @@
  * Checks each record that a leader locks against its delay or backoff, and counts what it has waited through.
  *
  * - job-early: no leader's clock has reached the job's time
- * - retry-early: no leader's clock has reached the end of the shortest backoff that the configs allow. Records that are
- *   released because their member closes its session have none
- * - job-delivery-used: the delivery count includes a delivery that never happened
+ * - retry-early: no leader's clock has reached the end of the shortest backoff that the configs allow. A crash, and
+ *   the end of a session that its member closes, have none
+ * - job-delivery-used: the delivery count, without its crashes, includes an attempt that never happened
  */
+import type { AcquiredRange } from '../../../src/broker/share/acquisition.ts'
 import { Delivery } from '../../../src/broker/share/delivery.ts'
 import { FailureLog } from '../../../src/broker/share/failure-log.ts'
 import type { DeliveryFailure } from '../../../src/broker/share/share-metrics.ts'
+import type { FailedDelivery } from '../../../src/broker/share/share-partition.ts'
 import type { BackoffConfig } from '../../../src/config/group-settings.ts'
-import type { DeliveryRange } from '../../../src/machines/share-state/state.ts'
 import { codecOf, isTransactional, lastOffsetDelta } from '../../../src/records/batch.ts'
 import { readRecords } from '../../../src/records/records.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
@@ -46,7 +47,7 @@ export class Waits {
   readonly #clocks: LeaderClocks
   readonly #backoff: BackoffConfig | null
   /**
-   * Each delivery that has begun, by partition, offset and count, with the backoff after its failure. It is repeated
+   * Each attempt that has begun, by partition, offset and count, with the backoff after its failure. It is repeated
    * if its leader fails before it has stored that.
    */
   readonly #attempts = new Map<string, Wait[]>()
@@ -65,10 +66,10 @@ export class Waits {
     const failed = this.#failed.bind(this)
     let skipsBackoff = false
     return together(
-      method(Delivery.prototype, 'release', (original) => {
-        return function (this: Delivery, ...[memberId, when]: Parameters<Delivery['release']>) {
-          skipsBackoff = when === 'now'
-          original.call(this, memberId, when)
+      method(Delivery.prototype, 'endSession', (original) => {
+        return function (this: Delivery, ...[memberId, end]: Parameters<Delivery['endSession']>) {
+          skipsBackoff = end === 'closed'
+          original.call(this, memberId, end)
           skipsBackoff = false
         }
       }),
@@ -81,25 +82,25 @@ export class Waits {
       }),
       method(FailureLog.prototype, 'add', (original) => {
         return function (this: FailureLog, groupId: string, failure: DeliveryFailure) {
-          failed(failure, skipsBackoff)
+          failed(failure as DeliveryFailure & FailedDelivery, skipsBackoff)
           original.call(this, groupId, failure)
         }
       }),
     )()
   }
 
-  #failed(failure: DeliveryFailure, skipsBackoff: boolean): void {
-    if (this.#backoff === null) return
-    const { topicId, index, deliveryCount, timeMs } = failure
+  #failed(failure: DeliveryFailure & FailedDelivery, skipsBackoff: boolean): void {
+    if (this.#backoff === null || failure.cause === 'crash' || failure.isDiscarded) return
+    const { topicId, index, attempts, timeMs } = failure
     const { type, delayMs, maxMs, jitter } = this.#backoff
-    const fullMs = type === 'fixed' ? delayMs : Math.min(maxMs, delayMs * 2 ** (deliveryCount - 1))
+    const fullMs = type === 'fixed' ? delayMs : Math.min(maxMs, delayMs * 2 ** (attempts - 1))
     const dueMs = skipsBackoff ? 0 : timeMs + fullMs * (1 - jitter)
     const wait = { sinceMs: this.#context.clock.monotonic(), dueMs }
     for (const offset of offsetsOf(failure))
-      this.#backoffsOf(`${topicId}-${index} ${offset} ${deliveryCount}`).push(wait)
+      this.#backoffsOf(`${topicId}-${index} ${offset} ${attempts}`).push(wait)
   }
 
-  #acquired(delivery: Delivery, ranges: readonly DeliveryRange[], runs: readonly Buffer[]): void {
+  #acquired(delivery: Delivery, ranges: readonly AcquiredRange[], runs: readonly Buffer[]): void {
     const { topic, replica } = delivery.partition
     const [partition, atMs] = [nameOf(delivery), this.#context.clock.monotonic()]
     const fetch = {
@@ -118,7 +119,7 @@ export class Waits {
         for (const [i, { offset }] of records.entries()) {
           const range = ranges.find((one) => one.firstOffset <= offset && offset <= one.lastOffset)
           if (range === undefined) continue
-          this.#check(fetch, offset, range.deliveryCount, delays[i], {
+          this.#check(fetch, offset, range.deliveryCount - range.crashes, delays[i], {
             'in a mixed batch': delays.includes(undefined) && delays.some((one) => one !== undefined),
             'in a compressed batch': codecOf(run, at) !== 'none',
             'in a compacted batch': records.length <= lastOffsetDelta(run, at),

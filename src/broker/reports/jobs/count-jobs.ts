@@ -49,7 +49,10 @@ export async function jobsOfGroup(broker: Broker, groupId: string): Promise<JobC
   // This read fails on a coordinator that is deposed or still loading.
   await coordinators.readShareState(groupId)
   const tallies = coordinators.forGroup(groupId).query((state) => talliesOf(broker, state, groupId))
-  return { deadLetterTopic: deadLetterTopicOf(broker, groupId), topics: await count(broker, tallies) }
+  const deadLetterTopic = coordinators
+    .forGroup(groupId)
+    .query((state) => deadLetterTopicOf(broker, state, groupId))
+  return { deadLetterTopic, topics: await count(broker, tallies) }
 }
 
 /** Counts all share groups that this broker coordinates. */
@@ -66,21 +69,32 @@ export async function localJobs(broker: Broker): Promise<GroupJobs[]> {
   return await count(broker, tallies.flat())
 }
 
-const deadLetterTopicOf = ({ shareGroups }: Broker, groupId: string): string | null =>
-  shareGroups.configOf(groupId).deadLetter?.topic ?? null
+/** The group's dead-letter topic, or else one to which its members write their own dead letters. */
+function deadLetterTopicOf(
+  { shareGroups }: Broker,
+  state: Readonly<GroupsState>,
+  groupId: string,
+): string | null {
+  const configured = shareGroups.configOf(groupId).deadLetter?.topic
+  if (configured !== undefined) return configured
+  for (const partitions of state.delivery.groups.get(groupId)?.values() ?? [])
+    for (const { leases } of partitions.values()) if (leases.copyTopic !== null) return leases.copyTopic
+  return null
+}
 
 function talliesOf(broker: Broker, state: Readonly<GroupsState>, groupId: string): Tally[] {
   const { topics } = broker.image
   const group = modernGroupOf(state, groupId, 'share')
   const subscribed = [...subscribedTopicsOf(group), ...group.startPositions.keys()]
   const stored = state.delivery.groups.get(groupId)
+  const deadLetterTopic = deadLetterTopicOf(broker, state, groupId)
   const fetched = [...(stored?.keys() ?? [])].flatMap((id) => topics.byId(id)?.name ?? [])
   return [...new Set([...subscribed, ...fetched])]
     .sort()
     .flatMap((name) => topics.byName(name) ?? [])
     .map(({ name: topic, id: topicId, placements }) => ({
       ...{ groupId, topic, topicId, ready: 0, delayed: 0, active: 0, failed: 0 },
-      deadLetterTopic: deadLetterTopicOf(broker, groupId),
+      deadLetterTopic,
       progress: placements.map((_, index) => stored?.get(topicId)?.get(index)),
       starts: placements.map((_, index) => partitionStartOf(group, { topic, topicId, index })),
       incomplete: new Set(),
@@ -116,7 +130,7 @@ async function addPartitions(broker: Broker, tallies: readonly Tally[]): Promise
   })
   for (const [{ tally, stored }, backlog] of await askLeaders(callerOf(broker), jobCalls.backlog, queries)) {
     tally.failed += recordsIn(stored?.archiving ?? [])
-    if (tally.deadLetterTopic === null) tally.failed += stored?.discarded ?? 0
+    if (broker.shareGroups.configOf(tally.groupId).deadLetter === null) tally.failed += stored?.discarded ?? 0
     if (backlog?.isComplete !== true) tally.incomplete.add('ready').add('delayed')
     if (backlog === undefined) {
       tally.incomplete.add('active')
@@ -124,7 +138,7 @@ async function addPartitions(broker: Broker, tallies: readonly Tally[]): Promise
     }
     if (broker.loopBudget.isSpent) await broker.loopBudget.yieldIfSpent()
     const fetched = storedJobs(stored, backlog.logStart, backlog.from, backlog.nowMs)
-    // Locks are not stored, so the active jobs are among those that are due.
+    // The leader knows the locks, and the active jobs are among those that are due.
     tally.ready += Math.max(0, fetched.due + backlog.due - backlog.active)
     tally.delayed += fetched.delayed + backlog.delayed
     tally.active += backlog.active

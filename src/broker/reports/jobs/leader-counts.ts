@@ -2,6 +2,7 @@
 import { Faulted, Refused } from '../../../base/errors.ts'
 import { sumOf } from '../../../base/sum.ts'
 import { xxh32 } from '../../../base/xxh32.ts'
+import { type DeadLetterHeader, deadLetterHeaderKey } from '../../../protocol/dead-letter-headers.ts'
 import { jobCalls } from '../../../protocol/peer/job-calls.ts'
 import { type CommittedMarks, ReplayMarks, replayGroupOf } from '../../../protocol/replay-marks.ts'
 import { baseOffset, nextOffset, recordCount } from '../../../records/batch.ts'
@@ -61,12 +62,9 @@ const originHashes: Projection = {
   name: 'origins',
   project(batches, at, maxExpandedBytes, visit) {
     forEachRecord(batches, at, { maxExpandedBytes }, ({ offset, headers }) => {
-      const text = (name: string) => headers.findLast(({ key }) => key === name)?.value?.toString() ?? ''
-      visit(
-        offset,
-        offset + 1,
-        hashOf({ groupId: text('__dlq.errors.group'), topic: text('__dlq.errors.topic') }),
-      )
+      const text = (name: DeadLetterHeader) =>
+        headers.findLast(({ key }) => key === deadLetterHeaderKey(name))?.value?.toString() ?? ''
+      visit(offset, offset + 1, hashOf({ groupId: text('group'), topic: text('topic') }))
     })
   },
 }

@@ -5,11 +5,15 @@ import type { ClusterReports, GroupPosition, GroupReport } from '../../../broker
 import type { ResponseFrom } from '../operations/all.ts'
 import { inFlightRangesMax } from '../operations/groups.ts'
 
-/** @param visible the topics that the caller may describe */
+/**
+ * @param visible the topics that the caller may describe
+ * @param mayRead decides about the reasons of failures, which may quote a record
+ */
 export async function deliveriesOf(
   group: GroupReport,
   visible: readonly TopicMetadata[],
   reports: ClusterReports,
+  mayRead: (topic: string) => boolean,
 ): Promise<ResponseFrom<'GET /api/groups/:group/deliveries'>> {
   const names = new Map(visible.map(({ topicId, name }) => [topicId, name]))
   const topics = group.type === 'share' ? group.topics.filter(({ topicId }) => names.has(topicId)) : []
@@ -34,7 +38,13 @@ export async function deliveriesOf(
     failures: items
       .flatMap(({ failures }) => failures)
       .sort((a, b) => b.timeMs - a.timeMs || b.deliveryCount - a.deliveryCount)
-      .map(({ topicId, index, ...failure }) => ({ ...partitionOf(topicId, index), ...failure })),
+      .map(
+        ({ topicId, index, firstOffset, lastOffset, deliveryCount, timeMs, cause, isDiscarded, reason }) => ({
+          ...partitionOf(topicId, index),
+          ...{ firstOffset, lastOffset, deliveryCount, timeMs, cause, isDiscarded },
+          reason: mayRead(names.get(topicId) ?? '') ? reason : null,
+        }),
+      ),
     unreportedBrokers: [...unreported],
   }
 }

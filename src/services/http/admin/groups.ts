@@ -62,7 +62,9 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
       throw error
     })
     const visible = await admin.listTopics({ internal: true })
-    return await deliveriesOf(report, visible, reports)
+    return await deliveriesOf(report, visible, reports, (topic) =>
+      callerOf(request).may(onTopic('Read', topic)),
+    )
   })
 
   serve(app, groupApi['GET /api/groups/:group/jobs'], needsGroup('Describe'), async (request) => {

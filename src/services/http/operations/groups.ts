@@ -143,7 +143,7 @@ const deliveredRange = {
 const Deliveries = Type.Object({
   acquired: Type.Integer({ description: 'records that members hold' }),
   awaitingRetry: Type.Integer({
-    description: 'records that wait to be delivered again, except in the backoff of the group',
+    description: 'records that wait to be delivered again, except in a backoff or retry delay',
   }),
   inFlight: Type.Array(
     Type.Object({ ...deliveredRange, memberId: nullableString({ description: 'null while they wait' }) }),
@@ -154,8 +154,10 @@ const Deliveries = Type.Object({
       ...deliveredRange,
       timeMs: Type.Integer({ description: 'milliseconds since 1970' }),
       cause: Type.String({
-        description: 'reject, release, expiry (of the lock) or disconnect (of the member)',
+        description:
+          'reject, release, crash (the end of a lease), expiry (of a plain lock) or disconnect (of its member)',
       }),
+      reason: nullableString({ description: 'what the worker has said; null without Read on the topic' }),
       isDiscarded: Type.Boolean({ description: 'rejected, or at the delivery limit' }),
     }),
     {

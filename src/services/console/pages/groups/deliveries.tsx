@@ -16,6 +16,7 @@ const causes: Readonly<Record<string, string>> = {
   release: 'Released',
   expiry: 'Lock expired',
   disconnect: 'Worker left',
+  crash: 'Worker crashed',
 }
 
 const keyOf = ({ topic, partition, firstOffset }: Range): string => `${topic}/${partition}/${firstOffset}`
