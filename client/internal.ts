@@ -61,7 +61,7 @@ export {
   deadLetterOf,
   replayPartition,
 } from './handlers/dead-letter-headers.ts'
-export { addMarks, readMarks, type TopicMarks } from './handlers/dead-letter-marks.ts'
+export { addMarks, epochEndOf, readMarks, type TopicMarks } from './handlers/dead-letter-marks.ts'
 export { Originals } from './handlers/dead-letter-originals.ts'
 export { partitionOfKey } from './producer/partitioner.ts'
 export { isSequenceGap } from './producer/produce-request.ts'

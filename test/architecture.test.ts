@@ -163,6 +163,11 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/broker/readiness/readiness.ts',
     'src/broker/storage/host-directory.ts',
     'src/broker/storage/identity.ts',
+    // The names of kept copies, and the markers in them.
+    'src/broker/storage/kept-copies.ts',
+    'src/broker/partitions/internal-topics.ts',
+    'src/broker/partitions/partition-table.ts',
+    'src/records/end-transaction-marker.ts',
     'src/planner',
     'src/broker/health',
     'src/protocol',

@@ -31,19 +31,23 @@ export async function readMarks(admin: Admin, topic: string, partition?: number)
 }
 
 /** Makes one attempt to find the end of the offset's leader epoch. That is -1 if the log has started over. */
-async function intactEndOf(
+async function intactEndOf(cluster: Cluster, committed: CommittedOffset): Promise<number> {
+  return committed.leaderEpoch < 0 ? Infinity : (await epochEndOf(cluster, committed)).endOffset
+}
+
+/** Makes one attempt to find the partition's last leader epoch up to the given one, and its end; -1 for none. */
+export async function epochEndOf(
   cluster: Cluster,
-  { topic, partition, leaderEpoch }: CommittedOffset,
-): Promise<number> {
-  if (leaderEpoch < 0) return Infinity
+  { topic, partition, leaderEpoch }: TopicPartition & { readonly leaderEpoch: number },
+): Promise<{ leaderEpoch: number; endOffset: number }> {
   const { leader, leaderEpoch: currentLeaderEpoch } = await cluster.metadata.leader(topic, partition)
   const response = await cluster.request(leader, OffsetForLeaderEpoch, (version) => ({
     ...(version >= 3 && { replicaId: -1 }),
     topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
   }))
-  const { errorCode = -1, endOffset = -1 } = response.topics[0]?.partitions[0] ?? {}
+  const { errorCode = -1, leaderEpoch: found = -1, endOffset = -1 } = response.topics[0]?.partitions[0] ?? {}
   expectNoError(errorCode, `partition ${partitionName({ topic, partition })}`)
-  return endOffset
+  return { leaderEpoch: found, endOffset }
 }
 
 /**

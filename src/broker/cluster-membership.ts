@@ -10,6 +10,7 @@ import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
+import type { FilePool } from '../log/files/file-pool.ts'
 import { namedControllers } from '../machines/cluster/controllers.ts'
 import { checkOthersSuffice } from '../machines/cluster/drains.ts'
 import { isEnabled } from '../machines/cluster/features.ts'
@@ -38,13 +39,15 @@ import { UpgradeCheck } from './partitions/upgrade-check.ts'
 import { HostReadiness } from './readiness/host-readiness.ts'
 import { ReadinessMonitor } from './readiness/readiness-monitor.ts'
 import { Registration } from './registration.ts'
+import { KeptCopySweeper } from './replicas/kept-copy-sweeper.ts'
 import type { LocalReplicas } from './replicas/local-replicas.ts'
 import { Reconciler, type ReconcilerOptions } from './replicas/reconciler.ts'
 import type { DataDirectory } from './storage/data-directory.ts'
+import type { DiskSpace } from './storage/disk-space.ts'
 import type { Voter } from './storage/identity.ts'
 
 export interface ClusterMembershipOptions
-  extends Pick<ReconcilerOptions, 'space' | 'schemas' | 'traffic' | 'remoteReader'> {
+  extends Pick<ReconcilerOptions, 'schemas' | 'traffic' | 'remoteReader'> {
   readonly nodeId: number
   readonly world: World
   readonly loopBudget: LoopBudget
@@ -61,6 +64,8 @@ export interface ClusterMembershipOptions
   readonly clusterLog: ClusterLog
   readonly partitions: HostedPartitions
   readonly replicas: LocalReplicas
+  readonly files: FilePool
+  readonly space: DiskSpace
   readonly leaders: Leaders
   readonly calls: PeerCalls
   readonly onEvent: (event: BrokerEvent) => void
@@ -84,6 +89,7 @@ export class ClusterMembership {
   readonly readiness: ReadinessMonitor
   readonly hostReadiness: HostReadiness
   readonly reconciler: Reconciler
+  readonly keptCopies: KeptCopySweeper
   readonly #options: ClusterMembershipOptions
   readonly #registration: Registration
   readonly #quorum: ClusterQuorum
@@ -159,6 +165,10 @@ export class ClusterMembership {
       clock, loopBudget, intervalMs: settings.knobs.checkpointIntervalMs, partitions,
       checkpointIdleWal: () => replicas.checkpointIdleWal(),
     })
+    this.keptCopies = new KeptCopySweeper({
+      world, files: options.files, space, settings, image, dataDirectory, clusterLog: replica.log, partitions, calls,
+      onEvent,
+    })
     this.#scrubber = new Scrubber({ clock, loopBudget, settings, partitions })
 
     this.peers = peers
@@ -193,6 +203,7 @@ export class ClusterMembership {
     this.readiness.start()
     this.balancer.start()
     this.#scrubber.start()
+    this.keptCopies.start()
     this.#checkpointer.start()
     this.#upgradeCheck.start()
   }
@@ -301,12 +312,13 @@ export class ClusterMembership {
     this.#broadcast.close()
     this.#options.leaders.close()
     this.commands.close()
+    this.keptCopies.stop()
     await this.#scrubber.stop()
     await this.#checkpointer.stop()
   }
 
   async close(): Promise<void> {
     // Close both concurrently, because a call to an unresponsive broker ends only when the network closes.
-    await Promise.all([this.#upgradeCheck.stop(), this.peers.close()])
+    await Promise.all([this.#upgradeCheck.stop(), this.keptCopies.close(), this.peers.close()])
   }
 }

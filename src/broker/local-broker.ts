@@ -118,6 +118,7 @@ interface Opened {
   readonly dataDirectory: DataDirectory
   readonly network: PeerNetwork | null
   readonly host: ReplicaHost
+  readonly files: FilePool
   readonly replicas: LocalReplicas
   readonly space: DiskSpace
   readonly image: ClusterState
@@ -247,7 +248,7 @@ export class LocalBroker implements Broker {
         onEvent,
       })
       const partitions = new HostedPartitions(settings)
-      const follower = new ImageFollower(image)
+      const follower = new ImageFollower(image, onEvent)
       const clusterLog = await openClusterLog({
         nodeId,
         clock,
@@ -262,6 +263,7 @@ export class LocalBroker implements Broker {
         dataDirectory,
         network,
         host,
+        files,
         replicas,
         space,
         image,
@@ -302,7 +304,7 @@ export class LocalBroker implements Broker {
     this.leaders = leaders
     this.replicas = replicas
     this.tls = options.tls
-    this.diverged = whenDiverged(clusterLog)
+    this.diverged = Promise.race([whenDiverged(clusterLog), opened.follower.contradicted])
 
     // The cluster: other brokers, the life cycle of replicas, and the controller.
     const calls = new PeerCalls({ nodeId, network, leaders })
@@ -312,7 +314,7 @@ export class LocalBroker implements Broker {
       // Prefer the configured addresses of the controllers, because those in the data directory may be outdated.
       voters: voters.length > 0 ? withDisks(voters, known) : known,
       join, image, features, clusterLog, partitions, replicas, leaders, calls, space, schemas, traffic,
-      remoteReader: opened.remoteTier?.reader, onEvent, onRetired,
+      files: opened.files, remoteReader: opened.remoteTier?.reader, onEvent, onRetired,
     })
     const { commands, peers, leadership, reconciler } = membership
     const controller = new ClusterController({

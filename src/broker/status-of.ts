@@ -28,6 +28,7 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
     compaction: () => broker.logCleaner.totals,
     clockSkews: () => broker.agreedClock.skews,
     wal: () => broker.replicas.walMetrics,
+    keptCopies: () => broker.membership.keptCopies.totals(),
   }
 }
 

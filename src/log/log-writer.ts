@@ -437,6 +437,7 @@ export class LogWriter {
         this.#plainFrom = start.offset
         this.#endPosition = this.#readablePosition = start.position
       })
+      this.#obsolete.eraseAll()
     })
   }
 

@@ -45,6 +45,11 @@ export class ObsoleteSegments {
     this.isDue = base < journal.marks.base.offset
   }
 
+  /** To be called when all segments have been replaced. */
+  eraseAll(): void {
+    this.#options.wal?.erase(Infinity)
+  }
+
   /**
    * Compacts the journal. Returns false if there is no disk space for that; the old journal then stays valid.
    * @throws Faulted

@@ -268,8 +268,8 @@ export class Follower<Entries> implements Role<Entries> {
     return Math.max(this.#state.truncationFloor, this.#matched)
   }
 
-  #diverge(position: number, isCertain = true): void {
-    this.#state.divergence = { leaderId: this.#leaderId, position, isCertain }
+  #diverge(position: number, isConflict = true): void {
+    this.#state.divergence = { leaderId: this.#leaderId, position, isConflict }
   }
 
   #refuse(from: number, request: AppendRequest<Entries>): void {
@@ -288,8 +288,7 @@ export class Follower<Entries> implements Role<Entries> {
 
   /**
    * Accepts a piece of an image only if the log does not match up to the image's position yet, so that late and
-   * repeated pieces change nothing (R-27). An installation deletes the log, so one that may hold a lost history has
-   * to be set aside first.
+   * repeated pieces change nothing (R-27).
    */
   #install(request: InstallRequest): void {
     const state = this.#state
@@ -302,12 +301,6 @@ export class Follower<Entries> implements Role<Entries> {
       this.#advanceHighWatermark(position)
     } else if (position <= this.#settled || positionEpoch < log.epochBefore(this.#settled)) {
       this.#diverge(log.start)
-    } else if (
-      log.end > log.start &&
-      positionEpoch > log.lastEpoch &&
-      !state.restores.isFailover(log.lastEpoch, positionEpoch)
-    ) {
-      this.#diverge(log.start, false)
     } else {
       this.#hasPiece = true
       state.receivePiece(request)

@@ -43,7 +43,7 @@ import { Follower } from './follower.ts'
 import type { FollowerSync } from './follower-lag.ts'
 import { type FollowerStatus, Leader } from './leader.ts'
 import type { PlacedMembership } from './membership.ts'
-import type { AppendRequest, Message, VoteRequest } from './message.ts'
+import type { AppendRequest, InstallRequest, Message, VoteRequest } from './message.ts'
 import type { RaftOptions } from './options.ts'
 import type { Ready } from './ready.ts'
 import type { Divergence } from './restores.ts'
@@ -51,9 +51,17 @@ import type { Campaign, Role, Transitions } from './role.ts'
 import { State } from './state.ts'
 import { isWellFormedMessage } from './well-formed.ts'
 
+/** The entries from `position` on are replaced by those of a leader, which begin with `epoch` or an earlier one. */
+interface Replacement {
+  readonly position: number
+  readonly epoch: number
+}
+
 export class Raft<Entries> implements Transitions {
   readonly #state: State<Entries>
   #role: Role<Entries>
+  /** The last epoch that this member has led since it was opened. */
+  #ledEpoch = -1
 
   constructor(options: RaftOptions<Entries>) {
     const { nowMs } = options
@@ -204,17 +212,33 @@ export class Raft<Entries> implements Transitions {
   }
 
   /**
-   * The position from which `request` would truncate entries that a restored majority may have committed; else -1. A
-   * follower learns of commits late, so only the epochs tell them from the tail of an ordinary failover.
+   * The position from which `request` would discard entries that a restored majority may have committed; else -1. A
+   * follower learns of commits late, so it cannot tell them from the tail of a leader that has crashed.
    */
-  doubtfulTail({ epoch, from, fromEpoch, epochRanges }: AppendRequest<Entries>): number {
-    const { log, truncationFloor, isInstalling } = this.#state
-    if (from >= log.end || epoch < this.epoch || isInstalling) return -1
-    if (from >= log.start && log.epochBefore(from) !== fromEpoch) return -1
+  doubtfulTail(request: AppendRequest<Entries> | InstallRequest): number {
+    const { log, isInstalling, restores, highWatermark } = this.#state
+    if (request.epoch < this.epoch || isInstalling) return -1
+    const replaced = request.type === 'appendRequest' ? this.#truncatedBy(request) : this.#replacedBy(request)
+    if (replaced === null || replaced.position >= log.end) return -1
+    const { position, epoch } = replaced
+    // A leader that is still running knows which of its own entries were committed.
+    if (position >= highWatermark && log.epochBefore(position + 1) === this.#ledEpoch) return -1
+    return restores.isFailover(log.lastEpoch, epoch) ? -1 : position
+  }
+
+  #truncatedBy({ from, fromEpoch, epochRanges }: AppendRequest<Entries>): Replacement | null {
+    const { log, truncationFloor } = this.#state
+    if (from >= log.end || (from >= log.start && log.epochBefore(from) !== fromEpoch)) return null
     const position = log.firstDifference(Math.max(from, log.start), epochRanges)
-    const replacing = epochRanges.find(({ until }) => until > position)
-    if (replacing === undefined || position === log.end || position < truncationFloor) return -1
-    return this.#state.restores.isFailover(log.lastEpoch, replacing.epoch) ? -1 : position
+    const range = epochRanges.find(({ until }) => until > position)
+    return range === undefined || position < truncationFloor ? null : { position, epoch: range.epoch }
+  }
+
+  #replacedBy({ position, positionEpoch, at }: InstallRequest): Replacement | null {
+    const { log, truncationFloor } = this.#state
+    const agrees = position <= log.end && log.epochBefore(Math.max(position, log.start)) === positionEpoch
+    const isInstalled = at === 0 && !agrees && position > truncationFloor && positionEpoch > log.lastEpoch
+    return isInstalled ? { position: log.start, epoch: positionEpoch } : null
   }
 
   step(event: Event<Entries>): void {
@@ -349,7 +373,7 @@ export class Raft<Entries> implements Transitions {
     if (state.epochLeaderId === from) return true
     if (this.leaderId !== state.epochLeaderId || !this.#role.hasLeader(nowMs)) {
       const position = Math.max(state.log.start, state.log.lastAtMost(state.epoch - 1, state.log.end))
-      state.divergence = { leaderId: from, position, isCertain: true }
+      state.divergence = { leaderId: from, position, isConflict: true }
     }
     return false
   }
@@ -416,6 +440,7 @@ export class Raft<Entries> implements Transitions {
   lead(nowMs: number): void {
     this.#state.isStandIn = false
     this.#state.epochLeaderId = this.id
+    this.#ledEpoch = this.epoch
     this.#state.restores.leaderKnown()
     this.#become(new Leader(this.#state, this, nowMs))
   }

@@ -10,15 +10,15 @@ export interface DivergedLog {
   /** The size of the whole log. */
   readonly sizeBytes: number
   /** See `Divergence` in raft/restores.ts. */
-  readonly isCertain: boolean
+  readonly isConflict: boolean
 }
 
-/** The fault of a replica whose files are intact, but hold a different history than its leader's. */
+/** The fault of a replica whose files are intact, but cannot be continued from its leader's log. */
 export class Diverged extends Faulted {
   override name = 'Diverged'
 
   constructor(readonly log: DivergedLog) {
-    const relation = log.isCertain ? 'disagrees with' : 'is too far behind to be compared with'
+    const relation = log.isConflict ? 'disagrees with' : 'has missed the removal of tombstones from'
     super('bytes', `its log ${relation} that of its leader, broker ${log.leaderId}`)
   }
 }

@@ -7,10 +7,11 @@
  * ImageSender, on the leader, cuts the image into pieces. ImageReceiver, on the follower, puts them together.
  * Each holds one image at a time.
  */
+import { Reader } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { OutOfResources } from '../base/errors.ts'
 import type { Log } from '../log/log.ts'
-import { encodeManifestState } from '../log/state/manifest-format.ts'
+import { decodeManifestState, encodeManifestState } from '../log/state/manifest-format.ts'
 import type { PlacedMembership } from '../raft/membership.ts'
 import type { InstallRequest } from '../raft/message.ts'
 import type { ImagePieceRequest } from '../raft/ready.ts'
@@ -139,4 +140,15 @@ export class ImageReceiver {
     this.#received = 0
     return image
   }
+}
+
+/**
+ * The offset below which an installation costs a log that ends in `lastEpoch` nothing: the leader has deleted those
+ * offsets, or its manifest shows the same records in the object store.
+ */
+export function coveredEnd({ start, manifest }: InstallRequest, lastEpoch: number): number {
+  if (manifest === undefined) return start
+  const uploaded = decodeManifestState(new Reader(manifest))
+  const later = uploaded.epochs.find(({ epoch }) => epoch > lastEpoch)
+  return Math.min(start, Math.max(later?.offset ?? start, uploaded.start))
 }

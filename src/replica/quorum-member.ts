@@ -35,7 +35,7 @@ import { Confirmations } from './confirmations.ts'
 import { Diverged } from './diverged.ts'
 import { FollowerReads } from './follower-reads.ts'
 import { HighWatermark } from './high-watermark.ts'
-import { ImageReceiver, ImageSender } from './image-transfer.ts'
+import { coveredEnd, ImageReceiver, ImageSender } from './image-transfer.ts'
 import { appendLogEntries, areBatchesIntact, type LogEntries } from './log-entries.ts'
 import { LogStartAdvances } from './log-start-advances.ts'
 import { LogSync } from './log-sync.ts'
@@ -53,6 +53,7 @@ import type { WatermarkFile } from './watermark-file.ts'
 
 const noBytes = Buffer.alloc(0)
 
+/** Never rejects. */
 export type KeepTail = (offset: number, endOffset: number) => Promise<void>
 
 export interface QuorumMemberOptions {
@@ -423,7 +424,7 @@ export class QuorumMember implements Replica, HostedMember {
     }
     const changesLog = message.type === 'appendRequest' || message.type === 'installRequest'
     if (changesLog && this.#state.kind === 'keepingTail') return
-    if (message.type === 'appendRequest' && this.#maybeKeepTail(from, message)) return
+    if (changesLog && this.#maybeKeepTail(from, message)) return
     const wasCatchingUp = this.#raft.isCatchingUp(from)
     const wasAhead = this.#raft.isAhead(from)
     this.step({ type: 'receive', from, message, nowMs: this.#host.nowMs() })
@@ -431,29 +432,26 @@ export class QuorumMember implements Replica, HostedMember {
     if (!wasAhead && this.#raft.isAhead(from)) this.#reportAhead(from)
   }
 
-  /** Delays an append until the records that it truncates are saved, if they may be committed. Returns whether it did. */
-  #maybeKeepTail(from: number, message: AppendRequest<LogEntries>): boolean {
+  /** Delays a request until the records that it discards are saved, if they may be committed. Returns whether it did. */
+  #maybeKeepTail(from: number, message: AppendRequest<LogEntries> | InstallRequest): boolean {
     const position = this.#raft.doubtfulTail(message)
     const { log, keepTail } = this.#options
     // What is not readable yet has not been acknowledged by this member.
     if (position < 0 || position >= log.readablePosition || keepTail === undefined) return false
-    const [offset, endOffset] = [
-      Math.max(log.offsetAt(position), log.start),
-      log.offsetAt(log.readablePosition),
-    ]
+    const covered = message.type === 'installRequest' ? coveredEnd(message, log.lastEpoch) : 0
+    const offset = Math.max(log.offsetAt(position), log.start, covered)
+    const endOffset = log.offsetAt(log.readablePosition)
     if (offset >= endOffset) return false
+    if (offset < this.highWatermark && !this.isWrittenDurable && message.epoch === this.epoch) {
+      this.#fail(this.#diverged({ leaderId: from, position: log.positionOf(offset), isConflict: true }))
+      return true
+    }
     this.#state = { kind: 'keepingTail' }
-    const kept = keepTail(offset, endOffset).then(
-      () => this.step({ type: 'receive', from, message, nowMs: this.#host.nowMs() }),
-      (error: unknown) => {
-        // After a shortage, or a change of the log, the leader repeats its append.
-        if (!(error instanceof OutOfResources || error instanceof Refused)) this.#fail(error)
-      },
-    )
     const resume = (): void => {
       if (this.#state.kind === 'keepingTail') this.#state = { kind: 'running' }
+      this.step({ type: 'receive', from, message, nowMs: this.#host.nowMs() })
     }
-    this.#background.spawn(() => kept.finally(resume))
+    this.#background.spawn(() => keepTail(offset, endOffset).then(resume))
     return true
   }
 
@@ -609,7 +607,7 @@ export class QuorumMember implements Replica, HostedMember {
         const isAppended = appendLogEntries(log, operation.entries)
         releaseAll(operation.entries.batches)
         if (!isAppended || log.endPosition !== last?.until || log.lastEpoch !== last.epoch)
-          throw this.#diverged({ leaderId: this.#raft.leaderId, position: 0, isCertain: true })
+          throw this.#diverged({ leaderId: this.#raft.leaderId, position: 0, isConflict: true })
         for (const { position } of operation.entries.marks) {
           if (position >= from) this.#sync.markAppended(position + 1)
         }
@@ -627,7 +625,7 @@ export class QuorumMember implements Replica, HostedMember {
     }
   }
 
-  #diverged({ leaderId, position, isCertain }: Divergence): Diverged {
+  #diverged({ leaderId, position, isConflict }: Divergence): Diverged {
     const { log, epoch } = this
     const offset = Math.max(log.start, log.offsetAt(position))
     return new Diverged({
@@ -636,7 +634,7 @@ export class QuorumMember implements Replica, HostedMember {
       offset,
       endOffset: log.end,
       sizeBytes: log.sizeBytes,
-      isCertain,
+      isConflict,
     })
   }
 

@@ -108,7 +108,7 @@ export interface OpenOptions {
   /** See `RestoreGuardOptions` for these two. */
   readonly isRestarted?: boolean
   readonly epochFloor?: number | undefined
-  /** Saves records before they are truncated; see `Raft.doubtfulTail`. It may throw Faulted or Refused. */
+  /** Saves records before they are truncated; see `Raft.doubtfulTail`. */
   readonly keepTail?: KeepTail
   readonly settings: ReplicaSettings
 }

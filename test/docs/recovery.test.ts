@@ -1,7 +1,7 @@
 // @integration runs clusters and commands in processes
 /** Brings about each symptom in the table of docs/recovery.md, and runs the commands of its row. */
 import assert from 'node:assert'
-import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
 import { untilEvicted } from '../remote/until-evicted.ts'
@@ -109,7 +109,65 @@ const scenarios: Record<string, (t: Test, runNext: RunNext) => Promise<void>> = 
     await intact.start()
     await checkHealthy(t, cluster, [...filled.records, 'new'])
     const event = intact.events.find(({ event, msg }) => event === 'partition.diverged' && /orders/.test(msg))
-    t.match(await runNext({ PATH: `${event?.path}` }), 'rolled back')
+    const values = { PATH: `${event?.path}`, DATA_DIR: intact.dataDir }
+    t.match(await runNext(values), values.PATH)
+    t.match(await runNext(values, '--yes', '--bootstrap', cluster.bootstrap), 'Appended 2 records')
+    await checkHealthy(t, cluster, [...filled.records, 'new', 'rolled back', 'shows its commit'])
+    await runNext(values, '--yes')
+    t.notOk(existsSync(values.PATH))
+  },
+
+  async 'A restore has undone a reassignment'(t, runNext) {
+    const cluster = await filledCluster(t, 3)
+    const orders = { topic: 'orders', partition: 0 }
+    const reassign = (replicas: number[]) =>
+      cluster.withClient(async (client) => {
+        await client.admin().alterPartitionReassignments([{ ...orders, replicas }])
+        await client.admin().awaitReassignments([orders])
+      })
+    await reassign([1, 2])
+    for (const id of [1, 2]) takeSnapshot(cluster.node(id))
+    await reassign([3])
+    await cluster.withClient(async (client) => {
+      await client
+        .producer()
+        .send({ ...orders, key: 'k', value: 'newer', headers: { h: 'v' }, timestamp: 1e12 })
+      const writer = client.producer({ transactionalId: 'mover' })
+      await writer.transaction((transaction) => void transaction.send({ ...orders, value: 'newer commit' }))
+      const aborted = writer.transaction()
+      await aborted.send({ ...orders, value: 'newer abort' })
+      await aborted.abort()
+      await writer.transaction().send({ ...orders, value: 'still open' })
+    })
+    await cluster.kill(1, 2, 3)
+    for (const id of [1, 2]) restoreSnapshot(cluster.node(id))
+    await cluster.start(1, 2)
+    await cluster.start(3)
+    await checkHealthy(t, cluster)
+
+    const event = cluster
+      .node(3)
+      .events.find(({ event, partition }) => event === 'folder.orphan' && partition === 'orders-0')
+    const [, command = '', path = ''] = /`lograft (log recover (\S+))`/.exec(event?.msg ?? '') ?? []
+    const bootstrap = ['--bootstrap', cluster.bootstrap]
+    const planned = await lograft([...command.split(' '), '--dry-run', '--json', ...bootstrap])
+    t.strictSame(JSON.parse(planned.stdout), { ...orders, records: 2, uncommitted: 2 })
+    t.match(await lograft([...command.split(' '), ...bootstrap]), { code: 2, stderr: /pass --yes/ })
+    await runNext({ PATH: path }, '--yes', ...bootstrap)
+    await checkHealthy(t, cluster, [...filled.records, 'newer', 'newer commit'])
+    const records = await cluster.withClient(async (client) => {
+      const found = []
+      for await (const one of client.consumer({ topics: ['orders'], from: 'beginning', stopAtEnd: true }))
+        found.push(one)
+      return found.filter(({ key }) => String(key) === 'k')
+    })
+    t.match(records, [{ timestamp: 1e12, headers: { length: 1 } }])
+
+    const metrics = await (await fetch(`${cluster.node(3).http}/metrics`)).text()
+    t.match(metrics, /^lograft_kept_copies\{.*reason="orphan".*\} 1$/m)
+    const live = `${cluster.node(3).dataDir}/partitions`
+    t.match(await lograft(['log', 'discard', path, live, '--yes']), { code: 1, stderr: /is not a kept copy/ })
+    t.ok(existsSync(path) && existsSync(live), 'a wrong path deletes nothing')
   },
 
   async 'A copy of a broker exits'(t, runNext) {

@@ -101,7 +101,7 @@ void t.test('a stored watermark is no proof that the logs agree', async (t) => {
     attempt: 0,
   } as const
   t.strictSame(receive(raft, 2, { ...append, epochRanges: [{ epoch: 5, until: 5 }], entries: 'mark' }), [])
-  t.strictSame(raft.divergence, { leaderId: 2, position: 4, isCertain: true })
+  t.strictSame(raft.divergence, { leaderId: 2, position: 4, isConflict: true })
   t.equal(raft.endPosition, 10)
   t.strictSame(receive(raft, 2, heartbeat(5)), [], 'it takes no further part')
 })
@@ -155,20 +155,42 @@ void t.test(
   },
 )
 
-void t.test('an image does not replace a log whose epoch is from the clock of seconds before', async (t) => {
-  const [membership] = memberships
-  assert(membership !== undefined)
-  const place = { position: 20, offset: 20, start: 20, membership }
-  const image = { size: 0, crc: 0, at: 0, piece: Buffer.alloc(0) }
-  const divergence = (own: number, epoch: number) => {
-    const guard = { ...restores(true).restores, wallMs: () => timeOf(300_000_000) }
-    const raft = member({ log: { ...stored.log, epochs: [{ epoch: own, from: 0 }] }, restores: guard })
-    receive(raft, 2, { type: 'installRequest', epoch, positionEpoch: epoch, ...place, ...image })
-    return raft.divergence
-  }
-  t.match(divergence(200_000_000, 200_000_002), { isCertain: false })
-  t.equal(divergence(200_000_000, 200_000_001), null, 'a failover')
-  t.equal(divergence(1, 5), null, 'several failovers')
+void t.test(
+  'a gap in the epochs is no divergence, and only puts the log that an image replaces in doubt',
+  async (t) => {
+    const [membership] = memberships
+    assert(membership !== undefined)
+    const place = { position: 20, offset: 20, start: 20, membership }
+    const image = { size: 0, crc: 0, at: 0, piece: Buffer.alloc(0) }
+    for (const [epoch, doubtful] of [
+      [5, -1],
+      [200_000_000, 0],
+    ] as const) {
+      const raft = member(restores(true))
+      const install = { type: 'installRequest', epoch, positionEpoch: epoch, ...place, ...image } as const
+      t.equal(raft.doubtfulTail(install), doubtful)
+      raft.step({ type: 'receive', from: 2, message: install, nowMs: 200 })
+      t.strictSame([raft.divergence, raft.ready().receivedPieces], [null, [install]])
+    }
+  },
+)
+
+void t.test('a leader that is still running has no doubt about its own tail', async (t) => {
+  const raft = member()
+  preVote(raft, [2])
+  raft.step({ type: 'ballotDurable', epoch: 2, nowMs: 200 })
+  receive(raft, 2, { type: 'voteReply', epoch: 2, preVote: false, granted: true })
+  raft.step({ type: 'proposed', count: 3 })
+  const epoch = 200_000_000
+  const append = {
+    type: 'appendRequest',
+    epoch,
+    from: 11,
+    fromEpoch: 2,
+    highWatermark: 9,
+    attempt: 1,
+  } as const
+  t.equal(raft.doubtfulTail({ ...append, epochRanges: [{ epoch, until: 12 }], entries: 'mark' }), -1)
 })
 
 void t.test('a tail that the next epoch replaces is in doubt if that epoch is near the clock', async (t) => {

@@ -13,6 +13,7 @@ import { settingsFor } from './features.ts'
 import type { Plan } from './plan.ts'
 import { rackSettings } from './racks.ts'
 import type { Recorder } from './recorder.ts'
+import { isRestoreAlarm, mayHaveLostHistory } from './restore-alarms.ts'
 import type { StateChecker } from './state-checker.ts'
 import { Store } from './tiering/store.ts'
 import { deliveryTimeoutMs } from './workloads/producers.ts'
@@ -63,6 +64,8 @@ export class Cluster extends Machines<VirtualClock> {
         if (plan.accident !== undefined) this.events.push({ ...event, node: nodeId })
         // The broker has survived an exception, which is a bug all the same.
         if (typeof event.stack === 'string') recorder.violate(`uncaught: ${event.stack}`)
+        if (isRestoreAlarm(event) && !mayHaveLostHistory(plan, stateChecker, event))
+          recorder.violate(`false alarm: n${nodeId} ${event.event} ${event.message}`)
         // A repair would hide that the broker itself has left a log without its image.
         if (!removesFiles && event.event === 'machine.failed' && event.message.includes('bytes: load '))
           recorder.violate(`n${nodeId} ${event.message}`)

@@ -92,7 +92,7 @@ export function* lostAtRestart(
 ): Generator<string> {
   if (quorum.isUnsynced || log.endPosition >= before.durable) return
   // A log that an installation would replace anyway may be set aside first.
-  if (before.raft.divergence?.isCertain === false) return
+  if (before.raft.divergence?.isConflict === false) return
   // A new log promises nothing until the inventory lists it, so the loss of its files may go unnoticed (R-50).
   if (before.raft.durablePosition === 0) return
   yield `${before.durable} were durable, and after a restart the log ends at ${log.endPosition}`

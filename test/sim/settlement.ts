@@ -12,6 +12,7 @@ import {
 import { isInForce } from '../../src/raft/membership.ts'
 import type { Machine } from '../support/machine.ts'
 import type { Cluster } from './cluster.ts'
+import { deletedRecordsOn } from './deleted-records.ts'
 import { formatMembers } from './invariants.ts'
 import type { Plan } from './plan.ts'
 import { imageOn } from './replica-views.ts'
@@ -61,6 +62,7 @@ export async function notSettled(plan: Plan, { machines, stateChecker }: Cluster
     const problem =
       partitions.map((partition) => notInForce(stateChecker, partition)).find((one) => one !== null) ??
       wrongDirectory(machine, partitions) ??
+      deletedRecordsOn(machine, image, stateChecker) ??
       // A recovery or a rollback sets aside every replica that it does not place.
       (stateChecker.hasStartedOver || stateChecker.isRolledBack ? null : orphanOn(machine, image, plan))
     if (problem !== null) return problem

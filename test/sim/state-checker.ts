@@ -207,7 +207,7 @@ export class StateChecker {
   }
 
   /** Returns where the last replica on a node has its log, also after that was closed. */
-  logOf(name: string, node: number): Pick<Log, 'directory' | 'start'> | undefined {
+  logOf(name: string, node: number): Pick<Log, 'directory' | 'start' | 'manifest'> | undefined {
     return this.#quorums.get(name)?.latest.get(node)?.member.log
   }
 

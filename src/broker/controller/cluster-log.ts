@@ -113,7 +113,8 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
   const { clock, dataDirectory, settings, nodeId, replicas, image, follower, onEvent } = options
   const { voters, seeds, incarnation } = dataDirectory.identity
   if (dataDirectory.standings.of(clusterLogName).kind === 'outdated') {
-    if (dataDirectory.hasFiles(clusterLogName)) await dataDirectory.setAside(clusterLogName, clock.now())
+    if (dataDirectory.hasFiles(clusterLogName))
+      await dataDirectory.setAside(clusterLogName, clock.now(), 'damaged')
     // Incarnation 0 means that an earlier release admitted the new disk, so the replica restarts as a stand-in.
     await dataDirectory.standings.change(clusterLogName, {
       type: incarnation === 0 ? 'emptied' : 'forgotten',

@@ -4,11 +4,19 @@
  * then opens everything that the image holds.
  */
 import { assert } from '../../base/assert.ts'
+import type { BrokerEvent } from '../../base/event.ts'
 import type { StateFollower } from '../../executor/machine-state.ts'
 import { applyClusterChange } from '../../machines/cluster/apply.ts'
 import type { ClusterChange } from '../../machines/cluster/changes.ts'
 import { cluster } from '../../machines/cluster/cluster.ts'
-import { type ClusterState, replaceClusterState, type Topic } from '../../machines/cluster/state.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
+import {
+  type ClusterState,
+  historyOf,
+  replaceClusterState,
+  type Topic,
+} from '../../machines/cluster/state.ts'
+import { clusterLogName } from '../partitions/internal-topics.ts'
 
 /** Is told of changes to the cluster image. Each method may also be called when nothing has changed. */
 export interface ImageListener {
@@ -29,10 +37,16 @@ export interface ImageListener {
 
 export class ImageFollower implements StateFollower<ClusterState, ClusterChange> {
   readonly #image: ClusterState
+  readonly #onEvent: (event: BrokerEvent) => void
   #listener: ImageListener | null = null
+  #isContradicted = false
+  #onContradicted = (): void => {}
+  /** Resolves when the image has turned out to be of a lost history. It then stays as it is, until the broker reopens. */
+  readonly contradicted = new Promise<void>((resolve) => (this.#onContradicted = resolve))
 
-  constructor(image: ClusterState) {
+  constructor(image: ClusterState, onEvent: (event: BrokerEvent) => void) {
     this.#image = image
+    this.#onEvent = onEvent
   }
 
   listen(listener: ImageListener): void {
@@ -40,6 +54,7 @@ export class ImageFollower implements StateFollower<ClusterState, ClusterChange>
   }
 
   apply(change: ClusterChange): void {
+    if (this.#isContradicted) return
     const { topics } = this.#image
     const listener = this.#listener
     const deleted = change.type === 'topicDeleted' ? topics.byId(change.id) : undefined
@@ -86,6 +101,16 @@ export class ImageFollower implements StateFollower<ClusterState, ClusterChange>
    */
   replace(state: Readonly<ClusterState>): void {
     const image = this.#image
+    const lost = this.#listener === null ? undefined : firstLostTopic(image, state)
+    if (lost !== undefined && !this.#isContradicted) {
+      const message =
+        `the controllers have lost the topic '${lost.name}', or a change of its replicas, as in a restore from older ` +
+        'copies. This broker starts again, and keeps the replicas that they do not know in orphans/'
+      this.#onEvent({ level: 'error', event: 'partition.diverged', message, partition: clusterLogName })
+      this.#isContradicted = true
+      this.#onContradicted()
+    }
+    if (this.#isContradicted) return
     const before = new Map([...image.topics.all()].map((topic) => [topic, topic.placements.length]))
     // Encode and decode to make a copy, because the machine continues to change its state.
     replaceClusterState(image, cluster.image.decode(cluster.image.encode(state)))
@@ -110,4 +135,18 @@ export class ImageFollower implements StateFollower<ClusterState, ClusterChange>
     assert(topic !== undefined, 'a topic that is changed is in the image')
     return topic
   }
+}
+
+/** Finds a topic of `image` that no later state of the same history would have as `state` has it. */
+function firstLostTopic(image: Readonly<ClusterState>, state: Readonly<ClusterState>): Topic | undefined {
+  // Below this level there are no revisions, and deletions leave no trace.
+  if (!isEnabled(image, 'incarnations')) return undefined
+  return [...image.topics.all()].find((topic) => {
+    const later = state.topics.byId(topic.id)
+    if (later === undefined) return !state.deletedTopics.has(topic.id)
+    const hasLostMove = [...topic.histories].some(
+      ([index, { revision }]) => historyOf(later, index).revision < revision,
+    )
+    return hasLostMove || later.placements.length < topic.placements.length
+  })
 }

@@ -4,7 +4,7 @@
  */
 
 import { assert } from '../../base/assert.ts'
-import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
+import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { incarnationOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -34,7 +34,7 @@ import { directoryOf } from '../partitions/partition-table.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import { type OpenAttempt, planOpen } from '../storage/standing.ts'
 import { isUnfinishedCopy, UnfinishedCopy } from './earlier-copies.ts'
-import { LostHistories, type StoredReplica } from './lost-histories.ts'
+import { keepTail, type StoredReplica, setAsideDiverged } from './lost-histories.ts'
 import { checkAcceptable, describeLoss } from './only-replica-loss.ts'
 import { type LogCopy, withoutLog } from './stranded-quorum.ts'
 
@@ -94,13 +94,11 @@ type LogOptions = Pick<ReplicaOptions, 'name' | 'member' | 'settings' | 'reserve
 export class LocalReplicas {
   readonly #options: LocalReplicasOptions
   readonly #wal: WriteAheadLog
-  readonly #lostHistories: LostHistories
 
   constructor(options: LocalReplicasOptions) {
-    const { world, settings, dataDirectory, files, onEvent } = options
+    const { world, settings, dataDirectory, onEvent } = options
     const { walFileBytes, walRecordBytesMax } = settings.knobs
     this.#options = options
-    this.#lostHistories = new LostHistories({ world, files, dataDirectory, onEvent })
     this.#wal = new WriteAheadLog({
       clock: world.clock,
       random: world.random,
@@ -198,7 +196,7 @@ export class LocalReplicas {
       case 'startOver': {
         const hasFiles = dataDirectory.hasFiles(directoryName)
         await this.restoreTail(directoryName)
-        const path = await dataDirectory.quarantine(directoryName, clock.now())
+        const path = await dataDirectory.quarantine(directoryName, clock.now(), 'loss')
         await dataDirectory.standings.change(directoryName, { type: 'emptied' })
         const outcome =
           attempt === 'startOver'
@@ -240,7 +238,7 @@ export class LocalReplicas {
         mayStartOver,
         isRestarted: options.isRestarted,
         epochFloor: options.epochFloor,
-        keepTail: (offset, endOffset) => this.#keepTail(options, log, offset, endOffset),
+        keepTail: (offset, endOffset) => keepTail(this.#options, storedAs(options), log, offset, endOffset),
         settings: replicaSettings(settings, this.#options.settings),
       })
       if (replica.isStandIn) this.#endStandInLater(replica, directoryName)
@@ -260,15 +258,6 @@ export class LocalReplicas {
     } catch (error) {
       // The replica was closed or the write has failed. Either way, this is repeated when it is next opened.
       if (!(error instanceof Faulted || error instanceof Refused)) throw error
-    }
-  }
-
-  async #keepTail(options: ReplicaOptions, log: Log, offset: number, endOffset: number): Promise<void> {
-    try {
-      await this.#lostHistories.keepTail(storedAs(options), log, offset, endOffset)
-    } catch (error) {
-      // The metadata log continues on a full disk, because only it can delete a topic (R-46).
-      if (!(error instanceof OutOfResources) || options.name !== clusterLogName) throw error
     }
   }
 
@@ -328,15 +317,10 @@ export class LocalReplicas {
     }
   }
 
-  /** See `LostHistories.reserveSpaceFor`. */
-  reserveSpaceFor(directoryName: string): boolean {
-    return this.#lostHistories.reserveSpaceFor(directoryName)
-  }
-
-  /** See `LostHistories.setAside`. */
+  /** See `setAsideDiverged` in lost-histories.ts. */
   async setAsideDiverged(replica: ReplicaName, fault: Diverged): Promise<void> {
     await this.restoreTail(directoryFor(replica))
-    await this.#lostHistories.setAside(storedAs(replica), fault)
+    await setAsideDiverged(this.#options, storedAs(replica), fault)
   }
 
   /** @throws UnfinishedCopy; Faulted */
@@ -404,6 +388,11 @@ export class LocalReplicas {
 
   get ringBytes(): number {
     return this.#wal.ringBytes
+  }
+
+  /** Soon removes the records of deleted replicas from the write-ahead log. */
+  eraseWal(): void {
+    this.#wal.erase(Infinity)
   }
 
   /** See `WriteAheadLog.checkpointIfIdle`. */

@@ -8,7 +8,6 @@ import { Faulted, Refused } from '../../base/errors.ts'
 import { brokerOf, formatMember, incarnationOf, memberOn } from '../../base/member.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type Placement, placementOf, type Topic } from '../../machines/cluster/state.ts'
-import { isFailover } from '../../raft/epochs.ts'
 import { directoryOf, keyOf } from '../partitions/partition-table.ts'
 import type { Orphan } from '../storage/data-directory.ts'
 import { wasUsed } from '../storage/standing.ts'
@@ -20,9 +19,7 @@ export class PartitionFiles {
   stored: readonly number[] = []
   /** The copies of the partition that were in `orphans/` at the start. */
   orphans: readonly Orphan[] = []
-  /** The released members that may have records which the partition has lost. They are set aside, not deleted. */
-  #keptLeftovers: readonly number[] = []
-  /** The member that was opened last, and so has been compared with its leader. */
+  /** The member that was opened last, and so has been compared with its leader; -1 if that is no longer sure. */
   opened = -1
   readonly #context: RunnerContext
 
@@ -63,7 +60,6 @@ export class PartitionFiles {
   /** Records a member that is about to be opened. */
   add(member: number): void {
     if (!this.stored.includes(member)) this.stored = [...this.stored, member]
-    if (this.isLossAccepted) this.#keptLeftovers = this.leftovers
   }
 
   /** See `FoundFiles`. Incarnation 0 says nothing: below feature level 4, every replica has it. */
@@ -139,13 +135,13 @@ export class PartitionFiles {
 
   reportLeftovers(): void {
     const { dataDirectory, onEvent } = this.#context
-    this.#keptLeftovers = this.leftovers
+    if (this.leftovers.includes(this.opened)) this.opened = -1
     for (const member of this.leftovers) {
       const path = dataDirectory.partitionDirectory(this.directoryOf(member))
       const message =
         `${this.name} has no leader, so its released replica in ${path} is not deleted yet. If brokers were ` +
         'restored from snapshots, it may be the only copy: start all brokers (see "An older copy" in docs/recovery.md)'
-      onEvent({ level: 'warn', event: 'partition.leftover.kept', message, partition: this.name, path })
+      onEvent({ level: 'info', event: 'partition.leftover.kept', message, partition: this.name, path })
     }
   }
 
@@ -159,48 +155,17 @@ export class PartitionFiles {
     // Without incarnations, a partition that moves away and back has the same member again.
     if (placement !== null && isEnabled(image, 'incarnations'))
       await dataDirectory.standings.change(this.directoryOf(member), { type: 'released' })
-    if (placement !== null) await this.#keepIfInDoubt(member, placement)
+    if (placement !== null) await this.#keepIfUnchecked(member)
     await this.#context.directories.delete(this.directoryOf(member))
     this.stored = this.stored.filter((other) => other !== member)
   }
 
-  /**
-   * Sets a released replica aside if the partition may have continued without its records: after a long time without a
-   * leader, after an accepted loss, or as a stranded quorum while this disk was unmounted. @throws Faulted
-   */
-  async #keepIfInDoubt(member: number, { members }: Placement): Promise<void> {
-    const { dataDirectory, clock, onEvent } = this.#context
+  /** Sets a released replica aside until it has been compared with the leader, unless it followed one in this run. */
+  async #keepIfUnchecked(member: number): Promise<void> {
+    const { dataDirectory, replicas, clock } = this.#context
     const directoryName = this.directoryOf(member)
-    const hasMovedAway = memberOn(members, brokerOf(member)) === undefined
-    const isInDoubt =
-      this.#keptLeftovers.includes(member) ||
-      (hasMovedAway && dataDirectory.standings.of(directoryName).isReturned)
-    if (!dataDirectory.hasFiles(directoryName)) return
-    if (!isInDoubt && !(await this.#mayHoldLostHistory(member))) return
-    await this.#context.replicas.replayWal(directoryName)
-    const path = await dataDirectory.setAside(directoryName, clock.now())
-    const message =
-      `${this.name} continues without its released replica here. The files are kept in ${path}: delete them, ` +
-      'unless brokers were restored from older copies, or a loss was accepted'
-    onEvent({ level: 'warn', event: 'partition.leftover.kept', message, partition: this.name, path })
-  }
-
-  /**
-   * Whether a member was released while this broker was offline, and the epochs have been skipped since, as they are
-   * after a restore. An ordinary restart skips them too, so this is false when the disk has no space to spare.
-   */
-  async #mayHoldLostHistory(member: number): Promise<boolean> {
-    const { opener, leaders, replicas } = this.#context
-    const [topic, epoch] = [this.topic, leaders.of(this.topicId, this.index)?.epoch ?? 0]
-    if (topic === undefined || member === this.opened || epoch === 0) return false
-    try {
-      const copy = await opener.inspect(topic, this.index, member)
-      if (copy === null || copy.endPosition === 0 || epoch <= copy.lastEpoch) return false
-      if (isFailover(copy.lastEpoch, epoch, this.#context.clock.now())) return false
-      return replicas.reserveSpaceFor(this.directoryOf(member))
-    } catch (error) {
-      if (error instanceof Refused) return false
-      throw error
-    }
+    if (member === this.opened || !dataDirectory.hasFiles(directoryName)) return
+    await replicas.replayWal(directoryName)
+    await dataDirectory.setAside(directoryName, clock.now(), 'unchecked')
   }
 }

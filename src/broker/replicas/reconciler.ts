@@ -79,6 +79,7 @@ export class Reconciler {
       isAlive,
       limit: () => settings.get('lograft.reassignments.max'),
     })
+    const eraseWal = (): void => replicas.eraseWal()
     this.#options = options
     this.#context = {
       nodeId,
@@ -105,7 +106,7 @@ export class Reconciler {
         scope,
         onEvent,
       }),
-      directories: new ReplicaDirectories({ nodeId, clock, image, dataDirectory, scope, onEvent }),
+      directories: new ReplicaDirectories({ nodeId, clock, image, dataDirectory, scope, eraseWal, onEvent }),
       remote: new RemoteSteps({ nodeId, image, isAlive, catchUp, turns, controller, calls, onEvent }),
       onGone: ({ topicId, index }) => this.#runners.delete(topicId, index),
     }

@@ -9,6 +9,7 @@ import { type ClusterState, historyOf } from '../../machines/cluster/state.ts'
 import { clusterLogName } from '../partitions/internal-topics.ts'
 import { directoryOf, keyOf, parseDirectory, type ReplicaDirectory } from '../partitions/partition-table.ts'
 import type { DataDirectory, Orphan } from '../storage/data-directory.ts'
+import { recoveryAdvice } from '../storage/kept-copies.ts'
 
 export interface ReplicaDirectoriesOptions {
   readonly nodeId: number
@@ -16,6 +17,8 @@ export interface ReplicaDirectoriesOptions {
   readonly image: Readonly<ClusterState>
   readonly dataDirectory: DataDirectory
   readonly scope: TaskScope
+  /** See `LocalReplicas.eraseWal`. */
+  readonly eraseWal: () => void
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -104,9 +107,9 @@ export class ReplicaDirectories {
     const partition = replica && topic ? `${topic.name}-${replica.index}` : null
     const advice =
       partition === null
-        ? 'remove it when its records are not needed'
+        ? `\`lograft log recover ${path} --topic TOPIC\` appends its records to a topic, and \`lograft log discard\` deletes it`
         : `after a restore it may hold acknowledged records that ${partition} lacks. Leave it in place while that ` +
-          'partition has no leader, and read it with `lograft log dump --records` before you remove it'
+          `partition has no leader. Afterwards, ${recoveryAdvice(path)}`
     onEvent({
       level: 'warn',
       event: 'folder.orphan',
@@ -152,10 +155,13 @@ export class ReplicaDirectories {
 
   /** Removes the files in `deleted/`. If the broker stops first, the next start removes the rest. */
   #removeFiles(): Promise<void> {
-    const { dataDirectory, scope } = this.#options
+    const { dataDirectory, scope, eraseWal } = this.#options
     return this.#despiteShortage(async () => {
-      for (const name of dataDirectory.deleted)
-        if (!scope.isCancelled) await dataDirectory.removeDeleted(name)
+      for (const name of dataDirectory.deleted) {
+        if (scope.isCancelled) return
+        eraseWal()
+        await dataDirectory.removeDeleted(name)
+      }
     })
   }
 

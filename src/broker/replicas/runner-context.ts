@@ -19,7 +19,7 @@ export interface RunnerContext {
   readonly image: Readonly<ClusterState>
   readonly dataDirectory: DataDirectory
   readonly partitions: HostedPartitions
-  readonly replicas: Pick<LocalReplicas, 'setAsideDiverged' | 'replayWal' | 'restoreTail' | 'reserveSpaceFor'>
+  readonly replicas: Pick<LocalReplicas, 'setAsideDiverged' | 'replayWal' | 'restoreTail'>
   readonly opener: PartitionOpener
   readonly directories: ReplicaDirectories
   readonly remote: RemoteSteps

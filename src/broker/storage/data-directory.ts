@@ -14,6 +14,7 @@ import {
   type Voter,
   writeIdentity,
 } from './identity.ts'
+import { type KeptReason, keptCopiesIn, keptPath } from './kept-copies.ts'
 import { prefetchPartitions } from './prefetch.ts'
 import { StandingStore } from './standing-store.ts'
 
@@ -34,6 +35,8 @@ export class DataDirectory {
   #identity: DirectoryIdentity
   #storedFeatureLevel: number
   readonly #identityWrites = new Semaphore(1)
+  /** Called when `damaged/` has a new copy. */
+  onKept: (path: string) => void = () => {}
   #stopPrefetch = (): void => {}
 
   private constructor(
@@ -266,18 +269,19 @@ export class DataDirectory {
   }
 
   /** Like `setAside`, for a damaged replica, which stays lost until its files are put back. @throws Faulted */
-  async quarantine(name: string, nowMs: number): Promise<string> {
+  async quarantine(name: string, nowMs: number, reason: KeptReason = 'damaged'): Promise<string> {
     await this.standings.change(name, { type: 'lost', files: ['barrier'] })
-    return await this.setAside(name, nowMs)
+    return await this.setAside(name, nowMs, reason)
   }
 
   /** Moves the directory of a replica to `damaged/`, durably. Resolves with its new path. @throws Faulted */
-  async setAside(name: string, nowMs: number): Promise<string> {
-    const to = `${this.path}/damaged/${name}.${nowMs}`
+  async setAside(name: string, nowMs: number, reason: KeptReason): Promise<string> {
+    const to = keptPath(this.path, { name, keptAtMs: nowMs, reason })
     if (this.hasPartition(name)) {
       this.#disk.mkdir(`${this.path}/damaged`)
       await this.#disk.syncFolder(this.path)
       await moveDirectory(this.#world, this.partitionDirectory(name), to)
+      this.onKept(to)
       await this.#disk.syncFolder(`${this.path}/damaged`)
     }
     // Sync even if nothing was moved, because an earlier attempt may have moved the directory and then failed.
@@ -291,7 +295,7 @@ export class DataDirectory {
     if (orphans.length === 0) return []
     this.#disk.mkdir(`${this.path}/orphans`)
     const moved = orphans.map((name) => {
-      const to = `${this.path}/orphans/${name}.${nowMs}`
+      const to = keptPath(this.path, { name, keptAtMs: nowMs, reason: 'orphan' })
       this.#disk.rename(this.partitionDirectory(name), to)
       return to
     })
@@ -302,11 +306,7 @@ export class DataDirectory {
 
   /** The directories in `orphans/`. @throws Faulted */
   orphans(): Orphan[] {
-    const parent = `${this.path}/orphans`
-    if (this.#disk.stat(parent)?.isFolder !== true) return []
-    return this.#disk
-      .list(parent)
-      .map((name) => ({ name: name.replace(/\.\d+$/, ''), path: `${parent}/${name}` }))
+    return keptCopiesIn(this.#disk, this.path).filter(({ reason }) => reason === 'orphan')
   }
 
   /** Whether an operator has not removed it yet. */

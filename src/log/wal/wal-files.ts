@@ -181,9 +181,9 @@ export class WalFiles {
     this.#spare = null
   }
 
-  /** Whether the active file takes no more frames. The next commit round or a checkpoint closes it. */
+  /** Whether no file takes more frames. The next commit round or a checkpoint closes the active one. */
   get isActiveRetired(): boolean {
-    return this.#active?.isReusable === false
+    return this.#active?.isReusable !== true
   }
 
   /** Closes the active file, and frees all files whose logs can be synced. No commit round may be in progress. */

@@ -96,6 +96,14 @@ export const peerCalls = {
       }),
     },
   }),
+  /** To the leader of a partition: what it has of a copy that the sender keeps (broker/replicas/kept-copy-sweeper.ts). */
+  logBounds: peerCall({
+    kind: 89,
+    timeoutMs: 3000,
+    request: { ...partition, epoch: int32 },
+    /** `epochEnd` is the end of the committed records up to that very epoch; 0 if the log never had it. */
+    response: { logStart: int64, removalOffset: int64, epochEnd: int64, wallMs: int64 },
+  }),
   /** To any broker, on an admission connection: whether and how the sender may take part in the cluster. */
   admit: {
     ...peerCall({

@@ -77,7 +77,7 @@ async function forcePartition(
   const { directory, world } = broker
   if (loss === 'all') {
     await broker.restoreTail(name)
-    if (directory.hasFiles(name)) await directory.setAside(name, world.clock.now())
+    if (directory.hasFiles(name)) await directory.setAside(name, world.clock.now(), 'loss')
     await directory.standings.change(name, { type: 'forgotten' })
   }
   await force(broker, name, { member, revision }, (log) => {

@@ -171,19 +171,87 @@ void t.test('a replica that has trimmed its log beyond the end of its leader is 
   }),
 )
 
-void t.test('an installation does not delete a lost history', (t) =>
+void t.test(
+  'an installation keeps the records of a lost history at offsets that the leader has not deleted',
+  (t) =>
+    SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+      await begin(cluster)
+      const older = snapshot(cluster, 1, 2)
+      await cluster.produce('orders', values('lost', 8))
+      await cluster.pass(100)
+      await restore(cluster, older, 3)
+      await cluster.start(1, 2)
+      await cluster.produce('orders', [...values('trimmed', 5), 'since'])
+      await trim(cluster, 6)
+      await cluster.start(3)
+      await assertRebuilt(t, cluster, ['6 since'])
+      t.strictSame(keeping(cluster, 3, 'lost-7'), ['partition.tail.kept 6 9'])
+    }),
+)
+
+void t.test(
+  'a running broker that installs the metadata of a new history keeps the topics that it lacks',
+  (t) =>
+    SimulatedCluster.run({ brokers: 4, settings: { imageChangesMax: 3 } }, async (cluster) => {
+      await begin(cluster)
+      const older = snapshot(cluster, 1, 2, 3)
+      await cluster.createTopic('forgotten', 4)
+      await cluster.produce('forgotten', ['lost-1'])
+      await cluster.pass(500)
+      cluster.net.isolate(cluster.machine(4).host)
+      await restore(cluster, older)
+      await cluster.start(1, 2, 3)
+      for (let n = 0; n < 20; n++) await cluster.createTopic(`since-${n}`, 1)
+      await cluster.pass(2000)
+      cluster.net.healAll()
+      await cluster.until(() => cluster.eventsOf(4, 'folder.orphan').length > 0 && cluster.machine(4).isReady)
+      t.match(cluster.eventsOf(4, 'partition.diverged'), [{ message: /have lost the topic 'forgotten'/ }])
+      t.match(keeping(cluster, 4, 'lost-1'), [/^folder.orphan/])
+    }),
+)
+
+void t.test('a replica whose disk is too full to set its log aside catches up when there is space', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings: { 'lograft.disk.free.bytes.min': 0 } }, async (cluster) => {
+    await begin(cluster)
+    const older = snapshot(cluster, 1, 2)
+    await cluster.produce('orders', ['lost-1'])
+    await cluster.pass(500)
+    await cluster.stop(3)
+    await restore(cluster, older)
+    await cluster.start(1, 2)
+    const machine = cluster.machine(3)
+    machine.onDisk = ({ path }) => {
+      if (!path.includes('diverged-') || path.includes(metadataLog)) return undefined
+      machine.onDisk = null
+      machine.fillDisk(0)
+      return undefined
+    }
+    await cluster.start(3)
+    await cluster.pass(3000)
+    t.equal(machine.onDisk, null)
+    machine.fillDisk(null)
+    await t.resolves(cluster.untilInSync())
+  }),
+)
+
+void t.test('a proven loss outlasts retention and the deletion of its topic', (t) =>
   SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
     await begin(cluster)
     const older = snapshot(cluster, 1, 2)
     await cluster.produce('orders', ['lost-1'])
-    await cluster.pass(100)
-    await restore(cluster, older, 3)
+    await cluster.pass(500)
+    await cluster.stop(3)
+    await restore(cluster, older)
     await cluster.start(1, 2)
-    await cluster.produce('orders', [...values('trimmed', 5), 'since'])
-    await trim(cluster, 6)
+    await cluster.reassign('orders', [1, 2])
     await cluster.start(3)
-    await assertRebuilt(t, cluster, ['6 since'])
-    t.strictSame(keeping(cluster, 3, 'lost-1'), ['partition.diverged 0 2'])
+    await cluster.pass(3000)
+    t.match(cluster.eventsOf(3, 'partition.leftover.kept'), [
+      { level: 'warn', message: /lograft log recover/ },
+    ])
+    await cluster.withClient((client) => client.admin().deleteTopics(['orders']))
+    await cluster.pass(3000)
+    t.strictSame(keeping(cluster, 3, 'lost-1'), ['partition.leftover.kept 1 2'])
   }),
 )
 
@@ -474,7 +542,7 @@ void t.test('the orphan of a move that the metadata has lost is reported with it
     await cluster.start()
     await cluster.until(() => cluster.eventsOf(2, 'folder.orphan').length > 0)
     t.match(cluster.eventsOf(2, 'folder.orphan'), [
-      { partition: 'orders-0', message: /acknowledged records/ },
+      { partition: 'orders-0', message: /acknowledged records.*lograft log recover/ },
     ])
     t.match(keeping(cluster, 2, 'late'), [/^folder.orphan/])
   }),

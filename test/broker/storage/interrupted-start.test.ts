@@ -70,7 +70,7 @@ t.test('a replica that is set aside survives a power loss, although damaged/ exi
   const directory = await DataDirectory.open(world, dataDir, 1, () => '00000000-0000-4000-8000-000000000001')
   node.mount.mkdir(directory.partitionDirectory('orders-0'))
   node.mount.mkdir(`${dataDir}/damaged`)
-  const aside = await directory.setAside('orders-0', 0)
+  const aside = await directory.setAside('orders-0', 0, 'loss')
   node.disk.losePower(new Unlucky(1))
   t.ok(node.disk.mount().stat(aside)?.isFolder)
 })

@@ -47,6 +47,7 @@ export class Accident {
   readonly #clusterId: string
   readonly #snapshots = new Map<number, Volume>()
   #oldest: readonly Holding[] | null = null
+  #votersAtFirstSnapshot: Rollback['voters'] | null = null
   #votersAtLastSnapshot: Rollback['voters'] = new Map()
   #rollback: Rollback | null = null
   /** The records that are sent from this time on must all be kept. */
@@ -109,6 +110,7 @@ export class Accident {
     const machine = cluster.machine(node)
     context.recorder.trace(`snapshot of n${node}`)
     this.#oldest ??= this.#holdings()
+    this.#votersAtFirstSnapshot ??= this.#votersOf(this.#oldest)
     const files = copyDirectory(machine.mount, machine.dataDir)
     this.#snapshots.set(node, { files, holdings: holdingsOf(machine, cluster.stateChecker) })
     this.#votersAtLastSnapshot = this.#votersOf(this.#inSnapshots())
@@ -199,7 +201,10 @@ export class Accident {
   #noteRollback(after: readonly Holding[], voters = this.#votersOf(after)): void {
     const { context, cluster, injector } = this.#options
     const { stateChecker } = cluster
-    this.#rollback = { nodes: [...this.#snapshots.keys()], oldest: this.#oldest ?? [], after, voters }
+    const hasMoved = (quorum: string): boolean =>
+      `${voters.get(quorum)}` !== `${this.#votersAtFirstSnapshot?.get(quorum)}`
+    const moved = new Set([...voters.keys()].filter(hasMoved))
+    this.#rollback = { nodes: [...this.#snapshots.keys()], oldest: this.#oldest ?? [], after, voters, moved }
     this.#safeFromMs = context.clock.monotonic()
     stateChecker.isRolledBack = true
     injector.expectsRefusals = false

@@ -3,6 +3,7 @@ import { brokerOf } from '../../../src/base/member.ts'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
 import { parseDirectory } from '../../../src/broker/partitions/partition-table.ts'
 import type { ClusterState } from '../../../src/machines/cluster/state.ts'
+import { majority } from '../../../src/raft/quorum.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Recorder } from '../recorder.ts'
 import { partitionsIn } from '../settlement.ts'
@@ -35,14 +36,25 @@ export class Audit {
       const name = partition?.key ?? quorum
       // The creation of a topic is a record of the metadata log, and is checked there.
       const lost = nodes && missing.find(({ promise }) => promise !== null)
-      if (lost) this.#recorder.violate(`accident-lost: ${name} lacks ${lost.batch}, although ${lost.promise}`)
+      // Only the metadata tells that the former replicas are outdated, so the partition continues from them without it.
+      const isMoveLost =
+        lost !== undefined && this.#rollback.moved?.has(quorum) === true && this.#isMetadataRolledBack
+      if (isMoveLost) this.#recorder.count('accident: a move is lost, and its records are recoverable')
+      else if (lost)
+        this.#recorder.violate(`accident-lost: ${name} lacks ${lost.batch}, although ${lost.promise}`)
       if (missing.length > 0) this.#recorder.count('accident: a log lacks committed records')
       for (const copy of new Set(missing.flatMap(({ holders }) => holders)))
-        this.#checkKept(name, copy, missing)
+        this.#checkKept(name, copy, missing, isMoveLost)
     }
   }
 
-  #checkKept(name: string, copy: Holding, missing: readonly MissingBatch[]): void {
+  get #isMetadataRolledBack(): boolean {
+    const { nodes, voters } = this.#rollback
+    const sets = voters.get(clusterLogName) ?? []
+    return sets.some((set) => set.filter((node) => nodes.includes(node)).length >= majority(set.length))
+  }
+
+  #checkKept(name: string, copy: Holding, missing: readonly MissingBatch[], needsCommand: boolean): void {
     const own = missing.filter(({ holders }) => holders.includes(copy))
     // Retention and compaction continue until the copy is set aside, and remove the newest batch last.
     const [newest] = own.sort((a, b) => b.offset - a.offset)
@@ -57,7 +69,11 @@ export class Audit {
     const where = `${name} on n${copy.node}`
     if (path === undefined)
       this.#recorder.violate(`accident-destroyed: ${where} has not kept ${newest.batch}`)
-    else if (this.#cluster.events.some(({ message }) => message.includes(path)))
+    else if (
+      this.#cluster.events.some(({ message }) =>
+        message.includes(needsCommand ? `lograft log recover ${path}` : path),
+      )
+    )
       this.#recorder.count('accident: a copy is kept and named')
     else this.#recorder.violate(`accident-unnamed: ${where} is kept in ${path}, which no event names`)
   }

@@ -11,6 +11,8 @@ export interface Rollback {
   readonly after: readonly Holding[]
   /** By quorum: the brokers that voted at the time of the newest disk. A joint membership has two sets. */
   readonly voters: ReadonlyMap<string, readonly (readonly number[])[]>
+  /** The quorums whose voters have changed since the oldest snapshot. */
+  readonly moved?: ReadonlySet<string>
 }
 
 export interface MissingBatch {

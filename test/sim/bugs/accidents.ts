@@ -52,7 +52,13 @@ export const accidentBugs: readonly Bug[] = [
     caughtBy: /accident-destroyed/,
     seed: 0,
     scenario: newestLast,
-    edits: [edit('broker/replicas/lost-histories', 'if (!isKept)', 'if (true)')],
+    edits: [
+      edit(
+        'broker/replicas/lost-histories',
+        'if (!isConflict)',
+        'await world.disk.removeFolder(path); if (!isConflict)',
+      ),
+    ],
   },
   {
     name: 'a restored replica catches up without the tombstones that were removed meanwhile',

@@ -121,6 +121,15 @@ export const storageMetrics: Metrics = [
     'Times that the write-ahead log was full or failed, so that each partition synced its own segment for a second.',
     ({ status }) => status.wal().fallbacks,
   ),
+  gauge(
+    'lograft_kept_copies',
+    ['reason'],
+    'Copies of logs in damaged/ and orphans/. Those with the reason loss or orphan wait for an operator.',
+    ({ status }) => status.keptCopies().map(({ reason, count }) => [{ reason }, count]),
+  ),
+  gauge('lograft_kept_copies_bytes', ['reason'], 'Size of those copies.', ({ status }) =>
+    status.keptCopies().map(({ reason, bytes }) => [{ reason }, bytes]),
+  ),
   counter(
     'lograft_compaction_removed_bytes_total',
     [],

@@ -22,7 +22,7 @@ import { interruptSignal, print, printJson, printMessage, startProgressBar } fro
  * The limit for decompressing one batch. It is far above a broker's usual 64 MiB, so that valid batches are not
  * reported as damaged.
  */
-const expandedBytesMax = 1_073_741_824
+export const expandedBytesMax = 1_073_741_824
 
 /** @throws CommandError when there is no log, which would otherwise count as an intact one */
 function existingSegments(disk: NodeDisk, path: string): readonly SegmentFile[] {

@@ -1,9 +1,10 @@
 /** Declares `lograft log`. */
 import type { Command } from 'commander'
 import * as values from '../option-values.ts'
+import { addClientFlags, yesOption } from './client-flags.ts'
 
 export function addLog(root: Command): void {
-  const log = root.command('log').description('Read, verify and repair logs without a broker.')
+  const log = root.command('log').description('Read, verify and repair the logs in a data directory.')
   log
     .command('dump <PATH>')
     .description('Print the batches of a segment, or of all segments in a directory.')
@@ -16,6 +17,37 @@ export function addLog(root: Command): void {
     .option('--json', 'print JSON, one value per line')
     .action(async (path, options) => (await import('../commands/log.ts')).runLogVerify(path, options))
   addLogRepair(log)
+  addKeptCopies(log)
+}
+
+function addKeptCopies(log: Command): void {
+  const commands = () => import('../commands/log-kept.ts')
+  log
+    .command('kept <DATA_DIR>')
+    .description('List the copies of logs that a broker keeps in damaged/ and orphans/.')
+    .option('--json', 'print JSON, one value per line')
+    .action(async (path, options) => (await commands()).runLogKept(path, options))
+  const recover = log
+    .command('recover <PATH>')
+    .description('Append the records of a kept copy that its partition lacks.')
+    .option('--topic <TOPIC>', 'append them to the same partition of this topic instead')
+    .option('--dry-run', 'only count the records')
+    .addOption(yesOption())
+  addClientFlags(recover, 'changes')
+    .addHelpText(
+      'after',
+      `
+The cluster must be running. Records keep their keys, headers and timestamps, and get new offsets.
+Those of aborted or open transactions are left out.
+
+Each run appends them again, so use only the longest copy of a partition, and discard it afterwards.`,
+    )
+    .action(async (path, options) => (await commands()).runLogRecover(path, options))
+  log
+    .command('discard <PATH...>')
+    .description('Delete kept copies. The broker may be running.')
+    .addOption(yesOption())
+    .action(async (paths, options) => (await commands()).runLogDiscard(paths, options))
 }
 
 function addLogRepair(log: Command): void {

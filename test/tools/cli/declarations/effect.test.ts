@@ -8,7 +8,7 @@ const leavesOf = (command: Command): Command[] =>
 
 t.test('every command that connects declares whether it changes something', async (t) => {
   const local =
-    /^(lograft (start|dev|run|completion)|(log|context) .*|cluster (recover|fork)|backup (verify|restore)|.* help)$/
+    /^(lograft (start|dev|run|completion)|log (?!recover).*|context .*|cluster (recover|fork)|backup (verify|restore)|.* help)$/
   const reading =
     / (list|describe|get|check|status|retention|find-hanging)$|^(bench consume|cluster (config|disks)|backup create|snapshot restore)$/
   for (const command of leavesOf(program([]))) {

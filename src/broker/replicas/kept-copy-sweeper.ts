@@ -1,0 +1,283 @@
+/**
+ * Compares the kept copies (storage/kept-copies.ts) with their partitions' leaders, and removes what a partition has,
+ * or would have deleted by now. Nothing but a lack of space removes a copy while its partition has no leader.
+ */
+import { Faulted, Refused } from '../../base/errors.ts'
+import { brokerOf } from '../../base/member.ts'
+import type { Settings } from '../../config/settings.ts'
+import { TaskScope } from '../../io/task-scope.ts'
+import type { World } from '../../io/world.ts'
+import type { Log } from '../../log/log.ts'
+import { batchesOf, type SegmentFile, segmentFiles } from '../../log/recovery/dump.ts'
+import { openLog } from '../../log/segmented-log.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
+import { type ClusterState, historyOf, type Topic } from '../../machines/cluster/state.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import { members } from '../../raft/membership.ts'
+import { membershipsIn } from '../../replica/log-summary.ts'
+import { WatermarkFile } from '../../replica/watermark-file.ts'
+import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
+import { logSettings, sharedTopicSettings } from '../partitions/component-settings.ts'
+import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
+import { clusterLogName } from '../partitions/internal-topics.ts'
+import type { EpochEnd } from '../partitions/partition.ts'
+import { parseDirectory } from '../partitions/partition-table.ts'
+import {
+  bytesUnder,
+  type KeptCopy,
+  type KeptReason,
+  keptCopiesIn,
+  keptPath,
+  keptReasons,
+  recoveryAdvice,
+  waitsForOperator,
+} from '../storage/kept-copies.ts'
+import { describeOffsets, doubtBytesMax, type LostHistoriesOptions } from './lost-histories.ts'
+
+export interface KeptCopySweeperOptions extends LostHistoriesOptions {
+  readonly world: World
+  readonly settings: Settings
+  readonly image: Readonly<ClusterState>
+  readonly clusterLog: Pick<Log, 'start'>
+  readonly partitions: Pick<HostedPartitions, 'get'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
+}
+
+/** What has been read of a copy. Only a removal of its first segments changes it. */
+interface Measures {
+  bytes?: number | undefined
+  endOffset?: number
+}
+
+/** The pause between two rounds. Each copy costs a call, and so makes it longer. */
+const pauseMs = 1000
+const pausePerCopyMs = 20
+const doubtCopiesMax = 10_000
+
+export class KeptCopySweeper {
+  readonly #options: KeptCopySweeperOptions
+  readonly #scope: TaskScope
+  /** By path. */
+  #measures = new Map<string, Measures>()
+  #isSweeping = false
+
+  constructor(options: KeptCopySweeperOptions) {
+    const { world, partitions, calls } = options
+    this.#options = options
+    this.#scope = new TaskScope(world.clock)
+    calls.serve(peerCalls.logBounds, ({ topicId, index, epoch }) => {
+      const partition = partitions.get(topicId, index)
+      if (partition?.replica.isReady !== true) throw new Refused('NOT_LEADER_OR_FOLLOWER', 'it does not lead')
+      const end = partition.epochEnd(epoch)
+      return {
+        logStart: partition.start,
+        removalOffset: partition.replica.log.removalOffset,
+        epochEnd: end.epoch === epoch ? Math.min(end.endOffset, partition.highWatermark) : 0,
+        wallMs: Math.floor(world.clock.now()),
+      }
+    })
+  }
+
+  /** The image must be current. */
+  start(): void {
+    this.#options.dataDirectory.onKept = (path) => {
+      // A tail may have been measured while it was written.
+      this.#measures.delete(path)
+      this.#wake()
+    }
+    this.#wake()
+  }
+
+  /** A call in progress may end only when the network closes, so `stop` does not wait for it. */
+  stop(): void {
+    this.#scope.cancel()
+  }
+
+  async close(): Promise<void> {
+    await this.#scope.close()
+  }
+
+  /** See `BrokerStatus.keptCopies`. It is empty while the disk fails. */
+  totals(): { reason: KeptReason; count: number; bytes: number }[] {
+    try {
+      const copies = this.#list()
+      return keptReasons.map((reason) => {
+        const some = copies.filter((copy) => copy.reason === reason)
+        return { reason, count: some.length, bytes: some.reduce((sum, { bytes }) => sum + bytes, 0) }
+      })
+    } catch (error) {
+      if (error instanceof Faulted) return []
+      throw error
+    }
+  }
+
+  /** @throws Faulted */
+  #list(): (KeptCopy & { readonly bytes: number })[] {
+    const { world, dataDirectory } = this.#options
+    const before = this.#measures
+    this.#measures = new Map()
+    return keptCopiesIn(world.disk, dataDirectory.path).map((copy) => {
+      const measures = before.get(copy.path) ?? {}
+      this.#measures.set(copy.path, measures)
+      measures.bytes ??= bytesUnder(world.disk, copy.path)
+      return { ...copy, bytes: measures.bytes }
+    })
+  }
+
+  #wake(): void {
+    if (this.#isSweeping || this.#scope.isCancelled) return
+    this.#isSweeping = true
+    this.#scope.spawn(async () => {
+      for (let isDone = false; !isDone && !this.#scope.isCancelled; ) {
+        await this.#scope.sleep(pauseMs + pausePerCopyMs * this.#measures.size)
+        await orLater(async () => {
+          const copies = this.#scope.isCancelled ? [] : this.#list().filter((copy) => !waitsForOperator(copy))
+          isDone = copies.length === 0
+          if (isDone) this.#isSweeping = false
+          else await this.#sweep(copies)
+        })
+      }
+    })
+  }
+
+  async #sweep(copies: readonly KeptCopy[]): Promise<void> {
+    for (const copy of copies) if (!this.#scope.isCancelled) await orLater(() => this.#visit(copy))
+    const inDoubt = this.#list().filter(({ reason }) => reason === 'doubt' || reason === 'tail')
+    let bytes = inDoubt.reduce((sum, copy) => sum + copy.bytes, 0)
+    for (const [at, copy] of inDoubt.entries()) {
+      if (bytes <= doubtBytesMax(this.#options) && inDoubt.length - at <= doubtCopiesMax) break
+      await this.#remove(copy)
+      bytes -= copy.bytes
+    }
+  }
+
+  async #visit(copy: KeptCopy): Promise<void> {
+    const { world, settings, image, clusterLog, calls } = this.#options
+    if (copy.name === clusterLogName) return await this.#removeBelow(copy, clusterLog.start)
+    const { topicId = '', index = 0 } = parseDirectory(copy.name) ?? {}
+    const topic = image.topics.byId(topicId)
+    if (topic === undefined) {
+      // Any other topic may be one that restored metadata has lost.
+      if (image.deletedTopics.has(topicId) || !isEnabled(image, 'incarnations')) await this.#remove(copy)
+      return
+    }
+    const partition = { topicId, index }
+    if (copy.reason === 'unchecked') return await this.#compare(copy, topic, partition)
+    const leader = await calls.callLeader(partition, peerCalls.logBounds, { ...partition, epoch: -1 })
+    const { retentionMs, deleteRetentionMs } = sharedTopicSettings(settings, topic)
+    // Take the earlier of two clocks, so that one wrong clock deletes nothing.
+    const ageMs = Math.min(world.clock.now(), leader.wallMs) - copy.keptAtMs
+    if (ageMs >= retentionMs) return await this.#remove(copy)
+    // A copy that outlasts the tombstones after it may hold the values that they have deleted.
+    await this.#removeBelow(
+      copy,
+      Math.max(leader.logStart, ageMs >= deleteRetentionMs ? leader.removalOffset : 0),
+    )
+  }
+
+  /** Removes a replica whose records the leader has. Any other is a loss if it knew them to be committed. */
+  async #compare(copy: KeptCopy, topic: Topic, partition: PartitionId): Promise<void> {
+    const { onEvent } = this.#options
+    const own = await this.#inspect(copy, topic, partition.index)
+    if (own === null) return void this.#rename(copy, 'damaged')
+    const { endOffset } = own.end
+    const sharedEnd = Math.max(own.start, await this.#sharedEnd(partition, own.end))
+    if (sharedEnd >= endOffset) return await this.#remove(copy)
+    const offset = Math.max(sharedEnd, await this.#sharedEnd(partition, own.committed))
+    const isLoss = offset < own.committed.endOffset
+    if (this.#scope.isCancelled) return
+    const kept = this.#rename(copy, isLoss ? 'loss' : 'doubt')
+    const meaning = isLoss
+      ? 'Some were committed, so brokers were restored from older copies, or a loss was accepted:'
+      : 'They were not acknowledged with acks=all, unless brokers were restored from older copies. In that case,'
+    const title = `${topic.name}-${partition.index}`
+    onEvent({
+      level: isLoss ? 'warn' : 'info',
+      event: 'partition.leftover.kept',
+      message: `${title} may lack ${describeOffsets(offset, endOffset)} of a former replica here. ${meaning} ${recoveryAdvice(kept.path)}`,
+      partition: title,
+      path: kept.path,
+      offset,
+      endOffset,
+    })
+    if (!isLoss) await this.#removeBelow(kept, offset)
+  }
+
+  /** The offset below which the leader has the same records as a log that ends at `own`, or has deleted its own. */
+  async #sharedEnd(partition: PartitionId, { epoch, endOffset }: EpochEnd): Promise<number> {
+    const leader = await this.#options.calls.callLeader(partition, peerCalls.logBounds, {
+      ...partition,
+      epoch,
+    })
+    return Math.min(endOffset, Math.max(leader.logStart, leader.epochEnd))
+  }
+
+  /** Finds where the records of a replica end, and those that it knew to be committed. Resolves with null if it is corrupt. */
+  async #inspect({ path: directory }: KeptCopy, topic: Topic, index: number) {
+    const { world, files, settings, dataDirectory } = this.#options
+    try {
+      const log = await openLog({
+        world,
+        files,
+        directory,
+        wasSynced: false,
+        settings: logSettings(sharedTopicSettings(settings, topic), settings),
+      })
+      const endAt = (endOffset: number): EpochEnd => ({ endOffset, epoch: log.epochOf(endOffset - 1) })
+      await log.close()
+      const membership = membershipsIn(log.marksBetween(0, log.endPosition)).at(-1)
+      const voters = membership === undefined ? historyOf(topic, index).founders : members(membership)
+      const wasAlone = voters.every((voter) => brokerOf(voter) === dataDirectory.identity.nodeId)
+      const position = wasAlone ? Infinity : new WatermarkFile({ disk: world.disk, files, directory }).read()
+      const committed = log.offsetAt(Math.max(log.base.position, Math.min(position, log.endPosition)))
+      return { start: log.start, end: endAt(log.end), committed: endAt(committed) }
+    } catch (error) {
+      if (error instanceof Faulted && error.source === 'bytes') return null
+      throw error
+    }
+  }
+
+  /** Removes the segments that end at or below `offset`, and the whole copy with the last of them. */
+  async #removeBelow(copy: KeptCopy, offset: number): Promise<void> {
+    const { disk } = this.#options.world
+    if (offset === 0) return
+    const measures = this.#measures.get(copy.path) ?? {}
+    const segments = segmentFiles(disk, copy.path)
+    const last = segments.at(-1)
+    if (last === undefined) return
+    if (last.baseOffset <= offset) measures.endOffset ??= await this.#endOf(last)
+    if ((measures.endOffset ?? Infinity) <= offset) return await this.#remove(copy)
+    for (const { path, nextBaseOffset = Infinity } of segments) {
+      if (nextBaseOffset > offset) break
+      disk.remove(path)
+      measures.bytes = undefined
+    }
+  }
+
+  async #endOf(segment: SegmentFile): Promise<number> {
+    let end = segment.baseOffset
+    for await (const { summary } of batchesOf(this.#options.world.disk, segment)) end = summary.lastOffset + 1
+    return end
+  }
+
+  /** If a power loss undoes it, the comparison is repeated. */
+  #rename(copy: KeptCopy, reason: KeptReason): KeptCopy {
+    const { world, dataDirectory } = this.#options
+    const path = keptPath(dataDirectory.path, { ...copy, reason })
+    world.disk.rename(copy.path, path)
+    return { ...copy, reason, path }
+  }
+
+  async #remove({ path }: KeptCopy): Promise<void> {
+    if (!this.#scope.isCancelled) await this.#options.world.disk.removeFolder(path)
+  }
+}
+
+/** Ignores a missing leader and a fault of the disk, because the next round tries again. */
+async function orLater(work: () => Promise<void>): Promise<void> {
+  try {
+    await work()
+  } catch (error) {
+    if (!(error instanceof Refused || error instanceof Faulted)) throw error
+  }
+}

@@ -1,0 +1,183 @@
+/** `lograft log kept`, `discard` and `recover`: the copies that brokers keep in damaged/ and orphans/. */
+import { resolve } from 'node:path'
+import { Client } from '../../../../client/client.ts'
+import { Cluster, epochEndOf, settingsOf } from '../../../../client/internal.ts'
+import { clusterLogName } from '../../../broker/partitions/internal-topics.ts'
+import { parseDirectory } from '../../../broker/partitions/partition-table.ts'
+import { brokerDirectories } from '../../../broker/storage/host-directory.ts'
+import {
+  bytesUnder,
+  type KeptCopy,
+  keptCopiesIn,
+  parseKeptPath,
+  waitsForOperator,
+} from '../../../broker/storage/kept-copies.ts'
+import { NodeDisk } from '../../../io/node-disk.ts'
+import {
+  type BatchSummary,
+  batchesOf,
+  type FoundBatch,
+  recordsOf,
+  segmentFiles,
+} from '../../../log/recovery/dump.ts'
+import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
+import { readEndTransactionMarker } from '../../../records/end-transaction-marker.ts'
+import { type ConfirmFlags, confirm } from '../confirm.ts'
+import { CommandError, UsageError } from '../errors.ts'
+import { byteSize, count } from '../format.ts'
+import { print, printJson, printMessage, printTable } from '../terminal.ts'
+import { type ClientFlags, withClientOptions } from '../with-client.ts'
+import { expandedBytesMax } from './log.ts'
+
+const disk = new NodeDisk()
+
+export async function runLogKept(dataDir: string, flags: { json?: boolean }): Promise<void> {
+  if (disk.stat(`${dataDir}/partitions`) === null)
+    throw new CommandError(`${dataDir} is not a data directory`)
+  const copies = brokerDirectories(disk, dataDir)
+    .flatMap((directory) => keptCopiesIn(disk, directory))
+    .map((copy) => ({
+      path: copy.path,
+      reason: copy.reason,
+      keptAt: new Date(copy.keptAtMs).toISOString(),
+      bytes: bytesUnder(disk, copy.path),
+      waitsForOperator: waitsForOperator(copy),
+    }))
+  if (flags.json === true) for (const copy of copies) await printJson(copy)
+  else if (copies.length === 0) printMessage(`${dataDir} has no kept copies.`)
+  else {
+    const rows = copies.map(({ path, reason, keptAt, bytes, waitsForOperator: waits }) => [
+      path,
+      reason,
+      keptAt,
+      byteSize(bytes),
+      waits ? 'by you' : 'automatically',
+    ])
+    await printTable(['PATH', 'REASON', 'SINCE', 'SIZE', 'REMOVED'], rows)
+  }
+}
+
+export async function runLogDiscard(paths: readonly string[], flags: ConfirmFlags): Promise<void> {
+  const copies = paths.map(existingCopy)
+  const what = count(copies.length, 'copy', 'copies')
+  await confirm(`${what} will be deleted, with any records that no other broker has.`, flags)
+  for (const { path } of copies) await disk.removeFolder(path)
+  printMessage(`Discarded ${what}.`)
+}
+
+/** @throws CommandError, so that a mistyped path deletes nothing */
+function existingCopy(path: string): KeptCopy {
+  const copy = parseKeptPath(resolve(path))
+  if (copy !== null && disk.stat(path)?.isFolder === true) return copy
+  throw new CommandError(`${path} is not a kept copy: lograft log kept DATA_DIR lists them`)
+}
+
+type RecoverFlags = ClientFlags & ConfirmFlags & { readonly topic?: string; readonly dryRun?: boolean }
+
+export function runLogRecover(path: string, flags: RecoverFlags): Promise<void> {
+  const copy = existingCopy(path)
+  return withClientOptions(flags, async (options) => {
+    const [client, cluster] = [new Client(options), new Cluster(settingsOf(options))]
+    try {
+      await recover(client, cluster, copy, flags)
+    } finally {
+      cluster.close()
+      await client.close({ timeoutMs: 5_000 })
+    }
+  })
+}
+
+async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: RecoverFlags): Promise<void> {
+  const { topicId, index: partition = 0 } = parseDirectory(copy.name) ?? {}
+  const topics = await client.admin().listTopics({ internal: true })
+  const own = topics.find((one) => one.topicId === topicId)
+  const target = flags.topic === undefined ? own : topics.find(({ name }) => name === flags.topic)
+  if (copy.name === clusterLogName || own?.isInternal === true || own?.name === schemasTopicName)
+    throw new CommandError(`${copy.path} is an internal log, which cannot be merged: repeat the lost changes`)
+  if (target === undefined && flags.topic === undefined)
+    throw new UsageError(
+      `the cluster does not know the topic of ${copy.path}: create one, and name it with --topic`,
+    )
+  if (target === undefined || partition >= target.partitions.length)
+    throw new CommandError(`there is no partition ${partition} of topic ${target?.name ?? flags.topic}`)
+
+  // A batch is in the partition if it lies below the end that its epoch has there.
+  const sharedEnds = new Map<number, number>()
+  const isMissing = async ({ leaderEpoch, lastOffset }: BatchSummary): Promise<boolean> => {
+    if (own === undefined || partition >= own.partitions.length) return true
+    if (!sharedEnds.has(leaderEpoch)) {
+      const place = { topic: own.name, partition, leaderEpoch }
+      const end = await cluster.retry(`the epochs of ${own.name}`, () => epochEndOf(cluster, place))
+      sharedEnds.set(leaderEpoch, end.leaderEpoch === leaderEpoch ? end.endOffset : 0)
+    }
+    return lastOffset >= (sharedEnds.get(leaderEpoch) ?? 0)
+  }
+  const { isCommitted, records, uncommitted } = await surveyCopy(copy, isMissing)
+  const name = `${target.name}-${partition}`
+  if (uncommitted > 0)
+    printMessage(`Leaving out ${count(uncommitted, 'record')} of aborted or open transactions.`)
+  if (records > 0 && flags.dryRun !== true) {
+    await confirm(`${count(records, 'record')} will be appended to ${name}, at new offsets.`, flags)
+    const producer = client.producer({ createTopics: false, compression: 'gzip', ...largeRecords })
+    for await (const { summary, buffer, at } of batchesIn(copy)) {
+      if (summary.isControl || !isCommitted(summary) || !(await isMissing(summary))) continue
+      const sent = recordsOf(buffer, at, expandedBytesMax).map(({ key, value, headers, timestamp }) =>
+        producer.send({
+          topic: target.name,
+          partition,
+          key,
+          value,
+          headers,
+          ...(timestamp >= 0 && { timestamp }),
+        }),
+      )
+      await Promise.all(sent)
+    }
+  }
+  if (flags.json === true) await printJson({ topic: target.name, partition, records, uncommitted })
+  else
+    await print(
+      `${flags.dryRun === true ? 'Would append' : 'Appended'} ${count(records, 'record')} to ${name}.`,
+    )
+}
+
+/** The topic decides which records are too large. */
+const largeRecords = { requestBytesMax: 104_857_600, bufferBytesMax: 2 * 104_857_600 }
+
+/** Counts the missing records, and finds the transactions that the copy does not show as committed. */
+async function surveyCopy(copy: KeptCopy, isMissing: (batch: BatchSummary) => Promise<boolean>) {
+  /** By producer id: the base offset and number of records of each missing batch in its open transaction. */
+  const open = new Map<number, [number, number][]>()
+  const leftOut = new Map<number, number>()
+  let missing = 0
+  for await (const { summary, buffer, at } of batchesIn(copy)) {
+    const batches = open.get(summary.producerId) ?? []
+    if (summary.isControl) {
+      if (readEndTransactionMarker(buffer, at)?.isCommit === false)
+        for (const one of batches) leftOut.set(...one)
+      open.delete(summary.producerId)
+    } else if (await isMissing(summary)) {
+      missing += summary.count
+      if (!summary.isTransactional) continue
+      batches.push([summary.baseOffset, summary.count])
+      open.set(summary.producerId, batches)
+    }
+  }
+  for (const one of [...open.values()].flat()) leftOut.set(...one)
+  const uncommitted = [...leftOut.values()].reduce((sum, records) => sum + records, 0)
+  const isCommitted = ({ baseOffset }: BatchSummary): boolean => !leftOut.has(baseOffset)
+  return { isCommitted, records: missing - uncommitted, uncommitted }
+}
+
+/** @throws CommandError at corrupt bytes */
+async function* batchesIn({ path }: KeptCopy): AsyncGenerator<FoundBatch> {
+  for (const segment of segmentFiles(disk, path)) {
+    const problem = yield* batchesOf(disk, segment)
+    // A crash may have torn the last batch, which was then never acknowledged.
+    const isTorn = segment.nextBaseOffset === undefined && problem?.detail.startsWith('short') === true
+    if (problem !== null && !isTorn)
+      throw new CommandError(
+        `${segment.path} is corrupt at position ${problem.position}: lograft log dump --records prints what is intact`,
+      )
+  }
+}

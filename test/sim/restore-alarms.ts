@@ -1,0 +1,35 @@
+/** Without an accident, no broker may tell its operator that it suspects a restore. */
+import type { BrokerEvent } from '../../src/base/event.ts'
+import type { Plan } from './plan.ts'
+import type { StateChecker } from './state-checker.ts'
+
+const restoreEvents = new Set([
+  'partition.diverged',
+  'partition.stranded',
+  'partition.tail.kept',
+  'partition.leftover.kept',
+  'replica.follower.ahead',
+  'folder.orphan',
+  'remote.history.lost',
+])
+
+export function isRestoreAlarm({ event, level }: BrokerEvent): boolean {
+  return restoreEvents.has(event) && (level === 'warn' || level === 'error')
+}
+
+/** Whether the run has really lost committed records, or the deletion of a topic, so that the event may be true. */
+export function mayHaveLostHistory(
+  plan: Plan,
+  checker: StateChecker,
+  { event, message }: BrokerEvent,
+): boolean {
+  if (checker.isRolledBack || checker.hasStartedOver || plan.disaster != null) return true
+  // Below feature level 4 the cluster does not remember deleted topics.
+  if (event === 'folder.orphan') return plan.startsAtPreviousLevel
+  // A power failure may take committed records from a topic that is not synced.
+  const unsynced = plan.topics.filter(({ configs }) => configs['flush.messages'] !== undefined)
+  return (
+    unsynced.some(({ name }) => message.startsWith(`${name}-`)) ||
+    (unsynced.length > 0 && event === 'replica.follower.ahead')
+  )
+}
