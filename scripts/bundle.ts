@@ -56,8 +56,15 @@ const onlyStart: Plugin = {
     ),
 }
 
+/** Only `simulate` uses acorn, which does not justify a dependency. */
+const inlineAcorn: Plugin = {
+  name: 'inline-acorn',
+  setup: (bundler) =>
+    bundler.onResolve({ filter: /^acorn$/ }, () => ({ path: fileURLToPath(import.meta.resolve('acorn')) })),
+}
+
 rmSync(new URL('../bundle', import.meta.url), { recursive: true, force: true })
-const [webConsole] = await Promise.all([
+const [webConsole, entries] = await Promise.all([
   build({
     absWorkingDir: root,
     entryPoints: ['app.tsx', 'index.html', 'style.css'].map((name) => `src/services/console/${name}`),
@@ -78,7 +85,8 @@ const [webConsole] = await Promise.all([
     ],
     outdir: 'build/bundle',
     chunkNames: 'chunks/[name]-[hash]',
-    plugins: [directImports],
+    plugins: [inlineAcorn, directImports],
+    metafile: true,
     splitting: true,
     format: 'esm',
   }),
@@ -99,4 +107,5 @@ const [webConsole] = await Promise.all([
     footer: { js: '})' },
   }),
 ])
-writeFileSync(new URL('../bundle/LICENSES.txt', import.meta.url), licensesOf(webConsole.metafile, root))
+const licenses = [webConsole, entries].map(({ metafile }) => licensesOf(metafile, root))
+writeFileSync(new URL('../bundle/LICENSES.txt', import.meta.url), licenses.join('\n---\n\n'))

@@ -1,11 +1,14 @@
-// PostgreSQL for `simulate`: connects the pg driver to PGlite. Copy this file as it is.
-import { Duplex } from 'node:stream'
+// PostgreSQL for `simulate`: serves PGlite on the simulated network. Copy this file as it is.
+import { createServer } from 'node:net'
+import { Duplex, pipeline } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { PGlite } from '@electric-sql/pglite'
+import { pgcrypto } from '@electric-sql/pglite/contrib/pgcrypto'
+import { uuid_ossp } from '@electric-sql/pglite/contrib/uuid_ossp'
 import { lifeSignal } from 'lograft/testing'
 
 // PGlite loads its files asynchronously, which cannot complete in a scenario. So all runs share this one.
-const pglite = await PGlite.create()
+const pglite = await PGlite.create({ extensions: { pgcrypto, uuid_ossp } })
 
 // PGlite's own device buffers random bytes from one run to the next, so `gen_random_uuid()` would not replay.
 pglite.Module.FS.unlink('/dev/urandom')
@@ -21,8 +24,18 @@ for (const [name, type] of Object.entries(sleeps)) {
     END $$`)
 }
 
-/** Call this at the start of a scenario. It empties the database, and returns options for `pg.Pool` or `pg.Client`. */
-export async function createDatabase(schema = '') {
+/**
+ * Call this once, at the start of a scenario. It empties the database, and serves it on the port, under any host name
+ * and to any user. It returns options for `pg.Pool` or `pg.Client`.
+ */
+export async function createDatabase(schema = '', { port = 5432 } = {}) {
+  const run = lifeSignal()
+  await resetDatabase(schema)
+  createServer((socket) => pipeline(socket, new Connection(run), socket, () => {})).listen(port)
+  return { user: 'postgres', ssl: false, stream: () => new Connection(lifeSignal()) }
+}
+
+export async function resetDatabase(schema) {
   // The schema of an earlier run may have failed inside a transaction.
   await pglite.exec('ROLLBACK')
   await pglite.exec('DISCARD ALL')
@@ -30,12 +43,12 @@ export async function createDatabase(schema = '') {
     SELECT quote_ident(nspname) AS name FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$)'`)
   for (const { name } of rows) await pglite.exec(`DROP SCHEMA ${name} CASCADE`)
   await pglite.exec(`CREATE SCHEMA public; SELECT setseed(${Math.random()}); ${schema}`)
-  return { user: 'postgres', ssl: false, stream: () => new Connection(lifeSignal()) }
 }
 
-// Messages of PostgreSQL's protocol: ReadyForQuery outside a transaction, and a Query.
+// Messages of PostgreSQL's protocol: ReadyForQuery outside a transaction, a Query, and an SSLRequest.
 const idle = Buffer.from('Z\0\0\0\x05I')
 const rollback = Buffer.from('Q\0\0\0\x0dROLLBACK\0')
+const sslRequest = Buffer.from('0000000804d2162f', 'hex')
 
 /** PGlite has one session, so transactions take turns. The first connection has it, and the others wait. */
 const queue = []
@@ -43,24 +56,40 @@ const queue = []
 /** A query takes virtual time in each direction, so that a crash can come before or after its effect. */
 const latency = () => sleep(1 + 4 * Math.random())
 
-/** PGlite ignores the parameters of a StartupMessage, so this refuses those that would change results. */
-function checkStartup(message) {
-  for (const [, name, value] of message.toString('utf8', 8).matchAll(/([^\0]+)\0([^\0]*)\0/g)) {
-    if (['options', 'idle_in_transaction_session_timeout', 'replication'].includes(name))
-      throw new Error(`PGlite's shared session cannot apply ${name}: '${value}'. Omit it in a simulation.`)
+/** PGlite ignores the parameters of a StartupMessage, so this returns an ErrorResponse for those that would change results. */
+function refusalOf(startup) {
+  for (const [, name, value] of startup.toString('utf8', 8).matchAll(/([^\0]+)\0([^\0]*)\0/g)) {
+    if (!['options', 'idle_in_transaction_session_timeout', 'replication'].includes(name)) continue
+    const text = `PGlite's shared session cannot apply ${name}: '${value}'. Omit it in a simulation.`
+    const response = Buffer.from(`E\0\0\0\0SFATAL\0C0A000\0M${text}\0\0`)
+    response.writeUInt32BE(response.length - 1, 1)
+    return response
+  }
+  return null
+}
+
+/** The number of bytes that form whole messages. Only those of the startup lack the letter before their length. */
+function wholeMessagesIn(bytes) {
+  let end = 0
+  for (;;) {
+    const lengthAt = bytes[end] === 0 ? end : end + 1
+    const next = lengthAt + 4 > bytes.length ? Infinity : lengthAt + Math.max(4, bytes.readUInt32BE(lengthAt))
+    if (next > bytes.length) return end
+    end = next
   }
 }
 
-/** What pg uses instead of a socket. */
+/** The server's side of a connection. pg can also use it directly, instead of a socket. */
 export class Connection extends Duplex {
   #life
   #onTurn = () => {}
+  #received = Buffer.alloc(0)
 
   /** @param {AbortSignal} life aborts when the process that owns the connection ends */
   constructor(life) {
     super()
     this.#life = life
-    life.addEventListener('abort', () => this.#disconnect())
+    life.addEventListener('abort', this.#disconnect)
   }
 
   get #isClosed() {
@@ -71,8 +100,10 @@ export class Connection extends Duplex {
     await latency()
     // Code can resume after its run has ended, and nothing would remove its connection from the queue.
     if (this.#isClosed) return
-    // All later messages begin with a letter.
-    if (request[0] === 0) checkStartup(request)
+    // The simulated network accepts TLS, and speaks none.
+    if (request.equals(sslRequest)) return void this.push('S')
+    const refusal = request[0] === 0 ? refusalOf(request) : null
+    if (refusal !== null) return void this.push(refusal)
     if (!queue.includes(this)) queue.push(this)
     if (queue[0] !== this) await new Promise((resolve) => (this.#onTurn = resolve))
     if (this.#isClosed) return
@@ -82,7 +113,7 @@ export class Connection extends Duplex {
     this.push(response)
   }
 
-  #disconnect() {
+  #disconnect = () => {
     if (queue[0] === this) pglite.execProtocolRawSync(rollback)
     if (queue.includes(this)) this.#leaveQueue()
   }
@@ -93,7 +124,11 @@ export class Connection extends Duplex {
   }
 
   _writev(writes, done) {
-    void this.#exchange(Buffer.concat(writes.map(({ chunk }) => chunk))).then(done, done)
+    const bytes = Buffer.concat([this.#received, ...writes.map(({ chunk }) => chunk)])
+    const end = wholeMessagesIn(bytes)
+    this.#received = bytes.subarray(end)
+    if (end === 0) done()
+    else void this.#exchange(bytes.subarray(0, end)).then(done, done)
   }
 
   _final(done) {
@@ -102,6 +137,7 @@ export class Connection extends Duplex {
   }
 
   _destroy(error, done) {
+    this.#life.removeEventListener('abort', this.#disconnect)
     this.#disconnect()
     done(error)
   }

@@ -20,9 +20,9 @@ async function listen(server: Server): Promise<string> {
 }
 
 t.test('main.mjs accepts an order twice, and charges it once', async (t) => {
-  const { createDatabase, Connection } = await importExample<Recipe>('postgres.mjs')
+  const { resetDatabase, Connection } = await importExample<Recipe>('postgres.mjs')
   const { createProvider } = await importExample<Provider>('provider.mjs')
-  await createDatabase(exampleFiles['schema.sql'])
+  await resetDatabase(exampleFiles['schema.sql'] ?? '')
   const postgres = createServer((socket) =>
     pipeline(socket, new Connection(new AbortController().signal), socket, () => {}),
   )

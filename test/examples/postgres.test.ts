@@ -106,6 +106,30 @@ async function rowsOf(sql: string, options = {}): Promise<unknown> {
   return value.rows
 }
 
+t.test('a pool with a connection string reaches the database, and a crash rolls it back', async (t) => {
+  const { value } = await simulate(quiet, async ({ start }) => {
+    const observer = new Pool(await createDatabase(schema))
+    const outcomes = []
+    for (const [name, connectionString] of Object.entries({
+      plain: 'postgres://shop:secret@localhost/shop',
+      secure: 'postgresql://shop:secret@db.example.com:5432/shop?sslmode=verify-full',
+    })) {
+      const shop = await start(name, () => new Pool({ connectionString }))
+      await shop.call(async (pool) => {
+        // It is larger than the network's window, so it arrives in parts.
+        await pool.query('INSERT INTO entries (owner) VALUES (left($1, $2))', [name.padEnd(3e6), name.length])
+        const client = await pool.connect()
+        await client.query(`BEGIN; INSERT INTO entries (owner) VALUES ('${name}')`)
+      })
+      shop.crash()
+      outcomes.push(await countOf(observer, name))
+    }
+    const refused = new Pool({ connectionString: 'postgres://shop@db/shop?options=-c%20search_path%3Dshop' })
+    return [...outcomes, await refused.query('SELECT').catch(String)]
+  })
+  t.match(value, [1, 1, /cannot apply options/])
+})
+
 t.test('code that connects after its run has ended does not block later runs', async (t) => {
   await new Promise((resolve) => new Connection(AbortSignal.abort()).write('S\0\0\0\x04', resolve))
   t.same(await rowsOf('SELECT 1 AS n'), [{ n: 1 }])

@@ -107,6 +107,7 @@ install_npm() {
 install_node() {
   install_npm node
   install_npm registry
+  install_npm services
 }
 
 install_bullmq() {

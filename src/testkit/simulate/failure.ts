@@ -14,12 +14,16 @@ const usualCauses =
   'a consumer loop that nothing ends, or for a promise or timer from outside the simulation, such as that of a ' +
   'database: no real timer or I/O completes during a run. If it needs more time, raise timeLimit.'
 
-/** @param started real work, which is the likeliest cause, although nothing may wait for it */
-export function hang(started: readonly RealWork[]): Failure {
+/**
+ * @param started real work, which is the likeliest cause, although nothing may wait for it
+ * @param unready a line for each instance that is still starting
+ */
+export function hang(started: readonly RealWork[], unready: readonly string[]): Failure {
+  const suspects = [...unready, ...describeRealWork(started)]
   const reason =
-    started.length === 0
+    suspects.length === 0
       ? `the scenario hangs. Look for ${usualCauses}`
-      : `the scenario hangs. ${describeRealWork(started).join('\n')}\nIf nothing waits for that, look for ${usualCauses}`
+      : `the scenario hangs. ${suspects.join('\n')}\nIf nothing waits for that, look for ${usualCauses}`
   return { reason, signature: 'hang' }
 }
 

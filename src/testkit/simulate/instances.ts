@@ -20,9 +20,13 @@ export interface Supervision {
 }
 
 type State<App> =
-  | { readonly phase: 'down'; readonly restart: Timer | null }
+  | { readonly phase: 'down'; readonly restart: Timer | null; readonly isFinished?: true }
   | { readonly phase: 'starting'; readonly process: SimulatedProcess }
   | { readonly phase: 'running'; readonly process: SimulatedProcess; readonly app: App }
+
+const awaitedOfMain =
+  'Its function has not resolved. If that imports the application, pass the entry file to start instead: an imported ' +
+  'module keeps its state, and under a loader such as tsx the import never completes.'
 
 /** The delays add up to two minutes, which outlasts any random fault. */
 const failedStartsMax = 8
@@ -35,6 +39,8 @@ export class SupervisedInstance<App = unknown> {
   readonly lives: SimulatedProcess[] = []
   /** Why the instance has last ended by itself. */
   lastProblem: string | null = null
+  /** What the current start is waiting for, in full sentences. */
+  awaited = awaitedOfMain
   readonly #main: () => App | Promise<App>
   readonly #supervision: Supervision
   #state: State<App> = { phase: 'down', restart: null }
@@ -52,6 +58,15 @@ export class SupervisedInstance<App = unknown> {
     return this.#state.phase
   }
 
+  get hasBeenReady(): boolean {
+    return this.#hasRun
+  }
+
+  /** Whether it is down because it has done its work, or was asked to stop. */
+  get isFinished(): boolean {
+    return 'isFinished' in this.#state
+  }
+
   /** @param downMs the time until the restart; Infinity for none */
   crash(downMs: number): void {
     const state = this.#state
@@ -64,7 +79,7 @@ export class SupervisedInstance<App = unknown> {
 
   async restart(): Promise<void> {
     this.#start()
-    while (this.phase !== 'running') await this.#stateChange()
+    while (this.phase !== 'running' && !this.isFinished) await this.#stateChange()
   }
 
   /** Brings a pending restart forward, and waits for it. A `main` that has never resolved may never do so. */
@@ -92,10 +107,10 @@ export class SupervisedInstance<App = unknown> {
     const { processes } = this.#supervision
     if (!processes.scenario.isAlive) return
     this.crash(Infinity)
-    const process = processes.spawn({
+    const process: SimulatedProcess = processes.spawn({
       host: `instance-${this.name}`,
       life: this.lives.length + 1,
-      onExit: (exit) => this.#onFailure(exit),
+      onExit: (exit, isFinal) => (isFinal ? this.#finish(process) : this.#onFailure(exit)),
       onRequest: (moment, apiKey) => {
         for (const watcher of this.requestWatchers) watcher(moment, apiKey)
       },
@@ -113,6 +128,11 @@ export class SupervisedInstance<App = unknown> {
         },
         (error: unknown) => process.isAlive && this.#onFailure(error),
       )
+  }
+
+  #finish(process: SimulatedProcess): void {
+    this.#enter({ phase: 'down', restart: null, isFinished: true })
+    process.end()
   }
 
   #onFailure(cause: unknown): void {
@@ -154,25 +174,41 @@ export class Instances {
     return `the scenario has started no instance '${name}'; ${hintFor(name, [...this.#byName.keys()])}`
   }
 
-  /** See `Simulation.start`. */
-  async start<App>(name: string, main: () => App | Promise<App>): Promise<Instance<App>> {
+  describeUnready(): string[] {
+    return this.all.flatMap(({ name, phase, awaited }) =>
+      phase === 'starting' ? `Instance '${name}' has not become ready. ${awaited}` : [],
+    )
+  }
+
+  /** Adds an instance that is down. */
+  add<App>(name: string, main: () => App | Promise<App>): SupervisedInstance<App> {
     is.text(name, 'start: the name')
-    is.callback(main, 'start: the second argument')
     if (this.#byName.has(name)) throw new TypeError(`start: there is already an instance '${name}'`)
     const instance = new SupervisedInstance(name, main, this.#supervision)
     this.#byName.set(name, instance)
+    return instance
+  }
+
+  /** See `Simulation.start`. */
+  async start<App>(name: string, main: () => App | Promise<App>): Promise<Instance<App>> {
+    const instance = this.add(name, main)
     await instance.restart()
-    return {
-      name,
-      get starts() {
-        return instance.lives.length
-      },
-      get isRunning() {
-        return instance.phase === 'running'
-      },
-      call: (work) => instance.call(work),
-      crash: () => instance.crash(Infinity),
-      restart: () => instance.restart(),
-    }
+    return viewOf(instance)
+  }
+}
+
+/** What the scenario gets of an instance. */
+export function viewOf<App>(instance: SupervisedInstance<App>): Instance<App> {
+  return {
+    name: instance.name,
+    get starts() {
+      return instance.lives.length
+    },
+    get isRunning() {
+      return instance.phase === 'running'
+    },
+    call: (work) => instance.call(work),
+    crash: () => instance.crash(Infinity),
+    restart: () => instance.restart(),
   }
 }

@@ -5,6 +5,7 @@
 import v8 from 'node:v8'
 import type { Clock } from '../../io/world.ts'
 import { framesOf, isApplicationFrame } from './runtime/call-stack.ts'
+import { isNode } from './runtime/node-internals.ts'
 import type { Overrides } from './runtime/overrides.ts'
 import { processStorage, type SimulatedProcess } from './runtime/processes.ts'
 
@@ -42,8 +43,8 @@ export class PendingAwaits {
   }
 
   install(overrides: Overrides): void {
-    // These runtimes have no promise hooks.
-    if ('bun' in process.versions || 'deno' in process.versions) return
+    // Bun and Deno have no promise hooks.
+    if (!isNode) return
     const init = (promise: object, parent: object | undefined): void => {
       const process = processStorage.getStore()
       if (process?.isAlive !== true || this.#waits.size >= waitsMax) return

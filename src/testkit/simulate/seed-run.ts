@@ -21,13 +21,15 @@ import { faultKinds } from './faults/scheduled-fault.ts'
 import { Instances } from './instances.ts'
 import { clusterOptionsOf, faultsEndMsOf, isExact, type SimulateOptions, timeLimitMsOf } from './options.ts'
 import { PendingAwaits } from './pending-awaits.ts'
+import { Programs } from './program/programs.ts'
 import { installRandomness } from './runtime/crypto/random.ts'
 import { installHttp } from './runtime/http/http.ts'
 import { VirtualNetwork } from './runtime/http/network.ts'
 import { confineLeftovers } from './runtime/leftovers.ts'
+import { checkNodeInternals } from './runtime/node-internals.ts'
 import { nodeProcess } from './runtime/node-process.ts'
 import { Overrides } from './runtime/overrides.ts'
-import { ProcessExited, Processes } from './runtime/processes.ts'
+import { isHandledByProcess, Processes } from './runtime/processes.ts'
 import { RealWorkWatch } from './runtime/real-work.ts'
 import { installThreadPool } from './runtime/thread-pool.ts'
 import { TickTurns } from './runtime/tick-turns.ts'
@@ -35,8 +37,8 @@ import { installTimeDefaults } from './runtime/time-defaults.ts'
 import { catchUncaughtErrors } from './runtime/uncaught-errors.ts'
 import { installGlobals } from './runtime/virtual-globals.ts'
 import { VirtualTimers } from './runtime/virtual-timers.ts'
-import type { Scenario, Simulation } from './simulation.ts'
-import { describeWaits } from './wait-report.ts'
+import type { ProgramOptions, Scenario, Simulation } from './simulation.ts'
+import { describeStaleClients, describeWaits } from './wait-report.ts'
 
 export type Ending<T> = { readonly value: T } | Failure
 
@@ -66,6 +68,7 @@ export async function runSeed<T>(
 ): Promise<RunOutcome<T>> {
   if (isInScenario) throw new Error('simulate cannot be called inside a scenario')
   return await turns.run(async () => {
+    checkNodeInternals()
     if (options.http !== false || options.file !== undefined) await loadLazyModules()
     // In a turn of its own, nothing else of the process is queued.
     await nextTurn(realClock)
@@ -85,11 +88,8 @@ async function catchingRejections<T>(
   let first: Failure | null = null
   const rejected = (): Failure | null => first
   const onRejection = (cause: unknown): void => {
-    // Node wraps the reason of a signal in an AbortError.
-    const isEndOfLife = [cause, (Object(cause) as Error).cause].some(
-      (error) => error instanceof ProcessExited,
-    )
-    if (!isEndOfLife) first ??= thrown(cause, `unhandled rejection: ${messageOf(cause)}`)
+    if (!isHandledByProcess(cause, 'unhandledRejection'))
+      first ??= thrown(cause, `unhandled rejection: ${messageOf(cause)}`)
   }
   emitter.removeAllListeners(event).on(event, onRejection)
   try {
@@ -154,7 +154,9 @@ class SeedRun<T> {
   readonly #instances: Instances
   readonly #injector: FaultInjector
   readonly #watch = new RealWorkWatch()
+  readonly #overrides = new Overrides()
   readonly #awaits: PendingAwaits
+  readonly #programs: Programs
   #outcome: RunOutcome<T> | null = null
 
   constructor(launched: Launched, options: SimulateOptions) {
@@ -181,6 +183,13 @@ class SeedRun<T> {
       hasFaultFired: () => this.#injector.injected.some(({ fired }) => fired > 0),
       fail: (reason, cause) => void this.#end(thrown(cause, reason)),
     })
+    this.#programs = new Programs({
+      instances: this.#instances,
+      network: this.#network,
+      awaits: this.#awaits,
+      watch: this.#watch,
+      overrides: this.#overrides,
+    })
     this.#injector = new FaultInjector({
       cluster,
       view: context.view,
@@ -193,7 +202,7 @@ class SeedRun<T> {
 
   /** @param rejected returns the first unhandled rejection, which ends the run */
   async play(scenario: Scenario<T>, rejected: () => Failure | null): Promise<RunOutcome<T>> {
-    const overrides = new Overrides()
+    const overrides = this.#overrides
     isInScenario = true
     try {
       this.#virtualize(overrides)
@@ -203,7 +212,7 @@ class SeedRun<T> {
       this.#processes.scenario
         .run(async () => await scenario(simulation))
         .then(
-          (value) => this.#end({ value }),
+          (value) => this.#end(this.#neverReady() ?? { value }),
           (cause: unknown) => this.#end(thrown(cause)),
         )
       const isOver = (): boolean =>
@@ -213,7 +222,7 @@ class SeedRun<T> {
       // A callback of a timer has thrown.
       this.#end(thrown(cause))
     }
-    const outcome = this.#end(rejected() ?? hang(this.#watch.found))
+    const outcome = this.#end(rejected() ?? hang(this.#watch.found, this.#instances.describeUnready()))
     isInScenario = false
     overrides.restore()
     const ending = this.#explained(outcome.ending)
@@ -228,9 +237,9 @@ class SeedRun<T> {
     installRandomness(overrides, processes, this.#watch)
     installThreadPool(overrides, this.#watch)
     catchUncaughtErrors(overrides, (cause) => this.#end(thrown(cause)))
-    installHttp(overrides, this.#network, this.#watch)
     new VirtualTimers(processes, this.#watch).install(overrides)
     this.#watch.install(overrides)
+    installHttp(overrides, this.#network, this.#watch)
     overrides.publish()
   }
 
@@ -270,7 +279,10 @@ class SeedRun<T> {
         const ms = Math.max(1, millisecondsOf(duration, 'sleep: the duration'))
         await new Promise<void>((resolve) => this.#processes.current.clock.setTimer(ms, resolve))
       },
-      start: (name, main) => this.#instances.start(name, main),
+      start: ((name: string, main: string | URL | (() => unknown), options?: ProgramOptions) =>
+        typeof main === 'function'
+          ? this.#instances.start(name, main)
+          : this.#programs.start(name, main, options)) as Simulation['start'],
       stopFaults,
     }
   }
@@ -287,6 +299,14 @@ class SeedRun<T> {
     return this.#outcome
   }
 
+  /** A scenario that does not wait for `start` would otherwise pass without its application. */
+  #neverReady(): Failure | null {
+    const instance = this.#programs.neverReady
+    if (instance === undefined) return null
+    const reason = `the scenario has ended, but instance '${instance.name}' never became ready. ${instance.awaited}`
+    return this.#withWaits({ reason, signature: 'never ready' })
+  }
+
   #withWaits(failure: Failure): Failure {
     const waits = describeWaits(this.#awaits, this.#processes, this.#instances.all)
     return { ...failure, reason: [failure.reason, ...waits].join('\n') }
@@ -298,7 +318,8 @@ class SeedRun<T> {
     if (certain !== undefined) return realWorkFailure(certain)
     if ('value' in ending) return this.#missingInstance() ?? ending
     const notes = [
-      ...(isHang(ending) ? [] : describeRealWork(found)),
+      ...(isHang(ending) ? [] : describeRealWork(isStall(ending) ? found : found.slice(0, 1))),
+      ...describeStaleClients(this.#processes, this.#instances.all),
       ...this.#instances.all.flatMap(({ lastProblem }) =>
         lastProblem === null || ending.reason.startsWith(lastProblem) ? [] : `Earlier, ${lastProblem}`,
       ),

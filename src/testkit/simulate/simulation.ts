@@ -9,6 +9,17 @@ export interface Simulation {
   /** Waits in virtual time, at least a millisecond. */
   sleep(this: void, duration: Duration): Promise<void>
   /**
+   * Runs a program in a simulated process, which faults may crash. Each life has its own environment, and loads the
+   * entry file and all its modules again. Resolves when the program is ready.
+   * @param entry an ES module, or a CommonJS or TypeScript file: a `file:` URL, or a path from the working directory
+   */
+  start<Exports = unknown>(
+    this: void,
+    name: string,
+    entry: string | URL,
+    options?: ProgramOptions,
+  ): Promise<ProgramInstance<Exports>>
+  /**
    * Runs an instance of the application in a simulated process, which faults may crash. `main` is called again for each
    * restart, so it has to create all state that a crash loses. It resolves when the instance is ready, and so does this.
    */
@@ -33,6 +44,35 @@ export interface Instance<App = unknown> {
   crash(): void
   /** Crashes the instance unless it is down, and resolves when it runs again. */
   restart(): Promise<void>
+}
+
+export interface ProgramOptions {
+  /** Added to the variables of the test. `undefined` removes one. */
+  readonly env?: Readonly<Record<string, string | number | boolean | undefined>> | undefined
+  /** `process.argv` from the third element on. */
+  readonly args?: readonly string[] | undefined
+  /**
+   * The port on which the program listens when it is ready, or a check that the scenario repeats until it returns true.
+   * By default a program is ready when it listens, has been consuming for a second, or has nothing left to await.
+   */
+  readonly ready?: number | (() => boolean | Promise<boolean>) | undefined
+  /** What the program gets instead of a package or a file, by the package's name or the file's path. All lives share it. */
+  readonly modules?: Readonly<Record<string, unknown>> | undefined
+}
+
+/** How a program has ended. One of the two is null. */
+export interface ExitStatus {
+  readonly code: number | null
+  readonly signal: string | null
+}
+
+/** An instance that was started from its entry file. `call` gets the exports of that file. */
+export interface ProgramInstance<Exports = unknown> extends Instance<Exports> {
+  /**
+   * Sends a signal, SIGTERM by default, and resolves when the program has exited. After 30 seconds it is killed, with
+   * the signal SIGKILL as the result. It stays down until `restart`.
+   */
+  stop(signal?: string): Promise<ExitStatus>
 }
 
 export type Scenario<T = unknown> = (simulation: Simulation) => T | Promise<T>

@@ -10,6 +10,7 @@
  *   verdict.ts      one seed: its result, or its failure with the fewest faults
  *   seed-run.ts     one run: the cluster, the scenario, and the clock that drives them
  *   instances.ts    starts, crashes and restarts the application
+ *   program/        runs an instance from its entry file, with its own modules and `process` in each life
  *   wait-report.ts  says what the application is waiting for (pending-awaits.ts) when a run hangs
  *   faults/         schedules faults, injects them, and shrinks a list of them
  *   runtime/        Node as the application sees it: processes, timers, globals, crypto and HTTP, and no real I/O
@@ -24,7 +25,14 @@ export { InstanceCrashed } from './instances.ts'
 export { lifeSignal } from './life-signal.ts'
 export type { SimulateOptions } from './options.ts'
 export { type FiredFault, type SeedResult, type ShrunkFailure, SimulationFailed } from './outcome.ts'
-export type { Instance, Scenario, Simulation } from './simulation.ts'
+export type {
+  ExitStatus,
+  Instance,
+  ProgramInstance,
+  ProgramOptions,
+  Scenario,
+  Simulation,
+} from './simulation.ts'
 
 /**
  * Runs the scenario once for each seed, and stops at the first that fails.

@@ -41,6 +41,25 @@ export function describeWaits(
   ]
 }
 
+/** A client belongs to the process that has created it, and does nothing after the end of that. */
+export function describeStaleClients(
+  { scenario }: Processes,
+  instances: readonly SupervisedInstance[],
+): string[] {
+  const users = [
+    { subject: 'The scenario', lives: [scenario] },
+    ...instances.map(({ name, lives }) => ({ subject: `Instance '${name}'`, lives })),
+  ]
+  return users.flatMap(({ subject, lives }) => {
+    const frame = lives.find(({ staleClientAt }) => staleClientAt !== null)?.staleClientAt
+    if (frame == null) return []
+    return (
+      `${subject} has used a Kafka client of an earlier seed or life${frame && ` ${frame}`}. If a module has kept ` +
+      "state, pass the application's entry file to start, which loads all modules again for each life."
+    )
+  })
+}
+
 /** The dashes keep test runners from parsing the entries as frames of the error's own stack. */
 function section(heading: string, entries: readonly string[]): string[] {
   if (entries.length === 0) return []

@@ -5,7 +5,8 @@ type Callee = (...args: never[]) => unknown
 /** The files of the callers of `callee`, the nearest first. It formats nothing, and takes a few microseconds. */
 export function callerFiles(callee: Callee, framesMax: number): string[] {
   const { prepareStackTrace } = Error
-  Error.prepareStackTrace = (_, sites) => sites.flatMap((site) => site.getFileName() ?? [])
+  Error.prepareStackTrace = (_, sites) =>
+    sites.flatMap((site) => site.getFileName() ?? site.getScriptNameOrSourceURL?.() ?? [])
   try {
     const files = stackBelow(callee, framesMax)
     return Array.isArray(files) ? files : []

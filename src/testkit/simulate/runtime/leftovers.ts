@@ -6,6 +6,7 @@ import { Agent } from 'node:http'
 import { Server, Socket } from 'node:net'
 import { transportKey } from '../../../../client/internal.ts'
 import { globalFetch } from './http/clients.ts'
+import { privateMethods } from './node-internals.ts'
 import { processStorage } from './processes.ts'
 import { leaveUnconnected } from './real-work.ts'
 
@@ -32,8 +33,8 @@ function confine(): void {
     configurable: true,
   })
   replaceForLeftovers(Socket.prototype, 'connect', leaveUnconnected)
-  replaceForLeftovers(Server.prototype, '_listen2', () => {})
-  replaceForLeftovers(Agent.prototype, 'addRequest', () => {})
+  replaceForLeftovers(Server.prototype, privateMethods.bind, () => {})
+  replaceForLeftovers(Agent.prototype, privateMethods.addRequest, () => {})
 }
 
 function confinedFetch(...args: unknown[]): unknown {

@@ -65,6 +65,16 @@ export class Overrides {
     })
   }
 
+  /** Undoes whatever is done to the object's own properties from now on. */
+  preserve(owner: object): void {
+    const descriptors = Object.getOwnPropertyDescriptors(owner) as Record<PropertyKey, PropertyDescriptor>
+    this.onRestore(() => {
+      for (const key of Reflect.ownKeys(owner)) if (!(key in descriptors)) Reflect.deleteProperty(owner, key)
+      for (const key of Reflect.ownKeys(descriptors))
+        Reflect.defineProperty(owner, key, descriptors[key] ?? {})
+    })
+  }
+
   onRestore(restore: () => void): void {
     this.#restores.push(restore)
   }

@@ -11,12 +11,16 @@ import { ProcessClock } from '../../world/process-clock.ts'
 import { pick, type SeededRandom } from '../../world/seeded-random.ts'
 import type { SimNet } from '../../world/sim-net.ts'
 import { simulatedTransport } from '../simulated-transport.ts'
+import { ActiveHandles, heldClock, heldConnection } from './active-handles.ts'
+import { captureStack, framesOf, isApplicationFrame } from './call-stack.ts'
 import { observed, type RequestObserver } from './observed-connection.ts'
 
 /** Unwinds the stack of a process that has called `process.exit`. */
 export class ProcessExited extends Error {
   override name = 'ProcessExited'
 }
+
+export type ErrorOrigin = 'uncaughtException' | 'unhandledRejection'
 
 export interface ProcessWorld {
   readonly clock: Clock
@@ -32,14 +36,26 @@ export interface ProcessOptions {
   readonly host: string
   /** Which of the machine's processes this is, from 1. */
   readonly life: number
-  /** Has to end the process. */
-  onExit(exit: ProcessExited): void
+  /**
+   * Has to end the process.
+   * @param isFinal whether it has finished its work or was asked to stop, and so needs no restart
+   */
+  onExit(exit: ProcessExited, isFinal: boolean): void
   /** If it ends the process, the Kafka request or its response is lost. */
   readonly onRequest?: RequestObserver
 }
 
+const staleFramesMax = 30
+
 /** It outlives a run, so that code which resumes afterwards is still known as that of an ended process. */
 export const processStorage = new AsyncLocalStorage<SimulatedProcess>()
+
+/** Offers an error that nothing has caught to the process in which it occurred. If this returns false, the seed fails. */
+export function isHandledByProcess(error: unknown, origin: ErrorOrigin): boolean {
+  // Node wraps the reason of a signal in an AbortError.
+  const isEndOfLife = [error, (Object(error) as Error).cause].some((one) => one instanceof ProcessExited)
+  return isEndOfLife || processStorage.getStore()?.onUncaught(error, origin) === true
+}
 
 export class Processes {
   readonly world: ProcessWorld
@@ -87,6 +103,11 @@ export class SimulatedProcess {
   /** Its callbacks run on behalf of this process, and never after its end. */
   readonly clock: Clock
   readonly transport: Transport
+  readonly handles = new ActiveHandles()
+  /** Returns whether the process has dealt with the error. */
+  onUncaught: (error: unknown, origin: ErrorOrigin) => boolean = () => false
+  /** Where this process has first used a client that an ended one had created; '' if the place is unknown. */
+  staleClientAt: string | null = null
   readonly #processes: Processes
   readonly #options: ProcessOptions
   readonly #net: Net
@@ -106,7 +127,7 @@ export class SimulatedProcess {
       soon: (callback) => clock.soon(() => this.#dispatch(callback)),
     }
     const connect = (to: ConnectOptions): Promise<Connection> => this.#connectToBroker(to)
-    this.transport = simulatedTransport({ connect }, this.clock, this.random('transport'))
+    this.transport = simulatedTransport({ connect }, this.#clientClock(), this.random('transport'))
     this.onEnd(() => {
       clock.end()
       world.net.kill(options.host)
@@ -147,16 +168,19 @@ export class SimulatedProcess {
     return this.#adopt(await this.#net.connect(to), to.host)
   }
 
-  /** Returns a function that stops listening. The port must be free. */
-  listen(port: number, accept: (connection: Connection) => void): () => void {
+  /**
+   * Returns a function that stops listening. The port must be free.
+   * @param isTraced whether the server's bytes are part of the trace
+   */
+  listen(port: number, accept: (connection: Connection) => void, isTraced: boolean): () => void {
     const listening = this.#net.listen({ host: this.host, port }, (inner) =>
-      this.#dispatch(() => accept(this.#adopt(inner, inner.remote))),
+      this.#dispatch(() => accept(this.#adopt(inner, inner.remote, isTraced))),
     )
     return () => void listening.then((listener) => listener.close())
   }
 
   /** Returns a connection that calls back on behalf of this process, and whose writes are traced. */
-  #adopt(inner: Connection, peer: string): Connection {
+  #adopt(inner: Connection, peer: string, isTraced = true): Connection {
     const outer: Connection = {
       remote: inner.remote,
       onData: () => {},
@@ -167,7 +191,7 @@ export class SimulatedProcess {
         return inner.pendingBytes
       },
       write: (buffers) => {
-        if (this.isAlive) this.#processes.trace(this.#options.host, peer, buffers)
+        if (this.isAlive && isTraced) this.#processes.trace(this.#options.host, peer, buffers)
         return inner.write(buffers)
       },
       pause: () => inner.pause(),
@@ -184,8 +208,13 @@ export class SimulatedProcess {
   /** @param call the call by which the process ends itself, such as `process.exit(1)` */
   exit(call: string): never {
     const exit = new ProcessExited(`${call} was called`)
-    if (this.isAlive) this.#options.onExit(exit)
+    this.terminate(exit, false)
     throw exit
+  }
+
+  /** As `exit`, but the caller continues. See `ProcessOptions.onExit`. */
+  terminate(exit: ProcessExited, isFinal: boolean): void {
+    if (this.isAlive) this.#options.onExit(exit, isFinal)
   }
 
   /** Calls back at once if the process has ended. */
@@ -209,16 +238,41 @@ export class SimulatedProcess {
     const target = isKnown
       ? { host, port }
       : pick(healthy.length > 0 ? healthy : brokers, this.random('bootstrap'))
-    const connection = await this.connect({ ...target, timeoutMs })
+    const handle = this.handles.open()
+    const inner = await this.connect({ ...target, timeoutMs }).catch((error: unknown) => {
+      handle.close()
+      throw error
+    })
     const { onRequest } = this.#options
-    return onRequest === undefined ? connection : observed(connection, onRequest, () => this.isAlive)
+    const connection = onRequest === undefined ? inner : observed(inner, onRequest, () => this.isAlive)
+    return heldConnection(connection, handle)
+  }
+
+  /** The clock of the process's Kafka clients. */
+  #clientClock(): Transport['clock'] {
+    const clock = heldClock(this.clock, this.handles)
+    const checked =
+      <Args extends unknown[], Result>(method: (...args: Args) => Result) =>
+      (...args: Args): Result => {
+        const user = this.isAlive ? undefined : processStorage.getStore()
+        if (user?.isAlive === true)
+          user.staleClientAt ??=
+            framesOf(captureStack(staleFramesMax).stack ?? '').find(isApplicationFrame) ?? ''
+        return method(...args)
+      }
+    return {
+      now: checked(() => clock.now()),
+      monotonic: checked(() => clock.monotonic()),
+      setTimer: checked((delayMs, callback) => clock.setTimer(delayMs, callback)),
+      soon: checked((callback) => clock.soon(callback)),
+    }
   }
 
   #dispatch(callback: () => void): void {
     try {
       if (this.isAlive) this.run(callback)
     } catch (error) {
-      if (!(error instanceof ProcessExited)) throw error
+      if (!this.run(() => isHandledByProcess(error, 'uncaughtException'))) throw error
     }
   }
 }

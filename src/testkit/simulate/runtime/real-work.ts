@@ -40,8 +40,9 @@ const fileIo: Kind = {
 const connection: Kind = {
   name: 'a real network connection',
   advice:
-    "A simulation serves lograft's client and lograft-kafkajs, if they are created inside the scenario, and HTTP " +
-    'through fetch, node:http and node:https. Replace other services by fakes in memory.',
+    "A simulation serves lograft's client and lograft-kafkajs, if they are created inside the scenario, and " +
+    'connections to servers that are listening in it. Start such a server first, as createDatabase does for ' +
+    'PostgreSQL, or use fakes in memory.',
   certainFor: 'anybody',
 }
 export const unservedRequest: Kind = {
@@ -122,11 +123,13 @@ export class RealWorkWatch {
       return leaveUnconnected(this)
     })
 
-    // The bytes are sent, because other tests may share the connection. Pipes, such as stdout, have no address.
+    // The bytes are sent, because other tests may share the connection. Pipes, such as stdout, have no address,
+    // and only a real socket takes its address from the prototype.
     const realWrite = Reflect.get(Socket.prototype, 'write') as (...args: unknown[]) => boolean
     overrides.set(Socket.prototype, 'write', function write(this: Socket, ...args: unknown[]) {
       const { remoteAddress: host, remotePort: port } = this
-      if (host !== undefined) note(openConnection, write, destinationOf([{ host, port }]))
+      const isSimulated = Object.hasOwn(this, 'remoteAddress')
+      if (host !== undefined && !isSimulated) note(openConnection, write, destinationOf([{ host, port }]))
       return realWrite.apply(this, args)
     })
   }

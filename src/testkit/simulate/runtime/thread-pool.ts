@@ -6,19 +6,12 @@ import { createHook } from 'node:async_hooks'
 import crypto from 'node:crypto'
 import timers from 'node:timers'
 import { callSubtle } from './crypto/blocking-subtle.ts'
+import { blockZlib } from './node-internals.ts'
 import { intercept, type Overrides } from './overrides.ts'
 import type { RealWorkWatch } from './real-work.ts'
 
 type Callable = (this: never, ...args: never[]) => unknown
 type Callback = (...args: unknown[]) => void
-
-/** @source lib/zlib.js of Node */
-interface ZlibHandle {
-  init: (...args: unknown[]) => unknown
-  write: Callback
-  writeSync: Callback
-  onerror: Callback
-}
 
 interface BlockingWebAssembly {
   readonly Module: new (bytes: unknown, options: unknown) => object
@@ -96,33 +89,13 @@ function installSubtle(overrides: Overrides, watch: RealWorkWatch): void {
 function installZlib(overrides: Overrides): void {
   let isRunning = true
   const init = (_id: number, type: string, _trigger: number, resource: object): void => {
-    if (type === 'ZLIB') adoptZlib(resource as ZlibHandle, () => isRunning)
+    if (type === 'ZLIB') blockZlib(resource, () => isRunning, setImmediate)
   }
   const hook = createHook({ init }).enable()
   overrides.onRestore(() => {
     isRunning = false
     hook.disable()
   })
-}
-
-function adoptZlib(handle: ZlibHandle, isRunning: () => boolean): void {
-  const { init, write } = handle
-  let onWritten: Callback
-  handle.init = (...args) => {
-    onWritten = args.find((arg) => typeof arg === 'function') as Callback
-    return init.apply(handle, args)
-  }
-  handle.write = (...args) => {
-    if (!isRunning()) return write.apply(handle, args)
-    const { onerror } = handle
-    let report = (): void => onWritten.call(handle)
-    handle.onerror = (...details) => {
-      report = () => onerror.apply(handle, details)
-    }
-    handle.writeSync(...args)
-    handle.onerror = onerror
-    setImmediate(report)
-  }
 }
 
 /** These use no immediate: libraries compile once and keep the promise, which a crash must not leave pending. */

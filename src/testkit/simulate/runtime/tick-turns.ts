@@ -1,12 +1,8 @@
 import type { Clock } from '../../../io/world.ts'
+import { finishTurn } from './node-internals.ts'
 import { nodeProcess } from './node-process.ts'
 
 const { nextTick } = nodeProcess
-/**
- * Runs ticks and promises until none is left, and then reports unhandled rejections, as Node does between two timers.
- * @source runNextTicks in lib/internal/process/task_queues.js of Node
- */
-const finishTurn = Reflect.get(nodeProcess, '_tickCallback') as (() => void) | undefined
 
 /**
  * Turns for a virtual clock that let promises run and never reach the event loop. No real timer and no I/O can

@@ -5,7 +5,7 @@
 import { runInThisContext } from 'node:vm'
 import { nodeProcess, processObjects } from './node-process.ts'
 import type { Overrides } from './overrides.ts'
-import { ProcessExited } from './processes.ts'
+import { isHandledByProcess } from './processes.ts'
 
 type Callback = (...args: unknown[]) => void
 
@@ -19,7 +19,7 @@ function guarded(schedule: (callback: Callback) => void) {
         callback(...args)
       } catch (error) {
         if (onUncaught === null) throw error
-        if (!(error instanceof ProcessExited)) onUncaught(error)
+        if (!isHandledByProcess(error, 'uncaughtException')) onUncaught(error)
       }
     })
 }

@@ -7,26 +7,13 @@
 import { AsyncResource, createHook } from 'node:async_hooks'
 import timers from 'node:timers'
 import timerPromises from 'node:timers/promises'
-import type { Clock, Timer } from '../../../io/world.ts'
+import type { Timer } from '../../../io/world.ts'
+import type { ActiveHandle } from './active-handles.ts'
 import { callerFiles, packageOf } from './call-stack.ts'
+import { callOfImmediate, timeouts } from './node-internals.ts'
 import type { Overrides } from './overrides.ts'
-import type { Processes } from './processes.ts'
+import type { Processes, SimulatedProcess } from './processes.ts'
 import { type RealWorkWatch, runnerTimer } from './real-work.ts'
-
-type Callback = (...args: unknown[]) => void
-
-/** @source lib/internal/timers.js of Node. Clearing a timer sets its callback to null. */
-interface NodeTimeout extends NodeJS.Timeout {
-  readonly _onTimeout: Callback
-  readonly _timerArgs: unknown[] | undefined
-  readonly _idleTimeout: number
-  readonly _repeat: number | null
-}
-
-interface NodeImmediate extends NodeJS.Immediate {
-  readonly _onImmediate: Callback
-  readonly _argv: unknown[] | undefined
-}
 
 const { setTimeout, setInterval, setImmediate, clearTimeout, clearInterval, clearImmediate } = timers
 const realTimers = { setTimeout, setInterval, setImmediate, clearTimeout, clearInterval, clearImmediate }
@@ -41,7 +28,7 @@ const runnerPackage = /^(vitest|@vitest\/.+|tap|@tapjs\/.+|jest-(?!mock).+|@jest
 const nodeHttp = /^node:internal\/(http$|deps\/undici)/
 
 /** A timer of Node, and what takes its place. */
-interface Adopted {
+interface Adopted extends ActiveHandle {
   isPending(): boolean
   /** Clears the real timer and the virtual one. */
   clear(): void
@@ -65,9 +52,9 @@ export class VirtualTimers {
       if (owner === 'test runner') this.#watch.note(runnerTimer, init)
       if (owner !== 'application') return
       this.#sweep()
-      const { clock } = this.#processes.current
-      if (type === 'Timeout') this.#adoptTimeout(resource as NodeTimeout, clock)
-      else this.#adoptImmediate(resource as NodeImmediate, clock)
+      const { current } = this.#processes
+      if (type === 'Timeout') this.#adoptTimeout(resource as NodeJS.Timeout, current)
+      else this.#adoptImmediate(resource as NodeJS.Immediate, current)
     }
     const hook = createHook({ init }).enable()
     overrides.onRestore(() => {
@@ -78,57 +65,63 @@ export class VirtualTimers {
     installTimeoutSignals(overrides)
   }
 
-  #adoptTimeout(timeout: NodeTimeout, clock: Clock): void {
+  #adoptTimeout(timeout: NodeJS.Timeout, { clock, handles }: SimulatedProcess): void {
     // It restores the application's own AsyncLocalStorages for the callback.
     const context = new AsyncResource('VirtualTimer')
-    const delayMs = Math.trunc(timeout._idleTimeout)
+    const delayMs = Math.trunc(timeouts.delayMsOf(timeout))
     let virtual: Timer | null = null
     const adopted: Adopted = {
-      isPending: () => timeout._onTimeout != null,
+      isPending: () => timeouts.callOf(timeout) !== null,
+      hasRef: () => adopted.isPending() && timeout.hasRef(),
       clear: () => {
         virtual?.cancel()
+        handles.delete(adopted)
         clearTimeout(timeout)
       },
     }
-    const arm = (): NodeTimeout => {
+    const arm = (): NodeJS.Timeout => {
       virtual?.cancel()
       this.#adopted.add(adopted)
+      handles.add(adopted)
       virtual = clock.setTimer(delayMs, fire)
       return timeout
     }
     const fire = (): void => {
-      const { _onTimeout: callback, _timerArgs: args = [], _repeat: repeat } = timeout
-      if (!adopted.isPending()) return
-      if (repeat !== null) arm()
+      const call = timeouts.callOf(timeout)
+      if (call === null) return
+      if (timeouts.repeats(timeout)) arm()
       else {
         this.#adopted.delete(adopted)
-        clearTimeout(timeout)
+        adopted.clear()
         // A timeout that has fired can be refreshed, unlike one that was cleared.
-        Object.assign(timeout, { _onTimeout: callback, _timerArgs: args })
+        timeouts.setCall(timeout, call)
       }
-      context.runInAsyncScope(callback, timeout, ...args)
+      context.runInAsyncScope(call.callback, timeout, ...call.args)
     }
     Object.defineProperty(timeout, 'refresh', { value: arm, configurable: true, writable: true })
     arm()
   }
 
-  #adoptImmediate(immediate: NodeImmediate, clock: Clock): void {
+  #adoptImmediate(immediate: NodeJS.Immediate, { clock, handles }: SimulatedProcess): void {
     const context = new AsyncResource('VirtualTimer')
     const virtual = clock.setTimer(immediateMs, () => {
-      const { _onImmediate: callback, _argv: args = [] } = immediate
-      if (!adopted.isPending()) return
+      const call = callOfImmediate(immediate)
+      if (call === null) return
       this.#adopted.delete(adopted)
-      clearImmediate(immediate)
-      context.runInAsyncScope(callback, immediate, ...args)
+      adopted.clear()
+      context.runInAsyncScope(call.callback, immediate, ...call.args)
     })
     const adopted: Adopted = {
-      isPending: () => immediate._onImmediate != null,
+      isPending: () => callOfImmediate(immediate) !== null,
+      hasRef: () => adopted.isPending() && immediate.hasRef(),
       clear: () => {
         virtual.cancel()
+        handles.delete(adopted)
         clearImmediate(immediate)
       },
     }
     this.#adopted.add(adopted)
+    handles.add(adopted)
   }
 
   /** Nothing reports a `clearTimeout`, so cleared timers are removed whenever the number of timers has doubled. */

@@ -3,6 +3,7 @@ import http, { type ClientRequest } from 'node:http'
 import https from 'node:https'
 import { runInThisContext } from 'node:vm'
 import type { Address } from '../../../../../client/internal.ts'
+import { type AddRequest, dispatcherKeys, type NodeAgent, privateMethods } from '../node-internals.ts'
 import { intercept, type Overrides } from '../overrides.ts'
 import type { SimulatedProcess } from '../processes.ts'
 import { type RealWork, type RealWorkWatch, realWorkOf, unservedRequest } from '../real-work.ts'
@@ -17,21 +18,11 @@ interface RequestOptions {
   readonly timeout?: number
 }
 
-/** @source lib/_http_agent.js of Node */
-interface NodeAgent extends http.Agent {
-  readonly options?: http.AgentOptions
-  readonly keepAlive: boolean
-}
-
-/** Every request passes through this method, unless it brings its own connection. */
-type AddRequest = (this: NodeAgent, request: ClientRequest, options: RequestOptions) => void
-
 export const globalFetch = intercept(globalThis, 'fetch')
 /** Node's own function only loads undici. A test may have replaced it earlier, as nock and msw do. */
 const isFetchReplaced = !/lazyUndici\(|'internal\/deps\/undici/.test(String(globalFetch.original))
 /** jest gives a test a global object of its own. */
 const nodeGlobal = runInThisContext('globalThis') as object
-const dispatcherKeys = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`))
 const unservedMax = 100
 
 export class VirtualClients {
@@ -57,13 +48,13 @@ export class VirtualClients {
 
   #installAgents(overrides: Overrides): void {
     const { prototype } = http.Agent
-    const addRequest = Reflect.get(prototype, 'addRequest') as AddRequest
+    const addRequest = Reflect.get(prototype, privateMethods.addRequest) as AddRequest<RequestOptions>
     const agentFor = this.#agentFor.bind(this)
-    const route: AddRequest = function (request, options) {
+    const route: typeof addRequest = function (request, options) {
       const agent = agentFor(this, request, options)
       addRequest.call(agent, Object.assign(request, { agent }), options)
     }
-    overrides.set(prototype, 'addRequest', route)
+    overrides.set(prototype, privateMethods.addRequest, route)
 
     const realDestroy = Reflect.get(prototype, 'destroy')
     const copyOf = (agent: http.Agent) => this.#copies().get(agent)

@@ -1,14 +1,16 @@
-/** Runs Node's own HTTP clients and servers over the simulated network. */
+/** Runs Node's own HTTP clients, servers and sockets over the simulated network. */
 import { IncomingMessage } from 'node:http'
 import type { Overrides } from '../overrides.ts'
 import type { RealWorkWatch } from '../real-work.ts'
 import { VirtualClients } from './clients.ts'
 import type { VirtualNetwork } from './network.ts'
 import { installServers } from './servers.ts'
+import { installTcp } from './tcp.ts'
 
 export function installHttp(overrides: Overrides, network: VirtualNetwork, watch: RealWorkWatch): void {
   installServers(overrides, network, watch)
   new VirtualClients(network).install(overrides, watch)
+  installTcp(overrides, network)
   reportListenerErrors(overrides)
   overrides.onRestore(() => network.freeParsers())
 }

@@ -1,8 +1,9 @@
-/** The servers of a run, and which of them an address reaches. docs/testing/simulate.md has the rules as a table. */
+/** The servers of a run, and which of them an address reaches. docs/simulate-reference.md has the rules as a table. */
 import { isIP } from 'node:net'
 import type { Address } from '../../../../../client/internal.ts'
 import type { Connection } from '../../../../io/world.ts'
 import { pick } from '../../../world/seeded-random.ts'
+import { freeParser } from '../node-internals.ts'
 import type { Processes, SimulatedProcess } from '../processes.ts'
 import { systemError, VirtualSocket } from './socket.ts'
 
@@ -19,6 +20,7 @@ interface Endpoint {
   readonly port: number
   /** Its address in the `SimNet`. It has a port of its own there, so that servers with different names can share one. */
   readonly target: Address
+  readonly isHttp: boolean
   /** null, or a process that has ended, while nobody listens. */
   owner: SimulatedProcess | null
 }
@@ -64,13 +66,21 @@ export class VirtualNetwork {
       .map(({ hostname, port }) => ({ host: hostname, port: Number(port) }))
   }
 
-  /** The names of the application's servers so far. */
+  /** The names of the application's HTTP servers so far. */
   get hosts(): string[] {
-    return [...new Set([...this.#endpoints.values()].map(({ host }) => host))]
+    return [...new Set([...this.#endpoints.values()].flatMap(({ host, isHttp }) => (isHttp ? host : [])))]
+  }
+
+  /** The ports on which a process is listening. */
+  portsOf(process: SimulatedProcess): number[] {
+    return [...this.#endpoints.values()].flatMap(({ owner, port }) => (owner === process ? port : []))
   }
 
   /** Listens for the current process. Returns null if that already listens at the address. */
-  bind(asked: Address, accept: (connection: Connection, at: Address) => void): Binding | null {
+  bind(
+    asked: Address & Pick<Endpoint, 'isHttp'>,
+    accept: (connection: Connection, at: Address) => void,
+  ): Binding | null {
     const owner = this.processes.current
     const isNamed = isIP(asked.host) === 0 && !isLoopback(asked.host)
     const host = isNamed ? asked.host.toLowerCase() : nameOf(owner.host)
@@ -78,9 +88,10 @@ export class VirtualNetwork {
     const key = `${owner.host} ${host} ${port}`
     if (this.#endpoints.get(key)?.owner === owner) return null
     const target = { host: owner.host, port: ++this.#bindings }
-    const endpoint: Endpoint = { host, port, target, owner }
+    const endpoint: Endpoint = { host, port, target, isHttp: asked.isHttp, owner }
     this.#endpoints.set(key, endpoint)
-    const stop = owner.listen(target.port, (connection) => accept(connection, endpoint))
+    // A database outlives a run, so its responses have ids, such as those of its tables, that differ in a replay.
+    const stop = owner.listen(target.port, (connection) => accept(connection, endpoint), asked.isHttp)
     const close = (): void => {
       endpoint.owner = null
       stop()
@@ -128,14 +139,12 @@ export class VirtualNetwork {
 
   /**
    * The sockets of an ended process never close, and Node frees their native HTTP parsers only then. Each would keep
-   * the whole run in memory. @source freeParser in lib/_http_common.js of Node
+   * the whole run in memory.
    */
   freeParsers(): void {
     for (const socket of this.#sockets) {
-      const { parser } = socket as { parser?: { remove(): void; close(): void } | null }
-      parser?.remove()
-      parser?.close()
-      Object.assign(socket, { parser: null }).removeAllListeners('data')
+      freeParser(socket)
+      socket.removeAllListeners('data')
     }
   }
 

@@ -1,27 +1,16 @@
 /** Lets Node's own servers listen on the simulated network. Only the handle below `net.Server` is replaced. */
 import dns from 'node:dns'
 import { ServerResponse } from 'node:http'
-import { type AddressInfo, isIP, type ListenOptions, Server } from 'node:net'
+import { isIP, type ListenOptions, Server } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 import type { Address } from '../../../../../client/internal.ts'
 import type { Connection } from '../../../../io/world.ts'
+import { addDefaultHeader, privateMethods, ServerHandle } from '../node-internals.ts'
 import type { Overrides } from '../overrides.ts'
 import type { SimulatedProcess } from '../processes.ts'
 import { localServer, type RealWorkWatch } from '../real-work.ts'
 import type { PendingResponse, VirtualNetwork } from './network.ts'
 import { loopback, systemError, type VirtualSocket } from './socket.ts'
-
-/** @source lib/net.js of Node */
-interface NodeServer extends Server {
-  _handle: object | null
-  _connections: number
-  _emitCloseIfDrained(): void
-}
-
-/** @source lib/_http_outgoing.js of Node */
-interface NodeResponse extends ServerResponse {
-  _header: string
-}
 
 interface Accepted {
   readonly socket: VirtualSocket
@@ -34,7 +23,7 @@ type Method = (...args: unknown[]) => unknown
 const acceptedBySocket = new WeakMap<object, Accepted>()
 
 export function installServers(overrides: Overrides, network: VirtualNetwork, watch: RealWorkWatch): void {
-  // Node checks the arguments and then calls `_listen2`. It does not get the host, which it would look up in DNS.
+  // Node checks the arguments and then binds. It does not get the host, which it would look up in DNS.
   const hosts = new WeakMap<Server, string>()
   const realListen = Reflect.get(Server.prototype, 'listen') as Method
   overrides.set(Server.prototype, 'listen', function listen(this: Server, ...args: unknown[]) {
@@ -47,8 +36,8 @@ export function installServers(overrides: Overrides, network: VirtualNetwork, wa
   })
   overrides.set(
     Server.prototype,
-    '_listen2',
-    function bind(this: NodeServer, _: unknown, port: number | null) {
+    privateMethods.bind,
+    function bind(this: Server, _: unknown, port: number | null) {
       if (port === null || port < 0) watch.note(localServer, bind)
       else listenAt(network, this, { host: hosts.get(this) ?? '::', port })
     },
@@ -57,35 +46,42 @@ export function installServers(overrides: Overrides, network: VirtualNetwork, wa
   installResponses(overrides, network)
 }
 
-function listenAt(network: VirtualNetwork, server: NodeServer, { host, port }: Address): void {
+function listenAt(network: VirtualNetwork, server: Server, { host, port }: Address): void {
   const owner = network.processes.current
   if (!owner.isAlive) return
   const address = isIP(host) === 0 ? loopback : host
-  const binding = network.bind({ host, port }, (connection, at) => accept(network, server, connection, at))
+  const isHttp = server.constructor !== Server
+  const binding = network.bind({ host, port, isHttp }, (connection, at) =>
+    accept(network, server, handle, connection, at),
+  )
   if (binding === null) {
     const detail = `: address already in use ${address}:${port}`
     const error = systemError('listen', 'EADDRINUSE', detail, { address, port })
     process.nextTick(() => server.emit('error', error))
     return
   }
-  const name: AddressInfo = { address, family: `IPv${isIP(address)}`, port: binding.port }
-  const handle = {
-    getsockname: (out: object) => void Object.assign(out, name),
-    close: () => binding.close(),
-    ref: () => {},
-    unref: () => {},
-  }
-  server._handle = handle
-  // A server at the top level of a module listens again in the next life.
-  owner.onEnd(() => {
-    if (server._handle === handle) server._handle = null
-    if (server._handle === null) server._connections = 0
+  const active = owner.handles.open()
+  const handle = new ServerHandle(server, {
+    address: { address, family: `IPv${isIP(address)}`, port: binding.port },
+    close: () => {
+      active.close()
+      binding.close()
+    },
+    setRef: active.setRef,
   })
-  process.nextTick(() => server._handle === handle && server.emit('listening'))
+  // A server at the top level of a module listens again in the next life.
+  owner.onEnd(() => handle.abandon())
+  process.nextTick(() => handle.isInUse && server.emit('listening'))
 }
 
-function accept(network: VirtualNetwork, server: NodeServer, connection: Connection, at: Address): void {
-  if (server._connections >= (server.maxConnections ?? Infinity)) {
+function accept(
+  network: VirtualNetwork,
+  server: Server,
+  handle: ServerHandle,
+  connection: Connection,
+  at: Address,
+): void {
+  if (handle.connections >= (server.maxConnections ?? Infinity)) {
     connection.destroy()
     return
   }
@@ -93,12 +89,8 @@ function accept(network: VirtualNetwork, server: NodeServer, connection: Connect
   const socket = network.createSocket(server instanceof TlsServer).attach(connection)
   socket.localPort = at.port
   acceptedBySocket.set(socket, { socket, host: at.host, owner })
-  server._connections++
-  socket.once('close', () => {
-    if (!owner.isAlive) return
-    server._connections--
-    server._emitCloseIfDrained()
-  })
+  handle.addConnection()
+  socket.once('close', () => owner.isAlive && handle.removeConnection())
   server.emit(socket.encrypted ? 'secureConnection' : 'connection', socket)
 }
 
@@ -111,26 +103,28 @@ function installLocalhost(overrides: Overrides): void {
   overrides.set(dns, 'lookup', lookup)
 }
 
-/** Every response passes through `_storeHeader` before its first byte is written. */
 function installResponses(overrides: Overrides, network: VirtualNetwork): void {
-  const storeHeader = Reflect.get(ServerResponse.prototype, '_storeHeader') as Method
-  overrides.set(ServerResponse.prototype, '_storeHeader', function (this: NodeResponse, ...args: unknown[]) {
-    // Node takes the Date header from the real clock.
-    const { sendDate } = this
-    this.sendDate = false
-    try {
-      storeHeader.apply(this, args)
-    } finally {
-      this.sendDate = sendDate
-    }
-    if (sendDate && !/^date:/im.test(this._header))
-      this._header = `${this._header.slice(0, -2)}Date: ${new Date().toUTCString()}\r\n\r\n`
+  const storeHeader = Reflect.get(ServerResponse.prototype, privateMethods.storeHeader) as Method
+  overrides.set(
+    ServerResponse.prototype,
+    privateMethods.storeHeader,
+    function (this: ServerResponse, ...args: unknown[]) {
+      // Node takes the Date header from the real clock.
+      const { sendDate } = this
+      this.sendDate = false
+      try {
+        storeHeader.apply(this, args)
+      } finally {
+        this.sendDate = sendDate
+      }
+      if (sendDate) addDefaultHeader(this, 'Date', new Date().toUTCString())
 
-    const accepted = acceptedBySocket.get(this.req.socket)
-    if (accepted === undefined || !accepted.owner.isAlive || accepted.socket.destroyed) return
-    const response = pendingResponseOf(this, accepted)
-    for (const watcher of network.responseWatchers) if (watcher(response)) return
-  })
+      const accepted = acceptedBySocket.get(this.req.socket)
+      if (accepted === undefined || !accepted.owner.isAlive || accepted.socket.destroyed) return
+      const response = pendingResponseOf(this, accepted)
+      for (const watcher of network.responseWatchers) if (watcher(response)) return
+    },
+  )
 }
 
 function pendingResponseOf({ req }: ServerResponse, { socket, host, owner }: Accepted): PendingResponse {

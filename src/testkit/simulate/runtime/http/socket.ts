@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net'
 import { getSystemErrorMap } from 'node:util'
 import { ConnectionSocket } from '../../../../io/connection-socket.ts'
 import type { Connection } from '../../../../io/world.ts'
+import type { OpenHandle } from '../active-handles.ts'
 import type { SimulatedProcess } from '../processes.ts'
 
 /** Simulated machines have names only, and libraries expect an IP address. */
@@ -21,11 +22,28 @@ export class VirtualSocket extends ConnectionSocket {
   localPort = 0
   /** Whether it stands for a TLS socket. The bytes are plain text all the same. */
   readonly encrypted: boolean
+  readonly #handle: OpenHandle
   #beforeNextWrite: ((write: () => void) => void) | null = null
 
   constructor(owner: SimulatedProcess, encrypted: boolean) {
     super(owner.clock)
     this.encrypted = encrypted
+    this.#handle = owner.handles.open()
+  }
+
+  override ref(): this {
+    this.#handle.setRef(true)
+    return this
+  }
+
+  override unref(): this {
+    this.#handle.setRef(false)
+    return this
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#handle.close()
+    super._destroy(error, done)
   }
 
   override attach(connection: Connection): this {

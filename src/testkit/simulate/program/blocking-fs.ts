@@ -1,0 +1,72 @@
+/** node:fs for a program. Its asynchronous functions block, and complete in virtual time. */
+import fs from 'node:fs'
+import timers from 'node:timers'
+import { promisify } from 'node:util'
+
+type Callable = (...args: unknown[]) => unknown
+
+const { setImmediate } = timers
+
+/** These return objects with asynchronous methods of their own. */
+const unsupported = { callbacks: ['opendir'], promises: ['open', 'opendir', 'glob'] }
+
+/** The name of the count that they pass before their buffer. */
+const transfers: Readonly<Record<string, string>> = {
+  read: 'bytesRead',
+  readv: 'bytesRead',
+  write: 'bytesWritten',
+  writev: 'bytesWritten',
+}
+
+export function createBlockingFs(): typeof fs {
+  const promises = { ...fs.promises }
+  const blocking = Object.defineProperties({} as typeof fs, {
+    ...Object.getOwnPropertyDescriptors(fs),
+    promises: { value: promises, enumerable: true, configurable: true },
+  })
+  for (const name of Object.keys(fs).filter((key) => `${key}Sync` in fs)) {
+    const sync = Reflect.get(fs, `${name}Sync`) as Callable
+    const define = (owner: object, value: unknown): void =>
+      void Object.defineProperty(owner, name, { value, enumerable: true, writable: true, configurable: true })
+    if (!unsupported.callbacks.includes(name)) define(blocking, withCallback(name, sync))
+    if (name in promises && !unsupported.promises.includes(name)) define(promises, withPromise(sync))
+  }
+  Object.assign(blocking.realpath, { native: withCallback('realpath', fs.realpathSync.native as Callable) })
+  for (const name of ['createReadStream', 'createWriteStream'] as const) {
+    const create = (path: fs.PathLike, options?: BufferEncoding | object): unknown =>
+      fs[name](path, { fs: blocking, ...(typeof options === 'string' ? { encoding: options } : options) })
+    Object.assign(blocking, { [name]: create })
+  }
+  return blocking
+}
+
+function withPromise(sync: Callable): Callable {
+  return async (...args) => {
+    await new Promise((resolve) => setImmediate(resolve))
+    return sync(...args)
+  }
+}
+
+function withCallback(name: string, sync: Callable): Callable {
+  const call = (...given: unknown[]): void => {
+    const callback = (typeof given.at(-1) === 'function' ? given.pop() : () => {}) as Callable
+    // Only `read` may leave the buffer to Node.
+    if (name === 'read' && !ArrayBuffer.isView(given[1]))
+      given.splice(1, 0, (given[1] as { buffer?: Buffer } | undefined)?.buffer ?? Buffer.alloc(16_384))
+    try {
+      const result = sync(...given)
+      if (name === 'exists') setImmediate(callback, result)
+      else setImmediate(callback, null, result, ...(name in transfers ? [given[1]] : []))
+    } catch (error) {
+      setImmediate(callback, error)
+    }
+  }
+  const promised = withPromise((...args) => {
+    const result = sync(...args)
+    const count = transfers[name]
+    return count === undefined
+      ? result
+      : { [count]: result, [name.endsWith('v') ? 'buffers' : 'buffer']: args[1] }
+  })
+  return Object.assign(call, { [promisify.custom]: promised })
+}

@@ -1,0 +1,182 @@
+/**
+ * Rewrites the syntax of ES modules, so that a module can be the body of a function. Only `import` and `export` are
+ * touched, and the code keeps its lines, so that stack traces need no map. Imported names stay as they are: the
+ * function finds them in a `with` scope, which keeps them live.
+ */
+import {
+  type AnyNode,
+  type ExportDefaultDeclaration,
+  type ExportNamedDeclaration,
+  type Identifier,
+  type Literal,
+  type Pattern,
+  type Program,
+  parse,
+} from 'acorn'
+
+/** They are as long as what they replace, so that columns stay, too. */
+export const importName = '_$load'
+export const metaName = '_$_meta_of_'
+const defaultName = '_$default'
+
+/** An export of a different module. */
+export interface ImportedName {
+  readonly specifier: string
+  /** null for the namespace. */
+  readonly name: string | null
+}
+
+export interface ModuleSyntax {
+  readonly body: string
+  /** All specifiers of static imports, in their order. */
+  readonly requests: readonly string[]
+  /** By the local name. */
+  readonly imports: ReadonlyMap<string, ImportedName>
+  /** By the exported name: a local name, or what is exported again. */
+  readonly exports: ReadonlyMap<string, string | ImportedName>
+  /** The specifiers of `export *`. */
+  readonly stars: readonly string[]
+  readonly hasTopLevelAwait: boolean
+}
+
+/** @throws SyntaxError */
+export function rewriteModule(source: string): ModuleSyntax {
+  return new Rewriter(source, 'module').rewrite()
+}
+
+/** Rewrites `import()` in CommonJS. @throws SyntaxError */
+export function rewriteScript(source: string): string {
+  // Types in comments are the most frequent match, and parsing is slow.
+  return /^(?!\s*\/?\*).*\bimport\s*\(/m.test(source) ? new Rewriter(source, 'script').rewrite().body : source
+}
+
+const nameOf = (node: Identifier | Literal): string =>
+  node.type === 'Identifier' ? node.name : String(node.value)
+
+class Rewriter {
+  readonly #source: string
+  readonly #program: Program
+  readonly #edits: { readonly start: number; readonly end: number; readonly text: string }[] = []
+  readonly #requests = new Set<string>()
+  readonly #imports = new Map<string, ImportedName>()
+  readonly #exports = new Map<string, string | ImportedName>()
+  readonly #stars: string[] = []
+  #hasTopLevelAwait = false
+
+  constructor(source: string, sourceType: 'module' | 'script') {
+    this.#source = source
+    this.#program = parse(source, {
+      ecmaVersion: 'latest',
+      sourceType,
+      allowReturnOutsideFunction: sourceType === 'script',
+      preserveParens: true,
+    })
+  }
+
+  rewrite(): ModuleSyntax {
+    this.#visit(this.#program, true)
+    let body = ''
+    let position = 0
+    for (const { start, end, text } of this.#edits.sort((a, b) => a.start - b.start || a.end - b.end)) {
+      const blank = this.#source.slice(start, end).replace(/[^\r\n]/g, ' ')
+      body +=
+        this.#source.slice(position, start) + text + blank.replace(new RegExp(`^ {0,${text.length}}`), '')
+      position = end
+    }
+    return {
+      body: body + this.#source.slice(position),
+      requests: [...this.#requests],
+      imports: this.#imports,
+      exports: this.#exports,
+      stars: this.#stars,
+      hasTopLevelAwait: this.#hasTopLevelAwait,
+    }
+  }
+
+  #visit(node: AnyNode, isTopLevel: boolean): void {
+    this.#rewriteNode(node)
+    const awaits =
+      node.type === 'AwaitExpression' ||
+      (node.type === 'ForOfStatement' && node.await) ||
+      (node.type === 'VariableDeclaration' && node.kind === 'await using')
+    if (awaits && isTopLevel) this.#hasTopLevelAwait = true
+    const staysTopLevel = isTopLevel && !node.type.includes('Function')
+    for (const child of Object.values(node).flat() as (AnyNode | null)[])
+      if (typeof child?.type === 'string') this.#visit(child, staysTopLevel)
+  }
+
+  #rewriteNode(node: AnyNode): void {
+    if (node.type === 'ImportExpression')
+      this.#replace(node.start, node.start + importName.length, importName)
+    else if (node.type === 'MetaProperty' && node.property.name === 'meta')
+      this.#replace(node.start, node.end, metaName)
+    else if (node.type === 'ExportDefaultDeclaration') this.#exportDefault(node)
+    else if (node.type === 'ExportNamedDeclaration') this.#exportNamed(node)
+    else if (node.type === 'ExportAllDeclaration') {
+      const specifier = this.#request(node, node.source)
+      if (node.exported == null) this.#stars.push(specifier)
+      else this.#exports.set(nameOf(node.exported), { specifier, name: null })
+    } else if (node.type === 'ImportDeclaration') {
+      const specifier = this.#request(node, node.source)
+      for (const item of node.specifiers) {
+        const other = item.type === 'ImportDefaultSpecifier' ? 'default' : null
+        const name = item.type === 'ImportSpecifier' ? nameOf(item.imported) : other
+        this.#imports.set(item.local.name, { specifier, name })
+      }
+    }
+  }
+
+  #exportNamed(node: ExportNamedDeclaration): void {
+    const { declaration, source, specifiers } = node
+    if (declaration != null) {
+      this.#replace(node.start, declaration.start, ';')
+      const declared = declaration.type === 'VariableDeclaration' ? declaration.declarations : [declaration]
+      for (const name of declared.flatMap(({ id }) => namesIn(id))) this.#exports.set(name, name)
+    } else if (source != null) {
+      const specifier = this.#request(node, source)
+      for (const { exported, local } of specifiers)
+        this.#exports.set(nameOf(exported), { specifier, name: nameOf(local) })
+    } else {
+      this.#replace(node.start, node.end, ';')
+      for (const { exported, local } of specifiers) this.#exports.set(nameOf(exported), nameOf(local))
+    }
+  }
+
+  #exportDefault({ start, declaration }: ExportDefaultDeclaration): void {
+    const isDeclaration =
+      declaration.type === 'FunctionDeclaration' || declaration.type === 'ClassDeclaration'
+    const name = isDeclaration ? declaration.id?.name : undefined
+    this.#exports.set('default', name ?? defaultName)
+    // As a property, an anonymous function or class gets the name `default`.
+    this.#replace(start, declaration.start, name === undefined ? `;const ${defaultName}={default:` : ';')
+    if (name === undefined) this.#replace(declaration.end, declaration.end, '}.default;')
+  }
+
+  /** Removes a statement that names a different module, and returns the specifier. */
+  #request({ start, end }: AnyNode, source: Literal): string {
+    this.#replace(start, end, ';')
+    this.#requests.add(nameOf(source))
+    return nameOf(source)
+  }
+
+  #replace(start: number, end: number, text: string): void {
+    this.#edits.push({ start, end, text })
+  }
+}
+
+function namesIn(pattern: Pattern | null): string[] {
+  switch (pattern?.type) {
+    case 'Identifier':
+      return [pattern.name]
+    case 'ObjectPattern':
+      return pattern.properties.flatMap((item) => namesIn(item.type === 'Property' ? item.value : item))
+    case 'ArrayPattern':
+      return pattern.elements.flatMap(namesIn)
+    case 'AssignmentPattern':
+      return namesIn(pattern.left)
+    case 'RestElement':
+      return namesIn(pattern.argument)
+    default:
+      return []
+  }
+}

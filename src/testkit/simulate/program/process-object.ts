@@ -1,0 +1,67 @@
+/** The `process` of one life of a program. It inherits the rest, such as clocks and streams, from the test's. */
+import { EventEmitter } from 'node:events'
+import { constants } from 'node:os'
+import { type Check, is } from '../../embedded/check-options.ts'
+
+export interface CommandLine {
+  readonly file: string
+  readonly args: readonly string[]
+  readonly env: Readonly<Record<string, string>>
+}
+
+export interface ProcessControl {
+  exit(code: number): never
+  /** The process has sent a signal to itself. */
+  signal(signal: string): void
+  onExitCode(): void
+}
+
+export const checkSignal: Check = is.oneOf(Object.keys(constants.signals))
+
+/** @source signal(7), and Node's handling of SIGPIPE and SIGUSR1 */
+export const isIgnoredByDefault = (signal: string): boolean =>
+  /^SIG(CHLD|CONT|PIPE|URG|USR1|WINCH)$/.test(signal)
+
+export function createProcessObject(
+  { file, args, env }: CommandLine,
+  control: ProcessControl,
+): NodeJS.Process {
+  let exitCode: number | string | undefined
+  const own = {
+    env: new Proxy(
+      { ...env },
+      { set: (variables, key, value) => Reflect.set(variables, key, String(value)) },
+    ),
+    argv: [process.execPath, file, ...args],
+    execArgv: [],
+    title: 'node',
+    // The test runner may have a channel to its parent.
+    send: undefined,
+    disconnect: undefined,
+    connected: undefined,
+    channel: undefined,
+    get exitCode() {
+      return exitCode
+    },
+    set exitCode(code) {
+      exitCode = code
+      control.onExitCode()
+    },
+    exit: (code = exitCode) => control.exit(Number(code ?? 0)),
+    abort: () => control.signal('SIGABRT'),
+    kill: (pid: number, signal: string | number = 'SIGTERM'): true => {
+      if (pid !== process.pid) return process.kill(pid, signal)
+      const name = Object.entries(constants.signals).find((entry) => entry.includes(signal))?.[0]
+      if (signal !== 0) checkSignal(name ?? signal, 'process.kill: the signal')
+      if (name !== undefined) control.signal(name)
+      return true
+    },
+  }
+  // A test runner may have replaced the emitter's methods on its own `process`.
+  const { constructor: _, ...methods } = Object.getOwnPropertyDescriptors(EventEmitter.prototype)
+  return Object.create(process, {
+    ...methods,
+    ...Object.getOwnPropertyDescriptors(new EventEmitter()),
+    ...Object.getOwnPropertyDescriptors(own),
+  })
+}
