@@ -165,7 +165,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'group.leave': ['debug', 'A member leaves a group.'],
     'memory.limit': ['warn', 'A kind of state has reached its share of the heap, and requests that would add to it are rejected. Repeated once an hour.', 'See [limits](operations.md#memory-limits).'],
     'groups.limit': ['warn', 'A coordinator has reached its share of `lograft.groups.max`. New groups get POLICY_VIOLATION.', 'Raise the limit, or delete unused groups.'],
-    'share.waiting.limit': ['warn', 'A partition has as many waiting jobs as the memory allows, so its later jobs are held up. Repeated once a minute.', 'See [waiting jobs](queues.md#waiting-jobs).'],
+    'share.waiting.limit': ['warn', 'A partition has as many waiting jobs as the memory allows, so its later jobs are held up. Repeated once a minute.', 'See [waiting jobs](share-groups.md#waiting-jobs).'],
     'share.records.deleted': ['warn', 'Retention or an operator has deleted jobs that a share group had not finished.', "Raise the topic's `retention.bytes` or `retention.ms`."],
     'queue.full': ['warn', 'A partition of a declared queue has reached its size limit, and refuses producers. Repeated once a minute.', 'See [size and retention](queues.md#size-and-retention).'],
     'offsets.kept': ['warn', 'Committed offsets of deleted topics could not be removed yet. They are removed before a client reads them.'],

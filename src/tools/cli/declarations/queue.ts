@@ -9,12 +9,12 @@ export function addQueue(root: Command): void {
   addClientFlags(queue.command('create <NAME>'), 'changes')
     .description('Create a queue: a topic and a share group of this name, with backoff and dead letters.')
     .option(
-      '--partitions <N>',
+      '-p, --partitions <N>',
       "the number of partitions (default: the cluster's num.partitions)",
       values.integer('The number of partitions', 1, values.int32Max),
     )
     .option(
-      '--replication-factor <N>',
+      '-r, --replication-factor <N>',
       "replicas of each partition (default: the cluster's default.replication.factor)",
       values.integer('The replication factor', 1, 32767),
     )
