@@ -183,7 +183,12 @@ export class StandingStore {
     if (found.length === 0) return
     const directories = [this.#directoryOf(name), `${this.#dataDirectory}/partitions`]
     const synced = Promise.all(directories.map((directory) => this.#disk.syncFolder(directory)))
-    await unlessFull(synced.then(() => this.#change(name, { type: 'opened', files: found })))
+    const list = (): Promise<void> => {
+      // Check again, because the disk may have been replaced while the replica was being opened.
+      this.check(name)
+      return this.#change(name, { type: 'opened', files: found })
+    }
+    await unlessFull(synced.then(list))
   }
 
   /**

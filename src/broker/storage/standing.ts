@@ -107,7 +107,7 @@ export function standingAfter(standing: Standing, change: StandingChange): Stand
       return become({ kind: 'standIn', divergedEpoch: 0 })
     case 'caughtUp':
       expect(isStandIn)
-      // The metadata log is still open while its disk is replaced.
+      // A replica may still be open while its disk is replaced.
       if (kind === 'outdated') return become({ kind, wasStandIn: false }, required)
       return become({ kind: required.length > 0 ? 'voter' : 'new' }, required)
     case 'released':

@@ -122,6 +122,15 @@ void t.test('a power loss never makes a diverging voter new, or an unrestricted 
   t.strictSame([...outcomes].sort(), ['standIn from 7', 'voter'])
 })
 
+void t.test('a replica whose disk is replaced while it opens is refused', async (t) => {
+  const { disk, store } = await storeAfter([])
+  disk.mount().mkdir(`/data/partitions/${name}`)
+  disk.mount().open(`/data/partitions/${name}/vote`, 'create').close()
+  const refused = t.rejects(store.adopt(name), { name: 'Faulted', source: 'bytes' })
+  await store.change(name, { type: 'diskReplaced' })
+  await refused
+})
+
 void t.test('a release retires earlier incarnations too, until the topic is deleted', async (t) => {
   const { store } = await storeAfter([{ type: 'released' }])
   await store.change(`${key}.2`, { type: 'released' })
