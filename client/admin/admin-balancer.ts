@@ -30,6 +30,8 @@ export interface BalancedBroker {
   readonly replicas: number
   /** How full its disk is; null when the balancer has not measured it. */
   readonly diskPercent: number | null
+  /** Whether it stores no new records for lack of disk space. Releases before 0.6 never report that. */
+  readonly isOutOfSpace?: boolean
 }
 
 export interface BalancerMove extends TopicPartition {

@@ -53,12 +53,13 @@ groups:
           description: They are damaged or cannot be opened. The event partition.offline in the log says why, and what to do.
       - alert: LograftDiskFull
         expr: >-
-          increase(lograft_events_total{event=~"disk.low|log.waiting"}[5m]) > 0
+          lograft_disk_out_of_space > 0
+          or increase(lograft_events_total{event=~"disk.low|log.waiting"}[5m]) > 0
           or (lograft_events_total{event=~"disk.low|log.waiting"} unless lograft_events_total offset 5m)
         labels: { severity: critical }
         annotations:
           summary: The disk of {{ $labels.instance }} is full
-          description: Producers are refused until there is room. Delete topics or records, shorten a retention, or enlarge the disk.
+          description: Its partitions move to other replicas, or refuse producers until there is room. Delete topics or records, shorten a retention, or enlarge the disk.
       - alert: LograftErrors
         # A counter begins with its first event, which increase() does not see.
         expr: >-

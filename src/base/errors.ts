@@ -65,6 +65,12 @@ export class Faulted extends Error {
  */
 export class OutOfResources extends Faulted {
   override name = 'OutOfResources'
+
+  /** Whether the file system has refused space, rather than the process lacking a descriptor. */
+  get isDiskFull(): boolean {
+    const { cause } = this
+    return isError(cause) && 'code' in cause && (cause.code === 'ENOSPC' || cause.code === 'EDQUOT')
+  }
 }
 
 /**

@@ -54,6 +54,8 @@ export interface Broker {
   readonly features: Pick<FeatureLevels, 'level' | 'maxLevel'>
   readonly finalization: Pick<Finalization, 'finalize'>
   readonly balancer: Pick<Balancer, 'describe'>
+  /** Whether a broker, which may be this one, is out of disk space. */
+  isOutOfSpace(nodeId: number): boolean
   readonly coordinators: Coordinators
   readonly shareGroups: ShareGroups
   readonly subscriptions: Subscriptions

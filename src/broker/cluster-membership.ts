@@ -16,6 +16,7 @@ import { checkOthersSuffice } from '../machines/cluster/drains.ts'
 import { isEnabled } from '../machines/cluster/features.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
+import type { ReplicaHost } from '../replica/replica-host.ts'
 import { Admission } from './admission/admission.ts'
 import { AdmissionDesk } from './admission/admission-desk.ts'
 import { Introductions } from './admission/introductions.ts'
@@ -30,6 +31,7 @@ import { Commands } from './controller/commands.ts'
 import { serveControllerCalls } from './controller/controller-calls.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
+import { FullDisks } from './health/full-disks.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { Checkpointer } from './partitions/checkpointer.ts'
@@ -65,6 +67,7 @@ export interface ClusterMembershipOptions
   readonly partitions: HostedPartitions
   readonly replicas: LocalReplicas
   readonly files: FilePool
+  readonly host: ReplicaHost
   readonly space: DiskSpace
   readonly leaders: Leaders
   readonly calls: PeerCalls
@@ -85,6 +88,7 @@ export class ClusterMembership {
   readonly introductions: Introductions
   readonly balancer: Balancer
   readonly finalization: Finalization
+  readonly fullDisks: FullDisks
   readonly leadership: LeadershipTransfers
   readonly readiness: ReadinessMonitor
   readonly hostReadiness: HostReadiness
@@ -103,7 +107,7 @@ export class ClusterMembership {
   constructor(options: ClusterMembershipOptions) {
     const { nodeId, world, loopBudget, settings, dataDirectory, network, voters, join } = options
     const { image, features, clusterLog, partitions, replicas, leaders, calls } = options
-    const { space, schemas, traffic, remoteReader, onEvent, onRetired } = options
+    const { host, space, schemas, traffic, remoteReader, onEvent, onRetired } = options
     const { clock } = world
     const { replica } = clusterLog
     this.#options = options
@@ -134,9 +138,10 @@ export class ClusterMembership {
     })
 
     // The replicas on this broker, and their leadership.
+    const fullDisks = new FullDisks({ nodeId, clock, image, space, host, partitions, calls })
     this.#broadcast = new LeadershipBroadcast({ nodeId, clock, leaders, partitions, peers, calls, onEvent })
     this.leadership = new LeadershipTransfers({
-      nodeId, clock, settings, partitions, leaders, peers, calls, onEvent,
+      nodeId, clock, settings, partitions, leaders, peers, fullDisks, calls, onEvent,
     })
     const reconciler = new Reconciler({
       nodeId, clock, loopBudget, settings, image, dataDirectory, replicas, partitions, space, schemas,
@@ -151,14 +156,14 @@ export class ClusterMembership {
       onEvent,
     })
     this.readiness = new ReadinessMonitor({
-      nodeId, clock, settings, image, clusterLog, partitions, leaders, peers, reconciler, quorum, onEvent,
+      nodeId, clock, settings, image, clusterLog, partitions, leaders, peers, reconciler, quorum, fullDisks, onEvent,
     })
     this.hostReadiness = new HostReadiness({
       nodeId, clock, settings, image, own: this.readiness, peers, calls, onEvent,
     })
     this.balancer = new Balancer({
       world, loopBudget, settings, dataDirectory, image, clusterLog, quorum, partitions, leaders, peers, calls,
-      leadership: this.leadership, onEvent,
+      leadership: this.leadership, fullDisks, onEvent,
     })
     this.#upgradeCheck = new UpgradeCheck({ nodeId, clock, partitions, calls })
     this.#checkpointer = new Checkpointer({
@@ -175,6 +180,7 @@ export class ClusterMembership {
     this.commands = commands
     this.admission = admission
     this.finalization = finalization
+    this.fullDisks = fullDisks
     this.reconciler = reconciler
     this.#registration = registration
     this.#quorum = quorum
@@ -307,6 +313,7 @@ export class ClusterMembership {
     this.admission.close()
     this.introductions.close()
     this.#quorum.close()
+    this.fullDisks.close()
     this.leadership.close()
     this.reconciler.stop()
     this.#broadcast.close()

@@ -314,12 +314,12 @@ export class LocalBroker implements Broker {
       // Prefer the configured addresses of the controllers, because those in the data directory may be outdated.
       voters: voters.length > 0 ? withDisks(voters, known) : known,
       join, image, features, clusterLog, partitions, replicas, leaders, calls, space, schemas, traffic,
-      files: opened.files, remoteReader: opened.remoteTier?.reader, onEvent, onRetired,
+      files: opened.files, host: opened.host, remoteReader: opened.remoteTier?.reader, onEvent, onRetired,
     })
     const { commands, peers, leadership, reconciler } = membership
     const controller = new ClusterController({
       clusterLog, image, clock, random: world.random, leaders, settings, topics: reconciler, membership, commands, peers,
-      leadership, controllers: known.map(({ id }) => id),
+      leadership, fullDisks: membership.fullDisks, controllers: known.map(({ id }) => id),
     })
     this.calls = calls
     this.membership = membership
@@ -471,6 +471,7 @@ export class LocalBroker implements Broker {
     space.start({
       diskHasSpace: () => reconciler.diskHasSpace(),
       unwrittenBytes: () => partitions.unwrittenBytes,
+      isWriteRefused: () => partitions.isWriteRefused,
     })
     this.retention.start()
     const isController = () => this.controllerId === nodeId
@@ -508,7 +509,7 @@ export class LocalBroker implements Broker {
       stateOf,
       onFailed,
       metadata: clusterLog.executor,
-      isStaying: (id) => this.membership.peers.isStaying(id),
+      mayLead: (id) => this.membership.leadership.mayLead(id),
       onEvent: this.#options.onEvent,
     })
   }
@@ -527,6 +528,10 @@ export class LocalBroker implements Broker {
 
   isAlive(nodeId: number): boolean {
     return this.membership.peers.isAlive(nodeId)
+  }
+
+  isOutOfSpace(nodeId: number): boolean {
+    return this.membership.fullDisks.has(nodeId)
   }
 
   endpoint(nodeId: number, listener?: string): Address | undefined {

@@ -15,6 +15,7 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
     readiness: () => broker.membership.hostReadiness.current,
     controllerId: () => broker.controllerId,
     isAlive: (nodeId) => broker.isAlive(nodeId),
+    isOutOfSpace: (nodeId) => broker.isOutOfSpace(nodeId),
     topics: () => [...broker.image.topics.all()].map((topic) => topicStatus(broker, topic, traffic)),
     brokerIds: () => [...broker.image.brokers.keys()].sort((a, b) => a - b),
     cleanupPolicy: (topicId) => {

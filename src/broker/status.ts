@@ -167,6 +167,8 @@ export interface BrokerStatus {
   controllerId(): number
   /** Whether this broker is connected to another one. */
   isAlive(nodeId: number): boolean
+  /** Whether a broker, which may be this one, is out of disk space. */
+  isOutOfSpace(nodeId: number): boolean
   /** The registered brokers in ascending order, including those that are down. */
   brokerIds(): readonly number[]
   topics(): readonly TopicStatus[]

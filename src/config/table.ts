@@ -146,8 +146,8 @@ export const table = {
   ),
   'lograft.disk.free.bytes.min': long(
     268_435_456,
-    'Free space on the disk, in bytes, below which the broker rejects records, so that retention still has disk space to work with. On a small disk a ' +
-      'sixteenth of its size is enough. Replicas still write what other brokers have accepted, down to half of it. ' +
+    'Free space on the disk, in bytes, below which the broker hands over its partitions and stores no new records, so that retention still has disk space to work with. On a small disk a ' +
+      'sixteenth of its size is enough. Records that were accepted before, and the offsets of groups, may use half of it. ' +
       'Raise it when other programs fill the same disk; 0 turns it off.',
     { min: 0 },
   ),

@@ -180,6 +180,9 @@ export class LogWriter {
   get shortage(): OutOfResources | null {
     return this.#shortage.cause
   }
+  get blockedBy(): OutOfResources | null {
+    return this.#shortage.lastingCause
+  }
 
   /** The number of truncations and of replaced segments so far. A read that spans one starts over. */
   get truncations(): number {
@@ -259,9 +262,8 @@ export class LogWriter {
   async #writeBlocked(): Promise<void> {
     this.#diskQueue.throwIfFaulted()
     const { readablePosition, endPosition: until, shortage } = this
-    this.#shortage.cause = null
     // Take no more batches into memory unless those that are there can be written.
-    if (shortage !== null) await this.writeBehind.flushed()
+    if (shortage !== null) await this.#shortage.retry(() => this.writeBehind.flushed())
     while (this.#hasBlocked && this.shortage === null) {
       await this.#fileTruncations.apply()
       if (this.writer.wait !== null) await this.writer.wait

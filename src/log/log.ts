@@ -90,6 +90,8 @@ export interface Log {
   readonly fault: Faulted | null
   /** The lack of disk space or descriptors that cut the last write or sync short, or null. The next `sync` retries. */
   readonly shortage: OutOfResources | null
+  /** As `shortage`, but also while that retry is under way. */
+  readonly blockedBy: OutOfResources | null
   /**
    * Called when one of the positions, `needsSync`, `shortage` or `fault` has changed in the background, and not by a
    * call.
@@ -136,9 +138,11 @@ export interface Log {
    * applied, if any.
    */
   commitMarks(position: number): PlacedMark | undefined
+  /** Takes over the committed manifest of another replica, if that is newer. It is stored with the next log start. */
+  adoptManifest(manifest: ManifestState): void
   /**
    * Advances `start` to `offset` and `base` to the batch that holds it, and deletes the segments, producer
-   * snapshots and journal entries below `base`. The mark that decides this is committed and durable. Does
+   * snapshots and journal entries below `base`. The records below `offset` are committed and durable. Does
    * nothing if `offset` is not above `start`. @throws Faulted
    */
   advanceLogStart(offset: number): Promise<void>

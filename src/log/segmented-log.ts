@@ -220,6 +220,12 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     return this.marks.commit(position)
   }
 
+  adoptManifest(manifest: ManifestState): void {
+    const { revision, start } = this.manifest
+    if (manifest.revision > revision || (manifest.revision === revision && manifest.start > start))
+      this.marks.manifest = manifest
+  }
+
   get lastEpoch(): number {
     return this.marks.lastEpoch
   }

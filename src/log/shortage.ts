@@ -6,10 +6,28 @@ export class Shortage {
   readonly #context: Pick<LogContext, 'directory' | 'onEvent'>
   /** Why the last attempt failed; null when it succeeded, or when the next one is under way. */
   cause: OutOfResources | null = null
+  /** The cause of the last attempt, while the next one is under way. */
+  #retried: OutOfResources | null = null
   #isReported = false
 
   constructor(context: Pick<LogContext, 'directory' | 'onEvent'>) {
     this.#context = context
+  }
+
+  /** As `cause`, but it lasts until an attempt has succeeded. */
+  get lastingCause(): OutOfResources | null {
+    return this.cause ?? this.#retried
+  }
+
+  /** Clears the cause, and repeats the write that has failed. */
+  async retry(write: () => Promise<void>): Promise<void> {
+    this.#retried = this.cause
+    this.cause = null
+    try {
+      await write()
+    } finally {
+      this.#retried = null
+    }
   }
 
   /** Runs `action`. @throws what it throws, except OutOfResources, which becomes the `cause` */

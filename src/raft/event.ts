@@ -52,6 +52,8 @@ export type Event<Entries> =
    * timeout.
    */
   | { readonly type: 'transferLeadership'; readonly to: number; readonly nowMs: number }
+  /** On the leader: step down at once, and tell `to` to campaign. For a leader that cannot replicate its whole log. */
+  | { readonly type: 'resign'; readonly to: number; readonly nowMs: number }
   /**
    * On the leader: make `voters` the voters, once new ones have caught up. Ignored during another change: see
    * `Raft.voterChange`.

@@ -226,7 +226,7 @@ export class Leader<Entries> implements Role<Entries> {
         if (!this.#replication.checkClaim(from, progress, message.matched)) break
         this.#onAppendReply(from, message, nowMs)
         this.#heartbeats.onReply(from, message)
-        this.#replication.resendLost(from, message.matched, nowMs)
+        this.#replication.resendLost(from, message, nowMs)
         break
       case 'installReply':
         progress.pieceReceived(message.position, message.received, nowMs)
@@ -302,6 +302,16 @@ export class Leader<Entries> implements Role<Entries> {
     if (this.voterChange === 'none') this.#transfer.begin(to, nowMs)
   }
 
+  /** Steps down, and tells `successor` to campaign at once. */
+  resign(successor: number | undefined, nowMs: number): void {
+    const { epoch, highWatermark } = this.#state
+    for (const to of this.#replication.followers.keys()) {
+      this.#state.send(to, { type: 'advance', epoch, highWatermark })
+    }
+    if (successor !== undefined) this.#state.send(successor, { type: 'timeoutNow', epoch })
+    this.#transitions.follow(epoch, -1, nowMs)
+  }
+
   #onAppendReply(from: number, reply: AppendReply | HeartbeatReply, nowMs: number): void {
     const hasAdvanced = this.#replication.onAppendReply(from, reply, nowMs)
     // Any reply may end a round of the catch-up, even one without progress: an idle log gives a new voter nothing to
@@ -360,7 +370,8 @@ export class Leader<Entries> implements Role<Entries> {
       )
       this.#catchUp = null
     } else if (!state.isVoter) {
-      this.#resign()
+      const hasWholeLog = (voter: number) => this.#replication.followers.get(voter)?.durable === state.log.end
+      this.resign(membership.voters.find(hasWholeLog), this.#nowMs)
       return false
     }
     return true
@@ -377,19 +388,6 @@ export class Leader<Entries> implements Role<Entries> {
       voters.length - lagging.length >= majority(voters.length) &&
       lagging.every((voter) => this.#state.membership.voters.includes(voter))
     )
-  }
-
-  /** Steps down after this leader's removal from the voters, and tells a voter with the whole log to take over. */
-  #resign(): void {
-    const { log, epoch, membership, highWatermark } = this.#state
-    const successor = membership.voters.find(
-      (voter) => this.#replication.followers.get(voter)?.durable === log.end,
-    )
-    for (const to of this.#replication.followers.keys()) {
-      this.#state.send(to, { type: 'advance', epoch, highWatermark })
-    }
-    if (successor !== undefined) this.#state.send(successor, { type: 'timeoutNow', epoch })
-    this.#transitions.follow(epoch, -1, this.#nowMs)
   }
 
   /**

@@ -37,8 +37,11 @@ export interface RaftOptions<Entries> {
   readonly divergedEpoch?: number
   /** Lets a stand-in campaign while its log is empty, because the operator has also given up the quorum's log. */
   readonly mayStartOver?: boolean
-  /** Whether ballots now wait long for the disk, as when many quorums elect leaders at once. Default: never. */
-  readonly areBallotsDelayed?: () => boolean
+  /**
+   * Whether to postpone an election that is due: ballots wait long for the disk, as when many quorums elect leaders at
+   * once, or another member would be a better leader. Default: never.
+   */
+  readonly shouldPutOffElection?: () => boolean
   /** Returns a uniform random number in [0, 1). */
   readonly random: () => number
   /** The state of the broker heartbeats. Without it the quorum never quiesces. */

@@ -299,6 +299,9 @@ export class Raft<Entries> implements Transitions {
       case 'transferLeadership':
         if (role instanceof Leader) role.transferLeadership(event.to, event.nowMs)
         break
+      case 'resign':
+        if (role instanceof Leader) role.resign(event.to, event.nowMs)
+        break
       case 'peerSessionUp':
         this.#quiescentRole?.peerSessionUp(event.peer, event.session)
         break

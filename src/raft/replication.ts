@@ -97,14 +97,17 @@ export class Replication<Entries> {
 
   /**
    * Resends probes, appends and pieces of an image that have had no reply for too long. It is called for each heartbeat
-   * reply, with the follower's `matched`, because nothing else would reveal the loss.
+   * reply, because nothing else would reveal the loss.
    */
-  resendLost(to: number, matched: number, nowMs: number): void {
+  resendLost(to: number, { matched, durable }: HeartbeatReply, nowMs: number): void {
     const progress = this.#followers.get(to)
     if (progress === undefined) return
     const { electionTimeoutMs, heartbeatMs } = this.#state.settings
     if (progress.isPieceLost(nowMs, electionTimeoutMs)) progress.restartInstall()
-    if (progress.phase === 'replicate' && nowMs - progress.advancedMs >= electionTimeoutMs) {
+    // A follower that has yet to write what it has received is waiting for its disk. A new window would only fill its
+    // memory, but an image would replace those entries.
+    const isWriting = durable < matched && matched >= this.#state.log.start
+    if (progress.phase === 'replicate' && !isWriting && nowMs - progress.advancedMs >= electionTimeoutMs) {
       progress.probe(matched)
     }
     if (progress.phase === 'probe' && nowMs - progress.probeSentMs >= 2 * heartbeatMs) {

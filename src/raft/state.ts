@@ -51,7 +51,7 @@ export class State<Entries> {
   /** See `RaftOptions.divergedEpoch`; 0 for none. */
   readonly divergedEpoch: number
   readonly #mayStartOver: boolean
-  readonly #areBallotsDelayed: () => boolean
+  readonly #shouldPutOffElection: () => boolean
   #epoch: number
   #votedFor: number
   #highWatermark: number
@@ -83,7 +83,7 @@ export class State<Entries> {
     this.isStandIn = options.isStandIn ?? false
     this.divergedEpoch = options.divergedEpoch ?? 0
     this.#mayStartOver = options.mayStartOver ?? false
-    this.#areBallotsDelayed = options.areBallotsDelayed ?? (() => false)
+    this.#shouldPutOffElection = options.shouldPutOffElection ?? (() => false)
     // The log has a newer epoch than the ballot when this member was a single voter, which writes no ballot
     // (see raft.ts), or received entries of a new leader just before a crash. That epoch has its leader, so
     // this member has no vote left in it. The same holds for the epoch in which it has diverged.
@@ -152,7 +152,7 @@ export class State<Entries> {
    * the member campaigns anyway, because the disks may all be that slow.
    */
   putOffElectionMs(): number {
-    if (!this.#areBallotsDelayed() || this.#timesPutOff === putOffMax) {
+    if (!this.#shouldPutOffElection() || this.#timesPutOff === putOffMax) {
       this.#timesPutOff = 0
       return 0
     }

@@ -11,12 +11,14 @@ import type { Raft } from '../raft/raft.ts'
 import type { LogRead } from '../raft/ready.ts'
 import { type LogEntries, type ReadEntries, readLogEntries } from './log-entries.ts'
 import type { FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
+import type { ReplicaSpace } from './replica-space.ts'
 import type { SyncContext } from './sync-queue.ts'
 
 interface Leader extends HostedMember {
   readonly log: Log
   readonly isOpen: boolean
   readonly hasMachine: boolean
+  readonly space: Pick<ReplicaSpace, 'isPaused'>
 }
 
 interface StartedRead {
@@ -24,6 +26,7 @@ interface StartedRead {
   readonly throttle: FollowerThrottle | null
   /** At most that of the request, if there is a throttle. */
   readonly bytesMax: number
+  readonly boundPosition: number
   readonly result: ReturnType<typeof readLogEntries>
   /** Whether the result is that of another follower. Followers that keep up need the same entries. */
   readonly isShared: boolean
@@ -37,7 +40,10 @@ export class FollowerReads {
   readonly #raft: Raft<LogEntries>
   readonly #host: MemberHost
   readonly #context: SyncContext
-  /** The reads that wait for the next turn, for the log to be written, for their throttle, or for a file descriptor. */
+  /**
+   * The reads that wait for the next turn, for the log to be written, for their throttle, for disk space on the
+   * follower, or for a file descriptor.
+   */
   readonly #waiting: LogRead[] = []
 
   constructor(member: Leader, raft: Raft<LogEntries>, host: MemberHost, context: SyncContext) {
@@ -78,24 +84,35 @@ export class FollowerReads {
     const { log, name } = this.#member
     const { from, to } = request
     const broker = brokerOf(to)
-    const isBeingWritten = from >= log.readablePosition && from < log.endPosition
-    const throttle = isBeingWritten ? null : this.#throttleOf(to)
+    const boundPosition = this.#boundFor(request)
+    const isHeld = from >= boundPosition && from < log.endPosition
+    const throttle = isHeld ? null : this.#throttleOf(to)
     const delayMs = throttle?.delayMs(name, broker) ?? 0
-    if (isBeingWritten || delayMs > 0) {
-      this.#waiting.push(request)
+    if (isHeld || delayMs > 0) {
+      // Replace an earlier read for this follower: a pause may outlast many probes, each of which asks for a new one.
+      const at = this.#waiting.findIndex((earlier) => earlier.to === to)
+      this.#waiting[at < 0 ? this.#waiting.length : at] = request
       if (delayMs > 0) this.#host.scheduleReady(this.#member, delayMs)
       return null
     }
     const bytesMax = Math.min(request.bytesMax, throttle?.readBytesMax(name, broker) ?? request.bytesMax)
     // Charge the throttle in advance, or the reads of all partitions would pass it before the first has completed.
     throttle?.sent(name, broker, bytesMax)
-    const isShared = previous?.request.from === from && previous.bytesMax === bytesMax
+    const isShared =
+      previous?.request.from === from &&
+      previous.bytesMax === bytesMax &&
+      previous.boundPosition === boundPosition
     const result = isShared
       ? previous.result
-      : readLogEntries(log, { from, boundPosition: log.readablePosition, bytesMax }, () =>
-          this.#isCurrent(request),
-        )
-    return { request, throttle, bytesMax, result, isShared }
+      : readLogEntries(log, { from, boundPosition, bytesMax }, () => this.#isCurrent(request))
+    return { request, throttle, bytesMax, boundPosition, result, isShared }
+  }
+
+  /** The end of what may be sent. A paused follower gets the marks before its next record, so an idle one stays in sync. */
+  #boundFor({ to, from }: LogRead): number {
+    const { log, space } = this.#member
+    if (!space.isPaused(to) || from < log.base.position) return log.readablePosition
+    return Math.min(log.readablePosition, log.positionOf(log.offsetAt(from)))
   }
 
   #isCurrent({ epoch }: LogRead): boolean {
@@ -140,7 +157,7 @@ export class FollowerReads {
         // before a restart.
         throttle?.sent(member.name, brokerOf(request.to), -bytesMax)
         if (!this.#isCurrent(request)) return
-        this.#waiting.push(request)
+        this.#waiting.unshift(request)
         this.#host.scheduleReady(member, shortageRetryMs)
         return
       } else this.#context.onFault(error)

@@ -6,7 +6,7 @@
 import type { Refused } from '../base/errors.ts'
 import type { Log } from '../log/log.ts'
 import { localStartOf } from '../log/state/manifest.ts'
-import { leadershipLost } from './refusals.ts'
+import { leadershipLost, waitsForSpace } from './refusals.ts'
 
 interface Advance {
   /** The position of the mark. */
@@ -16,8 +16,12 @@ interface Advance {
 }
 
 interface Waiter extends Advance {
+  readonly sinceMs: number
   readonly settle: (refused: Refused | null) => void
 }
+
+/** How long a caller waits while no majority has disk space. It may have other logs to trim, which could free some. */
+const spaceTimeoutMs = 3000
 
 export class LogStartAdvances {
   readonly #log: Log
@@ -41,10 +45,25 @@ export class LogStartAdvances {
   }
 
   /** Resolves when the mark at `position` is committed, and the local log has been trimmed to `offset`. */
-  wait(position: number, offset: number): Promise<void> {
+  wait(position: number, offset: number, sinceMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#waiters.push({ position, offset, settle: (refused) => (refused ? reject(refused) : resolve()) })
+      const settle = (refused: Refused | null): void => (refused ? reject(refused) : resolve())
+      this.#waiters.push({ position, offset, sinceMs, settle })
     })
+  }
+
+  /** The position of an uncommitted mark that asks for at least `offset`, so that a repeated request adds none. */
+  proposed(offset: number, highWatermark: number): number | undefined {
+    return this.#log
+      .marksBetween(highWatermark, this.#log.endPosition)
+      .find(({ mark }) => mark.kind === 'logStart' && mark.offset >= offset)?.position
+  }
+
+  /** Refuses the callers that have waited too long for a majority with disk space. Their marks stay in the log. */
+  timeOut(nowMs: number): void {
+    const isLate = ({ sinceMs }: Waiter): boolean => nowMs - sinceMs >= spaceTimeoutMs
+    for (const waiter of this.#waiters) if (isLate(waiter)) waiter.settle(waitsForSpace())
+    this.#waiters = this.#waiters.filter((waiter) => !isLate(waiter))
   }
 
   /** Applies the marks below the high watermark, which is a position. */
@@ -70,10 +89,11 @@ export class LogStartAdvances {
   /**
    * Returns the log start that the marks below `boundPosition` ask for, at most `retainedFrom`. The caller trims the
    * log and calls `complete`. Returns null until then, and when there is nothing to trim.
+   * @param earlyStart a start that needs no mark (replica-space.ts); 0 for none
    */
-  begin(boundPosition: number): number | null {
+  begin(boundPosition: number, earlyStart: number): number | null {
     if (this.#isAdvancing) return null
-    let offset = 0
+    let offset = earlyStart === 0 ? 0 : Math.min(earlyStart, this.#log.offsetAt(boundPosition))
     for (const advance of this.#advances) {
       if (advance.position >= boundPosition) break
       offset = Math.max(offset, advance.offset)

@@ -27,7 +27,10 @@ export interface MemberHost {
   readonly clock: Clock
   readonly syncs: SyncQueue
   readonly throttle: FollowerThrottle | null
+  /** The brokers that are out of disk space, which may include this one. */
+  readonly outOfSpace: ReadonlySet<number>
   nowMs(): number
+  isConnected(broker: number): boolean
   /** Something has happened to the member: `processReady` is called at the end of this turn. */
   markDirty(member: HostedMember): void
   /** The member has appended a batch in memory: `writeProposals` is called at the end of this turn. */

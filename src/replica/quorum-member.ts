@@ -34,6 +34,7 @@ import type { LivenessEvent } from './broker-heartbeats.ts'
 import { Confirmations } from './confirmations.ts'
 import { Diverged } from './diverged.ts'
 import { FollowerReads } from './follower-reads.ts'
+import { HandOver } from './hand-over.ts'
 import { HighWatermark } from './high-watermark.ts'
 import { coveredEnd, ImageReceiver, ImageSender } from './image-transfer.ts'
 import { appendLogEntries, areBatchesIntact, type LogEntries } from './log-entries.ts'
@@ -43,9 +44,10 @@ import type { DueWork, HostedMember, MemberHost } from './member-host.ts'
 import { isClosed, isOffline, leadershipLost, notLeader, tooMuchUncommitted } from './refusals.ts'
 import type { Proposed, Replica, ReplicaSettings, ReplicaStatus } from './replica.ts'
 import type { ReplicaEvent } from './replica-event.ts'
+import { ReplicaSpace } from './replica-space.ts'
 import { replicationStatus } from './replication-status.ts'
 import type { RequiredFiles } from './required-files.ts'
-import { SlowLeader, type SlowLeaderSettings } from './slow-leader.ts'
+import type { SlowLeaderSettings } from './slow-leader.ts'
 import { UncommittedBytes } from './uncommitted.ts'
 import { describeVoters, VoterChanges } from './voter-changes.ts'
 import type { OnSettled } from './waiters.ts'
@@ -96,6 +98,7 @@ export class QuorumMember implements Replica, HostedMember {
   readonly name: string
   readonly log: Log
   readonly member: number
+  readonly space: ReplicaSpace
   due: DueWork = 'nothing'
   readonly #host: MemberHost
   readonly #raft: Raft<LogEntries>
@@ -111,7 +114,7 @@ export class QuorumMember implements Replica, HostedMember {
   readonly #highWatermark: HighWatermark
   readonly #acknowledgements: Acknowledgements
   readonly #uncommitted = new UncommittedBytes()
-  readonly #slowLeader: SlowLeader | null
+  readonly #handOver: HandOver
   readonly #listeners = new Set<(replica: Replica) => void>()
   readonly #untilReady = new WaitList()
   readonly #untilVerified = new WaitList()
@@ -137,7 +140,8 @@ export class QuorumMember implements Replica, HostedMember {
     this.#applySettings(settings)
     // No real epoch equals -1, so the first turn notifies the listeners.
     this.#notified = { ...this.#observed(), role: 'follower', epoch: -1 }
-    this.#slowLeader = slowLeader && new SlowLeader(slowLeader, raft, host)
+    this.space = new ReplicaSpace(this, raft, host)
+    this.#handOver = new HandOver(this, raft, host, slowLeader)
     const syncing = {
       queue: host.syncs,
       background: this.#background,
@@ -283,14 +287,18 @@ export class QuorumMember implements Replica, HostedMember {
         `'${this.name}' needs its log from offset ${retainedFrom} on, where its newest image ends`,
       )
     }
-    await this.#startAdvances.wait(this.#proposeMark({ kind: 'logStart', offset }), offset)
+    const position =
+      this.#startAdvances.proposed(offset, this.#raft.highWatermark) ??
+      this.#proposeMark({ kind: 'logStart', offset })
+    await this.#startAdvances.wait(position, offset, this.#host.nowMs())
     return logStartOf(log)
   }
 
   async changeManifest(change: ManifestChange): Promise<void> {
     this.#checkLeads()
     const revision = this.log.manifest.revision + 1
-    await this.#startAdvances.wait(this.#proposeMark({ kind: 'manifest', revision, change }), 0)
+    const position = this.#proposeMark({ kind: 'manifest', revision, change })
+    await this.#startAdvances.wait(position, 0, this.#host.nowMs())
   }
 
   raiseEpoch(above: number): void {
@@ -398,7 +406,7 @@ export class QuorumMember implements Replica, HostedMember {
   }
 
   campaign(): void {
-    this.step({ type: 'campaign', nowMs: this.#host.nowMs() })
+    if (!this.space.yieldsElection) this.step({ type: 'campaign', nowMs: this.#host.nowMs() })
   }
 
   transferLeadership(broker: number): void {
@@ -417,6 +425,10 @@ export class QuorumMember implements Replica, HostedMember {
   /** @param from the sending member */
   receive(from: number, message: Message<LogEntries>): void {
     if (this.#isStopping) return
+    if (message.type === 'appendRequest' && this.space.drops(message)) {
+      releaseAll(message.entries?.batches ?? [])
+      return
+    }
     if (message.type === 'appendRequest' && message.entries !== null && !areBatchesIntact(message.entries)) {
       const problem = `batches from broker ${brokerOf(from)} arrived damaged, and were dropped; they are sent again`
       this.#report('warn', 'replica.append.damaged', problem)
@@ -677,9 +689,10 @@ export class QuorumMember implements Replica, HostedMember {
     if (watermarkChange === 'fallen') this.#reportLostCommits()
     this.#uncommitted.commit(this.highWatermark)
     this.#acknowledgements.release()
-    const start = this.#startAdvances.begin(Math.min(this.#raft.highWatermark, this.log.durablePosition))
+    const start = this.#startAdvances.begin(this.#deletablePosition, this.space.takeEarlyStart())
     if (start !== null) this.#background.spawn(() => this.#trim(start))
-    this.#maybeHandOver()
+    if (this.space.lacksMajority) this.#startAdvances.timeOut(this.#host.nowMs())
+    this.#handOver.endTurn()
 
     if (isReady) this.#untilReady.resolveAll()
     if (this.#untilVerified.size > 0 && this.#raft.isVerified) this.#untilVerified.resolveAll()
@@ -740,7 +753,12 @@ export class QuorumMember implements Replica, HostedMember {
     for (const listener of this.#listeners) listener(this)
   }
 
-  /** Carries out an advance of the log start whose mark is committed. */
+  /** The end of the entries that are committed, and durable here. */
+  get #deletablePosition(): number {
+    return Math.min(this.#raft.highWatermark, this.log.durablePosition)
+  }
+
+  /** Carries out an advance of the log start. */
   async #trim(offset: number): Promise<void> {
     assert(offset <= this.highWatermark, 'only committed records are deleted')
     try {
@@ -753,13 +771,6 @@ export class QuorumMember implements Replica, HostedMember {
     }
     if (!this.#raft.isInstalling) this.step({ type: 'trimmed', position: this.log.base.position })
     this.#startAdvances.complete()
-  }
-
-  #maybeHandOver(): void {
-    const successor = this.#slowLeader?.endTurn() ?? null
-    if (successor === null) return
-    this.#report('warn', 'replica.leader.slow', successor.reason)
-    this.transferLeadership(successor.id)
   }
 
   #reportLostCommits(): void {
@@ -819,6 +830,11 @@ export class QuorumMember implements Replica, HostedMember {
       const content = this.hasMachine ? { image, producers: noBytes } : { producers: image }
       const mark = { kind: 'voters', ...voters } as const
       const manifest = install.manifest && decodeManifestState(new Reader(install.manifest))
+      if (this.space.state !== 'available' && !this.hasMachine) {
+        // Delete the old records first, because the new log needs some disk space.
+        if (manifest !== undefined) this.log.adoptManifest(manifest)
+        await this.log.advanceLogStart(Math.min(offset, this.log.offsetAt(this.#deletablePosition)))
+      }
       await this.log.reset({
         offset,
         position,

@@ -22,6 +22,14 @@ export function tooMuchUncommitted(replica: string, bytes: number): Refused {
   )
 }
 
+/** The refusal for a mark that stays in the log behind records which a majority cannot write. */
+export function waitsForSpace(): Refused {
+  return new Refused(
+    'REQUEST_TIMED_OUT',
+    'the commit is waiting for disk space on a majority of the replicas; the request may yet take effect',
+  )
+}
+
 export function isClosed(replica: string): Refused {
   return new Refused('NOT_LEADER_OR_FOLLOWER', `'${replica}' is closed`)
 }

@@ -126,6 +126,7 @@ export class ReplicaHost implements MemberHost {
   readonly clock: Clock
   readonly syncs: SyncQueue
   readonly throttle: FollowerThrottle | null
+  readonly outOfSpace = new Set<number>()
   readonly #options: HostOptions
 
   readonly #raftSettings: RaftSettings
@@ -225,7 +226,9 @@ export class ReplicaHost implements MemberHost {
       announcesEachCommit: hasMachine,
       divergedEpoch: options.divergedEpoch ?? 0,
       mayStartOver: options.mayStartOver ?? false,
-      areBallotsDelayed: () => this.syncs.delayMs >= this.#raftSettings.electionTimeoutMs / 4,
+      shouldPutOffElection: () =>
+        this.syncs.delayMs >= this.#raftSettings.electionTimeoutMs / 4 ||
+        opened?.space.yieldsElection === true,
       liveness: this.#liveness,
       restores: {
         isRestarted: options.isRestarted ?? false,
@@ -304,6 +307,18 @@ export class ReplicaHost implements MemberHost {
 
   stepLiveness(event: LivenessEvent): void {
     for (const member of this.#members.values()) member.stepLiveness(event)
+  }
+
+  /** Records whether a broker, which may be this one, is out of disk space. The leaders here act on a change. */
+  setOutOfSpace(broker: number, isOutOfSpace: boolean): void {
+    if (this.outOfSpace.has(broker) === isOutOfSpace) return
+    if (isOutOfSpace) this.outOfSpace.add(broker)
+    else this.outOfSpace.delete(broker)
+    for (const member of this.#members.values()) if (member.role === 'leader') this.markDirty(member)
+  }
+
+  isConnected(broker: number): boolean {
+    return this.#options.isConnected?.(broker) === true
   }
 
   /** Closes every member that is still open, and stops the ticker. */

@@ -13,6 +13,7 @@ import type { Log } from '../log/log.ts'
 import type { ManifestChange } from '../log/state/manifest.ts'
 import type { FollowerSync } from '../raft/follower-lag.ts'
 import type { Membership } from '../raft/membership.ts'
+import type { ReplicaSpace } from './replica-space.ts'
 
 /** Ids are those of brokers, except where they are said to be members (base/member.ts). */
 export interface Replica {
@@ -49,6 +50,7 @@ export interface Replica {
   readonly highWatermark: number
   /** Set when the disk has failed: the partition is offline until a restart, or until a full disk has space. */
   readonly fault: Faulted | null
+  readonly space: Pick<ReplicaSpace, 'state' | 'refusal' | 'deletionFor' | 'accept'>
 
   /**
    * Appends one batch on the leader: writes its base offset and epoch into `batch` (both outside its CRC).
@@ -77,8 +79,8 @@ export interface Replica {
    * Advances the log start by a replicated decision, for DeleteRecords, retention and images; files are
    * removed after its commit. Resolves with the new start.
    * @throws Refused OFFSET_OUT_OF_RANGE above the high watermark, POLICY_VIOLATION above the offset
-   * of `retainFrom`, NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT (leadership lost:
-   * the start may yet advance)
+   * of `retainFrom`, NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT (leadership lost, or no
+   * majority has disk space: the start may yet advance)
    */
   advanceLogStart(offset: number): Promise<number>
   /**

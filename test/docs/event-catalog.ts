@@ -81,7 +81,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'machine.failed': ['error', 'A controller or coordinator has stopped, because its log or image cannot be read or because of a bug.', 'Check the disk, and restart the broker.'],
   },
   'Disks and logs': {
-    'disk.low': ['error', 'Free disk space is below `lograft.disk.free.bytes.min`. Producers get KAFKA_STORAGE_ERROR.', 'Free some space, or shorten the retention of topics.'],
+    'disk.low': ['error', 'Free disk space is below `lograft.disk.free.bytes.min`, or the file system refuses writes. Other replicas take over where they are a majority; elsewhere producers get KAFKA_STORAGE_ERROR.', 'Free some space, or shorten the retention of topics. See [a full disk](operations.md#a-full-disk).'],
     'disk.room': ['info', 'There is enough free disk space again, and records are accepted.'],
     'disk.unknown': ['error', 'The free disk space cannot be determined. The last known value is used.', 'Check the disk.'],
     'log.waiting': ['warn', 'Writes to a log are paused, because the disk is full or no file descriptor is left. They resume automatically.', 'Free some space, or raise `ulimit -n`.'],

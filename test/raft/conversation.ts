@@ -19,6 +19,7 @@
  *     > lost 1->2                  the connection from 1 to 2 broke
  *     > refused 1: 2               the connection from 1 to 2 was refused
  *     > transfer 1->2              the leader transfers leadership to 2
+ *     > resign 1->2                the leader steps down, and tells 2 to campaign
  *     > confirm 1: 7               the leader is asked, as question 7, whether it still leads
  *     > sessions 1 2 3             these brokers exchange heartbeats; the session of 2 is 20, then 21, ...
  *     > session up 1: 2            1 receives broker heartbeats of 2
@@ -156,6 +157,9 @@ export class Conversation {
         break
       case 'transfer':
         this.#member(first).raft.step({ type: 'transferLeadership', to: second, nowMs: this.#nowMs })
+        break
+      case 'resign':
+        this.#member(first).raft.step({ type: 'resign', to: second, nowMs: this.#nowMs })
         break
       case 'voters':
         this.#member(first).raft.step({

@@ -22,11 +22,11 @@ function member(options: {
   epoch?: number
   epochs?: EpochStart[]
   end?: number
-  areBallotsDelayed?: () => boolean
+  shouldPutOffElection?: () => boolean
 }) {
-  const { areBallotsDelayed = () => false } = options
+  const { shouldPutOffElection = () => false } = options
   return new Raft<string>({
-    areBallotsDelayed,
+    shouldPutOffElection,
     id: 1,
     memberships: [{ ...membershipOf(options.voters), position: -1 }],
     membershipsIn: () => [],
@@ -46,7 +46,7 @@ function member(options: {
 
 t.test('an election waits while the votes of others are delayed, but not for ever', async (t) => {
   for (const isDelayed of [false, true]) {
-    const raft = member({ voters: [1, 2, 3], epoch: 1, areBallotsDelayed: () => isDelayed })
+    const raft = member({ voters: [1, 2, 3], epoch: 1, shouldPutOffElection: () => isDelayed })
     let nowMs = 0
     for (; raft.role === 'follower'; nowMs += 10) raft.step({ type: 'tick', nowMs })
     t.equal(nowMs > settings.electionTimeoutMs + 10, isDelayed, `${nowMs} ms`)

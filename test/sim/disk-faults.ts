@@ -8,10 +8,20 @@ import type { Operator } from './operator.ts'
 /** How long a fault waits for the disk operation that it replaces. */
 const operationTimeoutMs = 500
 
+/** The bytes that other programs leave free; or 'refusing': no file can grow, although the disk reports free space. */
+export type Fullness = number | 'refusing'
+
+/** null: the disk has space again. */
+export function setFullness(machine: Machine, fullness: Fullness | null): void {
+  machine.onDisk = fullness === 'refusing' ? diskFull : null
+  machine.fillDisk(fullness === 'refusing' ? null : fullness)
+}
+
 export class DiskFaults {
   readonly #context: Context
   readonly #operator: Operator
   #resets = 0
+  #shutdowns = 0
 
   constructor(context: Context, operator: Operator) {
     this.#context = context
@@ -23,29 +33,36 @@ export class DiskFaults {
     this.#resets++
   }
 
+  /** Another fault ends a process, which may be the one that is asked to delete a topic. */
+  noteShutdown(): void {
+    this.#shutdowns++
+  }
+
   async fill(machine: Machine, { atMs, forMs, leftBytes }: Extract<Fault, { kind: 'fillDisk' }>) {
     if (leftBytes === undefined) {
-      machine.onDisk = diskFull
+      setFullness(machine, 'refusing')
       await sleep(this.#context, forMs)
-      machine.onDisk = null
+      setFullness(machine, null)
       return
     }
     const topic = `obsolete-${atMs}`
+    const shutdowns = this.#shutdowns
     const isAlone = this.#context.plan.brokers.length === 1
     const hasTopic = isAlone && (await this.#operator.createTopic(topic))
     machine.fillDisk(leftBytes)
     const untilMs = this.#context.clock.monotonic() + forMs
-    if (hasTopic) await this.#makeRoom(topic, untilMs)
+    if (hasTopic) await this.#makeRoom(topic, untilMs, shutdowns)
     await sleep(this.#context, untilMs - this.#context.clock.monotonic())
     machine.fillDisk(null)
   }
 
-  /** Deletes a topic while the disk is full. */
-  async #makeRoom(topic: string, untilMs: number): Promise<void> {
+  /** Deletes a topic while the disk is full. Gives up if the broker has had more than `shutdowns`. */
+  async #makeRoom(topic: string, untilMs: number, shutdowns: number): Promise<void> {
     const { clock, recorder } = this.#context
     for (let error: string | null = null; error === null; ) {
       const resets = this.#resets
       error = await this.#operator.deleteTopic(topic)
+      if (this.#shutdowns > shutdowns) return
       // A response that a reset has lost says nothing about the broker. The disk stays full for the next attempt.
       if (error === null && this.#resets > resets) continue
       const isDeleted = error === 'NONE' || error === 'UNKNOWN_TOPIC_OR_PARTITION'

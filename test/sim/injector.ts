@@ -1,6 +1,7 @@
 /**
  * Carries out the faults of a plan, several at once where they overlap, and brings every broker back
- * afterwards. A broker suffers one fault at a time: a fault that would hit it meanwhile is skipped.
+ * afterwards. A broker suffers one fault at a time: a fault that would hit it meanwhile is skipped. Only a full disk
+ * leaves its broker open to a crash or a stop.
  */
 import { partitionName } from '../../client/base/partition.ts'
 import { Faulted } from '../../src/base/errors.ts'
@@ -39,6 +40,8 @@ export class Injector {
   readonly losses = new Losses()
   /** The brokers that suffer a fault. */
   readonly #busy = new Set<number>()
+  /** The brokers whose disk is full. */
+  readonly #full = new Set<number>()
   /** How often each broker was started or stopped: a start that is not the last one gives up. */
   readonly #attempts = new Map<number, number>()
   readonly #pendingAttacks: PendingAttack[] = []
@@ -84,6 +87,7 @@ export class Injector {
   /** Ends the process of a broker. */
   async bringDown(machine: Machine, how: Shutdown): Promise<void> {
     this.#attempts.set(machine.nodeId, (this.#attempts.get(machine.nodeId) ?? 0) + 1)
+    this.#disks.noteShutdown()
     if (how === 'losePower') {
       this.#context.recorder.disrupt()
       machine.losePower()
@@ -239,7 +243,7 @@ export class Injector {
     const quorum = await this.#findQuorum(partition)
     const holders = this.#cluster.stateChecker.holdersOf(quorum)
     const node = holders[holder % holders.length]
-    if (node === undefined) return
+    if (node === undefined || this.#full.has(node)) return
     const machine = this.#cluster.machine(node)
     await this.#exclusively(node, async () => {
       if (what === 'empty' || what === 'olderCopy') {
@@ -268,17 +272,24 @@ export class Injector {
     await this.#executeOn(machine, { kind: shutdown, atMs, node, downMs: 20 })
   }
 
-  #executeOn(machine: Machine, fault: FaultOfNode): Promise<void> {
-    return this.#exclusively(fault.node, () => this.#hurt(machine, fault))
+  async #executeOn(machine: Machine, fault: FaultOfNode): Promise<void> {
+    const { kind, node } = fault
+    const isShutdown = kind === 'kill' || kind === 'losePower' || kind === 'stop'
+    if (this.#full.has(node) && !isShutdown) return
+    await this.#exclusively(
+      node,
+      () => this.#hurt(machine, fault),
+      kind === 'fillDisk' ? this.#full : this.#busy,
+    )
   }
 
-  async #exclusively(node: number, hurt: () => Promise<void>): Promise<void> {
+  async #exclusively(node: number, hurt: () => Promise<void>, suffering = this.#busy): Promise<void> {
     if (this.#busy.has(node)) return
-    this.#busy.add(node)
+    suffering.add(node)
     try {
       await hurt()
     } finally {
-      this.#busy.delete(node)
+      suffering.delete(node)
     }
   }
 
@@ -334,6 +345,7 @@ export class Injector {
   }
 
   async #restart(machine: Machine, how: Shutdown, downMs: number): Promise<void> {
+    if (this.#full.has(machine.nodeId)) this.#context.recorder.count(`${how} on a full disk`)
     await this.bringDown(machine, how)
     await sleep(this.#context, downMs)
     // The start is not awaited, because it may need brokers that are still down.

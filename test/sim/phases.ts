@@ -68,7 +68,7 @@ export class Phases {
       this.#cluster.cut(others.flatMap(({ nodeId }) => this.#cluster.linksOf(nodeId)))
     else for (const machine of others) await this.#injector.bringDown(machine, 'kill')
     const client = new ClusterClient(this.#context, 'prober')
-    for (const tp of await this.#partitionsOfCore(client)) {
+    for (const tp of await this.partitionsOfCore(client)) {
       const name = partitionName(tp)
       await this.eventually(`${name} in the core ${plan.core.join(' ')}`, async () => {
         const problem = await probe(this.#context, client, tp)
@@ -213,7 +213,7 @@ export class Phases {
    * min.insync.replicas. Partitions under reassignment are left out, because they need a majority of the old
    * and of the new replicas.
    */
-  async #partitionsOfCore(client: ClusterClient): Promise<TopicPartition[]> {
+  async partitionsOfCore(client: ClusterClient): Promise<TopicPartition[]> {
     const { plan, partitions } = this.#context
     const hasReassigned = plan.faults.some(({ kind }) => kind === 'reassign')
     const replicasOf = new Map<string, readonly number[]>()

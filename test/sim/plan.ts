@@ -2,7 +2,7 @@
  * What a seed stands for, as data: the cluster, its settings, the workloads and the faults of a run. It is
  * drawn before the run begins. Each feature is switched on or off, not only varied.
  */
-import type { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
+import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import type { PathShape } from '../../src/testkit/world/sim-path.ts'
 import type { SettingValues } from '../support/settings.ts'
 import type { AccidentPlan } from './accidents/plan.ts'
@@ -10,6 +10,7 @@ import { type DisasterPlan, disasterOf } from './disaster/plan.ts'
 import { type Fault, faultsOf, shuffled } from './faults.ts'
 import { featureFaultsOf } from './feature-faults.ts'
 import { type Features, featuresOf } from './features.ts'
+import { type FullMinorityPlan, fullMinorityOf } from './full-minority.ts'
 import type { ExpiringTopicPlan } from './retention/configs.ts'
 import type { TieringPlan } from './tiering/plan.ts'
 
@@ -72,6 +73,8 @@ export interface Plan extends Features {
   readonly faults: readonly Fault[]
   /** Follows the faults, instead of the usual phases. */
   readonly disaster?: DisasterPlan | null
+  /** Follows the convergence. */
+  readonly fullMinority?: FullMinorityPlan | null
   /** The brokers that are healthy in the liveness phase. The others are dead or isolated until its end. */
   readonly core: readonly number[]
   readonly others: 'dead' | 'isolated'
@@ -136,6 +139,7 @@ export function planOf(seed: number, random: SeededRandom): Plan {
     core: coreOf(brokers, voters, random),
     others: oneOf('dead', 'isolated'),
     finalShutdown: oneOf('kill', 'losePower', 'losePower', 'stop'),
+    fullMinority: fullMinorityOf(new SeededRandom(seed).fork('full minority')),
   }
 }
 

@@ -8,7 +8,7 @@
  *
  * In a run with a disaster, disaster/disaster.ts follows the first phase, accidents/accident.ts in one with an
  * accident, and jobs/restore.ts in one that restores a queue. In a life-cycle run, the operator of
- * life-cycle/on-call.ts acts before the second.
+ * life-cycle/on-call.ts acts before the second. In some runs full-minority.ts follows the third.
  *
  * The same plan gives the same trace, byte for byte, because the seed decides time, order and randomness.
  */
@@ -28,6 +28,7 @@ import { Disaster } from './disaster/disaster.ts'
 import { Ledger } from './disaster/ledger.ts'
 import { reducedForDisaster } from './disaster/plan.ts'
 import { clockSkewMs } from './faults.ts'
+import { fillMinority } from './full-minority.ts'
 import type { GroupContext } from './groups/client-process.ts'
 import { ConsumerGroupWorkload } from './groups/consumer-group.ts'
 import { QueueWorkload } from './groups/queue.ts'
@@ -235,6 +236,10 @@ class Simulation {
     await this.#phases.converge()
     // A restart would hide what is wrong only in memory.
     await this.#phases.checkReplicas(checks)
+    if (this.#plan.fullMinority != null) {
+      this.#enter('full minority')
+      await fillMinority(parts, this.#plan.fullMinority)
+    }
     await this.#phases.restartAll()
     this.#enter('final checks')
     await this.#phases.eventually('the feature level', () => this.#injector.upgrades.check())

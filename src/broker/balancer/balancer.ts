@@ -19,6 +19,7 @@ import type { Leaders } from '../cluster/leaders.ts'
 import type { ClusterLog } from '../controller/cluster-log.ts'
 import type { ClusterQuorum } from '../controller/cluster-quorum.ts'
 import { chooseSuccessor } from '../controller/quorum-step.ts'
+import type { FullDisks } from '../health/full-disks.ts'
 import type { LeadershipTransfers } from '../leaders/leadership-transfers.ts'
 import { keyOf } from '../partitions/partition-table.ts'
 import {
@@ -38,6 +39,7 @@ export interface BalancerOptions extends UsageReportsOptions, Omit<PresenceTrack
   readonly quorum: Pick<ClusterQuorum, 'target' | 'storeTarget'>
   readonly leaders: Pick<Leaders, 'of'>
   readonly leadership: Pick<LeadershipTransfers, 'transferLeadership'>
+  readonly fullDisks: Pick<FullDisks, 'has'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -186,6 +188,7 @@ export class Balancer {
       hostName: hostName ?? '',
       presence: this.#presence.of(id),
       isDraining: isDraining ?? false,
+      isOutOfSpace: this.#options.fullDisks.has(id),
       disk: usage?.disks.get(id) ?? null,
     })).sort((a, b) => a.id - b.id)
   }
@@ -252,10 +255,12 @@ export class Balancer {
   }
 
   #healthOf(topic: Topic, index: number): PartitionView['health'] {
-    const { leaders, peers } = this.#options
+    const { leaders, peers, fullDisks } = this.#options
     const leader = leaders.of(topic.id, index)
     if (leader === undefined || !peers.isAlive(leader.leaderId)) return 'leaderless'
-    const isInSync = (id: number): boolean => leader.isr.includes(id) && peers.isAlive(id)
+    // A replica that waits for disk space counts, because a move is what relieves it.
+    const isInSync = (id: number): boolean =>
+      (leader.isr.includes(id) || fullDisks.has(id)) && peers.isAlive(id)
     return topic.placements[index]?.every(isInSync) === true ? 'inSync' : 'degraded'
   }
 
@@ -322,6 +327,7 @@ export class Balancer {
   async #abandonHopelessMoves(): Promise<void> {
     const isHopeless = (id: number): boolean => {
       const disk = this.#review?.usage.disks.get(id)
+      if (this.#options.fullDisks.has(id)) return true
       return this.#presence.isOverdue(id) || (disk !== undefined && disk.freeBytes < headroomOf(disk) / 2)
     }
     for (const move of balancerMoves(this.#options.image)) {

@@ -14,6 +14,7 @@ export interface BrokerView {
   readonly hostName: string
   readonly presence: BrokerPresence
   readonly isDraining: boolean
+  readonly isOutOfSpace?: boolean
   /** null when the broker has not reported it. */
   readonly disk: DiskUsage | null
 }
@@ -93,6 +94,8 @@ export function* decide(view: BalancerView): Steps<BalancerDecision> {
     obstacles.push(`${full}, and no replica there can move to a broker with space`)
   }
 
+  const outOfSpace = view.brokers.filter(({ isOutOfSpace }) => isOutOfSpace === true)
+  if (outOfSpace.length > 0) return decided([], `the disk is full on ${brokerNames(outOfSpace)}`)
   const unsteady = involved.find(
     (broker) => broker.presence !== 'up' && census.holders.has(broker.id) && !leaving.includes(broker),
   )
@@ -216,6 +219,7 @@ function budgetOf(broker: BrokerView, percent: number, { incoming, outgoing }: C
   const { disk, presence, isDraining } = broker
   if (disk === null || !isConnected(presence) || isDraining) return noSpace
   const budget = diskBudget(disk, percent, incoming.of(hostOf(broker)), outgoing.of(hostOf(broker)))
+  if (broker.isOutOfSpace === true) return { ...noSpace, excess: budget.excess }
   // A broker that may be flapping gets only what no other can take.
   return presence === 'up' ? budget : { ...budget, softLimit: -1 }
 }

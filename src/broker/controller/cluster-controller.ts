@@ -18,6 +18,7 @@ import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { Leaders } from '../cluster/leaders.ts'
+import type { FullDisks } from '../health/full-disks.ts'
 import { groupsTopicName, isInternalTopic, transactionsTopicName } from '../partitions/internal-topics.ts'
 import { checkSchemasTopicConfigs, refuseForSchemasTopic } from '../partitions/schemas-topic.ts'
 import type { Reconciler } from '../replicas/reconciler.ts'
@@ -39,6 +40,7 @@ export interface ClusterControllerOptions {
   readonly membership: Pick<Controller, 'unregisterBroker' | 'drainBroker'>
   readonly commands: Pick<Commands, 'execute' | 'catchUp'>
   readonly peers: Pick<ClusterPeers, 'isAlive'>
+  readonly fullDisks: Pick<FullDisks, 'has'>
   readonly leadership: Pick<Controller, 'transferLeadership'>
   /** The ids of the controllers that the cluster began with. */
   readonly controllers: readonly number[]
@@ -295,10 +297,10 @@ export class ClusterController implements Controller {
     }
   }
 
-  /** Returns the disconnected brokers. They get new replicas only when there are not enough others. */
+  /** Returns the disconnected and the full brokers. They get new replicas only when there are not enough others. */
   #unreachable(): number[] {
-    const { image, peers } = this.#options
-    return [...image.brokers.keys()].filter((id) => !peers.isAlive(id))
+    const { image, peers, fullDisks } = this.#options
+    return [...image.brokers.keys()].filter((id) => !peers.isAlive(id) || fullDisks.has(id))
   }
 
   #partitionsMax(): number {

@@ -11,7 +11,8 @@ export interface NewPreferredLeadersOptions {
   readonly nodeId: number
   readonly settings: Settings
   readonly partitions: Pick<HostedPartitions, 'all'>
-  isStaying(nodeId: number): boolean
+  /** See `LeadershipTransfers.mayLead`. */
+  mayLead(nodeId: number): boolean
 }
 
 export class NewPreferredLeaders {
@@ -25,7 +26,7 @@ export class NewPreferredLeaders {
 
   /** Transfers each partition whose preferred leader is a new voter and in sync. To be called regularly. */
   handOver(): void {
-    const { nodeId, settings, partitions, isStaying } = this.#options
+    const { nodeId, settings, partitions, mayLead } = this.#options
     if (!settings.get('auto.leader.rebalance.enable')) return
     for (const partition of partitions.all()) {
       const { topic, index, replica } = partition
@@ -37,7 +38,7 @@ export class NewPreferredLeaders {
         replica.isReady &&
         !topic.reassignments.has(index) &&
         replica.inSync.includes(preferred) &&
-        isStaying(preferred)
+        mayLead(preferred)
       )
         replica.transferLeadership(preferred)
     }

@@ -13,6 +13,7 @@ import type { Replica } from '../../replica/replica.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { FullDisks } from '../health/full-disks.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 
 export interface LeadershipTransfersOptions {
@@ -22,6 +23,7 @@ export interface LeadershipTransfersOptions {
   readonly partitions: Pick<HostedPartitions, 'get' | 'all'>
   readonly leaders: Pick<Leaders, 'leaderOf'>
   readonly peers: Pick<ClusterPeers, 'isStaying'>
+  readonly fullDisks: Pick<FullDisks, 'has'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -70,6 +72,12 @@ export class LeadershipTransfers {
     this.#scope.cancel()
   }
 
+  /** Whether a broker may be given leadership: it runs, is not about to stop, and has disk space. */
+  mayLead(id: number): boolean {
+    const { peers, fullDisks } = this.#options
+    return peers.isStaying(id) && !fullDisks.has(id)
+  }
+
   /** See Controller.transferLeadership. */
   async transferLeadership(topicId: string, index: number, to: number, timeoutMs: number): Promise<void> {
     const { clock, leaders, calls } = this.#options
@@ -96,7 +104,7 @@ export class LeadershipTransfers {
   /**
    * Starts the transfer of a partition that this broker leads. The new leader publishes itself when it is ready.
    * @throws Refused NOT_LEADER_OR_FOLLOWER when this broker does not lead; ELIGIBLE_LEADERS_NOT_AVAILABLE
-   *   when `to` is not in sync
+   *   when `to` is not in sync, or is out of disk space
    */
   transferLocalLeadership(topicId: string, index: number, to: number): void {
     const partition = this.#options.partitions.get(topicId, index)
@@ -108,6 +116,8 @@ export class LeadershipTransfers {
     }
     const { replica, name } = partition
     if (to === this.#options.nodeId) return
+    if (this.#options.fullDisks.has(to))
+      throw new Refused('ELIGIBLE_LEADERS_NOT_AVAILABLE', `broker ${to} is out of disk space`)
     if (!replica.inSync.includes(to)) {
       throw new Refused(
         'ELIGIBLE_LEADERS_NOT_AVAILABLE',
@@ -155,9 +165,12 @@ export class LeadershipTransfers {
     })
   }
 
+  /** A broker that is out of disk space is the last resort, because it can at least serve consumers. */
   #successors({ inSync }: Replica): number[] {
     const { nodeId, peers } = this.#options
-    return inSync.filter((id) => id !== nodeId && peers.isStaying(id))
+    const staying = inSync.filter((id) => id !== nodeId && peers.isStaying(id))
+    const withSpace = staying.filter((id) => this.mayLead(id))
+    return withSpace.length > 0 ? withSpace : staying
   }
 
   #balance(): void {
@@ -166,7 +179,7 @@ export class LeadershipTransfers {
     for (const { topic, index, replica } of partitions.all()) {
       const preferred = topic.placements[index]?.[0]
       if (preferred === undefined || preferred === nodeId || topic.reassignments.has(index)) continue
-      if (!replica.isReady || !this.#successors(replica).includes(preferred)) continue
+      if (!replica.isReady || !replica.inSync.includes(preferred) || !this.mayLead(preferred)) continue
       replica.transferLeadership(preferred)
       transfers++
     }

@@ -134,7 +134,7 @@ export class Appender {
     const refusal =
       (options.isForAll === true ? inSyncRefusal(partition) : null) ??
       this.#options.space?.refusal() ??
-      shortageRefusal(partition) ??
+      partition.replica.space.refusal(partition.name) ??
       options.refusal ??
       options.overtaking ??
       queueLimitRefusal(partition)
@@ -155,10 +155,4 @@ export function inSyncRefusal({ name, replica, settings }: AppendTarget): Refuse
     'NOT_ENOUGH_REPLICAS',
     `${length} replicas of ${name} are in sync, and min.insync.replicas is ${minInsyncReplicas}`,
   )
-}
-
-/** Refuses new batches while earlier ones are still waiting for disk space or a file descriptor. */
-function shortageRefusal({ name, replica }: AppendTarget): Refused | null {
-  const { shortage } = replica.log
-  return shortage && new Refused('KAFKA_STORAGE_ERROR', `${name} cannot be written now: ${shortage.message}`)
 }

@@ -42,6 +42,12 @@ export class HostedPartitions {
     return bytes
   }
 
+  /** Whether a log is waiting because the file system has refused it space. */
+  get isWriteRefused(): boolean {
+    for (const { replica } of this.all()) if (replica.log.blockedBy?.isDiskFull === true) return true
+    return false
+  }
+
   /** Calls the listener with each partition that is added, and again whenever its settings may have changed. */
   onConfigured(listener: (partition: Partition) => void): void {
     this.#listeners.push(listener)

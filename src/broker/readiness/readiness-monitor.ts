@@ -10,6 +10,7 @@ import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { ClusterLog } from '../controller/cluster-log.ts'
 import type { ClusterQuorum } from '../controller/cluster-quorum.ts'
+import type { FullDisks } from '../health/full-disks.ts'
 import { sweepMs as publicationMs } from '../leaders/leadership-broadcast.ts'
 import { keyOf } from '../partitions/partition-table.ts'
 import type { Readiness } from './readiness.ts'
@@ -21,6 +22,7 @@ export interface ReadinessMonitorOptions extends ReplicaFacts {
   readonly image: Readonly<ClusterState>
   readonly clusterLog: Pick<ClusterLog, 'replica'>
   readonly quorum: Pick<ClusterQuorum, 'isSettled'>
+  readonly fullDisks: Pick<FullDisks, 'has'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -129,9 +131,12 @@ export class ReadinessMonitor {
   #readinessWith(blocking: readonly Lapse[]): Readiness {
     if (this.#options.clusterLog.replica.fault !== null)
       return { isReady: false, status: "this broker's replica of the metadata log has failed" }
-    if (blocking.length === 0) return { isReady: true, status: 'ready' }
+    // A full disk alone leaves the broker in service, because clients must reach it to read and to delete.
+    const isFull = this.#options.fullDisks.has(this.#options.nodeId)
+    if (blocking.length === 0)
+      return { isReady: true, status: isFull ? 'ready, but out of disk space' : 'ready' }
     const replicas = blocking.length === 1 ? '1 replica is' : `${blocking.length} replicas are`
-    return { isReady: false, status: `${replicas} catching up` }
+    return { isReady: false, status: `${replicas} ${isFull ? 'waiting for disk space' : 'catching up'}` }
   }
 
   #report({ isReady, status }: Readiness, blocking: readonly Lapse[]): void {

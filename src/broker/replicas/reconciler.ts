@@ -3,7 +3,7 @@
  * placed here or has files here, and wakes that runner when something may have changed. Reading order: next-step.ts
  * decides, partition-runner.ts acts, and docs/internals/replicas.md explains the design.
  */
-import { type Faulted, Refused } from '../../base/errors.ts'
+import { type Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { brokerOf, memberOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -217,9 +217,11 @@ export class Reconciler {
   /** The first partition of a topic that is offline here, and its fault. */
   offline(topicId: string): { readonly index: number; readonly fault: Faulted } | undefined {
     const { image, partitions } = this.#options
-    for (const index of image.topics.byId(topicId)?.placements.keys() ?? []) {
+    for (const [index, replicas] of image.topics.byId(topicId)?.placements.entries() ?? []) {
       const fault = partitions.fault(topicId, index)
-      if (fault !== undefined) return { index, fault }
+      // The other replicas serve the partition until this one has disk space, if they are a majority.
+      const isCovered = fault instanceof OutOfResources && replicas.length >= 3
+      if (fault !== undefined && !isCovered) return { index, fault }
     }
     return undefined
   }

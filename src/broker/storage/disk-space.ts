@@ -1,7 +1,7 @@
 /**
- * Refuses new records before the disk is full, because a log goes offline when a write fails, and because retention,
- * deletion and the broker's own files need some disk space. Consumers are served all the time, and producers again as
- * soon as there is enough disk space.
+ * Decides whether this broker is out of disk space. That begins before the disk is full, because retention, deletion and
+ * the broker's own files need some space. Consumers are served all the time, and producers again as soon as there is
+ * enough. health/full-disks.ts tells the replicas and the other brokers.
  */
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -28,27 +28,34 @@ export interface SpaceListener {
   diskHasSpace(): void
   /** The size of all records that were accepted and are not on the disk yet. */
   unwrittenBytes(): number
+  /** Whether a log is waiting because the file system has refused it space. */
+  isWriteRefused(): boolean
 }
 
+/**
+ * 'low': the free space is below the reserve. 'refused': writes fail although it is not, as with a quota or without
+ * inodes. Only 'low' rejects the records of all partitions, because other logs may still be writable.
+ */
+type SpaceState = 'available' | 'low' | 'refused'
+
 /** How often free space is measured. In between, appended bytes are subtracted from the last result. */
-const checkMs = 1000
+export const checkMs = 1000
 const largestShare = 1 / 16
 const keptInReplayBytesMax = 1_048_576
-/** After a refusal, the disk is reported as recovered only once free space exceeds the reserve by this share of it. */
-const hoveringShare = 1 / 16
+/** A low disk recovers only once free space exceeds the reserve by this share of it, so that its state does not flap. */
+const recoveryShare = 1 / 8
 
 export class DiskSpace implements SharedSpace {
   readonly #options: DiskSpaceOptions
   readonly #freeBytesMin: number
   readonly #brokers: number
   #freeBytes: number
-  /** Whether `disk.low` was reported, and `disk.room` has not followed yet. */
-  #isLow = false
-  /** Whether records were refused since the last check. */
-  #hasRefused = false
+  #state: SpaceState = 'available'
   #isUnknown = false
   #timer: Timer | null = null
   #listener: SpaceListener | null = null
+  /** Called after each check, and when the disk runs low between two. */
+  onChecked: () => void = () => {}
 
   constructor(options: DiskSpaceOptions) {
     const { disk, path, freeBytesMin } = options
@@ -56,6 +63,7 @@ export class DiskSpace implements SharedSpace {
     this.#brokers = options.brokers ?? 1
     this.#freeBytesMin = Math.min(freeBytesMin, Math.floor(disk.totalBytes(path) * largestShare))
     this.#freeBytes = disk.freeBytes(path)
+    if (this.#freeBytes < this.#freeBytesMin) this.#enter('low')
   }
 
   start(listener: SpaceListener): void {
@@ -74,6 +82,10 @@ export class DiskSpace implements SharedSpace {
     this.#timer?.cancel()
   }
 
+  get isOutOfSpace(): boolean {
+    return this.#state !== 'available'
+  }
+
   /** Records are refused below this many free bytes. */
   get reserveBytes(): number {
     return this.#freeBytesMin
@@ -89,6 +101,9 @@ export class DiskSpace implements SharedSpace {
   /** Subtracts appended or preallocated bytes from the free space, until the next check measures it. */
   take(bytes: number): void {
     this.#freeBytes -= bytes * this.#brokers
+    if (this.#freeBytes >= this.#freeBytesMin || this.#state === 'low') return
+    this.#enter('low')
+    this.onChecked()
   }
 
   /**
@@ -113,51 +128,54 @@ export class DiskSpace implements SharedSpace {
     return this.#freeBytes - bytes * this.#brokers >= this.#freeBytesMin / 2
   }
 
-  /** Returns the refusal for new records, after a `disk.low` event; null while there is enough disk space. */
+  /** Returns the refusal for new records; null while there is enough disk space. */
   refusal(): Refused | null {
-    if (this.#freeBytes >= this.#freeBytesMin) return null
-    this.#hasRefused = true
-    this.#reportLow()
+    if (this.#state !== 'low') return null
     return new Refused(
       'KAFKA_STORAGE_ERROR',
-      `the disk of this broker is full: less than ${this.#freeBytesMin} bytes are free; ` +
+      `the disk of this broker is full: less than ${this.#requiredBytes} bytes are free; ` +
         'records are accepted again when there is enough disk space',
     )
   }
 
-  #check(listener: SpaceListener): void {
-    const { clock, path, onEvent } = this.#options
-    this.#measure(listener)
-    const aboveReserve = this.#freeBytes - this.#freeBytesMin
-    // Treat a disk that hovers at the reserve as still low, so that it is reported once and not at every check.
-    const isHovering = this.#hasRefused && aboveReserve < this.#freeBytesMin * hoveringShare
-    this.#hasRefused = false
-    if (aboveReserve < 0) this.#reportLow()
-    else if (this.#isLow && !isHovering) {
-      this.#isLow = false
-      onEvent({
-        level: 'info',
-        event: 'disk.room',
-        message: `there is enough disk space at ${path} again: records are accepted`,
-      })
-    }
-    if (aboveReserve >= 0) listener.diskHasSpace()
-    this.#timer = clock.setTimer(checkMs, () => this.#check(listener))
+  /** The free space with which the disk is not low. */
+  get #requiredBytes(): number {
+    return Math.ceil(this.#freeBytesMin * (this.#state === 'low' ? 1 + recoveryShare : 1))
   }
 
-  #reportLow(): void {
-    if (this.#isLow) return
-    this.#isLow = true
+  #check(listener: SpaceListener): void {
+    this.#measure(listener)
+    if (this.#freeBytes < this.#requiredBytes) this.#enter('low')
+    else this.#enter(listener.isWriteRefused() ? 'refused' : 'available')
+    if (this.#freeBytes >= this.#freeBytesMin) listener.diskHasSpace()
+    this.onChecked()
+    this.#timer = this.#options.clock.setTimer(checkMs, () => this.#check(listener))
+  }
+
+  #enter(state: SpaceState): void {
     const { path, onEvent } = this.#options
-    onEvent({
-      level: 'error',
-      event: 'disk.low',
-      message:
-        `records are rejected, because only ${this.#freeBytes} bytes are free at ${path} and ` +
-        `${this.#freeBytesMin} are required (lograft.disk.free.bytes.min): free disk space, or shorten the ` +
-        'retention of topics',
-      freeBytes: this.#freeBytes,
-    })
+    const wasOutOfSpace = this.isOutOfSpace
+    this.#state = state
+    if (this.isOutOfSpace === wasOutOfSpace) return
+    if (state === 'available') {
+      const message = `there is enough disk space at ${path} again: records are accepted`
+      onEvent({ level: 'info', event: 'disk.room', message })
+      return
+    }
+    const freeBytes = this.#freeBytes
+    const [cause, advice] =
+      state === 'low'
+        ? [
+            `only ${freeBytes} bytes are free at ${path} and ${this.#freeBytesMin} are required (lograft.disk.free.bytes.min)`,
+            `Free disk space until ${this.#requiredBytes} bytes are free, or shorten the retention of topics`,
+          ]
+        : [
+            `writes to ${path} find no space, although ${freeBytes} bytes are free`,
+            'Check the quota and the inodes of the file system',
+          ]
+    const effect = 'Other replicas take over its partitions where they can, and the rest reject records'
+    const message = `this broker is out of disk space: ${cause}. ${effect}. ${advice}`
+    onEvent({ level: 'error', event: 'disk.low', message, freeBytes })
   }
 
   /** Measures the free space. If that fails, it keeps the last value; the partitions handle a failed disk. */

@@ -24,6 +24,7 @@ export const describeBalancerHandler = handler(
         isDraining,
         replicas: replicas.get(id) ?? 0,
         diskPercent,
+        isOutOfSpace: broker.isOutOfSpace(id),
       }
     })
     return {

@@ -26,6 +26,7 @@ export const DescribeBalancer = api({
       replicas: int32,
       /** -1 when it is unknown. */
       diskPercent: int32,
+      isOutOfSpace: bool.tag(0),
     }).or([]),
     /** The balancer's reassignments in progress. */
     moves: array({

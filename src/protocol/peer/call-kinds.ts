@@ -73,6 +73,17 @@ export const peerCalls = {
   /** To all brokers: the sender is stopping, so leadership should not be transferred to it. */
   stopping: peerCall({ kind: 6, timeoutMs: 500, request: {} }),
 
+  /**
+   * To all brokers, repeatedly while the sender is out of disk space, and once afterwards. `replicas` are its followers
+   * of the receiver, and the response says which of them may delete records. `manifest` is empty unless one is tiered.
+   */
+  diskSpace: peerCall({
+    kind: 90,
+    timeoutMs: 2000,
+    request: { isOutOfSpace: bool, replicas: array({ ...partition, start: int64 }) },
+    response: { deletions: array({ ...partition, epoch: int32, start: int64, manifest: bytes }) },
+  }),
+
   /** To the other brokers of the sender's host: whether the receiver itself is ready. */
   readiness: peerCall({ kind: 112, timeoutMs: 2000, request: {}, response: { isReady: bool } }),
 

@@ -109,7 +109,7 @@ t.test('a replica that falls behind makes its broker unready, and the event name
     await cluster.produce('orders', ['b'])
     await cluster.until(() => !cluster.machine(3).isReady)
     t.match(cluster.eventsOf(3, 'broker.unready'), [
-      { level: 'warn', message: /1 replica is catching up \(orders-0\)/ },
+      { level: 'warn', message: /1 replica is waiting for disk space \(orders-0\)/ },
     ])
     t.strictSame(await seenWithin(cluster, 2000, 1, 2), [true])
     resume()

@@ -22,7 +22,7 @@ t.test('a disk that cannot say what is free is told of once, and what was known 
     freeBytesMin: 500,
     onEvent: ({ event }) => events.push(event),
   })
-  space.start({ diskHasSpace: () => {}, unwrittenBytes: () => unwritten })
+  space.start({ diskHasSpace: () => {}, unwrittenBytes: () => unwritten, isWriteRefused: () => false })
   free = null
   await clock.advance(3000)
   t.same(events, ['disk.unknown'])
@@ -61,26 +61,48 @@ t.test('records leave half of the reserve to journals, which deletions need', as
   t.ok(space.isForRecords(351), 'there is room again')
 })
 
-t.test('a refusal between two checks is reported, once while the disk hovers at the reserve', async (t) => {
+/** A started check of a disk with a reserve of 1,600 bytes. */
+function watch(free: number) {
   const clock = new VirtualClock()
+  const disk = { free, isWriteRefused: false }
   const events: string[] = []
-  let free = 1600
   const space = new DiskSpace({
     clock,
-    disk: { totalBytes: () => 160_000, freeBytes: () => free },
+    disk: { totalBytes: () => 160_000, freeBytes: () => disk.free },
     path: '/data',
     freeBytesMin: 1600,
     onEvent: ({ event }) => events.push(event),
   })
-  space.start({ diskHasSpace: () => {}, unwrittenBytes: () => 0 })
-  for (let second = 0; second < 3; second++) {
-    t.equal(space.refusal(), null)
-    space.take(70)
-    t.equal(space.refusal()?.code, 'KAFKA_STORAGE_ERROR')
-    t.same(events, ['disk.low'])
+  space.start({ diskHasSpace: () => {}, unwrittenBytes: () => 0, isWriteRefused: () => disk.isWriteRefused })
+  return { clock, disk, events, space }
+}
+
+t.test('a disk that hovers at the reserve stays low until it has a margin', async (t) => {
+  const { clock, disk, events, space } = watch(1600)
+  const announced: boolean[] = []
+  space.onChecked = () => announced.push(space.isOutOfSpace)
+  t.equal(space.refusal(), null)
+  space.take(70)
+  t.same(announced, [true], 'it does not wait for the next check')
+  for (const free of [1700, 1500, 1799]) {
+    disk.free = free
     await clock.advance(1000)
+    t.equal(space.refusal()?.code, 'KAFKA_STORAGE_ERROR')
   }
-  free = 5000
+  disk.free = 1800
+  await clock.advance(1000)
+  t.equal(space.refusal(), null)
+  t.same(events, ['disk.low', 'disk.room'])
+  space.stop()
+})
+
+t.test('a file system that refuses writes is out of space, whatever it reports as free', async (t) => {
+  const { clock, disk, events, space } = watch(100_000)
+  disk.isWriteRefused = true
+  await clock.advance(1000)
+  t.ok(space.isOutOfSpace)
+  t.equal(space.refusal(), null, 'other logs may still be writable')
+  disk.isWriteRefused = false
   await clock.advance(1000)
   t.same(events, ['disk.low', 'disk.room'])
   space.stop()

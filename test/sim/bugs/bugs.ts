@@ -14,7 +14,14 @@ export function planAgainst({ faults, scenario }: Bug, plan: Plan): Plan {
   const settings = { ...plan.settings, 'lograft.tail.bytes.max': 0 }
   // A scenario has only the features that it asks for.
   const faultsOfSeed = plan.faults.filter((fault) => !needsFeatures(fault))
-  const fromDisk = { ...plan, ...noFeatures, settings, faults: faultsOfSeed, disaster: null }
+  const fromDisk = {
+    ...plan,
+    ...noFeatures,
+    settings,
+    faults: faultsOfSeed,
+    disaster: null,
+    fullMinority: null,
+  }
   const withFaults = faults === undefined ? fromDisk : { ...underLoad(fromDisk), faults }
   return scenario === undefined ? withFaults : scenario(withFaults)
 }

@@ -1,7 +1,8 @@
 /** Bugs that matter when the disk is full or no descriptor is left: the broker must go on without a restart. */
+import type { Fullness } from '../disk-faults.ts'
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
-import { clusterWith, every, withSettings } from './scenarios.ts'
+import { clusterWith, every, threeBrokers, withoutWal, withSettings } from './scenarios.ts'
 
 const fullDisks = clusterWith(
   1,
@@ -34,7 +35,30 @@ const noDescriptors = clusterWith(
   every(500, (atMs) => ({ kind: 'takeDescriptors', atMs, node: 1, forMs: 300, left: 0 })),
 )
 
+/** One of three disks fills up. Each write needs new space, because nothing is preallocated. */
+const fullMinority =
+  (fullness: Fullness) =>
+  (plan: Plan): Plan => ({
+    ...withSettings(withoutWal(threeBrokers()(plan)), { 'lograft.preallocate.bytes.max': 0 }),
+    durationMs: 1000,
+    fullMinority: { fullness, shutdown: null },
+  })
+
 export const fullDiskBugs: readonly Bug[] = [
+  {
+    name: 'a leader that is out of disk space keeps its partitions',
+    caughtBy: /^full disks on a minority stop /,
+    seed: 0,
+    scenario: fullMinority(200_000_000),
+    edits: [edit('replica/hand-over', 'member.transferLeadership(brokerOf(successor));', '')],
+  },
+  {
+    name: 'a leader that cannot write its log waits until its successor has all of it',
+    caughtBy: /^full disks on a minority stop /,
+    seed: 0,
+    scenario: fullMinority('refusing'),
+    edits: [edit('replica/hand-over', 'this.#resign();', 'this.#transfer();')],
+  },
   {
     name: 'a full disk is taken for a broken one',
     caughtBy: /^metadata: .* of the core does not answer/,

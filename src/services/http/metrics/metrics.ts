@@ -38,6 +38,13 @@ const healthMetrics: readonly Metric<ClusterHealth>[] = [
   ),
 ]
 
+const outOfSpaceMetric: Metric<HttpContext> = gauge(
+  'lograft_disk_out_of_space',
+  [],
+  '1 while this broker is out of disk space, so that it stores no new records and hands over its partitions; else 0.',
+  ({ status }) => Number(status.isOutOfSpace(status.nodeId)),
+)
+
 type Scrape = HttpContext &
   GroupTotals &
   ClusterHealth & {
@@ -48,7 +55,7 @@ type Scrape = HttpContext &
 
 /** By the headings of docs/metrics.md. */
 export const metricSections: Readonly<Record<string, readonly Metric<Scrape>[]>> = {
-  Health: healthMetrics,
+  Health: [...healthMetrics, outOfSpaceMetric],
   Requests: requestMetrics,
   Topics: topicMetrics,
   Groups: groupMetrics,

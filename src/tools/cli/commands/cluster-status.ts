@@ -171,9 +171,9 @@ function toStatus({
       return hasProblem(counts, problem)
     })
   const registered = new Map(
-    balancer?.brokers.map(({ nodeId: id, hostName, isDraining }) => [
+    balancer?.brokers.map(({ nodeId: id, hostName, isDraining, isOutOfSpace }) => [
       id,
-      { id, hostName: hostName ?? '', isDraining },
+      { id, hostName: hostName ?? '', isDraining, isOutOfSpace },
     ]),
   )
   const removing = new Map(reassignments.map((move) => [partitionName(move), move.removing]))
@@ -190,6 +190,7 @@ function toStatus({
       rack: known.get(nodeId)?.rack ?? null,
       hostName: registered.get(nodeId)?.hostName || null,
       isDraining: registered.get(nodeId)?.isDraining ?? false,
+      isOutOfSpace: registered.get(nodeId)?.isOutOfSpace ?? false,
       leads: partitions.filter(({ leader }) => leader === nodeId).length,
       preferred: partitions.filter(({ replicas }) => replicas[0] === nodeId).length,
       hosts: partitions.filter(({ replicas }) => replicas.includes(nodeId)).length,
@@ -226,6 +227,9 @@ function problemsOf({
   return [
     ...(controllerId === null ? ['no controller'] : []),
     ...brokers.filter(({ host }) => host === null).map(({ nodeId }) => `broker ${nodeId} is down`),
+    ...brokers
+      .filter(({ isOutOfSpace }) => isOutOfSpace)
+      .map(({ nodeId }) => `broker ${nodeId} is out of disk space`),
     ...some(leaderless, 'without a leader'),
     ...some(underReplicated, 'under-replicated'),
     ...some(underMinInSync, 'below min.insync.replicas'),
@@ -309,17 +313,21 @@ async function printStatus(status: Status): Promise<void> {
   await printThrottledTopics(status.throttledTopics)
 }
 
-/** Prints nothing for a cluster without hosts, drains and balancer. */
+/** Prints nothing for a cluster without hosts, full disks, drains and balancer. */
 async function printHosts({ brokers, controllersSharingHost, balancer }: Status): Promise<void> {
   const idsOf = (some: Status['brokers']): string => brokerNames(some.map(({ nodeId }) => nodeId))
   const hosts = groupBy(brokers, ({ hostName }) => hostName)
   const draining = brokers.filter(({ isDraining }) => isDraining)
+  const full = brokers.filter(({ isOutOfSpace }) => isOutOfSpace)
   const isBalancing = balancer !== null && !['off', 'unknown'].includes(balancer.state)
   const lines = [
     ...[...hosts].flatMap(([name, some]) => (name === null ? [] : [`host ${name}: ${idsOf(some)}`])),
     ...(controllersSharingHost.length === 0
       ? []
       : [`CONTROLLERS ${controllersSharingHost.join(', ')} SHARE A HOST, and fail together`]),
+    ...(full.length === 0
+      ? []
+      : [`OUT OF DISK SPACE: ${idsOf(full)}. Free some, shorten the retention of topics, or delete one`]),
     ...(draining.length === 0 ? [] : [`draining: ${idsOf(draining)}`]),
     ...(isBalancing ? [`balancer ${balancer.state}: ${balancer.explanation}`] : []),
   ]

@@ -46,3 +46,19 @@ t.test('cluster status --check and the metrics agree on what is unhealthy', asyn
   await untilGauges('2,0,0')
   t.match(await status('--check'), { code: 1, stderr: /no controller.*2 partitions without a leader/ })
 })
+
+t.test('cluster status --check, the readiness probe and a metric name a full disk', async (t) => {
+  await using cluster = await startCluster({ nodes: 3, http: true })
+  const [one, two] = cluster.brokers
+  const status = () => lograft(['cluster', 'status', '--check', '--bootstrap', one!.bootstrap])
+  const get = async (path: string) => await (await fetch(`${two!.http}${path}`)).text()
+  t.match(await get('/metrics'), /\nlograft_disk_out_of_space 0/)
+  cluster.faults.fillDisk({ broker: 2 })
+  await until('the probe names it', async () => /out of disk space/.test(await get('/health/ready')))
+  t.match(await get('/metrics'), /\nlograft_disk_out_of_space 1/)
+  t.match(await status(), {
+    code: 1,
+    stdout: /OUT OF DISK SPACE: broker 2/,
+    stderr: /not healthy: broker 2 is out of disk space/,
+  })
+})

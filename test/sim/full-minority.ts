@@ -1,0 +1,97 @@
+/**
+ * Fills the disks of the brokers outside the core while the cluster is healthy. That must not stop a partition of the
+ * core for longer than a failover (R-46). Among the other faults a full disk has no such limit, because they stop
+ * partitions too.
+ */
+import { partitionName, type TopicPartition } from '../../client/base/partition.ts'
+import type { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
+import type { Cluster } from './cluster.ts'
+import { ClusterClient } from './cluster-client.ts'
+import { type Context, pick, sleep } from './context.ts'
+import { type Fullness, setFullness } from './disk-faults.ts'
+import type { Shutdown } from './faults.ts'
+import type { Injector } from './injector.ts'
+import type { Phases } from './phases.ts'
+import { probe } from './workloads/probes.ts'
+
+export interface FullMinorityPlan {
+  readonly fullness: Fullness
+  /** How the first of the full brokers is restarted meanwhile, if at all. */
+  readonly shutdown: Shutdown | null
+}
+
+interface Parts {
+  readonly context: Context
+  readonly cluster: Cluster
+  readonly injector: Injector
+  readonly phases: Phases
+}
+
+/** Long enough for every broker to have measured its disk. */
+const noticeMs = 1200
+const probePauseMs = 50
+/** A failover may take a few elections, and the timeout of the request that the former leader has left open. */
+const failoverMs = (electionTimeoutMs: number): number => 5 * electionTimeoutMs + 1000
+
+/** A third of the runs have this phase. The default reserve is 268 MB. */
+export function fullMinorityOf(random: SeededRandom): FullMinorityPlan | null {
+  if (!random.chance(1 / 3)) return null
+  const fullness = pick<Fullness>([200_000_000, 1_000_000, 0, 'refusing'], random)
+  return { fullness, shutdown: pick<Shutdown | null>([null, null, 'kill', 'losePower'], random) }
+}
+
+export async function fillMinority(parts: Parts, { fullness, shutdown }: FullMinorityPlan): Promise<void> {
+  const { context, cluster, injector, phases } = parts
+  const { plan, clock, recorder } = context
+  const full = cluster.machines.filter(({ nodeId }) => !plan.core.includes(nodeId))
+  const [first] = full
+  if (first === undefined) return
+  const client = new ClusterClient(context, 'prober of full disks')
+  const partitions = await phases.partitionsOfCore(client)
+  client.close()
+  // The liveness phase has left all partitions to the core.
+  for (const tp of partitions.filter((_, at) => at % 2 === 0)) {
+    const quorum = context.quorumNames.get(partitionName(tp)) ?? ''
+    const leader = cluster.stateChecker.openReplica(quorum, cluster.stateChecker.leaderOf(quorum)?.node ?? -1)
+    if (typeof leader !== 'string') leader.member.transferLeadership(first.nodeId)
+  }
+  await sleep(context, 2 * plan.electionTimeoutMs)
+  recorder.count('full minority')
+  for (const machine of full) setFullness(machine, fullness)
+  const limitMs = failoverMs(plan.electionTimeoutMs)
+  const endMs = clock.monotonic() + noticeMs + limitMs + 2 * probePauseMs
+  const restart = async (how: Shutdown): Promise<void> => {
+    await sleep(context, noticeMs)
+    await injector.bringDown(first, how)
+    void injector.bringUp(first)
+  }
+  // The broker may be unable to start until it has space.
+  injector.isHealed = false
+  await Promise.all([
+    shutdown && restart(shutdown),
+    ...partitions.map((tp) => watch(context, tp, endMs, limitMs)),
+  ])
+  for (const machine of full) setFullness(machine, null)
+  await sleep(context, 100)
+  await phases.converge()
+}
+
+/** Produces until `endMs`, and reports a pause of more than `limitMs` between two acknowledgements. */
+async function watch(context: Context, tp: TopicPartition, endMs: number, limitMs: number): Promise<void> {
+  const { clock, recorder } = context
+  const name = partitionName(tp)
+  const client = new ClusterClient(context, `prober of ${name} on full disks`)
+  let servedMs = clock.monotonic()
+  for (let problem: string | null = null; problem !== null || clock.monotonic() < endMs; ) {
+    problem = await probe(context, client, tp)
+    if (clock.monotonic() - servedMs > limitMs) {
+      recorder.violate(
+        `full disks on a minority stop ${name} for longer than a failover: ${problem ?? 'late'}`,
+      )
+      break
+    }
+    if (problem === null) servedMs = clock.monotonic()
+    await sleep(context, probePauseMs)
+  }
+  client.close()
+}
