@@ -177,7 +177,7 @@ export const groupBugs: readonly Bug[] = [
     name: 'the leases of the previous leader never expire',
     caughtBy: /queue-stuck:/,
     seed: 0,
-    scenario: withQueue({ workers: 1 }, attacks(jobsTopic, 'kill', 1500)),
+    scenario: withQueue({}, attacks(jobsTopic, 'kill')),
     edits: [edit(sharePartition, "'inherited', leaseDeadlineMs)", "'inherited', Infinity)")],
   },
 ]
