@@ -219,11 +219,11 @@ export class ShareFetcher implements SessionListener {
 
   #nextRunAt(now: number, restsEnd: readonly number[]): number {
     const times = [...this.#backoffs.values()].map(({ until }) => until).concat(restsEnd)
-    times.push(this.#leaderCheckAt, this.unclaimed.checkAt)
-    for (const { locks, reserved, overdueAt } of this.#sessions.values()) {
-      // A renewal that is due waits for the request in flight, and its lock may expire meanwhile.
-      times.push(locks.checkAt > now ? locks.checkAt : now + expiryCheckMs, reserved.until, overdueAt)
-    }
+    // A renewal that is due waits for a request in flight or a claim, and its lock may expire meanwhile.
+    const checkAt = (locks: HeldLocks): number => (locks.checkAt > now ? locks.checkAt : now + expiryCheckMs)
+    times.push(this.#leaderCheckAt, checkAt(this.unclaimed))
+    for (const { locks, reserved, overdueAt } of this.#sessions.values())
+      times.push(checkAt(locks), reserved.until, overdueAt)
     return times.reduce((earliest, time) => (time > now ? Math.min(earliest, time) : earliest), Infinity)
   }
 

@@ -239,7 +239,7 @@ export class DeadLetterWriter {
     if (code !== 'INVALID_CONFIG' && failingMs < quietMs) return
     const what =
       `cannot be written to the dead-letter topic '${config.topic}': ${detail || code}. The broker keeps them and retries. ` +
-      'They count against share.partition.max.record.locks, at which the partition stops delivering new records to the group. ' +
+      'Beyond 10,000 they count against share.partition.max.record.locks, at which the partition stops delivering new records to the group. ' +
       `To discard them instead, delete the group config ${deadLetterTopicConfig}`
     this.#report('error', 'share.dead.letter.failed', source, config, what)
   }
