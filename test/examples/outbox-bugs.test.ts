@@ -3,7 +3,7 @@
 import t from 'tap'
 import type { SimulateOptions, SimulationFailed } from '../../src/testkit/simulate/testing.ts'
 import { patched } from '../package/examples.ts'
-import { exampleFiles, runInCopy } from './outbox-project.ts'
+import { exampleFiles, runInCopy, skip } from './outbox-project.ts'
 
 t.setTimeout(900_000)
 
@@ -20,6 +20,7 @@ console.log(JSON.stringify({ ...error, message: error.message }))`
 function testBug([, title, diff = '', symptom]: readonly string[], faults?: SimulateOptions['faults']): void {
   t.test(
     `${title}: found by ${faults?.[0] ?? 'random faults'}, shrunk, and replayed in a new process`,
+    { skip },
     async (t) => {
       const failureOf = (options: SimulateOptions) =>
         runInCopy<Partial<SimulationFailed>>(t, printFailure(options), patched(correct, diff))

@@ -8,7 +8,7 @@ import t from 'tap'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { nextLine, spawnServer, stop } from '../support/processes.ts'
 import { until } from '../support/until.ts'
-import { exampleFiles, importExample, type Recipe, source } from './outbox-project.ts'
+import { copyExample, exampleFiles, importExample, type Recipe, skip } from './outbox-project.ts'
 
 interface Provider {
   createProvider(onCharge: (charge: unknown) => void): Server
@@ -19,17 +19,18 @@ async function listen(server: Server): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-t.test('main.mjs accepts an order twice, and charges it once', async (t) => {
-  const { resetDatabase, Connection } = await importExample<Recipe>('postgres.mjs')
-  const { createProvider } = await importExample<Provider>('provider.mjs')
+t.test('main.mjs accepts an order twice, and charges it once', { skip }, async (t) => {
+  const copy = copyExample(t, exampleFiles, 'node_modules/kafkajs')
+  const { resetDatabase, Connection } = await importExample<Recipe>(copy, 'postgres.mjs')
+  const { createProvider } = await importExample<Provider>(copy, 'provider.mjs')
   await resetDatabase(exampleFiles['schema.sql'] ?? '')
   const postgres = createServer((socket) =>
     pipeline(socket, new Connection(new AbortController().signal), socket, () => {}),
   )
   const charges: unknown[] = []
-  const cluster = await startCluster({ file: join(source, 'kafka.yaml') })
+  const cluster = await startCluster({ file: join(copy, 'kafka.yaml') })
   t.teardown(() => cluster.stop())
-  const service = spawnServer([process.execPath, join(source, 'main.mjs')], {
+  const service = spawnServer([process.execPath, join(copy, 'main.mjs')], {
     HOST: '127.0.0.1',
     PORT: '0',
     KAFKA_BROKERS: String(cluster.bootstrap),

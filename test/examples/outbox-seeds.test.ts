@@ -1,14 +1,14 @@
 // @integration starts PGlite, and simulates a service with many seeds
 import t from 'tap'
 import { isLongRun } from '../support/long-run.ts'
-import { runInCopy } from './outbox-project.ts'
+import { runInCopy, skip } from './outbox-project.ts'
 
 t.setTimeout(1_800_000)
 
 const [total, perProcess] = isLongRun ? [200, 25] : [5, 5]
 
 for (let seed = 1; seed <= total; seed += perProcess) {
-  t.test(`the service of examples/outbox passes ${perProcess} seeds from ${seed}`, async (t) => {
+  t.test(`the service of examples/outbox passes ${perProcess} seeds from ${seed}`, { skip }, async (t) => {
     const kinds = await runInCopy<string[][]>(
       t,
       `import { simulate } from 'lograft/testing'

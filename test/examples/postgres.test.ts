@@ -1,9 +1,10 @@
 // @integration starts PGlite, which takes some seconds
 /** The recipe examples/outbox/postgres.mjs. */
 import { createRequire } from 'node:module'
+import { join } from 'node:path'
 import t from 'tap'
 import type * as Testing from '../../src/testkit/simulate/testing.ts'
-import { importExample, type Recipe } from './outbox-project.ts'
+import { copyExample, importExample, type Recipe, skip } from './outbox-project.ts'
 
 interface Session {
   query(sql: string, values?: unknown[]): Promise<{ rows: Record<string, unknown>[] }>
@@ -13,11 +14,14 @@ interface Pool extends Session {
   end(): Promise<void>
 }
 
-const require = createRequire(import.meta.url)
-const { Pool } = require('pg') as { Pool: new (options: object) => Pool }
+const copy = copyExample(t)
+const require = createRequire(join(copy, 'main.mjs'))
+const { Pool } = (skip ? {} : require('pg')) as { Pool: new (options: object) => Pool }
 // The recipe takes its signal from the bundle.
 const { simulate } = require('lograft/testing') as typeof Testing
-const { createDatabase, Connection } = await importExample<Recipe>('postgres.mjs')
+const { createDatabase, Connection } = skip
+  ? ({} as Recipe)
+  : await importExample<Recipe>(copy, 'postgres.mjs')
 
 const quiet = { nodes: 1, faults: [], http: false, timeLimit: '1m' } as const
 const schema = 'CREATE TABLE entries (id serial PRIMARY KEY, owner text)'
@@ -35,6 +39,7 @@ const countOf = async (session: Session, owner: string): Promise<number> =>
 
 t.test(
   'a crash at any moment keeps all of a transaction or nothing, and spares other instances',
+  { skip },
   async (t) => {
     const { value } = await simulate(quiet, async ({ start, sleep }) => {
       const database = await createDatabase(schema)
@@ -62,41 +67,51 @@ t.test(
   },
 )
 
-t.test('nobody sees an open or failed transaction, and a closed connection rolls it back', async (t) => {
-  const { value } = await simulate(quiet, async ({ sleep }) => {
-    const pool = new Pool(await createDatabase(schema))
-    const client = await pool.connect()
-    await client.query("BEGIN; INSERT INTO entries VALUES (1, 'ada')")
-    const count = countOf(pool, 'ada')
-    await sleep('1s')
-    const error = await client.query('INSERT INTO entries VALUES ($1)', [1]).catch((error: unknown) => error)
-    await sleep('1s')
-    client.release(true)
-    const result = { error, count: await count }
-    await pool.end()
-    return result
-  })
-  t.match(value, { error: { code: '23505' }, count: 0 })
-})
-
-t.test('each run starts clean and replays, although the last has ended inside a transaction', async (t) => {
-  const scenario: Testing.Scenario = async ({ start }) => {
-    const database = await createDatabase(schema)
-    const shop = await start('shop', () => new Pool(database).connect())
-    return await shop.call(async (client) => {
-      await client.query('CREATE SCHEMA "Audit"; CREATE TEMP TABLE scratch ()')
-      const { rows } = await client.query(
-        'INSERT INTO entries DEFAULT VALUES RETURNING id, now(), random(), gen_random_uuid()',
-      )
-      await client.query('SET search_path = "Audit"')
-      await client.query('BEGIN')
-      return rows
+t.test(
+  'nobody sees an open or failed transaction, and a closed connection rolls it back',
+  { skip },
+  async (t) => {
+    const { value } = await simulate(quiet, async ({ sleep }) => {
+      const pool = new Pool(await createDatabase(schema))
+      const client = await pool.connect()
+      await client.query("BEGIN; INSERT INTO entries VALUES (1, 'ada')")
+      const count = countOf(pool, 'ada')
+      await sleep('1s')
+      const error = await client
+        .query('INSERT INTO entries VALUES ($1)', [1])
+        .catch((error: unknown) => error)
+      await sleep('1s')
+      client.release(true)
+      const result = { error, count: await count }
+      await pool.end()
+      return result
     })
-  }
-  const first = await simulate({ ...quiet, seeds: 2 }, scenario)
-  t.match(first, [{ value: [{ id: 1 }] }, { value: [{ id: 1 }] }])
-  t.strictSame(await simulate({ ...quiet, seeds: 2 }, scenario), first)
-})
+    t.match(value, { error: { code: '23505' }, count: 0 })
+  },
+)
+
+t.test(
+  'each run starts clean and replays, although the last has ended inside a transaction',
+  { skip },
+  async (t) => {
+    const scenario: Testing.Scenario = async ({ start }) => {
+      const database = await createDatabase(schema)
+      const shop = await start('shop', () => new Pool(database).connect())
+      return await shop.call(async (client) => {
+        await client.query('CREATE SCHEMA "Audit"; CREATE TEMP TABLE scratch ()')
+        const { rows } = await client.query(
+          'INSERT INTO entries DEFAULT VALUES RETURNING id, now(), random(), gen_random_uuid()',
+        )
+        await client.query('SET search_path = "Audit"')
+        await client.query('BEGIN')
+        return rows
+      })
+    }
+    const first = await simulate({ ...quiet, seeds: 2 }, scenario)
+    t.match(first, [{ value: [{ id: 1 }] }, { value: [{ id: 1 }] }])
+    t.strictSame(await simulate({ ...quiet, seeds: 2 }, scenario), first)
+  },
+)
 
 /** Runs a query in a new simulation. */
 async function rowsOf(sql: string, options = {}): Promise<unknown> {
@@ -106,36 +121,45 @@ async function rowsOf(sql: string, options = {}): Promise<unknown> {
   return value.rows
 }
 
-t.test('a pool with a connection string reaches the database, and a crash rolls it back', async (t) => {
-  const { value } = await simulate(quiet, async ({ start }) => {
-    const observer = new Pool(await createDatabase(schema))
-    const outcomes = []
-    for (const [name, connectionString] of Object.entries({
-      plain: 'postgres://shop:secret@localhost/shop',
-      secure: 'postgresql://shop:secret@db.example.com:5432/shop?sslmode=verify-full',
-    })) {
-      const shop = await start(name, () => new Pool({ connectionString }))
-      await shop.call(async (pool) => {
-        // It is larger than the network's window, so it arrives in parts.
-        await pool.query('INSERT INTO entries (owner) VALUES (left($1, $2))', [name.padEnd(3e6), name.length])
-        const client = await pool.connect()
-        await client.query(`BEGIN; INSERT INTO entries (owner) VALUES ('${name}')`)
+t.test(
+  'a pool with a connection string reaches the database, and a crash rolls it back',
+  { skip },
+  async (t) => {
+    const { value } = await simulate(quiet, async ({ start }) => {
+      const observer = new Pool(await createDatabase(schema))
+      const outcomes = []
+      for (const [name, connectionString] of Object.entries({
+        plain: 'postgres://shop:secret@localhost/shop',
+        secure: 'postgresql://shop:secret@db.example.com:5432/shop?sslmode=verify-full',
+      })) {
+        const shop = await start(name, () => new Pool({ connectionString }))
+        await shop.call(async (pool) => {
+          // It is larger than the network's window, so it arrives in parts.
+          await pool.query('INSERT INTO entries (owner) VALUES (left($1, $2))', [
+            name.padEnd(3e6),
+            name.length,
+          ])
+          const client = await pool.connect()
+          await client.query(`BEGIN; INSERT INTO entries (owner) VALUES ('${name}')`)
+        })
+        shop.crash()
+        outcomes.push(await countOf(observer, name))
+      }
+      const refused = new Pool({
+        connectionString: 'postgres://shop@db/shop?options=-c%20search_path%3Dshop',
       })
-      shop.crash()
-      outcomes.push(await countOf(observer, name))
-    }
-    const refused = new Pool({ connectionString: 'postgres://shop@db/shop?options=-c%20search_path%3Dshop' })
-    return [...outcomes, await refused.query('SELECT').catch(String)]
-  })
-  t.match(value, [1, 1, /cannot apply options/])
-})
+      return [...outcomes, await refused.query('SELECT').catch(String)]
+    })
+    t.match(value, [1, 1, /cannot apply options/])
+  },
+)
 
-t.test('code that connects after its run has ended does not block later runs', async (t) => {
+t.test('code that connects after its run has ended does not block later runs', { skip }, async (t) => {
   await new Promise((resolve) => new Connection(AbortSignal.abort()).write('S\0\0\0\x04', resolve))
   t.same(await rowsOf('SELECT 1 AS n'), [{ n: 1 }])
 })
 
-t.test('a schema that fails inside a transaction does not fail later runs', async (t) => {
+t.test('a schema that fails inside a transaction does not fail later runs', { skip }, async (t) => {
   await t.rejects(
     simulate(quiet, () => createDatabase('BEGIN; SELECT 1 / 0; COMMIT')),
     /division by zero/,
@@ -143,12 +167,12 @@ t.test('a schema that fails inside a transaction does not fail later runs', asyn
   t.same(await rowsOf('SELECT 1 AS n'), [{ n: 1 }])
 })
 
-t.test('sleeping in the database is refused', async (t) => {
+t.test('sleeping in the database is refused', { skip }, async (t) => {
   for (const call of ['pg_sleep(0.05)', "pg_sleep_for('1s')", "pg_catalog.pg_sleep_until('tomorrow')"])
     await t.rejects(rowsOf(`SELECT ${call}`), /pg_sleep\w* cannot be simulated/)
 })
 
-t.test('startup options that would change results are refused', async (t) => {
+t.test('startup options that would change results are refused', { skip }, async (t) => {
   const refused = {
     options: '-c search_path=shop',
     idle_in_transaction_session_timeout: 50,

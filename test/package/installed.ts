@@ -81,7 +81,7 @@ export class Installation {
     const included = files.filter((path) => !path.startsWith('!') && path !== 'build/commonjs')
     // A broker that starts meanwhile renames its code cache.
     const filter = (path: string): boolean => !path.endsWith('.cache')
-    for (const path of ['package.json', 'README.md', 'LICENSE', ...included]) {
+    for (const path of ['package.json', 'README.md', 'LICENSE', ...included, ...bundledPackages()]) {
       cpSync(join(root, path), join(copy, path), { recursive: true, filter })
     }
     await exec(process.execPath, [join(root, 'build/scripts/commonjs.js'), copy])
@@ -134,6 +134,14 @@ export class Installation {
   remove(): void {
     rmSync(this.#directory, { recursive: true, force: true })
   }
+}
+
+/** The directories of fastify and its dependencies, which npm packs with lograft. */
+function bundledPackages(): string[] {
+  const lock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
+    packages: Record<string, { inBundle?: true }>
+  }
+  return Object.entries(lock.packages).flatMap(([path, { inBundle }]) => (inBundle ? path : []))
 }
 
 export function writeFiles(directory: string, files: Files): void {

@@ -24,11 +24,15 @@ const locked = Object.entries<LockedPackage>(JSON.parse(read('package-lock.json'
 
 t.test('dependencies are caret ranges, so that users get fixes and no duplicates', async (t) => {
   const ranges = Object.entries({ ...manifest.dependencies, ...manifest.optionalDependencies })
-  // Later versions of this one need Node 22: see docs/internals/packaging.md.
   t.strictSame(
     ranges.filter(([, range]) => !range.startsWith('^')),
-    [['light-my-request', '~6.6.0']],
+    [],
   )
+})
+
+t.test("light-my-request is optional with fastify's range, so that Yarn 1 installs on Node 20", async (t) => {
+  const fastify = JSON.parse(read('node_modules/fastify/package.json')) as Manifest
+  t.equal(manifest.optionalDependencies['light-my-request'], fastify.dependencies['light-my-request'])
 })
 
 t.test('every package that users need supports the oldest Node that lograft does', async (t) => {

@@ -93,9 +93,9 @@ t.test('attw finds the right types for every entry point and module resolution',
 t.test('every shipped file of code is loaded, and every dependency', { skip }, async (t) => {
   const { unreachable, packages, dependencies } = shippedCode(installation.path)
   t.strictSame(unreachable, [])
-  // These two are declared only to keep Node 20 from being refused (docs/internals/packaging.md).
+  // It is declared only for Yarn 1 (manifest.test.ts).
   t.strictSame(
     packages,
-    dependencies.filter((name) => name !== 'light-my-request' && name !== 'cookie'),
+    dependencies.filter((name) => name !== 'light-my-request'),
   )
 })
