@@ -65,6 +65,22 @@ export interface GroupJobs extends TopicJobs {
   readonly groupId: string
 }
 
+export interface ListedJob {
+  readonly topicId: string
+  readonly index: number
+  readonly offset: number
+  /** In ms since 1970; 0 for a job that has never had to wait, or no longer records it. */
+  readonly dueMs: number
+  readonly attempts: number
+}
+
+export interface JobList {
+  readonly ready: readonly ListedJob[]
+  readonly delayed: readonly ListedJob[]
+  /** False if a leader has not responded, or could not read all records. */
+  readonly isComplete: boolean
+}
+
 /** The load of one broker. Its counters start at 0 when the broker starts. */
 export interface LoadCounters {
   readonly nodeId: number
@@ -100,6 +116,12 @@ export interface LoadPoint {
   readonly isAfterGap: boolean
 }
 
+export interface GroupLag {
+  readonly groupId: string
+  /** The topics in which the group has offsets. The lag is NaN if a partition's leader has not reported. */
+  readonly topics: readonly { readonly name: string; readonly lag: number }[]
+}
+
 export interface LagPoint {
   readonly timeMs: number
   /** null where it is unknown. */
@@ -111,6 +133,8 @@ export interface ClusterHistory {
   /** Adds a point first, unless the last one is less than a second old. */
   load(): Promise<LoadPoint[]>
   lagOf(groupId: string, isVisible: (topic: string) => boolean): LagPoint[]
+  /** As `lagOf`, but counts only the jobs of a share group that are ready or active. */
+  dueJobsOf(groupId: string, isVisible: (topic: string) => boolean): LagPoint[]
 }
 
 /** One broker's deliveries to a share group. */
@@ -141,6 +165,8 @@ export interface ClusterReports {
   localGroups(): Promise<readonly GroupReport[]>
   /** The jobs of the share groups among them. */
   localJobs(): Promise<readonly GroupJobs[]>
+  /** Asks the coordinator of a share group. @throws Refused */
+  nextJobs(groupId: string, topicIds: readonly string[]): Promise<JobList>
   loads(): Promise<Gathered<LoadReport>>
   deliveries(groupId: string, topicIds: readonly string[]): Promise<Gathered<DeliveryReport>>
   history(): Promise<ClusterHistory>

@@ -4,10 +4,12 @@ import { Refused } from '../../base/errors.ts'
 import { releaseVersion } from '../../base/version.ts'
 import { lazyModule } from '../../io/lazy-module.ts'
 import { TaskScope } from '../../io/task-scope.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
+import { checkEnabled, isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import { jobCalls } from '../../protocol/peer/job-calls.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
+import { groupsTopicName } from '../partitions/internal-topics.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Traffic } from '../partitions/traffic.ts'
 import { remoteBytesOf } from '../retention/tiers.ts'
@@ -17,7 +19,9 @@ import type {
   DeliveryReport,
   Gathered,
   GroupJobs,
+  GroupLag,
   GroupReport,
+  JobList,
   LoadReport,
   PartitionReport,
   TopicReport,
@@ -25,14 +29,17 @@ import type {
 import { gather } from './gather.ts'
 import type { LagReport } from './group-lags.ts'
 import { groupReports } from './group-report.ts'
-import { localJobs } from './jobs/count-jobs.ts'
+import { localDueJobs, localJobs } from './jobs/count-jobs.ts'
 import { LeaderCounts } from './jobs/leader-counts.ts'
+import { listJobs } from './jobs/list-jobs.ts'
 
 const loadSampler = lazyModule(() => import('./history-sampler.ts'))
 const loadGroupLags = lazyModule(() => import('./group-lags.ts'))
 const loadDeliveryReport = lazyModule(() => import('./delivery-report.ts'))
 /** Loading the sampler must not delay the start or the first requests. */
 const samplerDelayMs = 1000
+/** A count of due jobs may read the log, so it is reused for this many times as long as it has taken. */
+const reusesPerCount = 10
 
 /** The parts of a load report that the server and the disk measure. */
 export type ServerLoad = Pick<LoadReport, 'bytesOut' | 'produceDurations' | 'syncDurations' | 'connections'>
@@ -51,6 +58,7 @@ export class BrokerReports implements ClusterReports {
   #history: ClusterHistory | null = null
   /** The last measurement, which the brokers that sample share. */
   #lags: { readonly atMs: number; readonly report: Promise<LagReport> } | null = null
+  #dueJobs: { atMs: number; readonly report: Promise<GroupLag[]> } | null = null
 
   constructor(broker: Broker, traffic: Traffic, serverLoad: () => ServerLoad) {
     this.#broker = broker
@@ -72,6 +80,11 @@ export class BrokerReports implements ClusterReports {
     broker.calls.serve(reportCalls.counters, counters)
     broker.calls.serve(reportCalls.load, () => ({ ...counters(), logBytes: this.#logBytes() }))
     broker.calls.serve(reportCalls.lags, ({ ageMsMax }) => this.#localLags(ageMsMax))
+    broker.calls.serve(reportCalls.lagsAndJobs, async ({ ageMsMax }) => {
+      const [lags, dueJobs] = await Promise.all([this.#localLags(ageMsMax), this.#localDueJobs(ageMsMax)])
+      return { ...lags, dueJobs }
+    })
+    broker.calls.serve(jobCalls.list, ({ groupId, topicIds }) => listJobs(broker, groupId, topicIds))
     const deliveries = async ({ groupId, topicIds }: { groupId: string; topicIds: readonly string[] }) =>
       (await loadDeliveryReport()).deliveryReport(broker, groupId, topicIds)
     broker.calls.serve(reportCalls.deliveries, deliveries)
@@ -135,6 +148,15 @@ export class BrokerReports implements ClusterReports {
     return localJobs(this.#broker)
   }
 
+  async nextJobs(groupId: string, topicIds: readonly string[]): Promise<JobList> {
+    const { image, calls, coordinators } = this.#broker
+    checkEnabled(image, 'jobLists', 'a list of jobs')
+    const topicId = image.topics.byName(groupsTopicName)?.id
+    if (topicId === undefined) throw new Refused('COORDINATOR_NOT_AVAILABLE')
+    const coordinator = { topicId, index: coordinators.partitionOf(groupId) }
+    return await calls.callLeader(coordinator, jobCalls.list, { groupId, topicIds })
+  }
+
   deliveries(groupId: string, topicIds: readonly string[]): Promise<Gathered<DeliveryReport>> {
     const { image, nodeId } = this.#broker
     const request = { groupId, topicIds }
@@ -162,6 +184,18 @@ export class BrokerReports implements ClusterReports {
     if (this.#lags === null || atMs - this.#lags.atMs >= ageMsMax)
       this.#lags = { atMs, report: loadGroupLags().then(({ localLags }) => localLags(this.#broker)) }
     return this.#lags.report
+  }
+
+  #localDueJobs(ageMsMax: number): Promise<GroupLag[]> {
+    const { clock } = this.#broker.world
+    const atMs = clock.monotonic()
+    if (this.#dueJobs !== null && atMs - this.#dueJobs.atMs < ageMsMax) return this.#dueJobs.report
+    const report = localDueJobs(this.#broker).finally(() => {
+      counted.atMs += reusesPerCount * (clock.monotonic() - atMs)
+    })
+    const counted = { atMs, report }
+    this.#dueJobs = counted
+    return report
   }
 
   async #topics(topicIds: TopicIds): Promise<TieredTopicReport[]> {

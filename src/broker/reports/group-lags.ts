@@ -7,15 +7,9 @@ import { lagOf } from '../../machines/share-state/state.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
-import type { GroupPosition, GroupReport, PartitionReport } from '../status.ts'
+import type { GroupLag, GroupPosition, GroupReport, PartitionReport } from '../status.ts'
 import { gather } from './gather.ts'
 import { groupReport } from './group-report.ts'
-
-export interface GroupLag {
-  readonly groupId: string
-  /** The topics in which the group has offsets. The lag is NaN if a partition's leader has not reported. */
-  readonly topics: readonly { readonly name: string; readonly lag: number }[]
-}
 
 export interface LagReport {
   /** The partitions of __consumer_offsets whose groups are all in `groups`. */

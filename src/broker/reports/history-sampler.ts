@@ -9,12 +9,13 @@ import type {
   ClusterHistory,
   ClusterReports,
   Gathered,
+  GroupLag,
   LagPoint,
   LoadCounters,
   LoadPoint,
 } from '../status.ts'
 import { gather } from './gather.ts'
-import { type GroupLag, lagsOf } from './group-lags.ts'
+import { lagsOf } from './group-lags.ts'
 import { historyMs, sampleIntervalMs } from './history-window.ts'
 import { LagHistory } from './lag-history.ts'
 import { LoadHistory, type Reading, readingIntervalMsMin } from './load-history.ts'
@@ -24,6 +25,8 @@ const recentMs = 120_000
 
 interface ClusterLags {
   readonly groups: readonly GroupLag[]
+  /** Absent below feature level 6. */
+  readonly dueJobs?: readonly GroupLag[]
   /** False if groups may be missing, or be listed twice, as during a failover. */
   readonly isExact: boolean
 }
@@ -34,6 +37,7 @@ export class HistorySampler implements ClusterHistory {
   readonly #hour = new LoadHistory(historyMs)
   readonly #recent = new LoadHistory(recentMs)
   readonly #lags = new LagHistory()
+  readonly #dueJobs = new LagHistory()
   /** When the last reading began; monotonic. */
   #readAtMs = Number.NEGATIVE_INFINITY
 
@@ -65,19 +69,25 @@ export class HistorySampler implements ClusterHistory {
     return this.#lags.pointsOf(groupId, isVisible, this.#now())
   }
 
+  dueJobsOf(groupId: string, isVisible: (topic: string) => boolean): LagPoint[] {
+    return this.#dueJobs.pointsOf(groupId, isVisible, this.#now())
+  }
+
   async #sample(): Promise<void> {
-    const { reading, groups } = await this.#read(sampleIntervalMs / 2)
+    const { reading, groups, dueJobs = [] } = await this.#read(sampleIntervalMs / 2)
     this.#hour.add(reading)
     await this.#broker.loopBudget.nextTurn()
     this.#lags.add(reading.timeMs, groups)
+    this.#dueJobs.add(reading.timeMs, dueJobs)
   }
 
-  async #read(ageMsMax: number): Promise<{ reading: Reading; groups: readonly GroupLag[] }> {
+  async #read(ageMsMax: number): Promise<ClusterLags & { reading: Reading }> {
     const broker = this.#broker
     const timeMs = this.#now()
     const atMs = broker.world.clock.monotonic()
     this.#readAtMs = atMs
-    const [loads, { groups, isExact }] = await Promise.all([this.#gatherLoads(), this.#gatherLags(ageMsMax)])
+    const [loads, lags] = await Promise.all([this.#gatherLoads(), this.#gatherLags(ageMsMax)])
+    const { groups, isExact } = lags
     // A disconnected broker serves nobody. But without a controller, this broker may be the disconnected one.
     const isLoadPartial = loads.unreported.some((nodeId) => broker.isAlive(nodeId) || broker.controllerId < 0)
     const reading = { timeMs, atMs, loads: loads.items, isLoadPartial, lag: 0, isLagPartial: !isExact }
@@ -88,7 +98,7 @@ export class HistorySampler implements ClusterHistory {
       }
     }
     this.#recent.add(reading)
-    return { reading, groups }
+    return { ...lags, reading }
   }
 
   #gatherLoads(): Promise<Gathered<LoadCounters>> {
@@ -105,10 +115,13 @@ export class HistorySampler implements ClusterHistory {
       const { items, unreported } = await this.#reports.groups(null)
       return { groups: await lagsOf(broker, items), isExact: unreported.length === 0 }
     }
-    const { items } = await gather(broker, reportCalls.lags, { ageMsMax }, (report) => [report])
+    const { items } = isEnabled(broker.image, 'jobLists')
+      ? await gather(broker, reportCalls.lagsAndJobs, { ageMsMax }, (report) => [report])
+      : await gather(broker, reportCalls.lags, { ageMsMax }, (report) => [{ ...report, dueJobs: [] }])
     const coordinated = items.flatMap((report) => report.coordinated)
     return {
       groups: items.flatMap(({ groups }) => groups),
+      dueJobs: items.flatMap(({ dueJobs }) => dueJobs),
       isExact: coordinated.length === partitions && new Set(coordinated).size === partitions,
     }
   }

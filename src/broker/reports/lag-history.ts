@@ -1,6 +1,5 @@
 /** The recent lag of each group. It is kept by topic, because a caller may not be allowed to describe all of them. */
-import type { LagPoint } from '../status.ts'
-import type { GroupLag } from './group-lags.ts'
+import type { GroupLag, LagPoint } from '../status.ts'
 import { gapMs, historyMs, isWithin } from './history-window.ts'
 
 /** With more series, only every second or third sample is kept, and so on. So an hour takes about 6 MB at most. */

@@ -71,6 +71,8 @@ export const featureLevels = {
   discardedHistories: 6,
   /** The stored state of share groups has leases, crash counts, and the reasons of failures. */
   leases: leasesLevel,
+  /** Coordinators list the next jobs of a share group, and report how many are due. */
+  jobLists: 6,
 } as const
 
 export type Feature = keyof typeof featureLevels

@@ -11,12 +11,17 @@ const partition = { topicId: uuid, index: int32 }
 /** A committed offset that holds `ReplayMarks`. */
 const marks = { offset: int64, leaderEpoch: int32, metadata: string }
 
+const backlogRequest = {
+  queries: array({ ...partition, groupId: string, endOffset: int64, leaderEpoch: int32 }),
+}
+const listedJobs = array({ ...partition, offset: int64, dueMs: int64, attempts: int32 })
+
 export const jobCalls = {
   /** The jobs from a group's stored `endOffset` on, and its locks. */
   backlog: peerCall({
     kind: 118,
     timeoutMs,
-    request: { queries: array({ ...partition, groupId: string, endOffset: int64, leaderEpoch: int32 }) },
+    request: backlogRequest,
     response: {
       results: array({
         at: int32,
@@ -30,6 +35,32 @@ export const jobCalls = {
         isComplete: bool,
       }),
     },
+  }),
+
+  /** Like `backlog`, but lists the first jobs that are ready and the delayed ones that are due first. Needs level 6. */
+  nextJobs: peerCall({
+    kind: 160,
+    timeoutMs,
+    request: backlogRequest,
+    response: {
+      results: array({
+        at: int32,
+        nowMs: int64,
+        logStart: int64,
+        from: int64,
+        locked: array({ firstOffset: int64, lastOffset: int64 }),
+        jobs: array({ offset: int64, dueMs: int64 }),
+        isComplete: bool,
+      }),
+    },
+  }),
+
+  /** To the coordinator of a share group: its next jobs in these topics. Needs level 6. */
+  list: peerCall({
+    kind: 161,
+    timeoutMs: 3 * timeoutMs,
+    request: { groupId: string, topicIds: array(uuid) },
+    response: { ready: listedJobs, delayed: listedJobs, isComplete: bool },
   }),
 
   /** For each origin, the dead letters that are not marked as replayed. */

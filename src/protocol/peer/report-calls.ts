@@ -34,6 +34,7 @@ const deliveryFailure = {
   cause: string,
   isDiscarded: bool,
 } as const
+const groupLags = array({ groupId: string, topics: array({ name: string, lag: float64 }) })
 
 export const reportCalls = {
   /** The release that the receiver runs. */
@@ -100,10 +101,15 @@ export const reportCalls = {
     kind: 121,
     timeoutMs: 2 * timeoutMs,
     request: { ageMsMax: int32 },
-    response: {
-      coordinated: array(int32),
-      groups: array({ groupId: string, topics: array({ name: string, lag: float64 }) }),
-    },
+    response: { coordinated: array(int32), groups: groupLags },
+  }),
+
+  /** Replaces `lags` from feature level 6 on. In `dueJobs`, the lag of a share group leaves out its delayed jobs. */
+  lagsAndJobs: peerCall({
+    kind: 162,
+    timeoutMs: 2 * timeoutMs,
+    request: { ageMsMax: int32 },
+    response: { coordinated: array(int32), groups: groupLags, dueJobs: groupLags },
   }),
 
   /** The receiver's deliveries to a share group from these topics. From feature level 4 on. */

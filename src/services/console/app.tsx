@@ -9,6 +9,7 @@ import { ClusterPage } from './pages/cluster.tsx'
 import { GroupPage } from './pages/groups/group.tsx'
 import { GroupList } from './pages/groups/group-list.tsx'
 import { OverviewPage } from './pages/overview.tsx'
+import { QueueList } from './pages/queues/queue-list.tsx'
 import { SubjectPage } from './pages/schemas/subject.tsx'
 import { SubjectList } from './pages/schemas/subject-list.tsx'
 import { SecurityPage } from './pages/security/security.tsx'
@@ -25,6 +26,7 @@ const sections = [
   ['overview', 'Overview'],
   ['topics', 'Topics'],
   ['groups', 'Groups'],
+  ['queues', 'Queues'],
   ['schemas', 'Schemas'],
   ['cluster', 'Cluster', 'GET /api/cluster'],
   ['security', 'Security', 'GET /api/users', 'GET /api/quotas'],
@@ -37,7 +39,9 @@ function pageOf({ section, name }: Address) {
     case 'topics':
       return name === null ? <TopicList /> : <TopicPage topic={name} />
     case 'groups':
-      return name === null ? <GroupList /> : <GroupPage group={name} />
+      return name === null ? <GroupList /> : <GroupPage group={name} parent="Groups" />
+    case 'queues':
+      return name === null ? <QueueList /> : <GroupPage group={name} parent="Queues" />
     case 'schemas':
       return name === null ? <SubjectList /> : <SubjectPage subject={name} />
     case 'cluster':

@@ -34,74 +34,108 @@ t.test('charts show a time without samples as a gap', options, async (t) => {
   await tab.go('groups/billing')
   await tab.sees('Coordinator')
   await seesChart(tab, /^Lag over time: at most 3, with \d+ gap/)
-  t.equal(await tab.link('Failures').count(), 0, 'only a queue has that tab')
+  t.equal(await tab.link('Recent failures').count(), 0, 'only a queue has that tab')
+})
+
+t.test('a queue shows its jobs by state, in the topics that the user may describe', options, async (t) => {
+  const secured = await SecuredBrokers.start(t, [{}], { 'offsets.topic.num.partitions': 1 })
+  const { client } = secured
+  const topics = ['mails', 'secret']
+  await client.admin().createTopics(topics.map((name) => ({ name, partitions: 1 })))
+  await client
+    .producer()
+    .sendAll(topics.flatMap((topic) => ['nobody', 'slow'].map((value) => ({ topic, value }))))
+  await secured.allow('alice', [onGroup('Describe', 'mailers'), onTopic('Read', 'mails')])
+  let finish = (): void => {}
+  const finished = new Promise<void>((resolve) => {
+    finish = resolve
+  })
+  const worker = client.shareConsumer({ groupId: 'mailers', topics, from: 'beginning', concurrency: 10 })
+  const running = worker.run(async ({ value }) => {
+    if (String(value) === 'nobody') throw new RejectRecord('not an address')
+    await finished
+  })
+  const browser = await launchBrowser()
+  t.teardown(async () => {
+    finish()
+    await Promise.all([worker.close(), running, browser.close()])
+  })
+  const openAs = async (user: string): Promise<ConsoleTab> => {
+    const tab = await openTab(t, { browser, url: secured.url() }, { viewport: phone })
+    await tab.go('queues/mailers?tab=failures')
+    await tab.fill({ User: user, Password: passwordOf(user) })
+    await tab.button('Sign in').click()
+    return tab
+  }
+
+  const tab = await openAs('admin')
+  await tab.page.locator('.legend b:text-is("2")').waitFor()
+  await tab.page.getByText('Given up').nth(1).waitFor()
+  t.strictSame((await tab.rows('Failures')).map((row) => row[1]).sort(), topics)
+  await tab.link('Active').click()
+  await tab.page.getByText('slow').nth(1).waitFor()
+  t.strictSame(
+    (await tab.rows('Active jobs')).map((row) => row.slice(0, 4).join()).sort(),
+    topics.map((topic) => `${topic},0,1,slow`),
+  )
+  const counts = () => Promise.all(['Ready', 'Delayed', 'Active', 'Failed'].map((label) => tab.stat(label)))
+  await until('the counts of jobs', async () => (await counts()).join() === '0,0,2,2', 60_000)
+  t.equal(await tab.isTooWide(), false)
+  await tab.link('1').first().click()
+  await tab.page.locator('dialog[open]', { hasText: 'slow' }).waitFor()
+
+  const deliveries = await secured.as('alice')('GET', '/api/groups/mailers/deliveries')
+  t.match(deliveries.body, { acquired: 1, inFlight: { length: 1 }, failures: { length: 1 } })
+  t.notMatch(deliveries.text, 'secret')
+  // The total of 2 may have been sampled when the worker had reached only one topic.
+  const lags = async () => (await secured.as('alice')('GET', '/api/groups/mailers/lag-history')).text
+  await until('the lag of the visible topic', async () => (await lags()).endsWith('"lag":1}]}'), 60_000)
+  // As in Kafka, a share group cannot be described while its members are assigned a hidden topic.
+  finish()
+  await worker.close()
+  t.equal((await (await openAs('alice')).rows('Failures')).length, 1)
+  await (await openAs('mallory')).sees("needs Describe on group 'mailers'")
 })
 
 t.test(
-  'a queue shows its lag, jobs and failures, in the topics that the user may describe',
+  'a declared queue lists its jobs with payloads, due times and failures while no worker runs',
   options,
   async (t) => {
     const secured = await SecuredBrokers.start(t, [{}], { 'offsets.topic.num.partitions': 1 })
     const { client } = secured
-    const topics = ['mails', 'secret']
-    await client.admin().createTopics(topics.map((name) => ({ name, partitions: 1 })))
-    await client
-      .producer()
-      .sendAll(topics.flatMap((topic) => ['nobody', 'slow'].map((value) => ({ topic, value }))))
-    await secured.allow('alice', [onGroup('Describe', 'mailers'), onTopic('Read', 'mails')])
-    let finish = (): void => {}
-    const finished = new Promise<void>((resolve) => {
-      finish = resolve
+    await client.admin().createQueue('mails', { partitions: 1, backoffMs: '5m' })
+    const send = (value: string, delayMs = 0) => client.producer().send({ topic: 'mails', value, delayMs })
+    for (const value of ['rejected', 'retried']) await send(value)
+    const worker = client.shareConsumer({ groupId: 'mails', topics: ['mails'] })
+    const running = worker.run(({ value }) => {
+      throw String(value) === 'rejected' ? new RejectRecord('not an address') : new Error('<b>no</b> server')
     })
-    const worker = client.shareConsumer({ groupId: 'mailers', topics, from: 'beginning', concurrency: 10 })
-    const running = worker.run(async ({ value }) => {
-      if (String(value) === 'nobody') throw new RejectRecord('not an address')
-      await finished
-    })
+    const counts = async () => (await client.admin().jobCounts('mails')).topics[0]
+    await until(
+      'both have failed',
+      async () => await counts().then((one) => one?.failed === 1 && one.delayed === 1),
+    )
+    await Promise.all([worker.close(), running])
+    await send('tomorrow', 86_400_000)
+    await send('{"to":"ada"}')
+
     const browser = await launchBrowser()
-    t.teardown(async () => {
-      finish()
-      await Promise.all([worker.close(), running, browser.close()])
-    })
-    const openAs = async (user: string): Promise<ConsoleTab> => {
-      const tab = await openTab(t, { browser, url: secured.url() }, { viewport: phone })
-      await tab.go('groups/mailers?tab=failures')
-      await tab.fill({ User: user, Password: passwordOf(user) })
-      await tab.button('Sign in').click()
-      return tab
-    }
-
-    const tab = await openAs('admin')
-    await tab.page.locator('.legend b:text-is("2")').waitFor()
-    await tab.page.getByText('Given up').nth(1).waitFor()
-    t.strictSame(
-      (await tab.rows('Failures')).map((row) => row.slice(1).join()).sort(),
-      topics.map((topic) => `${topic},0,0,1,Rejected,Given up`),
-    )
-    await tab.link('Jobs').click()
-    t.strictSame(
-      (await tab.rows('Jobs')).map((row) => row.slice(0, 5).join()).sort(),
-      topics.map((topic) => `${topic},0,1,1,Active`),
-    )
-    const counts = () => Promise.all(['Ready', 'Delayed', 'Active', 'Failed'].map((label) => tab.stat(label)))
-    await until('the counts of jobs', async () => (await counts()).join() === '0,0,2,2', 60_000)
-    t.equal(await tab.isTooWide(), false)
-    await tab.link('1').first().click()
-    await tab.page.locator('dialog[open]', { hasText: 'slow' }).waitFor()
-
-    const deliveries = await secured.as('alice')('GET', '/api/groups/mailers/deliveries')
-    t.match(deliveries.body, { acquired: 1, inFlight: { length: 1 }, failures: { length: 1 } })
-    t.notMatch(deliveries.text, 'secret')
-    // The total of 2 may have been sampled when the worker had reached only one topic.
-    const lags = async () => (await secured.as('alice')('GET', '/api/groups/mailers/lag-history')).text
-    await until('the lag of the visible topic', async () => (await lags()).endsWith('"lag":1}]}'), 60_000)
-    // As in Kafka, a share group cannot be described while its members are assigned a hidden topic.
-    finish()
-    await worker.close()
-    t.strictSame(
-      (await (await openAs('alice')).rows('Failures')).map(([, topic]) => topic),
-      ['mails'],
-    )
-    await (await openAs('mallory')).sees("needs Describe on group 'mailers'")
+    t.teardown(() => browser.close())
+    const tab = await openTab(t, { browser, url: secured.url() })
+    await tab.go('queues')
+    await tab.fill({ User: 'admin', Password: passwordOf('admin') })
+    await tab.button('Sign in').click()
+    await until('the counts', async () => (await tab.rows('Queues')).join() === 'mails,0,1,2,0,1')
+    await tab.link('mails').click()
+    t.match(await tab.rows('Ready jobs', 'ada'), [['0', '3', /"to": ?"ada"/, '0']])
+    await tab.link('Delayed').click()
+    await tab.sees('tomorrow')
+    t.match(await tab.rows('Delayed jobs', 'retried'), [
+      ['0', '1', 'retried', /^in [\d.]+ min/, '1', /<b>no<\/b> server/],
+      ['0', '2', 'tomorrow', /^in (24 h|1 d)/, '0'],
+    ])
+    await tab.page.locator('.legend b:text-is("1")').waitFor()
+    await tab.link('Failed').click()
+    t.match((await tab.rows('Dead letters')).join(), /not an address.*rejected/)
   },
 )

@@ -21,6 +21,7 @@ export const samplePages: Readonly<Record<string, SamplePage>> = {
   groups: { address: 'groups' },
   group: { address: 'groups/billing' },
   reset: { address: 'groups/analytics', buttons: ['Reset offsets', 'Preview'] },
+  queues: { address: 'queues' },
   schemas: { address: 'schemas' },
   subject: { address: 'schemas/payments-value' },
   compare: { address: 'schemas/payments-value?tab=compare' },

@@ -27,7 +27,7 @@ import type { Broker } from '../../broker.ts'
 import { askLeaders, type LeaderCaller } from '../../cluster/ask-leaders.ts'
 import { groupsTopicName } from '../../partitions/internal-topics.ts'
 import { offsetResetOf, subscribedOffsetOf } from '../../share/subscriptions.ts'
-import type { GroupJobs } from '../../status.ts'
+import type { GroupJobs, GroupLag } from '../../status.ts'
 import type { JobOrigin } from './leader-counts.ts'
 
 /** One topic of one group while it is counted. */
@@ -43,20 +43,42 @@ interface Tally extends JobOrigin, Record<JobState, number> {
 
 /** @throws Refused UNSUPPORTED_VERSION, GROUP_ID_NOT_FOUND, or an error of the coordinator */
 export async function jobsOfGroup(broker: Broker, groupId: string): Promise<JobCounts> {
-  const { coordinators, image } = broker
-  if (!isEnabled(image, 'jobQueues'))
-    throw new Refused('UNSUPPORTED_VERSION', 'job counts need feature level 5: run `lograft cluster upgrade`')
-  // This read fails on a coordinator that is deposed or still loading.
-  await coordinators.readShareState(groupId)
-  const tallies = coordinators.forGroup(groupId).query((state) => talliesOf(broker, state, groupId))
-  const deadLetterTopic = coordinators
+  const tallies = await talliesOfGroup(broker, groupId)
+  const deadLetterTopic = broker.coordinators
     .forGroup(groupId)
     .query((state) => deadLetterTopicOf(broker, state, groupId))
   return { deadLetterTopic, topics: await count(broker, tallies) }
 }
 
+/** @throws Refused, as `jobsOfGroup` */
+export async function talliesOfGroup(broker: Broker, groupId: string): Promise<Tally[]> {
+  const { coordinators, image } = broker
+  if (!isEnabled(image, 'jobQueues'))
+    throw new Refused('UNSUPPORTED_VERSION', 'job counts need feature level 5: run `lograft cluster upgrade`')
+  // This read fails on a coordinator that is deposed or still loading.
+  await coordinators.readShareState(groupId)
+  return coordinators.forGroup(groupId).query((state) => talliesOf(broker, state, groupId))
+}
+
 /** Counts all share groups that this broker coordinates. */
 export async function localJobs(broker: Broker): Promise<GroupJobs[]> {
+  return await count(broker, await localTallies(broker))
+}
+
+/** The jobs of those groups that are ready or active, by group and topic; NaN where not all could be counted. */
+export async function localDueJobs(broker: Broker): Promise<GroupLag[]> {
+  const tallies = await localTallies(broker)
+  await addPartitions(broker, tallies)
+  return [...groupBy(tallies, ({ groupId }) => groupId)].map(([groupId, ofGroup]) => ({
+    groupId,
+    topics: ofGroup.map(({ topic: name, ready, active, incomplete }) => ({
+      name,
+      lag: incomplete.size > 0 ? Number.NaN : ready + active,
+    })),
+  }))
+}
+
+async function localTallies(broker: Broker): Promise<Tally[]> {
   const tallies: Tally[][] = []
   const talliesIn = (state: Readonly<GroupsState>) =>
     [...state.groups].flatMap(([id, { modern }]) =>
@@ -66,7 +88,7 @@ export async function localJobs(broker: Broker): Promise<GroupJobs[]> {
     await broker.loopBudget.yieldIfSpent()
     if (coordinator.isReady) tallies.push(coordinator.query(talliesIn))
   }
-  return await count(broker, tallies.flat())
+  return tallies.flat()
 }
 
 /** The group's dead-letter topic, or else one to which its members write their own dead letters. */
@@ -109,8 +131,9 @@ async function count(broker: Broker, tallies: readonly Tally[]): Promise<GroupJo
   }))
 }
 
-async function addPartitions(broker: Broker, tallies: readonly Tally[]): Promise<void> {
-  const queries = tallies.flatMap((tally) => {
+/** What to ask the leader of each partition. A tally for which that cannot be known is marked as incomplete. */
+export function backlogQueries(broker: Broker, tallies: readonly Tally[]) {
+  return tallies.flatMap((tally) => {
     const { groupId, topicId } = tally
     const config = broker.shareGroups.configOf(groupId)
     const topic = broker.image.topics.byId(topicId)
@@ -128,7 +151,15 @@ async function addPartitions(broker: Broker, tallies: readonly Tally[]): Promise
       return { ...query, endOffset: subscribedOffsetOf(start, reset, config), leaderEpoch: start.leaderEpoch }
     })
   })
-  for (const [{ tally, stored }, backlog] of await askLeaders(callerOf(broker), jobCalls.backlog, queries)) {
+}
+
+async function addPartitions(broker: Broker, tallies: readonly Tally[]): Promise<void> {
+  const queries = backlogQueries(broker, tallies)
+  for (const [{ tally, stored }, backlog] of await askLeaders(
+    leaderCallerOf(broker),
+    jobCalls.backlog,
+    queries,
+  )) {
     tally.failed += recordsIn(stored?.archiving ?? [])
     if (broker.shareGroups.configOf(tally.groupId).deadLetter === null) tally.failed += stored?.discarded ?? 0
     if (backlog?.isComplete !== true) tally.incomplete.add('ready').add('delayed')
@@ -169,7 +200,7 @@ async function addDeadLetters(broker: Broker, tallies: readonly Tally[]): Promis
       }
     },
   )
-  const marked = await askLeaders(callerOf(broker), jobCalls.replayMarks, targets)
+  const marked = await askLeaders(leaderCallerOf(broker), jobCalls.replayMarks, targets)
   const queries = marked.flatMap(([{ target, origins }, marks]) => {
     if (marks === undefined) {
       for (const { incomplete } of origins) incomplete.add('failed')
@@ -181,7 +212,11 @@ async function addDeadLetters(broker: Broker, tallies: readonly Tally[]): Promis
       return { topicId: target.id, index, offset, leaderEpoch, metadata, origins }
     })
   })
-  for (const [{ origins }, result] of await askLeaders(callerOf(broker), jobCalls.deadLetters, queries)) {
+  for (const [{ origins }, result] of await askLeaders(
+    leaderCallerOf(broker),
+    jobCalls.deadLetters,
+    queries,
+  )) {
     for (const [at, tally] of origins.entries()) {
       tally.failed += result?.counts[at] ?? 0
       if (result?.isComplete !== true) tally.incomplete.add('failed')
@@ -189,4 +224,4 @@ async function addDeadLetters(broker: Broker, tallies: readonly Tally[]): Promis
   }
 }
 
-const callerOf = ({ calls, world }: Broker): LeaderCaller => ({ calls, clock: world.clock })
+export const leaderCallerOf = ({ calls, world }: Broker): LeaderCaller => ({ calls, clock: world.clock })

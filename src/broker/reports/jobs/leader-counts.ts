@@ -1,7 +1,7 @@
 /** Serves `jobCalls`: the counts that only the leader of a partition can take. */
 import { Faulted, Refused } from '../../../base/errors.ts'
-import { sumOf } from '../../../base/sum.ts'
 import { xxh32 } from '../../../base/xxh32.ts'
+import { rangesWithin, recordsIn } from '../../../machines/share-state/state.ts'
 import { type DeadLetterHeader, deadLetterHeaderKey } from '../../../protocol/dead-letter-headers.ts'
 import { jobCalls } from '../../../protocol/peer/job-calls.ts'
 import { type CommittedMarks, ReplayMarks, replayGroupOf } from '../../../protocol/replay-marks.ts'
@@ -12,7 +12,8 @@ import type { Broker } from '../../broker.ts'
 import type { PartitionId } from '../../cluster/peer-calls.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import { intactEndOf } from '../../share/state-loader.ts'
-import { compactedEndOf, type Projection, type ScanBudget, ScanCache } from './scan-cache.ts'
+import { NextJobs, unlockedParts } from './next-jobs.ts'
+import { compactedEndOf, type Projection, type RunVisitor, type ScanBudget, ScanCache } from './scan-cache.ts'
 
 export interface BacklogQuery extends PartitionId {
   readonly groupId: string
@@ -80,6 +81,9 @@ export class LeaderCounts {
     calls.serve(jobCalls.backlog, ({ queries }) =>
       this.#each(queries, (query, partition, budget) => this.#backlog(query, partition, budget)),
     )
+    calls.serve(jobCalls.nextJobs, ({ queries }) =>
+      this.#each(queries, (query, partition, budget) => this.#nextJobs(query, partition, budget)),
+    )
     calls.serve(jobCalls.deadLetters, ({ queries }) =>
       this.#each(queries, (query, partition, budget) => this.#deadLetters(query, partition, budget)),
     )
@@ -120,26 +124,50 @@ export class LeaderCounts {
   }
 
   async #backlog(query: BacklogQuery, partition: Partition, budget: ScanBudget) {
-    const { shareGroups, world } = this.#broker
-    const { log } = partition.replica
-    const isolation = shareGroups.configOf(query.groupId).isolationLevel
-    const nowMs = Math.floor(world.clock.now())
-    const logStart = partition.start
-    const active = sumOf(shareGroups.find(query.groupId, partition)?.inFlightRanges() ?? [], (range) =>
-      range.memberId === null ? 0 : Math.max(0, range.lastOffset + 1 - Math.max(logStart, range.firstOffset)),
+    const nowMs = Math.floor(this.#broker.world.clock.now())
+    const active = recordsIn(this.#lockedRanges(query, partition))
+    const counts = { due: 0, delayed: 0 }
+    const scanned = await this.#scanBacklog(query, partition, budget, (first, after, dueMs) => {
+      counts[dueMs > nowMs ? 'delayed' : 'due'] += after - first
+    })
+    return { ...counts, ...scanned, nowMs, active }
+  }
+
+  async #nextJobs(query: BacklogQuery, partition: Partition, budget: ScanBudget) {
+    const nowMs = Math.floor(this.#broker.world.clock.now())
+    const locked = this.#lockedRanges(query, partition)
+    const next = new NextJobs(nowMs)
+    const scanned = await this.#scanBacklog(query, partition, budget, (firstOffset, after, dueMs) => {
+      for (const [from, to] of unlockedParts({ firstOffset, lastOffset: after - 1 }, locked))
+        next.add(from, to, dueMs)
+    })
+    return { ...scanned, nowMs, locked, jobs: [...next.ready, ...next.delayed] }
+  }
+
+  #lockedRanges({ groupId }: BacklogQuery, partition: Partition) {
+    const inFlight = this.#broker.shareGroups.find(groupId, partition)?.inFlightRanges() ?? []
+    return rangesWithin(
+      inFlight.filter(({ memberId }) => memberId !== null),
+      partition.start,
+      Infinity,
     )
+  }
+
+  /** Visits the jobs that the stored state does not cover, with their due times. */
+  async #scanBacklog(query: BacklogQuery, partition: Partition, budget: ScanBudget, visit: RunVisitor) {
+    const { log } = partition.replica
+    const isolation = this.#broker.shareGroups.configOf(query.groupId).isolationLevel
+    const logStart = partition.start
     const from = Math.max(logStart, Math.min(query.endOffset, intactEndOf(partition, query)))
     const end = partition.readableEnd(isolation)
     // From `to` on, every offset is a job that is due, so nothing has to be read.
     const to = Math.min(end, Math.max(from, log.plainFrom, compactedEndOf(log)))
-    const counts = { due: end - to, delayed: 0 }
     const isComplete = await this.#cache.scan(
       { partition, isolation, projection: dueTimes, from, to, budget },
-      (first, after, dueMs) => {
-        counts[dueMs > nowMs ? 'delayed' : 'due'] += after - first
-      },
+      visit,
     )
-    return { ...counts, nowMs, logStart, from, active, isComplete }
+    visit(to, end, 0)
+    return { logStart, from, isComplete }
   }
 
   async #deadLetters(query: DeadLetterQuery, partition: Partition, budget: ScanBudget) {

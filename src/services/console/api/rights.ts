@@ -20,6 +20,7 @@ export const PageRights = createContext<Rights | null>(null)
 const resourceOfSection = new Map([
   ['topics', 'topic'],
   ['groups', 'group'],
+  ['queues', 'group'],
   ['schemas', 'subject'],
 ])
 

@@ -2,8 +2,9 @@
 import type { Static } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { type GroupDescription, KafkaError, type TopicPartition } from '../../../../client/client.ts'
+import { Refused } from '../../../base/errors.ts'
 import { groupBy } from '../../../base/maps.ts'
-import type { ClusterReports, GroupPosition, GroupReport } from '../../../broker/status.ts'
+import type { ClusterReports, GroupPosition, GroupReport, ListedJob } from '../../../broker/status.ts'
 import { startOffsetOf } from '../../../machines/share-state/state.ts'
 import { onGroup, onTopic } from '../../../protocol/acl.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
@@ -22,6 +23,13 @@ export const groupTypeOf = ({ type }: { type: string }): Static<typeof GroupType
   type === 'consumer' || type === 'share' ? type : 'classic'
 
 export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContext): void {
+  const reportOrNotFound = (request: FastifyRequest<{ Params: { group: string } }>) =>
+    reportOf(request.params.group, reports).catch(async (error: unknown) => {
+      // Reports cannot tell an unknown group from a failover. This request fails with 404 for the former.
+      await readerOf(request).describeGroup(request.params.group)
+      throw error
+    })
+
   serve(app, groupApi['GET /api/groups'], 'per resource', async (request) => {
     const groups = await readerOf(request).listGroups()
     const { items, next } = pageByName(groups, ({ groupId }) => groupId, request.query)
@@ -54,14 +62,8 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
   })
 
   serve(app, groupApi['GET /api/groups/:group/deliveries'], needsGroup('Describe'), async (request) => {
-    const admin = readerOf(request)
-    const { group } = request.params
-    const report = await reportOf(group, reports).catch(async (error: unknown) => {
-      // Reports cannot tell an unknown group from a failover. This request fails with 404 for the former.
-      await admin.describeGroup(group)
-      throw error
-    })
-    const visible = await admin.listTopics({ internal: true })
+    const report = await reportOrNotFound(request)
+    const visible = await readerOf(request).listTopics({ internal: true })
     return await deliveriesOf(report, visible, reports, (topic) =>
       callerOf(request).may(onTopic('Read', topic)),
     )
@@ -78,6 +80,40 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
       if (!isNotFound || (await admin.describeGroup(group)).type === 'share') throw error
       return { deadLetterTopic: null, topics: [] }
     }
+  })
+
+  serve(app, groupApi['GET /api/groups/:group/next-jobs'], needsGroup('Describe'), async (request) => {
+    const admin = readerOf(request)
+    const { group } = request.params
+    const [{ type }, visible] = await Promise.all([
+      reportOrNotFound(request),
+      admin.listTopics({ internal: true }),
+    ])
+    const names = new Map(visible.map(({ topicId, name }) => [topicId, name]))
+    const { ready, delayed, isComplete } =
+      type === 'share'
+        ? await reports.nextJobs(group, [...names.keys()]).catch(throwProblem)
+        : { ready: [], delayed: [], isComplete: true }
+    const shown = ({ topicId, index, offset, dueMs, attempts }: ListedJob) => ({
+      topic: names.get(topicId) ?? '',
+      partition: index,
+      offset,
+      dueMs: dueMs || null,
+      attempts,
+    })
+    return {
+      ready: ready.map(shown),
+      delayed: delayed.map(shown),
+      nowMs: Math.floor(clock.now()),
+      isComplete,
+    }
+  })
+
+  serve(app, groupApi['GET /api/groups/:group/job-history'], needsGroup('Describe'), async (request) => {
+    const caller = callerOf(request)
+    const history = await reports.history()
+    const points = history.dueJobsOf(request.params.group, (topic) => caller.may(onTopic('Describe', topic)))
+    return { points: points.map(({ timeMs, lag }) => ({ timeMs, due: lag })) }
   })
 
   serve(app, groupApi['POST /api/groups/:group/reset-offsets'], needsGroup('Read'), async (request) => {
@@ -226,4 +262,15 @@ async function progressOf(group: GroupDescription, request: FastifyRequest, repo
       memberId,
       ...progressAt(group.type, position, topics.get(topic)),
     }))
+}
+
+/** A refusal of the coordinator is temporary, unless the feature level is too low. */
+function throwProblem(error: unknown): never {
+  if (!(error instanceof Refused)) throw error
+  throw new HttpProblem(
+    error.code === 'UNSUPPORTED_VERSION' ? 409 : 503,
+    'Refused by the broker',
+    error.message,
+    error.code,
+  )
 }

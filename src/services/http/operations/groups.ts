@@ -186,6 +186,31 @@ const JobCounts = Type.Object({
   ),
 })
 
+const ListedJob = Type.Object({
+  ...Partition.properties,
+  offset: Type.Integer(),
+  dueMs: nullableInteger({ description: 'milliseconds since 1970; null if the job has not had to wait' }),
+  attempts: Type.Integer({ description: 'that have failed' }),
+})
+const NextJobs = Type.Object({
+  ready: Type.Array(ListedJob, {
+    description: 'the oldest of each partition in turn, at most 100',
+  }),
+  delayed: Type.Array(ListedJob, { description: 'those that are due first, at most 100' }),
+  nowMs: Type.Integer({ description: "the broker's time" }),
+  isComplete: Type.Boolean({ description: 'false if not all partitions could be read' }),
+})
+
+const JobHistory = Type.Object({
+  points: Type.Array(
+    Type.Object({
+      timeMs: Type.Integer({ description: 'milliseconds since 1970' }),
+      due: nullableInteger({ description: 'jobs that are ready or active; null where it is unknown' }),
+    }),
+    { description: 'oldest first, as in the history of the lag' },
+  ),
+})
+
 export const groupApi = operations('groups', {
   'GET /api/groups': {
     id: 'listGroups',
@@ -225,6 +250,23 @@ export const groupApi = operations('groups', {
     params: GroupParams,
     responses: { 200: JobCounts },
     errors: [404, 409],
+  },
+  'GET /api/groups/:group/next-jobs': {
+    id: 'listNextJobs',
+    summary: "List a share group's first ready and delayed jobs",
+    description:
+      'It lists only the topics with Describe. Groups of other types have none. A cluster below feature level 6 gets 409.',
+    params: GroupParams,
+    responses: { 200: NextJobs },
+    errors: [404, 409],
+  },
+  'GET /api/groups/:group/job-history': {
+    id: 'getGroupJobHistory',
+    summary: "Get the number of a share group's due jobs over the last hour",
+    description:
+      'Unlike the lag, it leaves out delayed jobs. It counts only the topics with Describe, and has points from feature level 6 on.',
+    params: GroupParams,
+    responses: { 200: JobHistory },
   },
   'DELETE /api/groups/:group': {
     id: 'deleteGroup',

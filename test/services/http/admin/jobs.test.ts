@@ -52,6 +52,15 @@ t.test('HTTP and the metrics count jobs, in the topics that the user may describ
     topics: [{ ...none, topic: 'mails', delayed: 200, incomplete: ['failed'] }],
   })
   t.equal((await get('mallory')).status, 403)
+  const next = '/api/groups/mailers/next-jobs'
+  t.match((await get('admin', next)).body, {
+    ready: [{ topic: 'secret', partition: 0, offset: 0, dueMs: null, attempts: 0 }],
+    delayed: { length: 100, 0: { topic: 'mails', offset: 0, dueMs: Number } },
+    isComplete: true,
+  })
+  t.notMatch((await get('alice', next)).text, 'secret')
+  t.equal((await get('mallory', next)).status, 403)
+  t.equal((await get('admin', '/api/groups/nobody/next-jobs')).status, 404)
   t.equal((await get('admin', '/api/groups/nobody/jobs')).status, 404)
   t.hasStrict((await get('admin', '/api/groups/mailers')).body, { partitions: [{ committed: 0, lag: 200 }] })
 

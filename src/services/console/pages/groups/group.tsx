@@ -1,6 +1,6 @@
 /** One group of any type: its offsets, its lag and its members. */
 
-import { choiceParameter, linkTo, navigate } from '../../address.ts'
+import { choiceParameter, linkTo, navigate, parseAddress } from '../../address.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { defaultPollMs } from '../../api/use-query.ts'
 import { formatCompact, formatCount, formatDuration, isKnown, sum, unknownValue } from '../../text/format.ts'
@@ -9,34 +9,41 @@ import { Chart } from '../../ui/chart.tsx'
 import { DeleteButton } from '../../ui/delete-button.tsx'
 import { DialogButton } from '../../ui/dialog.tsx'
 import { Page, Stat, Stats, Tabs } from '../../ui/page.tsx'
-import { Badge, Empty, Loaded, Unreported } from '../../ui/states.tsx'
+import { Badge, Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, currentPaging, PagedTable } from '../../ui/table.tsx'
 import { Count, NameLink, Text } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
-import { Failures, Jobs } from './deliveries.tsx'
+import { Queue } from '../queues/queue.tsx'
 import { GroupState, groupTypes } from './group-badges.tsx'
-import { JobCounts } from './job-counts.tsx'
 import { ResetOffsets } from './reset-offsets.tsx'
 
 type Group = ResponseFrom<'GET /api/groups/:group'>
 type Member = Group['members'][number]
 
 const tabs = ['offsets', 'members'] as const
-const queueTabs = [...tabs, 'jobs', 'failures'] as const
 
-export function GroupPage({ group }: { group: string }) {
+export function GroupPage({ group, parent }: { group: string; parent: 'Groups' | 'Queues' }) {
   const details = useRoute('GET /api/groups/:group', { params: { group } }, { pollMs: defaultPollMs })
   const { value } = details
   const badges = value && (
     <>
-      <GroupState state={value.state} />
+      {parent === 'Groups' && <GroupState state={value.state} />}
       <Badge tone="info">{groupTypes[value.type]} group</Badge>
     </>
   )
   return (
-    <Page title={group} parent="Groups" badges={badges} actions={value && <Actions group={value} />}>
+    <Page title={group} parent={parent} badges={badges} actions={value && <Actions group={value} />}>
       <Loaded query={details}>
-        {(loaded) => (loaded.type === 'share' ? <Queue group={loaded} /> : <ConsumerGroup group={loaded} />)}
+        {(loaded) =>
+          loaded.type === 'share' ? (
+            <Queue
+              group={loaded}
+              views={{ members: <Members group={loaded} />, offsets: <Offsets group={loaded} /> }}
+            />
+          ) : (
+            <ConsumerGroup group={loaded} />
+          )
+        }
       </Loaded>
     </Page>
   )
@@ -50,36 +57,6 @@ function ConsumerGroup({ group }: { group: Group }) {
       <LagChart group={group.groupId} />
       <Tabs ids={tabs} current={tab} />
       <div class="card">{tab === 'offsets' ? <Offsets group={group} /> : <Members group={group} />}</div>
-    </>
-  )
-}
-
-function Queue({ group }: { group: Group }) {
-  const params = { group: group.groupId }
-  const query = useRoute('GET /api/groups/:group/deliveries', { params }, { pollMs: defaultPollMs })
-  const tab = choiceParameter('tab', queueTabs)
-  return (
-    <>
-      <Unreported brokers={query.value?.unreportedBrokers ?? []} />
-      <JobCounts group={group.groupId} />
-      <Totals group={group} />
-      <LagChart group={group.groupId} />
-      <Tabs ids={queueTabs} current={tab} />
-      {tab === 'offsets' || tab === 'members' ? (
-        <div class="card">{tab === 'offsets' ? <Offsets group={group} /> : <Members group={group} />}</div>
-      ) : (
-        <Loaded query={query}>
-          {(deliveries) => (
-            <div class="card">
-              {tab === 'jobs' ? (
-                <Jobs deliveries={deliveries} members={group.members} />
-              ) : (
-                <Failures deliveries={deliveries} />
-              )}
-            </div>
-          )}
-        </Loaded>
-      )}
     </>
   )
 }
@@ -109,7 +86,7 @@ function Actions({ group }: { group: Group }) {
   const remove = async (): Promise<void> => {
     await call('DELETE /api/groups/:group', { params: { group: group.groupId } })
     showToast(`Deleted group ${group.groupId}.`)
-    navigate(linkTo('groups'))
+    navigate(linkTo(parseAddress(location.hash).section))
   }
   return (
     <>
@@ -142,7 +119,7 @@ function Totals({ group }: { group: Group }) {
         {isIncomplete && <small>at least </small>}
         {formatCount(sum(partitions.map(({ lag }) => lag)))}
       </Stat>
-      <Stat label={ageLabel(group.type)}>
+      <Stat label="Time behind">
         {formatDuration(ages.length === 0 ? null : ages.reduce((a, b) => Math.max(a, b)) * 1000)}
       </Stat>
       <Stat label="Members">{formatCount(group.members.length)}</Stat>

@@ -22,7 +22,14 @@ import { type Content, parseRecord, recordId, type ShownRecord } from './shown-r
 
 const route = 'GET /api/topics/:topic/partitions/:partition/records/:offset'
 
-export function RecordDialog(params: { topic: string; partition: number; offset: number }) {
+/** Shows the record that the address names, if any. */
+export function AddressedRecord({ topic }: { topic: string }) {
+  const [id, partition, offset] = /^(\d{1,9})-(\d{1,16})$/.exec(parameter('record')) ?? []
+  if (id === undefined) return null
+  return <RecordDialog key={id} topic={topic} partition={Number(partition)} offset={Number(offset)} />
+}
+
+function RecordDialog(params: { topic: string; partition: number; offset: number }) {
   const { topic, partition, offset } = params
   const sent = { params: { topic, partition, offset }, query: currentDecoding() }
   const record = useQuery(async (signal) => parseRecord(await callForText(route, sent, signal)), [sent], {

@@ -11,7 +11,7 @@ import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { DeadLetterTable, PendingSwitch } from './dead-letters.tsx'
 import { ExportDialog } from './export-dialog.tsx'
 import { LiveRecords } from './live-records.tsx'
-import { RecordDialog } from './record-dialog.tsx'
+import { AddressedRecord } from './record-dialog.tsx'
 import {
   currentPosition,
   currentSelection,
@@ -28,19 +28,11 @@ const pageSize = 50
 const searchBudgetMs = 3000
 
 export function RecordsTab({ topic, partitions }: { topic: string; partitions: number }) {
-  const [, partition, offset] = /^(\d{1,9})-(\d{1,16})$/.exec(parameter('record')) ?? []
   return (
     <>
       <RecordOptions partitions={partitions} />
       {parameter('live') === 'true' ? <LiveRecords topic={topic} /> : <RecordPages topic={topic} />}
-      {offset !== undefined && (
-        <RecordDialog
-          key={parameter('record')}
-          topic={topic}
-          partition={Number(partition)}
-          offset={Number(offset)}
-        />
-      )}
+      <AddressedRecord topic={topic} />
     </>
   )
 }
