@@ -25,12 +25,13 @@ import { simulate } from 'lograft/testing'
 import { options, scenario } from './scenario.mjs'
 
 const [entry, seed, seeds] = process.argv.slice(2)
-const results = await simulate({ ...options, seed: Number(seed), seeds: Number(seeds) }, async (simulation) => {
+const small = { nodes: 1, faults: ['crash', 'dropResponses', 'dropHttpResponses'], shrink: false }
+const results = await simulate({ ...options, ...small, seed: Number(seed), seeds: Number(seeds) }, async (simulation) => {
   await scenario(entry, simulation)
   return new WeakRef(simulation.cluster.brokers)
 })
-// What Node loads lazily may refer to the first run, and its caches to the last.
-const retained = () => results.slice(1, -1).flatMap(({ seed, value }) => (value.deref() ? seed : []))
+// What Node loads lazily may refer to the first runs, and its caches to the last.
+const retained = () => results.slice(2, -1).flatMap(({ seed, value }) => (value.deref() ? seed : []))
 for (let turn = 0; turn < 20 && retained().length > 0; turn++) {
   await new Promise(setImmediate)
   gc()

@@ -29,7 +29,10 @@ async function scenario({ start }) {
 }
 
 async function programScenario({ cluster, start }) {
-  writeFileSync('client.mjs', "import { Client } from 'lograft/client'\nexport default new Client({ bootstrap: process.env.BROKER })")
+  writeFileSync(
+    'client.mjs',
+    "import { Client } from 'lograft/client'\nexport default new Client({ bootstrap: process.env.BROKER })",
+  )
   writeFileSync(
     'program.ts',
     `import client from './client.mjs'

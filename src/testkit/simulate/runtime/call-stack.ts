@@ -37,7 +37,9 @@ export const isRuntimeFrame = (frame: string): boolean =>
   runtimeDirectory !== undefined && frame.includes(runtimeDirectory)
 
 /** A linked lograft is not under node_modules. */
-const ownRoot = /^(.+?\/)(?:build\/(?:bundle|commonjs)|(?:build\/)?src\/testkit)\//.exec(runtimeDirectory ?? '')?.[1]
+const ownRoot = /^(.+?\/)(?:build\/(?:bundle|commonjs)|(?:build\/)?src\/testkit)\//.exec(
+  runtimeDirectory ?? '',
+)?.[1]
 const ownDirectories = [
   'src',
   'client',

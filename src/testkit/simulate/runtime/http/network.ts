@@ -134,7 +134,12 @@ export class VirtualNetwork {
   createSocket(encrypted: boolean): VirtualSocket {
     const socket = new VirtualSocket(this.processes.current, encrypted)
     this.#sockets.add(socket)
-    return socket.once('close', () => this.#sockets.delete(socket))
+    return socket.once('close', () => {
+      this.#sockets.delete(socket)
+      // A server's listeners refer to the HTTP parser, which Node passes on to a later run. Each run would then keep
+      // the next in memory. They do nothing on a closed socket, and those of this event have been copied for it.
+      for (const event of ['data', 'end', 'drain', 'close']) socket.removeAllListeners(event)
+    })
   }
 
   /**
