@@ -219,6 +219,7 @@ void t.test('a replica whose disk is too full to set its log aside catches up wh
     await cluster.stop(3)
     await restore(cluster, older)
     await cluster.start(1, 2)
+    await cluster.produce('orders', ['since'])
     const machine = cluster.machine(3)
     machine.onDisk = ({ path }) => {
       if (!path.includes('diverged-') || path.includes(metadataLog)) return undefined
