@@ -30,6 +30,16 @@ const slowlyFilled =
     return withSettings({ ...cluster, ...changes }, settings)
   }
 
+/** A follower that is out of space is still sent the changes of the coordinators. */
+const committingOffsets = (plan: Plan): Plan => {
+  const filled = slowlyFilled(4, 1_000_000, 1_000_000, 50_000)(plan)
+  return {
+    ...filled,
+    durationMs: 3500,
+    clients: { ...filled.clients, rawProducers: 2, offsetCommitters: 10 },
+  }
+}
+
 const noDescriptors = clusterWith(
   1,
   every(500, (atMs) => ({ kind: 'takeDescriptors', atMs, node: 1, forMs: 300, left: 0 })),
@@ -53,11 +63,11 @@ export const fullDiskBugs: readonly Bug[] = [
     edits: [edit('replica/hand-over', 'member.transferLeadership(brokerOf(successor));', '')],
   },
   {
-    name: 'a leader that cannot write its log waits until its successor has all of it',
+    name: 'a leader whose writes find no space keeps its partitions',
     caughtBy: /^full disks on a minority stop /,
     seed: 0,
     scenario: fullMinority('refusing'),
-    edits: [edit('replica/hand-over', 'this.#resign();', 'this.#transfer();')],
+    edits: [edit('replica/hand-over', 'this.#resign();', 'void 0;')],
   },
   {
     name: 'a full disk is taken for a broken one',
@@ -84,7 +94,7 @@ export const fullDiskBugs: readonly Bug[] = [
     name: 'replicated records use the room that deletions need',
     caughtBy: /has used up its reserve/,
     seed: 0,
-    scenario: slowlyFilled(40, 200_000, 200_000, 60_000),
+    scenario: committingOffsets,
     edits: [edit('broker/storage/disk-space', 'this.#freeBytes >= kept', 'true')],
   },
   {
