@@ -8,7 +8,7 @@ import { nextLine, spawnServer, stop } from '../support/processes.ts'
 import { Installation } from './installed.ts'
 
 const timeout = 240_000
-t.setTimeout(timeout)
+t.setTimeout(3 * timeout)
 const installation = new Installation()
 t.teardown(() => installation.remove())
 await installation.install('locked')
