@@ -101,5 +101,8 @@ function truncatedReason({ message, className, code, stack }: FailureReason): Fa
 }
 
 /** Does not split a surrogate pair, half of which could not be stored. */
-const clip = (text: string, lengthMax: number): string =>
-  text.length <= lengthMax ? text : text.slice(0, lengthMax).replace(/[\ud800-\udbff]$/, '')
+function clip(text: string, lengthMax: number): string {
+  if (text.length <= lengthMax) return text
+  // Copy the slice, which would keep the whole text in memory.
+  return Buffer.from(text.slice(0, lengthMax).replace(/[\ud800-\udbff]$/, '')).toString()
+}

@@ -1,4 +1,6 @@
 /** The rules of leases in one share partition. */
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import t from 'tap'
 import { type Outcome, parseAcknowledgements } from '../../../src/broker/share/acknowledgements.ts'
 import { Acquisition } from '../../../src/broker/share/acquisition.ts'
@@ -137,4 +139,24 @@ t.test('an outcome must fit its type, and its texts are truncated', async (t) =>
     t.throws(invalid, { code: 'INVALID_REQUEST' })
   const reason = { message: `a${'😀'.repeat(1000)}`, className: null, code: null, stack: null }
   t.equal(parse(2, { reason })()[0]?.outcome?.reason?.message, `a${'😀'.repeat(499)}`)
+})
+
+t.test('a truncated reason does not keep its whole text in memory', async (t) => {
+  setFlagsFromString('--expose-gc')
+  const collectGarbage = runInNewContext('gc') as () => void
+  const heapBytes = (): number => {
+    collectGarbage()
+    return process.memoryUsage().heapUsed
+  }
+  const before = heapBytes()
+  const kept = Array.from({ length: 1000 }, (_, offset) => {
+    const reason = { message: Buffer.alloc(32_000, 'x').toString(), className: null, code: null, stack: null }
+    const outcome = { ...plain, kind: outcomeKinds.indexOf('failed'), reason }
+    return parseAcknowledgements(
+      [{ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [2], outcome }],
+      false,
+    )
+  })
+  const bytesEach = (heapBytes() - before) / kept.length
+  t.ok(bytesEach < 4000, `${bytesEach} bytes each`)
 })
