@@ -10,6 +10,7 @@ import { exponentialBackoff, type TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import { isKnown } from '../../machines/groups/modern/start-positions.ts'
 import { noLeaderEpoch, noStateEpoch } from '../../machines/share-state/state.ts'
+import { parseObjectKey } from '../../remote/object-format.ts'
 import type { IsolationLevel, Partition } from '../partitions/partition.ts'
 import type { LoadedState, StateStore } from './state-store.ts'
 import { offsetResetOf, subscribedOffsetOf } from './subscriptions.ts'
@@ -90,14 +91,30 @@ export class StateLoader {
     // For read_committed, the end is the last stable offset, because a transaction that was open may still commit.
     const offsets = [reset === 'earliest' ? partition.start : ends[config.isolationLevel]]
     let sinceMs = typeof reset === 'number' ? this.#clock.now() - reset : Infinity
-    if (start !== null && isKnown(start))
-      offsets.push(subscribedOffsetOf(start, reset, config), intactEndOf(partition, start))
-    // The partition had no leader at the subscription, so only the timestamps tell which records came later.
-    else if (start !== null && reset !== 'earliest') sinceMs = Math.min(sinceMs, start.timeMs)
+    if (start !== null && isKnown(start)) {
+      const subscribed = Math.min(subscribedOffsetOf(start, reset, config), intactEndOf(partition, start))
+      offsets.push(Math.max(subscribed, restoredEndBefore(partition, start.timeMs)))
+    } else if (start !== null && reset !== 'earliest') {
+      // The partition had no leader at the subscription, so only the timestamps tell which records came later.
+      sinceMs = Math.min(sinceMs, start.timeMs)
+    }
     const found =
       sinceMs === Infinity ? null : await partition.offsetForTime(Math.max(0, sinceMs), config.isolationLevel)
     return Math.min(...offsets, found?.offset ?? Infinity)
   }
+}
+
+/**
+ * The end of the records that `topic restore` has brought back, as far as they were appended before `timeMs`; 0 without
+ * any. They precede a subscription at that time, although their topic has appeared after it.
+ */
+function restoredEndBefore({ replica, topic }: Partition, timeMs: number): number {
+  let end = 0
+  for (const { key, lastAppendMs, endOffset } of replica.log.manifest.entries) {
+    if ((parseObjectKey(key)?.topicId ?? topic.id) === topic.id || lastAppendMs > timeMs) break
+    end = endOffset
+  }
+  return end
 }
 
 /**

@@ -331,3 +331,27 @@ t.test('a restore needs ClusterAction, and Read on the old name', async (t) => {
     message: /Read on the old name/,
   })
 })
+
+t.test('a share group that waits for the topic gets its old records only if it asks for them', async (t) => {
+  const { store, site, admin } = await start(t)
+  plant(store)
+  const handled = { end: [] as string[], beginning: [] as string[] }
+  for (const from of ['end', 'beginning'] as const) {
+    const worker = site.client.shareConsumer({ groupId: from, topics: ['orders'], from })
+    void worker.run(({ value }) => void handled[from].push(String(value)))
+    await until(
+      'the member',
+      async () => (await admin.describeGroup(from).catch(() => null))?.members.length === 1,
+    )
+    await worker.close()
+  }
+  await admin.restoreTopic('orders')
+  await site.client.producer().send({ topic: 'orders', value: 'new' })
+  for (const groupId of ['end', 'beginning'] as const) {
+    const worker = site.client.shareConsumer({ groupId, topics: ['orders'] })
+    void worker.run(({ value }) => void handled[groupId].push(String(value)))
+    await until('the new record', () => handled[groupId].includes('new'))
+    await worker.close()
+  }
+  t.strictSame(handled, { end: ['new'], beginning: ['old', 'new'] })
+})
