@@ -1,4 +1,6 @@
 /** The option `from` of a share consumer. */
+import { aclOperations } from '../../src/protocol/acl-codes.ts'
+import { ShareGroupDescribe } from '../../src/protocol/apis/share-group-describe.ts'
 import { queuesSinceLevel } from '../../src/protocol/queues.ts'
 import { alterConfigs, describeConfigs } from '../admin/admin-configs.ts'
 import { featureLevelOf } from '../admin/admin-features.ts'
@@ -21,13 +23,23 @@ export function offsetResetOf({ from }: ShareSettings): string {
 export async function setOffsetReset(cluster: Cluster, settings: ShareSettings): Promise<void> {
   const reset = offsetResetOf(settings)
   if (reset === '') return
+  const isOptional = (await featureLevelOf(cluster)) >= queuesSinceLevel
+  if (isOptional && (await isDenied(cluster, settings.groupId))) return
   const group = { type: 'group', name: settings.groupId } as const
   try {
     await alterConfigs(cluster, group, { [resetConfig]: reset }, {})
   } catch (cause) {
     if (asKafkaError(cause).code !== 'GROUP_AUTHORIZATION_FAILED') throw cause
-    if ((await featureLevelOf(cluster)) >= queuesSinceLevel) return
+    if (isOptional) return
     const [stored] = await describeConfigs(cluster, group, [resetConfig]).catch(() => [])
     if (stored?.value !== reset) throw cause
   }
+}
+
+/** Whether the client is known to lack AlterConfigs on an existing group. A denied request is audited, and this is not. */
+async function isDenied(cluster: Cluster, groupId: string): Promise<boolean> {
+  const request = { groupIds: [groupId], includeAuthorizedOperations: true }
+  const response = await cluster.requestCoordinator(groupId, ShareGroupDescribe, request).catch(() => null)
+  const group = response?.groups[0]
+  return group?.errorCode === 0 && (group.authorizedOperations & (1 << aclOperations.AlterConfigs)) === 0
 }

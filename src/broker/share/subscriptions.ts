@@ -30,6 +30,8 @@ export interface SubscriptionsOptions extends LeaderCaller {
   readonly controller: Pick<Controller, 'catchUp'>
 }
 
+type AskedReset = (topic: string) => string
+
 /** How long a first subscription waits for the controller, and then for leaders, as those of a new topic. */
 const waitMsMax = 1000
 const retryMs = 100
@@ -69,28 +71,33 @@ export class Subscriptions {
   /**
    * Runs before the heartbeat is executed, so that nobody sees a member whose topics have no start position. Members
    * that joined below feature level 6 get theirs at their next heartbeat.
-   * @param offsetReset what a joining member asks for; '' for nothing
+   * @param askedReset what a joining member asks for in a topic; '' for nothing
    * @throws Refused
    */
-  async beforeHeartbeat(heartbeat: ShareHeartbeatCommand, offsetReset: string): Promise<void> {
+  async beforeHeartbeat(heartbeat: ShareHeartbeatCommand, askedReset: AskedReset): Promise<void> {
     const { groupId, memberId, memberEpoch, topics } = heartbeat
     if (memberEpoch < joinEpoch || !isEnabled(this.#options.image, 'startPositions')) return
     const subscription = topics === null ? null : subscriptionOf(topics, '')
     if (subscription !== null) checkSubscription(subscription)
     const member = this.#groupOf(groupId)?.members.get(memberId)
-    if (memberEpoch === joinEpoch) await this.subscribe(groupId, subscription?.topics ?? [], offsetReset)
+    if (memberEpoch === joinEpoch) await this.subscribe(groupId, subscription?.topics ?? [], askedReset)
     else if (member !== undefined)
       await this.subscribe(groupId, (subscription ?? member.profile.subscription).topics)
   }
 
   /** Stores start positions for those of the topics that have none. @throws Refused */
-  async subscribe(groupId: string, topics: Iterable<string>, offsetReset = ''): Promise<void> {
+  async subscribe(
+    groupId: string,
+    topics: Iterable<string>,
+    askedReset: AskedReset = () => '',
+  ): Promise<void> {
     const { image, clock, coordinators } = this.#options
     if (!isEnabled(image, 'startPositions')) return
     const stored = this.#groupOf(groupId)?.startPositions
     const names = [...topics].filter((topic) => {
       const position = stored?.get(topic)
       if (position === undefined) return topic.length <= topicNameLengthMax
+      const offsetReset = askedReset(topic)
       return offsetReset !== '' && offsetReset !== position.offsetReset
     })
     if (names.length === 0) return
@@ -101,7 +108,7 @@ export class Subscriptions {
     const positions = names.map((topic) => ({
       topic,
       timeMs,
-      offsetReset,
+      offsetReset: askedReset(topic),
       ...(existing.get(topic) ?? { topicId: zeroUuid, partitions: [] }),
     }))
     await coordinators.forGroup(groupId).execute({ type: 'storeStartPositions', groupId, positions })

@@ -1,6 +1,7 @@
 /** ShareGroupHeartbeat: the membership protocol of share groups. @source KIP-932 */
 import { checkEnabled } from '../../machines/cluster/features.ts'
 import { joinEpoch, leaveEpoch } from '../../machines/groups/modern/member.ts'
+import { onTopic } from '../../protocol/acl.ts'
 import { ShareGroupHeartbeat } from '../../protocol/apis/share-group-heartbeat.ts'
 import { handler } from '../handler.ts'
 import { checkNotBlank, checkRequest, identityOf, respondToHeartbeat } from './member-heartbeat.ts'
@@ -41,7 +42,10 @@ export const shareGroupHeartbeatHandler = handler(
         ...identityOf(context),
         canDefer: false,
       } as const
-      await subscriptions.beforeHeartbeat(command, offsetReset)
+      // The choice can make the group skip records, so it takes the rights of a reset. The member's fetch is denied anyway.
+      await subscriptions.beforeHeartbeat(command, (topic) =>
+        context.permissions?.has(onTopic('Read', topic)) === false ? '' : offsetReset,
+      )
       return command
     }),
 )

@@ -184,3 +184,65 @@ t.test("the option from needs only a consumer's rights", async (t) => {
     'a broker that would ignore it',
   )
 })
+
+/** Runs a scenario with one old record, in which a resource without ACLs is open to everybody. */
+function withAcls(scenario: (cluster: SimulatedCluster, client: Client) => Promise<void>): Promise<void> {
+  const settings = {
+    'authorizer.class.name': standardAuthorizer,
+    'allow.everyone.if.no.acl.found': true,
+    'offsets.topic.num.partitions': 1,
+  }
+  return SimulatedCluster.run({ brokers: 1, settings }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('jobs', 1)
+    await cluster.produce('jobs', ['old'])
+    await cluster.withClient((client) => scenario(cluster, client))
+  })
+}
+
+const principal = 'User:ANONYMOUS'
+const mayOnlyReadGroup = {
+  principal,
+  resourceType: 'Group',
+  resourceName: 'workers',
+  operation: 'Read',
+} as const
+
+t.test('a member that may not read a topic cannot make its group skip records', (t) =>
+  withAcls(async (cluster, client) => {
+    const admin = client.admin()
+    const onTopic = { principal, resourceType: 'Topic', resourceName: 'jobs' } as const
+    await admin.alterConfigs({ type: 'group', name: 'workers' }, { 'share.auto.offset.reset': 'earliest' })
+    await admin.createAcls([mayOnlyReadGroup, { ...onTopic, operation: 'Describe' }])
+    const intruder = client.shareConsumer({ groupId: 'workers', topics: ['jobs'], from: 'end' })
+    await t.rejects(
+      intruder.run(() => {}),
+      { code: 'TOPIC_AUTHORIZATION_FAILED' },
+    )
+    await admin.createAcls([{ ...onTopic, operation: 'All' }])
+    t.strictSame(await drain(cluster, client), ['old'])
+  }),
+)
+
+t.test('a worker with the option from is not denied anything at each start', (t) =>
+  withAcls(async (cluster, client) => {
+    const admin = client.admin()
+    const startOnce = async (from: 'beginning' | 'end'): Promise<void> => {
+      const { worker } = work(client, { from })
+      await untilMembers(cluster, client, 1)
+      await worker.close()
+    }
+    await startOnce('end')
+    await startOnce('beginning')
+    const [config] = await admin.describeConfigs({ type: 'group', name: 'workers' }, [
+      'share.auto.offset.reset',
+    ])
+    t.equal(config?.value, 'earliest', 'it sets the config if it may')
+    await admin.createAcls([mayOnlyReadGroup])
+    await startOnce('beginning')
+    t.strictSame(
+      cluster.events.filter(({ event }) => event === 'audit.denied'),
+      [],
+    )
+  }),
+)
