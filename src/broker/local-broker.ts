@@ -559,7 +559,7 @@ export class LocalBroker implements Broker {
     this.purgatory.close()
     this.#queueHolds.close()
     this.#deletedJobs.close()
-    this.shareGroups.close()
+    await this.shareGroups.close()
     // Ignore a failure: a coordinator that cannot commit has refused its requests already.
     await Promise.allSettled([this.#groups.settle()])
     this.#groups.close()

@@ -58,6 +58,8 @@ export const reconnectGraceMs = 5000
 const loadWaitMs = 1000
 /** How long leases may await a write in a partition with one replica. Most are acknowledged sooner. */
 const lazyStoreMs = 20
+/** How long a shutdown waits for that write. */
+const stopWaitMs = 1000
 
 export class Delivery implements PartitionWatcher, WrittenState {
   readonly groupId: string
@@ -198,11 +200,14 @@ export class Delivery implements PartitionWatcher, WrittenState {
    * @throws Refused, after which they may be stored nevertheless
    */
   async storeLeases(): Promise<void> {
-    const { replica } = this.partition
-    if (replica.voters.length > 1) return await this.commit()
+    if (!this.#storesLazily) return await this.commit()
     // Nobody can take over, so only a restart needs the leases. That is not worth delaying each job by a sync.
     this.#storeAlarm.setBy(this.#host.clock.monotonic() + lazyStoreMs)
-    await replica.confirmLeadership()
+    await this.partition.replica.confirmLeadership()
+  }
+
+  get #storesLazily(): boolean {
+    return this.partition.replica.voters.length <= 1
   }
 
   /**
@@ -344,6 +349,14 @@ export class Delivery implements PartitionWatcher, WrittenState {
     for (const watcher of this.#watchers) watcher.partitionChanged()
   }
 
+  /** Closes the delivery at a shutdown, and stores the leases that may still await their write. */
+  async stop(): Promise<void> {
+    this.close()
+    if (!this.#storesLazily || (this.#share?.leaseState().ranges.length ?? 0) === 0) return
+    // Ignore a failure: the jobs are then delivered again.
+    await Promise.allSettled([withTimeout(this.#host.clock, this.commit(), stopWaitMs, () => {})])
+  }
+
   async #load(): Promise<void> {
     const opened = await this.#loader.load(this)
     if (opened === false || this.isClosed) return
@@ -396,7 +409,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
   }
 
   #retryPolicy(): RetryPolicy {
-    return retryPolicyOf(this.config, this.partition, this.#host.clock.now(), this.#host.random)
+    return retryPolicyOf(this, this.#host.clock.now(), this.#host.random)
   }
 
   #offer(): void {

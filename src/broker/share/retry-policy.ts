@@ -1,12 +1,13 @@
 /** What becomes of a record whose delivery has failed. */
 
 import { partitionPoint } from '../../base/binary-search.ts'
-import type { BackoffConfig, ShareConfig } from '../../config/group-settings.ts'
+import type { BackoffConfig } from '../../config/group-settings.ts'
 import type { Random } from '../../io/world.ts'
 import type { SegmentSummary } from '../../log/log.ts'
 import { segmentsOfBothTiers } from '../../log/retention.ts'
 import { deliverAtMaxMs, waitMsMaxOf } from '../../records/deliver-at.ts'
-import type { Partition } from '../partitions/partition.ts'
+import { isQueueOf } from '../partitions/queue-limit.ts'
+import type { LoadedPartition } from './state-loader.ts'
 
 export interface RetryPolicy {
   readonly deliveryCountLimit: number
@@ -20,11 +21,11 @@ export interface RetryPolicy {
 
 /** The policy for the failures at one moment. */
 export function retryPolicyOf(
-  { deliveryCountLimit, deadLetter, backoff }: ShareConfig,
-  partition: Partition,
+  { groupId, partition, config }: LoadedPartition,
   nowMs: number,
   random: Pick<Random, 'float'>,
 ): RetryPolicy {
+  const { deliveryCountLimit, deadLetter, backoff } = config
   let segments: readonly SegmentSummary[] | undefined
   return {
     deliveryCountLimit,
@@ -33,9 +34,9 @@ export function retryPolicyOf(
     backoffMsAfter: backoff && ((attempts) => backoffMsOf(backoff, attempts, random.float())),
     latestMsOf(offset) {
       segments ??= segmentsOfBothTiers(partition.replica.log)
-      const { isQueue, retentionMs } = partition.settings
-      const latestMs =
-        (segmentOf(segments, offset)?.lastAppendMs ?? nowMs) + waitMsMaxOf(isQueue ? Infinity : retentionMs)
+      // Only the queue's own group holds back retention.
+      const retentionMs = isQueueOf(partition.topic, groupId) ? Infinity : partition.settings.retentionMs
+      const latestMs = (segmentOf(segments, offset)?.lastAppendMs ?? nowMs) + waitMsMaxOf(retentionMs)
       return Math.min(latestMs, deliverAtMaxMs)
     },
   }

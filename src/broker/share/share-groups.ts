@@ -206,9 +206,10 @@ export class ShareGroups implements DeliveryHost {
       for (const delivery of ofGroup.values()) delivery.partitionChanged()
   }
 
-  close(): void {
+  /** Call this while the coordinators still take writes. */
+  async close(): Promise<void> {
     this.#isClosed = true
-    for (const delivery of this.#allDeliveries()) delivery.close()
+    await Promise.all(this.#allDeliveries().map((delivery) => delivery.stop()))
   }
 
   /** The waiting records that this broker holds as a leader, plus those that it holds as a coordinator. */

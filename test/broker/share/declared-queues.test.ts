@@ -1,6 +1,7 @@
 /** Declared queues: their creation, their hold on retention, and their size limit. */
+import { EventEmitter, once } from 'node:events'
 import t from 'tap'
-import { type Client, type KafkaError, RejectRecord } from '../../../client/client.ts'
+import { type Client, type KafkaError, PostponeRecord, RejectRecord } from '../../../client/client.ts'
 import type { SettingValues } from '../../support/settings.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 
@@ -237,3 +238,76 @@ t.test('jobs that other groups lose are reported once, while no worker runs', (t
     t.strictSame(open, [0, 0, 0], 'the deliveries are closed again')
   }),
 )
+
+t.test("a different group on a queue's topic gets its job back before retention deletes it", (t) =>
+  run(1, async (scene) => {
+    const { admin, client, cluster, producer } = scene
+    await admin.createQueue('jobs')
+    await admin.alterConfigs(topic, { 'retention.ms': 20_000 })
+    await producer.send(job)
+    await scene.finish(1)
+    let deliveries = 0
+    void client.shareConsumer({ groupId: 'audit', topics: ['jobs'], from: 'beginning' }).run(() => {
+      if (++deliveries === 1) throw new PostponeRecord({ delayMs: 60_000 })
+    })
+    await cluster.until(() => deliveries === 2 || scene.deleted > 0)
+    t.equal(deliveries, 2)
+  }),
+)
+
+t.test('a job whose dead letter cannot be written holds back retention, also under a new leader', (t) =>
+  run(3, async (scene) => {
+    const { admin, cluster, producer } = scene
+    const allowDeadLetters = (isAllowed: boolean) =>
+      admin.alterConfigs(
+        { type: 'topic', name: 'dlq.jobs' },
+        { 'errors.deadletterqueue.group.enable': isAllowed },
+      )
+    await admin.createQueue('jobs')
+    await admin.alterConfigs(topic, { 'retention.ms': 2000 })
+    await allowDeadLetters(false)
+    await producer.send({ topic: 'jobs', value: 'bad' })
+    await scene.finish(1)
+    const leader = (await cluster.leaderNamedBy(1, 'jobs')) ?? -1
+    await cluster.stop(leader)
+    await cluster.pass(8000)
+    await cluster.start(leader)
+    t.equal(await scene.logStart(), 0)
+    await allowDeadLetters(true)
+    scene.work()
+    await cluster.until(async () => (await scene.logStart()) === 1)
+    t.strictSame(await cluster.consume('dlq.jobs'), ['0 bad'])
+  }),
+)
+
+for (const [event, apply] of Object.entries({
+  'a restart': async ({ cluster }: Scene, leader: number) => {
+    await cluster.stop(leader)
+    await cluster.start(leader)
+  },
+  'a move': async ({ admin, cluster }: Scene, leader: number) => {
+    const to = (leader % 3) + 1
+    await admin.alterPartitionReassignments([{ ...partition, replicas: [to] }])
+    await cluster.until(async () => (await cluster.leaderNamedBy(1, 'jobs')) === to)
+  },
+})) {
+  t.test(`a job that has just begun in a partition with one replica survives ${event}`, (t) =>
+    run(3, async (scene) => {
+      const { admin, client, cluster, producer } = scene
+      await admin.createQueue('jobs', { replicationFactor: 1 })
+      const leader = (await cluster.leaderNamedBy(1, 'jobs')) ?? -1
+      const steps = new EventEmitter()
+      let starts = 0
+      void client.shareConsumer({ groupId: 'jobs', topics: ['jobs'], concurrency: 2 }).run(() => {
+        starts++
+        steps.emit('started')
+        return once(steps, 'finished')
+      })
+      await cluster.pass(2000)
+      await Promise.all([producer.send(job), once(steps, 'started').then(() => apply(scene, leader))])
+      await cluster.pass(8000)
+      steps.emit('finished')
+      t.equal(starts, 1)
+    }),
+  )
+}
