@@ -111,7 +111,7 @@ export class StandingStore {
     const added = wanted.filter((line) => !this.#inventory.has(line))
     const deleted = lines.filter((line) => this.#inventory.has(line) && !wanted.includes(line))
     for (const line of added) this.#inventory.add(line)
-    if (isStandIn && deleted.length > 0) await flush(this.#inventory)
+    if ((isStandIn || added.length > 0) && deleted.length > 0) await flush(this.#inventory)
     for (const line of deleted) this.#inventory.delete(line)
     // Flush even without a difference, because an earlier attempt may have changed the lines and then failed.
     if (!isDeferrable || added.length + deleted.length > 0) await flush(this.#inventory)
