@@ -216,7 +216,10 @@ export class LeadershipBroadcast implements PartitionListener {
     if (this.#timer !== null || this.#pending.size === 0) return
     this.#timer = this.#scope.setTimer(sweepMs, () => {
       this.#timer = null
-      for (const partition of this.#options.partitions.all()) this.#publishIfChanged(partition)
+      for (const partition of this.#options.partitions.all()) {
+        this.#publishIfChanged(partition)
+        if (partition.replica.isReady) this.#outrankLostLeader(partition)
+      }
       this.#reportCounts()
       this.#scheduleSend()
       this.#scheduleSweep()
@@ -245,6 +248,22 @@ export class LeadershipBroadcast implements PartitionListener {
     const published = this.#published.get(keyOf(topic.id, index))
     const isPublished = published?.epoch === replica.epoch && haveSameMembers(published.isr, replica.inSync)
     if (!isPublished) this.#publish(partition, replica.epoch)
+  }
+
+  /**
+   * After a restore, a second history may have had a leader in this epoch or a later one. Once that has gone, brokers and
+   * clients would ignore this leader for ever, so it takes a higher epoch. A leader that is merely deposed is not confirmed.
+   */
+  #outrankLostLeader({ replica, topic, index }: Partition): void {
+    const known = this.#options.leaders.of(topic.id, index)
+    if (known === undefined || known.epoch < replica.epoch) return
+    if (topic.placements[index]?.includes(known.leaderId) === true) return
+    replica.confirmLeadership().then(
+      () => replica.raiseEpoch(known.epoch),
+      (error: unknown) => {
+        if (!(error instanceof Refused)) throw error
+      },
+    )
   }
 
   /** Reports how many partitions this broker leads, at most once a sweep: an election may move thousands of them. */

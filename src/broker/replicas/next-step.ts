@@ -17,7 +17,7 @@ import { brokerOf, incarnationOf, memberOn } from '../../base/member.ts'
 import { targetOf } from '../../machines/cluster/reassignments.ts'
 import type { Placement } from '../../machines/cluster/state.ts'
 import { isJoint, type Membership, members as votersOf } from '../../raft/membership.ts'
-import { type LogCopy, orphanOn } from './stranded-quorum.ts'
+import { type LogCopy, orphanOn, othersOfTwo } from './stranded-quorum.ts'
 
 export interface Facts {
   readonly broker: number
@@ -94,7 +94,7 @@ export interface UnusableReplica {
 export type LocalStep =
   | { readonly type: 'open'; readonly member: number }
   | { readonly type: 'retire'; readonly member: number }
-  | { readonly type: 'close' }
+  | { readonly type: 'close'; readonly isInDoubt: boolean }
   | { readonly type: 'delete'; readonly member: number }
   | { readonly type: 'setAside'; readonly member: number }
   | { readonly type: 'standIn'; readonly member: number }
@@ -205,7 +205,8 @@ function successorStep({ broker, stored, replica, stall }: Facts, placement: Pla
   if (replica === null) return { type: 'joinPlacement', target: targetOf(placement).map(brokerOf) }
   const { copy } = stall.successor
   const isHere = copy.member === orphanOn(broker) || stored.includes(copy.member)
-  if (!isHere || !(isOpen(replica) || replica.state === 'retired')) return null
+  const isEmptyStandIn = replica.state === 'standingIn' && copy.member === replica.member
+  if (!isHere || isEmptyStandIn || !(isOpen(replica) || replica.state === 'retired')) return null
   return {
     type: 'continueFrom',
     member: replica.member,
@@ -233,7 +234,11 @@ function fileStep({ broker, placement, stored, replica, leader, isRetired }: Fac
     const isOnlyCopy = replica.member === placed && previous.every((other) => other === broker)
     if (!isOnlyCopy) return { type: 'setAside', member: replica.member }
   }
-  if (replica !== null && replica.member !== placed) return { type: 'close' }
+  if (replica !== null && replica.member !== placed) {
+    // A log that has not begun to remove its member has missed the move. It lags, or it is a second history after a restore.
+    const isStillVoter = isOpen(replica) && replica.membership.voters.includes(replica.member)
+    return { type: 'close', isInDoubt: placement !== null && isStillVoter }
+  }
 
   // Keep the files of a member that is being replaced: although released, it may still be a voter.
   const isBeingReplaced = placement?.reassignment?.from.includes(broker) === true
@@ -266,35 +271,15 @@ function quorumStep(facts: Facts): Step {
     default: {
       const { member, membership } = replica
       if (isAheadOfImage(facts, placement)) return wait
-      const isGone = (other: number): boolean => reportedLost.includes(other) || isReplaced(other, placement)
+      // Drop a voter only on its own report. If it is merely no longer placed, this log may be an older copy, and only a
+      // survey can tell whether a newer one continues.
       const others = othersOfTwo(member, membership)
-      const intact = others.filter((other) => !isGone(other))
+      const intact = others.filter((other) => !reportedLost.includes(other))
       if (intact.length < others.length) return { type: 'dropLostVoter', member, membership, intact }
       const mayChangeVoters = replica.state === 'leading' && replica.isCommitted && !isJoint(membership)
       return mayChangeVoters ? leaderStep(facts, placement, membership) : wait
     }
   }
-}
-
-/**
- * Whether a repair has released `member`. If a finished move has, a log in which it still votes is an older copy, and
- * must not continue alone.
- */
-function isReplaced(member: number, { members, reassignment }: Placement): boolean {
-  return reassignment !== null && (memberOn(members, brokerOf(member)) ?? member) !== member
-}
-
-/**
- * Finds the voters that `member` may drop by force. A quorum of two cannot remove a voter without that voter. But it
- * commits only what both have, so the intact one loses nothing by dropping the other. In a joint configuration, both
- * sets must need the intact one. A third voter that is intact stays: it may have the membership before or after, and
- * rely on having everything that is committed.
- * @returns the other voters, or none unless every quorum includes `member`
- */
-function othersOfTwo(member: number, { voters, outgoing }: Membership): number[] {
-  const sets = outgoing.length > 0 ? [voters, outgoing] : [voters]
-  if (!sets.every((set) => set.includes(member) && set.length <= 2)) return []
-  return [...new Set(sets.flat())].filter((other) => other !== member)
 }
 
 function leaderStep(

@@ -53,10 +53,6 @@ export class PartitionFiles {
     return directoryOf(this.key, incarnationOf(member))
   }
 
-  get isLossAccepted(): boolean {
-    return this.#context.dataDirectory.acceptedLosses.of(this.key) !== undefined
-  }
-
   /** Records a member that is about to be opened. */
   add(member: number): void {
     if (!this.stored.includes(member)) this.stored = [...this.stored, member]
@@ -71,8 +67,8 @@ export class PartitionFiles {
   isRetired(member: number): boolean {
     const { dataDirectory } = this.#context
     const name = this.directoryOf(member)
-    if (this.isLossAccepted || !wasUsed(dataDirectory.standings.of(name), this.isOrphaned(member)))
-      return false
+    if (dataDirectory.acceptedLosses.of(this.key) !== undefined) return false
+    if (!wasUsed(dataDirectory.standings.of(name), this.isOrphaned(member))) return false
     try {
       return !dataDirectory.hasFiles(name)
     } catch (error) {
@@ -80,6 +76,12 @@ export class PartitionFiles {
       if (error instanceof Faulted) return true
       throw error
     }
+  }
+
+  /** Whether `member` is a stand-in because a leader has contradicted its log, and not because of an accepted loss. */
+  hasDiverged(member: number): boolean {
+    const standing = this.#context.dataDirectory.standings.of(this.directoryOf(member))
+    return standing.kind === 'standIn' && standing.divergedEpoch > 0
   }
 
   /**

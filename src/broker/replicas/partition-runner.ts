@@ -141,7 +141,7 @@ export class PartitionRunner {
     return this.#betweenSteps(() => this.#close('close')).then(() => this.#working)
   }
 
-  /** Describes this broker's logs of the partition; the placed one only if it is intact or retired. @throws Refused */
+  /** Describes this broker's logs of the partition; the placed one only if it is intact, retired or diverged. @throws Refused */
   copies(): Promise<LogCopy[]> {
     return this.#betweenSteps(async () => {
       const topic = this.files.topic
@@ -153,9 +153,12 @@ export class PartitionRunner {
         copies.push(await this.#context.opener.inspect(topic, this.index, member))
       const replica = this.#unusable === null ? this.#partition?.replica : undefined
       // Refuse rather than omit it: the caller would not miss a member that its metadata has lost.
-      if (replica !== undefined && replica.leaderId !== -1)
+      if (replica?.hasLeader === true)
         throw new Refused('ELECTION_NOT_NEEDED', `${this.files.name} has a leader`)
-      if (replica !== undefined && !replica.isStandIn) {
+      // A diverged replica waits for the log of its leader, which may have been released since.
+      if (replica?.isStandIn === true && this.files.hasDiverged(replica.member))
+        copies.push({ ...withoutLog(replica.member), mayVote: true })
+      if (replica?.isStandIn === false) {
         const { member, membership, isMembershipCommitted, log } = replica
         const mayCampaign = isVoter(membership, member) || !isMembershipCommitted
         copies.push({
@@ -230,7 +233,7 @@ export class PartitionRunner {
     const replica = this.#partition?.replica
     const source = copy.member === orphanOn(nodeId) ? await files.orphanWith(copy) : copy.member
     // Check again after the await: an operator may have removed the orphan, or a leader may have appeared.
-    if (scope.isCancelled || source === undefined || (replica?.leaderId ?? -1) !== -1) return
+    if (scope.isCancelled || source === undefined || replica?.hasLeader === true) return
     await this.#close('close')
     if (source !== member) await files.replace(member, source)
     const isEmpty = copy.endPosition === 0
@@ -273,7 +276,7 @@ export class PartitionRunner {
     try {
       if (step.type === 'open') await this.#open(step.member)
       else if (step.type === 'retire') this.#retire(step.member)
-      else if (step.type === 'close') await this.#closeReleased()
+      else if (step.type === 'close') await this.#closeReleased(step.isInDoubt)
       else if (step.type === 'delete') await this.#delete(step.member)
       else if (step.type === 'setAside') await this.#setAside(step.member)
       else if (step.type === 'standIn') await this.#standIn(step.member)
@@ -326,7 +329,10 @@ export class PartitionRunner {
     await opener.startMachine(partition)
   }
 
+  /** @throws Faulted */
   #retire(member: number): void {
+    // The fact also holds while the directory cannot be read, which is a fault of the disk and may pass.
+    if (this.#context.dataDirectory.hasFiles(this.files.directoryOf(member))) return
     this.files.add(member)
     this.#unusable = { state: 'retired', member }
     this.#context.partitions.setFault(this.topicId, this.index, new Faulted('bytes', retiredReason))
@@ -391,10 +397,11 @@ export class PartitionRunner {
     this.#context.partitions.setFault(this.topicId, this.index, null)
   }
 
-  async #closeReleased(): Promise<void> {
-    // Close cleanly if the member is being replaced, because its files are then kept for a while.
-    const isKept = this.files.placement?.reassignment?.from.includes(this.#context.nodeId) === true
-    await this.#close(isKept ? 'close' : 'discard')
+  async #closeReleased(isInDoubt: boolean): Promise<void> {
+    if (isInDoubt) this.files.opened = -1
+    // Close cleanly if the files are kept for a while, as those of a member that is being replaced are too.
+    const isBeingReplaced = this.files.placement?.reassignment?.from.includes(this.#context.nodeId) === true
+    await this.#close(isInDoubt || isBeingReplaced ? 'close' : 'discard')
     this.#context.listener.partitionClosed(this.topicId, this.index)
   }
 

@@ -27,7 +27,7 @@ export interface RunnerContext {
   readonly scope: TaskScope
   readonly listener: PartitionListener
   readonly isAlive: (broker: number) => boolean
-  readonly leaders: Pick<Leaders, 'leaderOf' | 'of'>
+  readonly leaders: Pick<Leaders, 'leaderOf'>
   /** Called when nothing of the partition is left on this broker. */
   readonly onGone: (partition: { readonly topicId: string; readonly index: number }) => void
   readonly onEvent: (event: BrokerEvent) => void

@@ -35,8 +35,11 @@ export function successorAmong(
 ): LogCopy | null {
   const placed = copies.filter(({ member }) => members.includes(member))
   const absent = members.filter((member) => placed.every((copy) => copy.member !== member))
-  if (absent.some((member) => !disowned.includes(member)) || placed.some((copy) => isElectable(copy, placed)))
-    return null
+  if (absent.some((member) => !disowned.includes(member))) return null
+  // A disowned member reports itself as lost, so the other voter of two is about to drop it.
+  const dropsVoter = (copy: LogCopy): boolean =>
+    copy.mayCampaign && othersOfTwo(copy.member, copy).some((other) => absent.includes(other))
+  if (placed.some((copy) => isElectable(copy, placed) || dropsVoter(copy))) return null
   const rank = (copy: LogCopy): number => Number(placed.includes(copy))
   const [newest] = copies.toSorted((a, b) => compareLogs(b, a) || rank(b) - rank(a) || a.member - b.member)
   if (newest === undefined) return null
@@ -55,6 +58,19 @@ export function disownedOf({ brokers }: Readonly<ClusterState>, { topicId, index
       .filter((replica) => replica.topicId === topicId && replica.index === index)
       .map(({ incarnation }) => memberOf(id, incarnation)),
   )
+}
+
+/**
+ * Finds the voters that `member` may drop by force. A quorum of two cannot remove a voter without that voter. But it
+ * commits only what both have, so the intact one loses nothing by dropping the other. In a joint configuration, both
+ * sets must need the intact one. A third voter that is intact stays: it may have the membership before or after, and
+ * rely on having everything that is committed.
+ * @returns the other voters, or none unless every quorum includes `member`
+ */
+export function othersOfTwo(member: number, { voters, outgoing }: Membership): number[] {
+  const sets = outgoing.length > 0 ? [voters, outgoing] : [voters]
+  if (!sets.every((set) => set.includes(member) && set.length <= 2)) return []
+  return [...new Set(sets.flat())].filter((other) => other !== member)
 }
 
 function isElectable(candidate: LogCopy, placed: readonly LogCopy[]): boolean {

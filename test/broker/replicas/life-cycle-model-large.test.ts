@@ -1,8 +1,10 @@
-// @integration searches most of a million states
+// @integration searches about a million states
 /** Larger searches of life-cycle-model.ts. */
 import t from 'tap'
 import { isLongRun } from '../../support/long-run.ts'
 import { type Check, check, operator } from './life-cycle-model-check.ts'
+
+t.setTimeout(600_000)
 
 const two = { founders: [1, 2], targets: [[2, 3]] }
 const three = { founders: [1, 2, 3] }
@@ -40,7 +42,7 @@ const checks: readonly Check[] = [
   },
   {
     title: 'two replicas move to a third broker, and any disks are restored',
-    ...{ founders: [1, 2], targets: [[3]], moves: 1, restores: 1, isConnected: true },
+    ...{ founders: [1, 2], targets: [[3]], moves: 1, restores: 1 },
     reaches: ['retire', 'joinPlacement', 'continueFrom'],
     avoids: operator,
   },

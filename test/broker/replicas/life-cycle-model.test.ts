@@ -41,9 +41,15 @@ check(t, {
   reaches: ['retire', 'confirmRevision', 'survey', 'joinPlacement', 'continueFrom', 'reportLost'],
   avoids: operator,
 })
-// This is a limit that docs/internals/replicas.md names.
 check(t, {
-  title: 'a restored voter of two may continue alone while a newer copy does',
+  title: 'a restored voter of two does not continue alone while a newer copy does',
   ...{ founders: [1, 2], targets: [[1]], moves: 1, restores: 1 },
+  reaches: ['continueFrom'],
+  avoids: ['dropLostVoter', ...operator],
+})
+// No rule can prevent this (docs/internals/replicas.md). restored-source.test.ts checks that both histories are kept.
+check(t, {
+  title: 'the restored source of a move may lead while its target does',
+  ...{ founders: [1], targets: [[2]], moves: 1, restores: 1, elections: 1 },
   finds: 'the committed log forks',
 })

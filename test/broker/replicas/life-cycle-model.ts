@@ -46,8 +46,6 @@ export interface Scenario extends Budget {
   readonly targets: readonly (readonly number[])[]
   /** The cluster starts at feature level 3, where any leader may still run the previous release. */
   readonly isUpgrade?: boolean
-  /** No broker ever takes another for offline. */
-  readonly isConnected?: boolean
   /** Without incarnations, Raft tells members apart by their brokers. Without revisions, a log stores none. */
   readonly without?: 'incarnations' | 'revisions'
 }
@@ -316,8 +314,7 @@ export class LifeCycleModel implements System<State> {
     const others = state.brokers.map(({ id }) => id).filter((id) => id !== broker.id)
     consider('due', stillReported, everyoneAlive)
     for (const reported of subsetsOf(state.reported)) {
-      for (const offline of subsetsOf(this.#scenario.isConnected === true ? [] : others))
-        consider('possible', reported, (id) => !offline.includes(id))
+      for (const offline of subsetsOf(others)) consider('possible', reported, (id) => !offline.includes(id))
     }
     return [...steps.values()]
   }

@@ -98,7 +98,16 @@ const tables: Record<string, readonly Row[]> = {
     ['a settled follower waits', {}, wait],
     ['a placed member is opened', { stored: [], replica: null }, { type: 'open', member: 1 }],
     ['a broker without a member waits', { placement: placed('2 3'), stored: [], replica: null }, wait],
-    ['a released member is closed', { placement: placed('2 3', 1) }, { type: 'close' }],
+    [
+      'a released member is closed',
+      { placement: placed('2 3', 1), replica: following('1 2 3 to 2 3') },
+      { type: 'close', isInDoubt: false },
+    ],
+    [
+      'in doubt if its log has missed the move',
+      { placement: placed('2 3', 1) },
+      { type: 'close', isInDoubt: true },
+    ],
     ['and then deleted', { placement: placed('2 3', 1), replica: null }, { type: 'delete', member: 1 }],
     [
       'a deleted topic releases its members',
@@ -151,9 +160,9 @@ const tables: Record<string, readonly Row[]> = {
       alone('1 2'),
     ],
     [
-      'also when the other has been released',
+      'but not because the other has been released: this log may be an older copy',
       { placement: repairing('1 2.1', 1), replica: following('1 2') },
-      alone('1 2'),
+      wait,
     ],
     [
       'also when both sets need it',

@@ -30,5 +30,7 @@ void t.test('only a quorum whose intact members cannot elect a leader is forced'
 void t.test('a member that is disowned as an older copy is not waited for', async (t) => {
   t.equal(successorAmong([copy(2, 5), copy(4, 0)], [1, 2, 4], [1])?.member, 2)
   t.equal(successorAmong([copy(2, 5), copy(3, 5)], [1, 2, 3], [1]), null, 'the others are a majority')
+  const dropping = [copy(2, 5, [1, 2]), copy(3, 9, [1, 3, 4])]
+  t.equal(successorAmong(dropping, [1, 2, 3], [1]), null, 'the other voter of two drops it')
   t.equal(successorAmong([copy(4, 3, [1])], [1, 4], [1]), null, 'only an unfinished copy is left')
 })
