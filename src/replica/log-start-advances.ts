@@ -52,11 +52,18 @@ export class LogStartAdvances {
     })
   }
 
-  /** The position of an uncommitted mark that asks for at least `offset`, so that a repeated request adds none. */
-  proposed(offset: number, highWatermark: number): number | undefined {
+  /** The position of a mark from `from` on that asks for at least `offset`, so that a repeated request adds none. */
+  proposed(offset: number, from: number): number | undefined {
     return this.#log
-      .marksBetween(highWatermark, this.#log.endPosition)
+      .marksBetween(from, this.#log.endPosition)
       .find(({ mark }) => mark.kind === 'logStart' && mark.offset >= offset)?.position
+  }
+
+  /** Whether no mark in the log asks for its start. A trim keeps its own mark, which lies at or above the new start. */
+  get isStartUnmarked(): boolean {
+    const { start, base, manifest } = this.#log
+    if (start === 0 || this.hasMachine || manifest.entries.length > 0) return false
+    return this.proposed(start, base.position) === undefined
   }
 
   /** Refuses the callers that have waited too long for a majority with disk space. Their marks stay in the log. */

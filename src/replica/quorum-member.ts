@@ -280,16 +280,16 @@ export class QuorumMember implements Replica, HostedMember {
     if (offset > highWatermark) {
       throw new Refused('OFFSET_OUT_OF_RANGE', `${offset} is above the high watermark ${highWatermark}`)
     }
-    if (offset <= logStartOf(log)) return logStartOf(log)
+    // A full replica deletes ahead of its mark, so its own start does not show that a deletion is committed.
+    const proposed = this.#startAdvances.proposed(offset, this.#raft.highWatermark)
+    if (offset <= logStartOf(log) && proposed === undefined) return logStartOf(log)
     if (offset > retainedFrom) {
       throw new Refused(
         'POLICY_VIOLATION',
         `'${this.name}' needs its log from offset ${retainedFrom} on, where its newest image ends`,
       )
     }
-    const position =
-      this.#startAdvances.proposed(offset, this.#raft.highWatermark) ??
-      this.#proposeMark({ kind: 'logStart', offset })
+    const position = proposed ?? this.#proposeMark({ kind: 'logStart', offset })
     await this.#startAdvances.wait(position, offset, this.#host.nowMs())
     return logStartOf(log)
   }
@@ -692,6 +692,7 @@ export class QuorumMember implements Replica, HostedMember {
     const start = this.#startAdvances.begin(this.#deletablePosition, this.space.takeEarlyStart())
     if (start !== null) this.#background.spawn(() => this.#trim(start))
     if (this.space.lacksMajority) this.#startAdvances.timeOut(this.#host.nowMs())
+    if (isReady && !(before.isReady && before.epoch === epoch)) this.#repeatLostMark()
     this.#handOver.endTurn()
 
     if (isReady) this.#untilReady.resolveAll()
@@ -756,6 +757,17 @@ export class QuorumMember implements Replica, HostedMember {
   /** The end of the entries that are committed, and durable here. */
   get #deletablePosition(): number {
     return Math.min(this.#raft.highWatermark, this.log.durablePosition)
+  }
+
+  /** Makes the other replicas delete what this new leader has deleted for a mark that was then lost. */
+  #repeatLostMark(): void {
+    if (this.isSingleVoter || !this.#raft.acceptsProposals || !this.#startAdvances.isStartUnmarked) return
+    try {
+      this.#proposeMark({ kind: 'logStart', offset: this.log.start })
+    } catch (error) {
+      // The member has failed, and has reported that.
+      if (!(error instanceof Refused)) throw error
+    }
   }
 
   /** Carries out an advance of the log start. */

@@ -462,7 +462,7 @@ export class Partition {
         `offset ${target} is not between 0 and the high watermark, ${highWatermark}`,
       )
     }
-    return target <= this.start ? this.start : await this.replica.advanceLogStart(target)
+    return await this.replica.advanceLogStart(target)
   }
 
   watch(watcher: PartitionWatcher): void {

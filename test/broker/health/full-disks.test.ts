@@ -289,6 +289,52 @@ t.test('a deletion that frees too little times out, adds one mark, and does not 
   }),
 )
 
+t.test('a repeated deletion is not acknowledged while only the full leader has carried it out', (t) =>
+  Scene.run(async (scene) => {
+    for (const id of [1, 2, 3]) scene.cluster.machine(id).fillDisk(1000)
+    await scene.tryProduce()
+    const partition = scene.broker(1).partition(scene.topicId, 0)
+    for (let attempt = 0; attempt < 2; attempt++) {
+      await t.rejects(async () => partition?.deleteRecords(1), { code: 'REQUEST_TIMED_OUT' })
+      t.equal(partition?.start, 1)
+    }
+  }),
+)
+
+t.test('a leader that has carried out a lost mark makes the others delete the same records', (t) =>
+  Scene.run(async (scene) => {
+    const { cluster } = scene
+    for (const id of cluster.ids) cluster.machine(id).fillDisk(1000)
+    await scene.tryProduce()
+    cluster.net.isolate(cluster.machine(1).host)
+    await t.rejects(scene.replica(1).advanceLogStart(19))
+    await cluster.machine(1).kill()
+    cluster.net.healAll()
+    for (const id of cluster.ids) cluster.machine(id).fillDisk(null)
+    await scene.produce(1)
+    t.equal(scene.replica(2).log.start, 0, 'the mark is lost')
+    await scene.start(1)
+    await cluster.until(() => scene.leader === 1)
+    await scene.deleteRecords(19)
+    await cluster.pass(1000)
+    t.same(
+      cluster.ids.map((id) => scene.replica(id).log.start),
+      [19, 19, 19],
+    )
+  }),
+)
+
+t.test('a record that full followers have received but not written is not acknowledged', (t) =>
+  Scene.run(
+    async (scene) => {
+      for (const id of [2, 3]) scene.cluster.machine(id).fillDisk(0)
+      t.not(await scene.tryProduce(), '')
+      t.match(scene.replica(1), { highWatermark: 20, log: { end: 21 } })
+    },
+    { settings: { 'log.flush.interval.messages': 1000, walRecordBytesMax: 131_072 } },
+  ),
+)
+
 for (const how of ['kill', 'losePower', 'stop'] as const) {
   t.test(`a full broker restarts after ${how}, leads nothing, and applies the deletion of a topic`, (t) =>
     Scene.run(async (scene) => {
