@@ -47,6 +47,7 @@ export interface KeptCopySweeperOptions extends LostHistoriesOptions {
 interface Measures {
   bytes?: number | undefined
   endOffset?: number
+  newestTimestamp?: number
 }
 
 /** The pause between two rounds. Each copy costs a call, and so makes it longer. */
@@ -164,10 +165,14 @@ export class KeptCopySweeper {
     const partition = { topicId, index }
     if (copy.reason === 'unchecked') return await this.#compare(copy, topic, partition)
     const leader = await calls.callLeader(partition, peerCalls.logBounds, { ...partition, epoch: -1 })
-    const { retentionMs, deleteRetentionMs } = sharedTopicSettings(settings, topic)
-    // Take the earlier of two clocks, so that one wrong clock deletes nothing.
-    const ageMs = Math.min(world.clock.now(), leader.wallMs) - copy.keptAtMs
-    if (ageMs >= retentionMs) return await this.#remove(copy)
+    const { retentionMs, deleteRetentionMs, isQueue } = sharedTopicSettings(settings, topic)
+    // Take each end of the age from two clocks, so that one wrong clock deletes nothing.
+    const nowMs = Math.min(world.clock.now(), leader.wallMs)
+    let ageMs = nowMs - copy.keptAtMs
+    if (ageMs >= Math.min(retentionMs, deleteRetentionMs))
+      ageMs = Math.min(ageMs, nowMs - (await this.#newestTimestamp(copy)))
+    // Retention spares the unfinished jobs of a queue.
+    if (ageMs >= retentionMs && !isQueue) return await this.#remove(copy)
     // A copy that outlasts the tombstones after it may hold the values that they have deleted.
     await this.#removeBelow(
       copy,
@@ -252,6 +257,21 @@ export class KeptCopySweeper {
       disk.remove(path)
       measures.bytes = undefined
     }
+  }
+
+  /** The highest timestamp in the last segment that has records; -1 for none. */
+  async #newestTimestamp({ path }: KeptCopy): Promise<number> {
+    const { disk } = this.#options.world
+    const measures = this.#measures.get(path) ?? {}
+    if (measures.newestTimestamp !== undefined) return measures.newestTimestamp
+    let newest = -1
+    for (const segment of segmentFiles(disk, path).toReversed()) {
+      for await (const { summary } of batchesOf(disk, segment))
+        newest = Math.max(newest, summary.maxTimestamp)
+      if (newest >= 0) break
+    }
+    measures.newestTimestamp = newest
+    return newest
   }
 
   async #endOf(segment: SegmentFile): Promise<number> {

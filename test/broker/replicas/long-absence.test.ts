@@ -109,6 +109,34 @@ void t.test("one broker's wrong clock does not remove a copy", (t) =>
   }),
 )
 
+void t.test('a copy that was made while the clock was behind stays when the clock is corrected', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await begin(cluster)
+    const id = await crashWithTail(cluster)
+    await cluster.reassign('orders', [(id % 3) + 1, ((id + 1) % 3) + 1, id])
+    cluster.machine(id).jumpClock(-8 * 86_400_000)
+    await cluster.start(id)
+    await cluster.untilInSync()
+    cluster.machine(id).jumpClock(8 * 86_400_000)
+    await cluster.pass(4000)
+    t.strictSame(keptOn(cluster, id), ['tail'])
+  }),
+)
+
+void t.test("a queue's copy outlasts retention, as unfinished jobs do", (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await begin(cluster, { 'lograft.queue': 'true', 'retention.ms': '1000' })
+    const id = await crashWithTail(cluster)
+    await cluster.start(id)
+    await cluster.untilInSync()
+    await cluster.pass(4000)
+    t.strictSame(keptOn(cluster, id), ['tail'])
+    await trim(cluster, 3)
+    await cluster.pass(4000)
+    t.strictSame(keptOn(cluster, id), [])
+  }),
+)
+
 void t.test('a replica catches up although its tail cannot be copied', (t) =>
   SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
     await begin(cluster)

@@ -100,6 +100,32 @@ void t.test('acknowledged records above the stored watermark are kept before the
   }),
 )
 
+for (const isRecreated of [false, true]) {
+  void t.test(
+    `a ${isRecreated ? 're-created' : 'new'} topic does not repeat its first epoch after a restore`,
+    (t) =>
+      SimulatedCluster.run({ brokers: 4, controllers: 1 }, async (cluster) => {
+        await begin(cluster)
+        const name = isRecreated ? 'orders' : 'later'
+        await cluster.withClient((client) => client.admin().deleteTopics(['orders']))
+        await cluster.pass(1000)
+        const older = snapshot(cluster, 2, 4)
+        await cluster.withClient((client) => client.admin().drainBroker(1))
+        await cluster.createTopic(name, 3)
+        await cluster.produce(name, ['lost-1'])
+        await cluster.pass(100)
+        await restore(cluster, older, 3)
+        await cluster.start(2, 4)
+        await cluster.produce(name, ['since'])
+        await cluster.start(3)
+        await cluster.untilInSync()
+        await cluster.reassign(name, [3])
+        t.strictSame(await cluster.consume(name), ['0 since'])
+        t.match(keeping(cluster, 3, 'lost-1'), [/ 0 1$/])
+      }),
+  )
+}
+
 for (const elections of [1, 3]) {
   void t.test(
     `a lost history with ${elections} more epochs neither matches nor wins, and leaves a quorum`,
