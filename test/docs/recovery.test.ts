@@ -151,7 +151,7 @@ const scenarios: Record<string, (t: Test, runNext: RunNext) => Promise<void>> = 
     const [, command = '', path = ''] = /`lograft (log recover (\S+))`/.exec(event?.msg ?? '') ?? []
     const bootstrap = ['--bootstrap', cluster.bootstrap]
     const planned = await lograft([...command.split(' '), '--dry-run', '--json', ...bootstrap])
-    t.strictSame(JSON.parse(planned.stdout), { ...orders, records: 2, uncommitted: 2 })
+    t.strictSame(JSON.parse(planned.stdout), { ...orders, records: 2, uncommitted: 2, uncompared: 0 })
     t.match(await lograft([...command.split(' '), ...bootstrap]), { code: 2, stderr: /pass --yes/ })
     await runNext({ PATH: path }, '--yes', ...bootstrap)
     await checkHealthy(t, cluster, [...filled.records, 'newer', 'newer commit'])
@@ -162,6 +162,18 @@ const scenarios: Record<string, (t: Test, runNext: RunNext) => Promise<void>> = 
       return found.filter(({ key }) => String(key) === 'k')
     })
     t.match(records, [{ timestamp: 1e12, headers: { length: 1 } }])
+
+    const end = await cluster.withClient(async (client) => {
+      const producer = client.producer()
+      await Promise.all(Array.from({ length: 10 }, () => producer.send({ ...orders, value: 'since' })))
+      const { offset } = await producer.send({ ...orders, value: 'last' })
+      await client.admin().deleteRecords([{ ...orders, before: offset }])
+      return offset
+    })
+    const plan = (...flags: string[]) => lograft([...command.split(' '), '--dry-run', ...flags, ...bootstrap])
+    t.match(await plan(), { stderr: new RegExp(`records below offset ${end},.*--from-offset`) })
+    const all = JSON.parse((await plan('--from-offset', '0', '--json')).stdout)
+    t.match(all, { records: filled.records.length + 2, uncompared: 0 })
 
     const metrics = await (await fetch(`${cluster.node(3).http}/metrics`)).text()
     t.match(metrics, /^lograft_kept_copies\{.*reason="orphan".*\} 1$/m)

@@ -9,7 +9,7 @@ import { type ClusterState, historyOf } from '../../machines/cluster/state.ts'
 import { clusterLogName } from '../partitions/internal-topics.ts'
 import { directoryOf, keyOf, parseDirectory, type ReplicaDirectory } from '../partitions/partition-table.ts'
 import type { DataDirectory, Orphan } from '../storage/data-directory.ts'
-import { recoveryAdvice } from '../storage/kept-copies.ts'
+import { recoverCommand, recoveryAdvice } from '../storage/kept-copies.ts'
 
 export interface ReplicaDirectoriesOptions {
   readonly nodeId: number
@@ -107,7 +107,7 @@ export class ReplicaDirectories {
     const partition = replica && topic ? `${topic.name}-${replica.index}` : null
     const advice =
       partition === null
-        ? `\`lograft log recover ${path} --topic TOPIC\` appends its records to a topic, and \`lograft log discard\` deletes it`
+        ? `\`${recoverCommand(path)} --topic TOPIC\` appends its records to a topic, and \`lograft log discard\` deletes it`
         : `after a restore it may hold acknowledged records that ${partition} lacks. Leave it in place while that ` +
           `partition has no leader. Afterwards, ${recoveryAdvice(path)}`
     onEvent({

@@ -56,6 +56,12 @@ export function bytesUnder(disk: Disk, path: string): number {
   return isFolder ? disk.list(path).reduce((sum, name) => sum + bytesUnder(disk, `${path}/${name}`), 0) : size
 }
 
+/** Quotes the path, unless a shell takes it as it is. */
+export function recoverCommand(path: string): string {
+  const isPlain = /^[\w@%+=:,./-]+$/.test(path) || /^[a-z]:[\w\\/.~-]+$/i.test(path)
+  return `lograft log recover ${isPlain ? path : `'${path.replaceAll("'", "'\\''")}'`}`
+}
+
 export const recoveryAdvice = (path: string): string =>
-  `\`lograft log recover ${path}\` appends the missing records to the partition, and \`lograft log discard\` ` +
+  `\`${recoverCommand(path)}\` appends the missing records to the partition, and \`lograft log discard\` ` +
   'deletes the copy (see "Records that the leader lacks" in docs/recovery.md)'

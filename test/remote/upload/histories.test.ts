@@ -2,6 +2,7 @@
 /** A copy of a cluster, an old disk and a recovery each get a history of their own, and leave the other one whole. */
 import t from 'tap'
 import type { Client, DiscardHistoriesOptions } from '../../../client/client.ts'
+import { discardHistories } from '../../../src/broker/discard-histories.ts'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { listHistories } from '../../../src/remote/histories.ts'
 import { values } from '../../support/simulated-cluster.ts'
@@ -108,6 +109,11 @@ t.test('shared objects outlive their retention until the history of a stopped co
     const [own] = await historiesOf(tier)
     await t.rejects(discard(tier, { history: { 0: own?.id ?? 0 } }), { message: /offers no history/ })
     t.match(await discard(tier, { dryRun: true }), [{ partition: 0, endOffset: 5 * perSegment }])
+    const named = (await historiesOf(tier)).map(({ id }) => ({ partition: 0, id }))
+    await t.rejects(
+      discardHistories(tier.broker(1), tier.topicId, named, (name) => name !== 'orders'),
+      { code: 'TOPIC_AUTHORIZATION_FAILED' },
+    )
     t.equal((await historiesOf(tier)).length, 2)
     t.equal((await discard(tier)).length, 1)
     await cluster.until(() => tier.keys.filter((key) => key.endsWith('.log')).length === 1)

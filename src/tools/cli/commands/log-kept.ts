@@ -72,7 +72,11 @@ function existingCopy(path: string): KeptCopy {
   throw new CommandError(`${path} is not a kept copy: lograft log kept DATA_DIR lists them`)
 }
 
-type RecoverFlags = ClientFlags & ConfirmFlags & { readonly topic?: string; readonly dryRun?: boolean }
+interface RecoverFlags extends ClientFlags, ConfirmFlags {
+  readonly topic?: string
+  readonly fromOffset?: number
+  readonly dryRun?: boolean
+}
 
 export function runLogRecover(path: string, flags: RecoverFlags): Promise<void> {
   const copy = existingCopy(path)
@@ -101,21 +105,32 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   if (target === undefined || partition >= target.partitions.length)
     throw new CommandError(`there is no partition ${partition} of topic ${target?.name ?? flags.topic}`)
 
+  const origin =
+    flags.fromOffset === undefined && own !== undefined && partition < own.partitions.length
+      ? { topic: own.name, partition }
+      : null
   // A batch is in the partition if it lies below the end that its epoch has there.
   const sharedEnds = new Map<number, number>()
   const isMissing = async ({ leaderEpoch, lastOffset }: BatchSummary): Promise<boolean> => {
-    if (own === undefined || partition >= own.partitions.length) return true
+    if (origin === null) return lastOffset >= (flags.fromOffset ?? 0)
     if (!sharedEnds.has(leaderEpoch)) {
-      const place = { topic: own.name, partition, leaderEpoch }
-      const end = await cluster.retry(`the epochs of ${own.name}`, () => epochEndOf(cluster, place))
+      const place = { ...origin, leaderEpoch }
+      const end = await cluster.retry(`the epochs of ${origin.topic}`, () => epochEndOf(cluster, place))
       sharedEnds.set(leaderEpoch, end.leaderEpoch === leaderEpoch ? end.endOffset : 0)
     }
     return lastOffset >= (sharedEnds.get(leaderEpoch) ?? 0)
   }
-  const { isCommitted, records, uncommitted } = await surveyCopy(copy, isMissing)
+  const [first] = origin === null ? [] : await client.admin().listOffsets([{ ...origin, at: 'beginning' }])
+  const logStart = first?.offset ?? 0
+  const { isCommitted, records, uncommitted, uncompared } = await surveyCopy(copy, isMissing, logStart)
   const name = `${target.name}-${partition}`
   if (uncommitted > 0)
     printMessage(`Leaving out ${count(uncommitted, 'record')} of aborted or open transactions.`)
+  if (uncompared > 0)
+    printMessage(
+      `Leaving out ${count(uncompared, 'record')} below offset ${logStart}, where the partition now starts. It may have ` +
+        'deleted them, or never had them: to append them, pass --from-offset with the offset in the event that names this copy.',
+    )
   if (records > 0 && flags.dryRun !== true) {
     await confirm(`${count(records, 'record')} will be appended to ${name}, at new offsets.`, flags)
     const producer = client.producer({ createTopics: false, compression: 'gzip', ...largeRecords })
@@ -134,7 +149,8 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
       await Promise.all(sent)
     }
   }
-  if (flags.json === true) await printJson({ topic: target.name, partition, records, uncommitted })
+  if (flags.json === true)
+    await printJson({ topic: target.name, partition, records, uncommitted, uncompared })
   else
     await print(
       `${flags.dryRun === true ? 'Would append' : 'Appended'} ${count(records, 'record')} to ${name}.`,
@@ -144,12 +160,20 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
 /** The topic decides which records are too large. */
 const largeRecords = { requestBytesMax: 104_857_600, bufferBytesMax: 2 * 104_857_600 }
 
-/** Counts the missing records, and finds the transactions that the copy does not show as committed. */
-async function surveyCopy(copy: KeptCopy, isMissing: (batch: BatchSummary) => Promise<boolean>) {
+/**
+ * Counts the missing records, and finds the transactions that the copy does not show as committed.
+ * @param logStart the offset below which the partition has forgotten its epochs, so that a loss may not show
+ */
+async function surveyCopy(
+  copy: KeptCopy,
+  isMissing: (batch: BatchSummary) => Promise<boolean>,
+  logStart: number,
+) {
   /** By producer id: the base offset and number of records of each missing batch in its open transaction. */
   const open = new Map<number, [number, number][]>()
   const leftOut = new Map<number, number>()
   let missing = 0
+  let uncompared = 0
   for await (const { summary, buffer, at } of batchesIn(copy)) {
     const batches = open.get(summary.producerId) ?? []
     if (summary.isControl) {
@@ -161,12 +185,12 @@ async function surveyCopy(copy: KeptCopy, isMissing: (batch: BatchSummary) => Pr
       if (!summary.isTransactional) continue
       batches.push([summary.baseOffset, summary.count])
       open.set(summary.producerId, batches)
-    }
+    } else if (summary.lastOffset < logStart) uncompared += summary.count
   }
   for (const one of [...open.values()].flat()) leftOut.set(...one)
   const uncommitted = [...leftOut.values()].reduce((sum, records) => sum + records, 0)
   const isCommitted = ({ baseOffset }: BatchSummary): boolean => !leftOut.has(baseOffset)
-  return { isCommitted, records: missing - uncommitted, uncommitted }
+  return { isCommitted, records: missing - uncommitted, uncommitted, uncompared }
 }
 
 /** @throws CommandError at corrupt bytes */

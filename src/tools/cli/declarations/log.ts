@@ -31,6 +31,11 @@ function addKeptCopies(log: Command): void {
     .command('recover <PATH>')
     .description('Append the records of a kept copy that its partition lacks.')
     .option('--topic <TOPIC>', 'append them to the same partition of this topic instead')
+    .option(
+      '--from-offset <N>',
+      'append all from the batch with this offset on, without comparing',
+      values.integer('An offset', 0, Number.MAX_SAFE_INTEGER),
+    )
     .option('--dry-run', 'only count the records')
     .addOption(yesOption())
   addClientFlags(recover, 'changes')
