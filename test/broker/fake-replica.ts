@@ -110,6 +110,7 @@ export class FakeReplica implements Replica {
     for (const listener of this.#listeners) listener(this)
   }
   advanceLogStart(offset: number): Promise<number> {
+    if (offset <= this.start) return Promise.resolve(this.start)
     this.start = offset
     this.advance()
     return Promise.resolve(offset)
