@@ -105,5 +105,6 @@ function verify(letter: StoredContent, original: Original | null): Original {
     return missing(
       'the record at its offset is newer than the dead letter, so the topic may have been re-created or restored',
     )
-  return isEmpty(record) ? missing('the record at its offset is empty') : original
+  // The topic id and the epoch prove that an empty record is the original.
+  return isEmpty(record) && leaderEpoch === null ? missing('the record at its offset is empty') : original
 }

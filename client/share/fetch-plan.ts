@@ -59,6 +59,7 @@ export function planFetches(candidates: readonly FetchCandidate[], demand: Deman
     const maxRecords = isDrained ? 1 : share
     // The brokers take turns.
     if (wanted < brokers) return { maxRecords, maxWaitMs: hasBacklog ? 0 : shortMs }
-    return { maxRecords, maxWaitMs: isDrained ? waitMs(patienceMs) : shortMs }
+    // The demand may fall while a fetch waits, and the record that it has asked for would then be withheld from a backlog.
+    return { maxRecords, maxWaitMs: isDrained && !hasBacklog ? waitMs(patienceMs) : shortMs }
   })
 }

@@ -20,8 +20,8 @@ export function addQueue(root: Command): void {
     )
     .option(
       '--attempts <N>',
-      'how often a job is tried before it becomes a dead letter (default: 5)',
-      values.integer('The number of attempts', 2, 25),
+      'how often a job is tried before it becomes a dead letter; 2 to 10, unless the broker allows more (default: 5)',
+      values.integer('The number of attempts', 2),
     )
     .option(
       '--backoff <DURATION>',
