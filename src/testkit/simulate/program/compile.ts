@@ -44,6 +44,8 @@ export type ModuleBody = Generator<void, void> | AsyncGenerator<void, void>
 
 export interface CompiledModule extends Omit<ModuleSyntax, 'body'> {
   readonly format: 'module'
+  /** TypeScript is compiled file by file, so an import or export of a type may remain in the code. */
+  readonly mayImportTypes: boolean
   readonly inScope: Scoped<
     (imports: object, meta: object, declare: (getters: Record<string, () => unknown>) => void) => ModuleBody
   >
@@ -92,7 +94,7 @@ function compileAs(format: ModuleFormat, source: string, file: string): Compiled
   const plainName = format === 'module' ? pathToFileURL(file).href : file
   const name = map === undefined ? plainName : addSourceMap(file, map)
   try {
-    return format === 'module' ? compileModule(code, name) : compileScript(code, name)
+    return format === 'module' ? compileModule(code, name, isTypeScript(file)) : compileScript(code, name)
   } catch (cause) {
     if ((cause as Error).name !== 'SyntaxError') throw cause
     // V8 has the line in the first line of the stack, and acorn in the message.
@@ -110,7 +112,7 @@ function compileScript(code: string, name: string): CompiledScript {
   }
 }
 
-function compileModule(code: string, name: string): CompiledModule {
+function compileModule(code: string, name: string, mayImportTypes: boolean): CompiledModule {
   const { body, ...syntax } = rewriteModule(code)
   const getters = [...syntax.exports].flatMap(([exported, local]) =>
     typeof local === 'string' ? `[${JSON.stringify(exported)}]: () => ${local}` : [],
@@ -118,7 +120,7 @@ function compileModule(code: string, name: string): CompiledModule {
   const head =
     `function (_$imports, ${metaName}, _$declare) { with (_$imports) return (${syntax.hasTopLevelAwait ? 'async ' : ''}` +
     `function* () { 'use strict'; _$declare({ ${getters.join(', ')} }); yield;`
-  return { format: 'module', ...syntax, inScope: evaluate(head, body, '})() }', name) }
+  return { format: 'module', mayImportTypes, ...syntax, inScope: evaluate(head, body, '})() }', name) }
 }
 
 function evaluate<Body>(head: string, body: string, tail: string, filename: string): Scoped<Body> {

@@ -8,6 +8,8 @@ export interface Importable {
   evaluate(): Promise<void> | undefined
   /** @param visited the modules that an `export *` has passed, which may form a cycle */
   names(visited: Set<Importable>): string[]
+  /** False only if the name is certain to be missing. */
+  mayExport(name: string, visited: Set<Importable>): boolean
   get(name: string): unknown
 }
 
@@ -43,6 +45,11 @@ export class ValueModule implements Importable {
     return [...new Set(['default', ...Object.keys(Object(this.#loaded?.value))])]
   }
 
+  /** CommonJS may add an export later, and a replacement has only what the test needs. */
+  mayExport(): boolean {
+    return true
+  }
+
   get(name: string): unknown {
     const value = this.#loaded?.value
     const isWhole = name === 'default' && !(this.#mayHaveDefault && name in Object(value))
@@ -52,19 +59,32 @@ export class ValueModule implements Importable {
 
 type State =
   | { readonly phase: 'linked' }
-  /** `pending` is undefined during a synchronous evaluation and after it. */
+  /** `evaluate` is on the stack. */
+  | { readonly phase: 'visiting' }
+  /** `pending` is undefined when the evaluation is complete. */
   | { readonly phase: 'started'; readonly pending: Promise<void> | undefined }
   | { readonly phase: 'failed'; readonly error: unknown }
+
+let visits = 0
 
 export class EsModule implements Importable {
   readonly #compiled: CompiledModule
   readonly #dependencies = new Map<string, Importable>()
   readonly #getters = new Map<string, () => unknown>()
   readonly #body: ModuleBody
+  readonly #url: string
   #state: State = { phase: 'linked' }
+  #visitIndex = 0
+  /** The earliest module of its cycle that it is known to reach. */
+  #ancestor: EsModule = this
 
-  constructor(compiled: CompiledModule, instantiate: ReturnType<CompiledModule['inScope']>, meta: object) {
+  constructor(
+    compiled: CompiledModule,
+    instantiate: ReturnType<CompiledModule['inScope']>,
+    meta: { readonly url: string },
+  ) {
     this.#compiled = compiled
+    this.#url = meta.url
     const imports = Object.create(null)
     for (const [local, imported] of compiled.imports)
       Object.defineProperty(imports, local, { get: () => this.#valueOf(imported) })
@@ -72,6 +92,7 @@ export class EsModule implements Importable {
       if (typeof origin !== 'string') this.#getters.set(name, () => this.#valueOf(origin))
     this.#body = instantiate(imports, meta, (getters) => {
       for (const [name, getter] of Object.entries(getters)) this.#getters.set(name, getter)
+      if (compiled.hasRenamedDefault) Object.defineProperty(getters.default?.(), 'name', { value: 'default' })
     })
     void this.#body.next()
   }
@@ -89,10 +110,16 @@ export class EsModule implements Importable {
   evaluate(): Promise<void> | undefined {
     const state = this.#state
     if (state.phase === 'failed') throw state.error
+    if (state.phase === 'visiting') return undefined
+    // To an importer outside it, a cycle is evaluated when its root is.
+    const root = this.#cycleRoot()
+    if (root !== this && root.#state.phase !== 'visiting') return root.evaluate()
     if (state.phase === 'started') return state.pending
-    this.#state = { phase: 'started', pending: undefined }
+    this.#state = { phase: 'visiting' }
+    this.#visitIndex = visits++
     try {
-      const waits = [...this.#dependencies.values()].flatMap((dependency) => dependency.evaluate() ?? [])
+      const waits = [...this.#dependencies.values()].flatMap((dependency) => this.#visit(dependency) ?? [])
+      if (!this.#compiled.mayImportTypes) this.#checkImports()
       const pending = waits.length === 0 ? this.#run() : Promise.all(waits).then(() => this.#run())
       this.#state = { phase: 'started', pending }
       // Its importers report a failure. After a success, `require` can load it.
@@ -114,12 +141,43 @@ export class EsModule implements Importable {
     return [...new Set([...this.#compiled.exports.keys(), ...inherited.filter((name) => name !== 'default')])]
   }
 
+  mayExport(name: string, visited: Set<Importable>): boolean {
+    if (visited.has(this)) return false
+    visited.add(this)
+    if (this.#compiled.exports.has(name)) return true
+    return name !== 'default' && this.#stars().some((module) => module.mayExport(name, visited))
+  }
+
   get(name: string): unknown {
     const known = this.#getters.get(name)
     if (known !== undefined || name === 'default') return known?.()
     const origin = this.#stars().find((module) => module.names(new Set([this])).includes(name))
     if (origin !== undefined) this.#getters.set(name, () => origin.get(name))
     return origin?.get(name)
+  }
+
+  #visit(dependency: Importable): Promise<void> | undefined {
+    const pending = dependency.evaluate()
+    const root = dependency instanceof EsModule ? dependency.#cycleRoot() : this
+    if (root.#state.phase === 'visiting' && root.#visitIndex < this.#ancestor.#visitIndex)
+      this.#ancestor = root
+    return pending
+  }
+
+  #cycleRoot(): EsModule {
+    return this.#ancestor === this ? this : this.#ancestor.#cycleRoot()
+  }
+
+  /** @throws SyntaxError */
+  #checkImports(): void {
+    for (const origin of [...this.#compiled.imports.values(), ...this.#compiled.exports.values()]) {
+      if (typeof origin === 'string' || origin.name === null) continue
+      const { specifier, name } = origin
+      if (this.#dependencies.get(specifier)?.mayExport(name, new Set()) === false)
+        throw new SyntaxError(
+          `${this.#url}: The requested module '${specifier}' does not provide an export named '${name}'`,
+        )
+    }
   }
 
   #run(): Promise<void> | undefined {

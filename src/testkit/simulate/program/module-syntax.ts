@@ -1,23 +1,26 @@
 /**
- * Rewrites the syntax of ES modules, so that a module can be the body of a function. Only `import` and `export` are
- * touched, and the code keeps its lines, so that stack traces need no map. Imported names stay as they are: the
- * function finds them in a `with` scope, which keeps them live.
+ * Rewrites the syntax of ES modules, so that a module can be the body of a function. The code keeps its lines, so that
+ * stack traces need no map. The function finds imported names in a `with` scope, which keeps them live.
  */
 import {
   type AnyNode,
   type ExportDefaultDeclaration,
   type ExportNamedDeclaration,
+  type Expression,
   type Identifier,
   type Literal,
   type Pattern,
   type Program,
   parse,
+  type Super,
 } from 'acorn'
 
 /** They are as long as what they replace, so that columns stay, too. */
 export const importName = '_$load'
 export const metaName = '_$_meta_of_'
 const defaultName = '_$default'
+/** What precedes the parameters of an anonymous function. */
+const functionHead = /^(?:[\w\s*]|\/\/[^\r\n]*|\/\*.*?\*\/)*/s
 
 /** An export of a different module. */
 export interface ImportedName {
@@ -37,6 +40,8 @@ export interface ModuleSyntax {
   /** The specifiers of `export *`. */
   readonly stars: readonly string[]
   readonly hasTopLevelAwait: boolean
+  /** Whether the default export is a function declaration that had no name, and has been given one to be hoisted. */
+  readonly hasRenamedDefault: boolean
 }
 
 /** @throws SyntaxError */
@@ -61,7 +66,10 @@ class Rewriter {
   readonly #imports = new Map<string, ImportedName>()
   readonly #exports = new Map<string, string | ImportedName>()
   readonly #stars: string[] = []
+  readonly #callees: Identifier[] = []
+  readonly #statementStarts = new Set<number>()
   #hasTopLevelAwait = false
+  #hasRenamedDefault = false
 
   constructor(source: string, sourceType: 'module' | 'script') {
     this.#source = source
@@ -75,6 +83,7 @@ class Rewriter {
 
   rewrite(): ModuleSyntax {
     this.#visit(this.#program, true)
+    this.#unbindCalls()
     let body = ''
     let position = 0
     for (const { start, end, text } of this.#edits.sort((a, b) => a.start - b.start || a.end - b.end)) {
@@ -90,6 +99,7 @@ class Rewriter {
       exports: this.#exports,
       stars: this.#stars,
       hasTopLevelAwait: this.#hasTopLevelAwait,
+      hasRenamedDefault: this.#hasRenamedDefault,
     }
   }
 
@@ -110,6 +120,9 @@ class Rewriter {
       this.#replace(node.start, node.start + importName.length, importName)
     else if (node.type === 'MetaProperty' && node.property.name === 'meta')
       this.#replace(node.start, node.end, metaName)
+    else if (node.type === 'ExpressionStatement') this.#statementStarts.add(node.start)
+    else if (node.type === 'CallExpression') this.#noteCallee(node.callee)
+    else if (node.type === 'TaggedTemplateExpression') this.#noteCallee(node.tag)
     else if (node.type === 'ExportDefaultDeclaration') this.#exportDefault(node)
     else if (node.type === 'ExportNamedDeclaration') this.#exportNamed(node)
     else if (node.type === 'ExportAllDeclaration') {
@@ -123,6 +136,19 @@ class Rewriter {
         const name = item.type === 'ImportSpecifier' ? nameOf(item.imported) : other
         this.#imports.set(item.local.name, { specifier, name })
       }
+    }
+  }
+
+  #noteCallee(callee: Expression | Super): void {
+    if (callee.type === 'ParenthesizedExpression') this.#noteCallee(callee.expression)
+    else if (callee.type === 'Identifier') this.#callees.push(callee)
+  }
+
+  /** A function that is called by its name in a `with` scope would get the scope as `this`. */
+  #unbindCalls(): void {
+    for (const { name, start, end } of this.#callees.filter((callee) => this.#imports.has(callee.name))) {
+      // A parenthesis would continue a previous statement that has no semicolon.
+      this.#replace(start, end, `${this.#statementStarts.has(start) ? '0,' : ''}(0,${name})`)
     }
   }
 
@@ -147,9 +173,17 @@ class Rewriter {
       declaration.type === 'FunctionDeclaration' || declaration.type === 'ClassDeclaration'
     const name = isDeclaration ? declaration.id?.name : undefined
     this.#exports.set('default', name ?? defaultName)
-    // As a property, an anonymous function or class gets the name `default`.
-    this.#replace(start, declaration.start, name === undefined ? `;const ${defaultName}={default:` : ';')
-    if (name === undefined) this.#replace(declaration.end, declaration.end, '}.default;')
+    if (name !== undefined) this.#replace(start, declaration.start, ';')
+    else if (declaration.type === 'FunctionDeclaration') {
+      const [head = ''] = functionHead.exec(this.#source.slice(declaration.start)) ?? []
+      this.#replace(start, declaration.start, ';')
+      this.#replace(declaration.start + head.length, declaration.start + head.length, ` ${defaultName}`)
+      this.#hasRenamedDefault = true
+    } else {
+      // As a property, an anonymous function or class gets the name `default`.
+      this.#replace(start, declaration.start, `;const ${defaultName}={default:`)
+      this.#replace(declaration.end, declaration.end, '}.default;')
+    }
   }
 
   /** Removes a statement that names a different module, and returns the specifier. */
