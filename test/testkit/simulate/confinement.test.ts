@@ -1,3 +1,4 @@
+import { createSocket } from 'node:dgram'
 import { EventEmitter, once } from 'node:events'
 import http from 'node:http'
 import { type AddressInfo, connect, createServer } from 'node:net'
@@ -55,6 +56,23 @@ t.test('a scenario that resumes after its seed has failed cannot use a pooled HT
   await new Promise(setImmediate)
   await request('/after')
   t.strictSame([...paths], ['/before', '/after'])
+})
+
+t.test('a datagram fails the seed, and is not sent', async (t) => {
+  const receiver = createSocket('udp4')
+  t.teardown(() => void receiver.close())
+  await once(receiver.bind(0, '127.0.0.1'), 'listening')
+  const address = [receiver.address().port, '127.0.0.1'] as const
+  const received = once(receiver, 'message')
+  const { message } = await failureOf(quiet, async ({ sleep }) => {
+    createSocket('udp4')
+      .unref()
+      .send('simulated', ...address)
+    await sleep(10)
+  })
+  t.match(message, 'a real network connection')
+  receiver.send('real', ...address)
+  t.equal(String((await received)[0]), 'real')
 })
 
 t.test('a write to a connection from before the seed fails it', async (t) => {

@@ -58,6 +58,56 @@ t.test('ES modules have live bindings, hoisting in cycles, and the order of top-
   }),
 )
 
+t.test('an imported function is called without `this`', (t) =>
+  behavesAsInNode(t, {
+    'lib.mjs': 'export const seen = []; export function note() { seen.push(typeof this) }',
+    'main.mjs': `import { note, seen } from './lib.mjs'
+      export const result = seen
+      note()
+      if (result.length === 0) note(); else note?.()
+      note\`\`; (note)(); ({ note }).note()
+      export default note()`,
+  }),
+)
+
+t.test('a cycle hoists an anonymous default function, and its importers wait for all of it', (t) =>
+  behavesAsInNode(t, {
+    'root.mjs': `import './member.mjs'
+      export default /* ( */ async function /* ( */ * // (
+        () {}
+      [await new Promise((resolve) => setTimeout(resolve, 5))]
+      export var late = 'set'`,
+    'member.mjs':
+      "import early from './root.mjs'; export { late } from './root.mjs'; export const { name } = early",
+    'outside.mjs': "import { late, name } from './member.mjs'; export const result = [late, name]",
+    'main.mjs': "import './root.mjs'; export { result } from './outside.mjs'",
+  }),
+)
+
+t.test('an import of a name that an ES module does not export is an error', (t) =>
+  behavesAsInNode(t, {
+    'lib.mjs': "export * from './lib.mjs'; export * from './inner.mjs'",
+    'inner.mjs': 'export default 1; export const there = 1',
+    '0.mjs': "import { missing } from './lib.mjs'",
+    '1.mjs': "import missing from './lib.mjs'",
+    '2.mjs': "export { missing } from './lib.mjs'",
+    '3.mjs': "import { there } from './lib.mjs'",
+    'main.mjs': `export const result = []
+      for (const n of '0123') result.push(await import('./' + n + '.mjs').then(() => 'loaded', ({ name }) => name))`,
+  }),
+)
+
+t.test("a program's environment file and working directory do not stay in the test", async (t) => {
+  const directory = process.cwd()
+  const path = project(t, {
+    '.env': 'FROM_FILE=file\nGIVEN=file',
+    'main.mjs': `process.chdir(import.meta.dirname); process.loadEnvFile()
+      export const result = [process.env.FROM_FILE, process.env.GIVEN]`,
+  })
+  t.strictSame(await resultOf(path('main.mjs'), { env: { GIVEN: 'option' } }), ['file', 'option'])
+  t.strictSame([process.env.FROM_FILE, process.cwd()], [undefined, directory])
+})
+
 t.test('packages are resolved by their conditions, patterns and imports', (t) =>
   behavesAsInNode(t, {
     'package.json':
@@ -106,10 +156,13 @@ t.test('TypeScript is compiled with its tsconfig.json, and errors name its lines
     'src/main.ts': `import { Color, Unused } from '@/color.js'; import part from './parts'
       export const result: unknown = [Color.Red, part]`,
     'src/waits.ts': "export const result = (await import('./color')).Color.Red as number",
+    'src/type.mts': 'export interface Unused {}\nexport const result = 1',
+    'src/types.mts': "export { Unused, result } from './type.mjs'",
     'src/fails.mts': 'interface A {\n  a: 1\n}\n\nthrow new Error("broken")',
   })
   t.strictSame(await resultOf(path('src/main.ts')), [7, 'string'])
   t.equal(await resultOf(path('src/waits.ts')), 7)
+  t.equal(await resultOf(path('src/types.mts')), 1)
   const { cause } = await failureOf(quiet, ({ start }) => start('program', path('src/fails.mts')))
   t.match((cause as Error).stack, `${path('src/fails.mts')}:5:`)
 })

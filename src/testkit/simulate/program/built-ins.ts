@@ -21,6 +21,11 @@ export class SharedBuiltIns {
     this.#overrides = overrides
     for (const owner of [console, Error]) this.preserve(owner)
     for (const stream of [process.stdout, process.stderr]) this.#preserveListeners(stream)
+    const directory = nodeProcess.cwd()
+    overrides.onRestore(() => {
+      // A worker thread has no `chdir`.
+      if (nodeProcess.cwd() !== directory) nodeProcess.chdir(directory)
+    })
   }
 
   preserve(owner: object): void {

@@ -1,6 +1,8 @@
 /** The `process` of one life of a program. It inherits the rest, such as clocks and streams, from the test's. */
 import { EventEmitter } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { constants } from 'node:os'
+import util from 'node:util'
 import { type Check, is } from '../../embedded/check-options.ts'
 
 export interface CommandLine {
@@ -32,6 +34,11 @@ export function createProcessObject(
       { ...env },
       { set: (variables, key, value) => Reflect.set(variables, key, String(value)) },
     ),
+    // Node's own would write to the test's environment.
+    loadEnvFile(this: void, path: string | URL | Buffer = '.env'): void {
+      for (const [name, value] of Object.entries(util.parseEnv(readFileSync(path, 'utf8'))))
+        processObject.env[name] ??= value
+    },
     argv: [process.execPath, file, ...args],
     execArgv: [],
     title: 'node',
@@ -59,9 +66,10 @@ export function createProcessObject(
   }
   // A test runner may have replaced the emitter's methods on its own `process`.
   const { constructor: _, ...methods } = Object.getOwnPropertyDescriptors(EventEmitter.prototype)
-  return Object.create(process, {
+  const processObject: NodeJS.Process = Object.create(process, {
     ...methods,
     ...Object.getOwnPropertyDescriptors(new EventEmitter()),
     ...Object.getOwnPropertyDescriptors(own),
   })
+  return processObject
 }

@@ -1,5 +1,6 @@
 /** Notices when code in a simulation starts something that only the real event loop can complete. */
 import { createHook, executionAsyncResource } from 'node:async_hooks'
+import { Socket as UdpSocket } from 'node:dgram'
 import { Socket } from 'node:net'
 import {
   callerFrames,
@@ -122,6 +123,15 @@ export class RealWorkWatch {
       note(connection, connect, destinationOf(args))
       return leaveUnconnected(this)
     })
+
+    // Creating a UDP socket fails the seed, but the code goes on until the end of its turn.
+    const isFailing = (): boolean => this.certain !== undefined && processStorage.getStore() !== undefined
+    for (const name of ['bind', 'send']) {
+      const real = Reflect.get(UdpSocket.prototype, name) as (...args: unknown[]) => unknown
+      overrides.set(UdpSocket.prototype, name, function (this: UdpSocket, ...args: unknown[]) {
+        return isFailing() ? this : real.apply(this, args)
+      })
+    }
 
     // The bytes are sent, because other tests may share the connection. Pipes, such as stdout, have no address,
     // and only a real socket takes its address from the prototype.
