@@ -17,6 +17,7 @@ export interface DevFlags
 }
 
 const controllersMax = 3
+const ownName = '.lograft-dev'
 const peerHost = '127.0.0.1'
 /** The settings that place a broker in its cluster. */
 const placingSetting =
@@ -53,6 +54,11 @@ export function claimDevDirectory(disk: Disk, dataDir: string, nodes: number | u
     throw new DataFolderRefused(
       `${dataDir} holds the data of lograft ${owner}: choose a different --data-dir`,
     )
+  // A deployment may name its directories in the same way, and its brokers must not start with other voters.
+  if (stored > 0 && !entries.includes(ownName))
+    throw new DataFolderRefused(
+      `${brokerDirectory(dataDir, stored)} was not created by lograft dev, because ${ownDirectory(dataDir)} is missing: choose a different --data-dir`,
+    )
   if (stored > 0 && stored !== (nodes ?? stored)) {
     throw new DataFolderRefused(
       `${dataDir} holds a cluster of a different size: use --nodes ${stored}, or a different --data-dir`,
@@ -67,7 +73,7 @@ export function claimDevDirectory(disk: Disk, dataDir: string, nodes: number | u
 }
 
 /** Has the lock and the peers' secret, which would otherwise replace a user's files of those names. */
-export const ownDirectory = (dataDir: string): string => `${dataDir}/.lograft-dev`
+export const ownDirectory = (dataDir: string): string => `${dataDir}/${ownName}`
 
 const brokerDirectory = (dataDir: string, nodeId: number): string => `${dataDir}/broker-${nodeId}`
 

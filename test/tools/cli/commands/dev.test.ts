@@ -103,6 +103,7 @@ t.test('a failed start names its cause, and leaves no broker behind', async (t) 
     'wide.yaml': 'topics: [{ name: a, replicationFactor: 2 }]',
     'typo.yaml': 'topcs: []',
     single: { 'identity.json': '{}' },
+    kafka: { 'broker-1': { 'meta.properties': '' } },
   })
   for (const [flags, code, stderr] of [
     [['--port', `${port}`], 1, `broker 1: port ${port} of 127.0.0.1 is in use`],
@@ -111,6 +112,7 @@ t.test('a failed start names its cause, and leaves no broker behind', async (t) 
     [['--file', `${directory}/typo.yaml`], 2, 'topcs'],
     [['--set', 'node.id=7'], 2, 'chooses node.id itself'],
     [['--data-dir', `${directory}/single`], 1, 'holds the data of lograft start'],
+    [['--data-dir', `${directory}/kafka`], 1, 'broker-1 was not created by lograft dev'],
   ] as const)
     t.match(await lograft(['dev', ...anyPorts, ...flags]), { code, stdout: '', stderr })
 })
