@@ -53,10 +53,17 @@ export function objectOf(json: Written | undefined): WrittenObject | null {
     : null
 }
 
-/** Returns the items of a list; null for any other value. */
-export function listOf(json: Written | undefined): readonly Written[] | null {
-  if (json instanceof JsonSpan) return json.isList ? [...json.items()] : null
-  return Array.isArray(json) ? json : null
+/** Returns the items of a list one by one, because a text may hold millions; null for any other value. */
+export function listOf(json: Written | undefined): IterableIterator<Written> | null {
+  if (json instanceof JsonSpan) return json.isList ? json.items() : null
+  return Array.isArray(json) ? json.values() : null
+}
+
+/** Returns 0 for a value that is no list. */
+export function lengthOf(json: Written | undefined): number {
+  let length = 0
+  for (const _ of listOf(json) ?? []) length++
+  return length
 }
 
 export function describeWritten(json: Written): string {

@@ -22,6 +22,7 @@ import {
   describeWritten,
   headerMembers,
   InvalidRecord,
+  lengthOf,
   listOf,
   Members,
   objectOf,
@@ -223,9 +224,9 @@ function headersOf(
     return Object.entries(byName).map(([name, value]) => headerOf({ name, value }, shortName(name)))
   const headers =
     listOf(written) ?? record.fail('headers', `must be an object or a list, not ${describeWritten(written)}`)
-  const all = listOf(details) ?? []
   // Details are matched by position, which means nothing once a header has been added or removed.
-  return headers.map((item, at) => headerOf(item, at, all.length === headers.length ? all[at] : undefined))
+  const own = details !== undefined && lengthOf(details) === lengthOf(written) ? listOf(details) : null
+  return Array.from(headers, (item, at) => headerOf(item, at, own?.next().value))
 }
 
 /** Reuses the original bytes as far as the JSON and the schema allow. @throws InvalidRecord */

@@ -195,6 +195,23 @@ export class JsonSpan {
   }
 }
 
+/** Counts the items of all lists in a text, at any depth. Returns 0 unless the text is JSON. */
+export function countListItems(text: string): number {
+  try {
+    validate(text)
+  } catch {
+    return 0
+  }
+  const tokens = new Tokens(text, 0, text.length)
+  // A comma or an opening bracket begins an item or a member, unless a closing bracket follows. A member has a colon.
+  let count = 0
+  for (let code = tokens.next(), last = noToken; code !== noToken; last = code, code = tokens.next()) {
+    if (code === comma || isOpening(code)) count++
+    else if (code === colon || (isClosing(code) && isOpening(last))) count--
+  }
+  return count
+}
+
 type Range = readonly [start: number, end: number]
 
 const word = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|"[ !#-[\]-\uffff]*"/y

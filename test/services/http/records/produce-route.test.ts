@@ -89,6 +89,24 @@ t.test('a bad record does not fail the requests of others', async (t) => {
   )
 })
 
+t.test(
+  'a value with more items than its topic allows bytes is refused before its schema parses it',
+  async (t) => {
+    const { request } = await start(t, { 'max.message.bytes': '1000' })
+    const name = 'n'.repeat(2000)
+    const items = { type: 'record', name: 'Item', fields: [{ name, type: 'int' }] }
+    await request('POST', '/subjects/orders-value/versions', {
+      schema: JSON.stringify({ type: 'array', items }),
+    })
+    const write = (value: unknown) => request('POST', `${records}?valueSchemaId=1`, { value })
+    t.match(await write(Array(600).fill({ [name]: 1 })), { status: 200 }, 'a long text may fit')
+    t.match(await write([...Array(1_000_000).fill(0), [{}, { a: '[,]', b: [] }]]), {
+      status: 413,
+      body: { field: 'value', detail: 'lists of 1000003 items' },
+    })
+  },
+)
+
 t.test("the size limit is the topic's, and applies to each record", async (t) => {
   const { request } = await start(t, { 'max.message.bytes': '3000000' })
   const large = { value: 'x'.repeat(2_500_000) }

@@ -15,7 +15,7 @@ import {
   parseJsonRecord,
   serializeContent,
 } from '../../../notation/parse-record.ts'
-import type { JsonSpan } from '../../../registry/json-span.ts'
+import { countListItems, type JsonSpan } from '../../../registry/json-span.ts'
 import { schemaIdOf, type ValueCodec } from '../../../registry/value-codec.ts'
 import type { Encoding } from '../../operations/records.ts'
 import { RecordFault } from '../record-fault.ts'
@@ -97,6 +97,8 @@ interface OpenBatch {
 const batchBytesMax = 1024 * 1024
 /** The codecs of one body must fit in the cache together. */
 const schemasMax = 100
+/** An Avro value may have this many items that take no byte, such as null. */
+const uncheckedItemsMax = 1_000_000
 
 /** @throws RecordFault */
 export async function encode(task: EncodeTask): Promise<Encoded | SchemasNeeded> {
@@ -111,6 +113,12 @@ export async function encode(task: EncodeTask): Promise<Encoded | SchemasNeeded>
   const batches = target === null ? null : new Batches(target)
   const missing = new Set<SchemaName>()
   const serialize = async (content: DecodedContent): Promise<Buffer | null> => {
+    const items = content.json.length > uncheckedItemsMax ? countListItems(content.json) : 0
+    if (items > uncheckedItemsMax) {
+      // Only the topic's limit tells whether parsing is worth its memory.
+      if (target === null) return null
+      checkItems(content.part, items, target.rules)
+    }
     const name = schemaNameOf(content.part, content.schema ?? 0)
     const schema = fields[content.part].schema ?? schemas?.get(name)
     if (schema !== undefined) return serializeContent(content, await codecOf(schema, content.part))
@@ -169,6 +177,18 @@ function checkDepth(record: JsonSpan, fields: EncodeTask['fields']): void {
         { field },
       )
   }
+}
+
+/**
+ * Refuses content that cannot fit before its schema parses it, which takes up to 60 times the size of the text. The length
+ * of the text decides nothing, because Avro and Protobuf are shorter. But an item of a list takes at least one byte.
+ */
+function checkItems(part: string, items: number, { maxBatchBytes, partition }: ProduceRules): void {
+  if (items > maxBatchBytes)
+    throw new RecordFault(
+      `the ${part} has lists of ${items} items, and max.message.bytes of topic '${partition}' allows ${maxBatchBytes} bytes`,
+      { status: 413, code: 'MESSAGE_TOO_LARGE', field: part },
+    )
 }
 
 async function codecOf(schema: UsableSchema | string, field: string): Promise<ValueCodec> {
