@@ -35,20 +35,26 @@ export function lockFile(path: string): { release(): void } | null {
   const fd = openUnlessLocked(path, flag)
   if (fd === null) return null
   const isOpenedLocked = flag !== 0 && isLocked(path, flag)
-  const held = isOpenedLocked
+  const byFlock = isOpenedLocked ? null : flock(fd)
+  const isHeld = isOpenedLocked
     ? textOf(fd).endsWith(openedLockedMark) || holdByPid(fd, path)
-    : (flock(fd) ?? holdByPid(fd, path))
-  if (!held) {
+    : (byFlock ?? holdByPid(fd, path))
+  if (!isHeld) {
     closeDescriptor(fd)
     return null
   }
-  // Write the pid and start time for operators and for `holdByPid`. An operating system lock does not depend on them.
-  fs.ftruncateSync(fd, 0)
-  fs.writeSync(
-    fd,
-    `${process.pid} ${startOf(process.pid) ?? ''}${isOpenedLocked ? openedLockedMark : '\n'}`,
-    0,
-  )
+  // Write the pid and start time for operators and for `holdByPid`.
+  const holder = `${process.pid} ${startOf(process.pid) ?? ''}${isOpenedLocked ? openedLockedMark : '\n'}`
+  try {
+    fs.ftruncateSync(fd, 0)
+    fs.writeSync(fd, holder, 0)
+  } catch (error) {
+    // An operating system lock does not depend on them, and a broker on a full disk has to start to free space.
+    if (!isOpenedLocked && byFlock === null) {
+      closeDescriptor(fd)
+      throw error
+    }
+  }
   heldByUs.add(path)
   let released = false
   return {

@@ -2,7 +2,7 @@
  * The partitions that are open on this broker, and the faults of those that are offline. replicas/reconciler.ts opens
  * and closes them.
  */
-import type { Faulted } from '../../base/errors.ts'
+import { type Faulted, OutOfResources } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { logSettings, replicaSettings, sharedTopicSettings } from './component-settings.ts'
@@ -42,9 +42,11 @@ export class HostedPartitions {
     return bytes
   }
 
-  /** Whether a log is waiting because the file system has refused it space. */
+  /** Whether a log is waiting, or cannot be opened, because the file system has refused it space. */
   get isWriteRefused(): boolean {
     for (const { replica } of this.all()) if (replica.log.blockedBy?.isDiskFull === true) return true
+    for (const fault of this.#faults.values())
+      if (fault instanceof OutOfResources && fault.isDiskFull) return true
     return false
   }
 

@@ -442,3 +442,21 @@ t.test('the balancer moves a replica off a full broker although it is behind', (
     { brokers: 4, settings: { 'lograft.balancer.absence.ms': 2000 } },
   ),
 )
+
+t.test('a disk without inodes is out of space until a new replica can be created', (t) =>
+  Scene.run(async (scene) => {
+    const { cluster } = scene
+    const { disk } = cluster.machine(3)
+    const faultOf = disk.faultOf.bind(disk)
+    disk.faultOf = (operation) =>
+      operation.kind === 'mkdir' ? { code: 'ENOSPC', written: 0 } : faultOf(operation)
+    await cluster.withClient((client) =>
+      client.admin().createTopics([{ name: 'new', partitions: 1, replicationFactor: 3 }]),
+    )
+    await cluster.until(() => scene.broker(1).isOutOfSpace(3))
+    await cluster.pass(10_000)
+    t.equal(cluster.eventsOf(3, 'disk.low').length, 1)
+    disk.faultOf = faultOf
+    await scene.untilRecovered()
+  }),
+)
