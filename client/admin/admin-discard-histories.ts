@@ -12,7 +12,7 @@ export interface DiscardHistoriesOptions {
   readonly topicId?: string | undefined
   /** The ids of histories by partition. Defaults to every history of the topic that the cluster does not continue. */
   readonly history?: { readonly [partition: number]: number } | undefined
-  /** Only returns what would be discarded. */
+  /** Only returns what would be discarded, or throws what the real call would. */
   readonly dryRun?: boolean | undefined
 }
 
@@ -58,10 +58,14 @@ export async function discardHistories(
     return histories.map((history) => ({ topicId, partition, ...history }))
   })
   const what = `discarding the histories of topic ${name}`
-  for (let from = 0; from < chosen.length && !dryRun; from += historiesPerRound) {
+  for (let from = 0; from < chosen.length; from += historiesPerRound) {
     const histories = chosen.slice(from, from + historiesPerRound)
     await cluster.retry(what, async () => {
-      const response = await cluster.request('any', DiscardHistories, { topicId, histories })
+      const response = await cluster.request('any', DiscardHistories, {
+        topicId,
+        histories,
+        validateOnly: dryRun,
+      })
       expectNoError(response.errorCode, what, response.errorMessage)
     })
   }

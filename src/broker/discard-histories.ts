@@ -27,6 +27,7 @@ export async function discardHistories(
   topicId: string,
   histories: readonly NamedHistory[],
   mayDelete: (topic: string) => boolean,
+  validateOnly = false,
 ): Promise<void> {
   const { clusterId, image, controller } = broker
   checkEnabled(image, 'discardedHistories', 'discarding a history')
@@ -49,6 +50,7 @@ export async function discardHistories(
     await checkUnread(broker, source)
     found.push({ source, id })
   }
+  if (validateOnly) return
   for (const { source, id } of found) await fromStore(broker, ({ topics }) => topics.discard(source, id))
   // The objects of a topic that exists are swept by its leaders.
   if (

@@ -10,7 +10,9 @@ import { offsetName, segmentSuffixes } from '../../log/files/names.ts'
 import { replaceWholeFile } from '../../log/files/whole-file.ts'
 import type { Log } from '../../log/log.ts'
 import type { SharedSpace } from '../../log/shared-space.ts'
+import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import type { Diverged } from '../../replica/diverged.ts'
+import { clusterLogName, isInternalTopic } from '../partitions/internal-topics.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import { keptPath, recoveryAdvice } from '../storage/kept-copies.ts'
 
@@ -48,17 +50,15 @@ export async function setAsideDiverged(
   fault: Diverged,
 ): Promise<void> {
   const { offset, endOffset, epoch, isConflict } = fault.log
+  // A log that has never had a record has lost none.
+  const isLoss = isConflict && endOffset > 0
   await dataDirectory.standings.change(directoryName, { type: 'diverged', epoch })
-  const path = await dataDirectory.setAside(
-    directoryName,
-    world.clock.now(),
-    isConflict ? 'loss' : 'unchecked',
-  )
+  const path = await dataDirectory.setAside(directoryName, world.clock.now(), isLoss ? 'loss' : 'unchecked')
   const outcome = `${title} is copied again here, because ${fault.description}`
-  if (!isConflict) return onEvent({ level: 'info', event: 'partition.outdated', message: outcome, partition })
+  if (!isLoss) return onEvent({ level: 'info', event: 'partition.outdated', message: outcome, partition })
   const message =
     `${outcome}. A majority of its replicas has lost data, as in a restore from older copies, so the leader may lack ` +
-    `${describeOffsets(offset, endOffset)}. The old files are kept: ${recoveryAdvice(path)}`
+    `${describeOffsets(offset, endOffset)}. The old files are kept: ${adviceFor(partition, title, path)}`
   onEvent({ level: 'error', event: 'partition.diverged', message, partition, path, offset, endOffset })
 }
 
@@ -109,13 +109,21 @@ export async function keepTail(
     )
     for (const directory of [path, `${dataDirectory.path}/damaged`, dataDirectory.path])
       await disk.syncFolder(directory)
-    report(`In that case, ${recoveryAdvice(path)}`, { path })
+    report(`In that case, ${adviceFor(partition, title, path)}`, { path })
   } catch (error) {
     if (!(error instanceof Faulted || error instanceof Refused)) throw error
     report(`No copy is kept: ${error.message}`)
     await Promise.allSettled([disk.removeFolder(path)])
   }
   dataDirectory.onKept(path)
+}
+
+/** @param title ends in the partition's index, unless it is that of the metadata log */
+function adviceFor(name: string, title: string, path: string): string {
+  const topic = title.replace(/-\d+$/, '')
+  if (name !== clusterLogName && !isInternalTopic(topic) && topic !== schemasTopicName)
+    return recoveryAdvice(path)
+  return `repeat the lost changes, because an internal log cannot be merged, and delete ${path} with \`lograft log discard\``
 }
 
 export function describeOffsets(offset: number, endOffset: number): string {

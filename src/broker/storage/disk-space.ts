@@ -167,7 +167,7 @@ export class DiskSpace implements SharedSpace {
       state === 'low'
         ? [
             `only ${freeBytes} bytes are free at ${path} and ${this.#freeBytesMin} are required (lograft.disk.free.bytes.min)`,
-            `Free disk space until ${this.#requiredBytes} bytes are free, or shorten the retention of topics`,
+            `Free disk space until ${this.#requiredBytes} bytes are free, empty a topic, or shorten the retention of topics, which deletes only whole segments`,
           ]
         : [
             `writes to ${path} find no space, although ${freeBytes} bytes are free`,

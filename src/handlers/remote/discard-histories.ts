@@ -8,10 +8,10 @@ import { discardHistoriesAccess } from './access.ts'
 export const discardHistoriesHandler = handler(
   DiscardHistories,
   discardHistoriesAccess,
-  ({ topicId, histories }, { broker, permissions }) => {
+  ({ topicId, histories, validateOnly }, { broker, permissions }) => {
     const mayDelete = (name: string): boolean => permissions?.check(onTopic('Delete', name)) ?? true
     return catchRefused(
-      () => discardHistories(broker, topicId, histories, mayDelete).then(() => noError),
+      () => discardHistories(broker, topicId, histories, mayDelete, validateOnly).then(() => noError),
       (error) => error,
     )
   },

@@ -1,5 +1,5 @@
 /** lograft's own API, for `lograft topic discard-history` (docs/internals/tiered-storage.md). */
-import { api, array, int16, int32, string, uuid } from '../notation.ts'
+import { api, array, bool, int16, int32, string, uuid } from '../notation.ts'
 
 /** Removes histories that this cluster has uploaded, but no longer continues. One that is gone already is no error. */
 export const DiscardHistories = api({
@@ -10,6 +10,7 @@ export const DiscardHistories = api({
   request: {
     topicId: uuid,
     histories: array({ partition: int32, id: int32 }),
+    validateOnly: bool,
   },
   response: {
     errorCode: int16,

@@ -100,6 +100,39 @@ void t.test('acknowledged records above the stored watermark are kept before the
   }),
 )
 
+void t.test(
+  'a replica that has never had a record is no loss, and the metadata log is not to be merged',
+  (t) =>
+    SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+      await cluster.start()
+      await cluster.createTopic('empty', 3)
+      await cluster.stop()
+      const older = snapshot(cluster, 1, 2)
+      await cluster.start()
+      await cluster.untilInSync()
+      await cluster.pass(500)
+      await cluster.stop()
+      await restore(cluster, older)
+      await cluster.start(1, 2)
+      await cluster.produce('empty', ['since'])
+      await cluster.start(3)
+      await cluster.untilInSync()
+      await cluster.pass(3000)
+      t.match(
+        cluster
+          .eventsOf(3, 'partition.diverged')
+          .map(({ message }) => message)
+          .join('\n'),
+        /^the metadata log.*cannot be merged.*$/,
+      )
+      t.notOk(
+        [...cluster.files(3).keys()].some(
+          (name) => name.startsWith('damaged/') && !name.includes(metadataLog),
+        ),
+      )
+    }),
+)
+
 for (const isRecreated of [false, true]) {
   void t.test(
     `a ${isRecreated ? 're-created' : 'new'} topic does not repeat its first epoch after a restore`,

@@ -71,6 +71,7 @@ t.test('after `log repair` of an only replica that was lost', { timeout }, async
   await t.rejects(discard(), {
     message: /exit 1: .*topic 'orders-recovered' was restored from these objects/,
   })
+  await t.rejects(admin.discardHistories('orders', { dryRun: true }), { message: /'orders-recovered'/ })
   await admin.deleteTopics(['orders-recovered'])
   t.match(await discard(), { code: 0, stdout: /2 histories of topic orders discarded/ })
   await until('the objects are removed', () =>

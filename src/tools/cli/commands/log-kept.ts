@@ -122,7 +122,11 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   }
   const [first] = origin === null ? [] : await client.admin().listOffsets([{ ...origin, at: 'beginning' }])
   const logStart = first?.offset ?? 0
-  const { isCommitted, records, uncommitted, uncompared } = await surveyCopy(copy, isMissing, logStart)
+  const { isCommitted, records, uncommitted, uncompared, missingFrom } = await surveyCopy(
+    copy,
+    isMissing,
+    logStart,
+  )
   const name = `${target.name}-${partition}`
   if (uncommitted > 0)
     printMessage(`Leaving out ${count(uncommitted, 'record')} of aborted or open transactions.`)
@@ -130,6 +134,11 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
     printMessage(
       `Leaving out ${count(uncompared, 'record')} below offset ${logStart}, where the partition now starts. It may have ` +
         'deleted them, or never had them: to append them, pass --from-offset with the offset in the event that names this copy.',
+    )
+  if (missingFrom > 0 && copy.reason !== 'tail' && flags.fromOffset === undefined)
+    printMessage(
+      `The copy begins at offset ${missingFrom}, and earlier records may be lost too. If the topic is tiered, they are in ` +
+        'its other history: get them with lograft topic restore before you discard that.',
     )
   if (records > 0 && flags.dryRun !== true) {
     await confirm(`${count(records, 'record')} will be appended to ${name}, at new offsets.`, flags)
@@ -174,7 +183,10 @@ async function surveyCopy(
   const leftOut = new Map<number, number>()
   let missing = 0
   let uncompared = 0
+  /** The offset of the first batch, if the partition lacks even that one; else 0. */
+  let missingFrom: number | undefined
   for await (const { summary, buffer, at } of batchesIn(copy)) {
+    missingFrom ??= (await isMissing(summary)) ? summary.baseOffset : 0
     const batches = open.get(summary.producerId) ?? []
     if (summary.isControl) {
       if (readEndTransactionMarker(buffer, at)?.isCommit === false)
@@ -190,7 +202,13 @@ async function surveyCopy(
   for (const one of [...open.values()].flat()) leftOut.set(...one)
   const uncommitted = [...leftOut.values()].reduce((sum, records) => sum + records, 0)
   const isCommitted = ({ baseOffset }: BatchSummary): boolean => !leftOut.has(baseOffset)
-  return { isCommitted, records: missing - uncommitted, uncommitted, uncompared }
+  return {
+    isCommitted,
+    records: missing - uncommitted,
+    uncommitted,
+    uncompared,
+    missingFrom: missingFrom ?? 0,
+  }
 }
 
 /** @throws CommandError at corrupt bytes */
