@@ -55,8 +55,8 @@ export const accidentBugs: readonly Bug[] = [
     edits: [
       edit(
         'broker/replicas/lost-histories',
-        'if (!isConflict)',
-        'await world.disk.removeFolder(path); if (!isConflict)',
+        'if (!isLoss)',
+        'await world.disk.removeFolder(path); if (!isLoss)',
       ),
     ],
   },
