@@ -47,6 +47,9 @@ export async function pendingDeliveries(
 ): Promise<string[]> {
   const groupId = group.id
   const { partitions } = await coordinator.execute({ type: 'readShareState', groupId })
+  // A member may have joined during the read.
+  const unassigned = pendingAssignment(view, group)
+  if (unassigned !== null) return [unassigned]
   if (group.members.size === 0 && partitions.length === 0)
     return [`group '${groupId}' has no members and no offsets`]
   const assigned = new Set(assignedPartitions(view, group).map(({ topic, index }) => `${topic}-${index}`))

@@ -82,10 +82,10 @@ export async function groupProgress(view: ClusterView, groupId: string): Promise
   if (group.phase !== 'Stable' && group.phase !== 'Empty')
     return waitingFor(`group '${groupId}' is in ${group.phase}${awaitedMember(coordinator, groupId)}`)
   const { modern } = group
-  const unassigned = modern && pendingAssignment(view, modern)
-  if (unassigned !== null) return waitingFor(unassigned)
   if (modern?.type === 'share')
     return { pending: await pendingDeliveries(view, coordinator, modern), uncommitted: [] }
+  const unassigned = modern && pendingAssignment(view, modern)
+  if (unassigned !== null) return waitingFor(unassigned)
   const { topics } = await coordinator.execute({
     type: 'fetchOffsets',
     groupId,

@@ -188,7 +188,8 @@ for (const [when, end] of Object.entries(endings)) {
   t.test(`deleted segments are closed when ${when}`, async (t) => {
     const { node } = await start(t, {
       configs: smallSegments,
-      settings: { 'lograft.connection.stalled.ms': 600_000 },
+      // The deletion would also close a file of the write-ahead log.
+      settings: { 'lograft.connection.stalled.ms': 600_000, walRecordBytesMax: 0 },
     })
     const client = await halfSent(node, fetchFrom([0, 0]))
     await node.deleteTopic(topic)
