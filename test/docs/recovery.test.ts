@@ -173,7 +173,7 @@ const scenarios: Record<string, (t: Test, runNext: RunNext) => Promise<void>> = 
     const plan = (...flags: string[]) => lograft([...command.split(' '), '--dry-run', ...flags, ...bootstrap])
     t.match(await plan(), { stderr: new RegExp(`records below offset ${end},.*--from-offset`) })
     const all = JSON.parse((await plan('--from-offset', '0', '--json')).stdout)
-    t.match(all, { records: filled.records.length + 2, uncompared: 0 })
+    t.match(all, { records: filled.records.length, uncompared: 0 })
 
     const metrics = await (await fetch(`${cluster.node(3).http}/metrics`)).text()
     t.match(metrics, /^lograft_kept_copies\{.*reason="orphan".*\} 1$/m)

@@ -65,6 +65,7 @@ export const replicaEntries: readonly LayoutEntry[] = [
   ['salvaging', 'log/recovery', true, 'no', 'A repair is changing the log. An interrupted one is repeated.'],
   ['*.cut', 'log/recovery', true, ifUnneeded, 'A segment that recovery or a repair has set aside.'],
   ['*.image.damaged', 'log/state', false, 'yes', 'A corrupt image, kept for examination.'],
+  ['*.recovered', 'tools/recovery', true, 'yes', 'In a kept copy, the offsets that `log recover` has appended. Without it, they are appended again.'],
   ['cleaner-offset-checkpoint', 'the release of feature level 2', false, 'yes', 'How far that release has compacted the log.'],
 ]
 

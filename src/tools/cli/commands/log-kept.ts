@@ -22,6 +22,7 @@ import {
 } from '../../../log/recovery/dump.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import { readEndTransactionMarker } from '../../../records/end-transaction-marker.ts'
+import { RecoveredRanges } from '../../recovery/recovered-ranges.ts'
 import { type ConfirmFlags, confirm } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { byteSize, count } from '../format.ts'
@@ -122,12 +123,15 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   }
   const [first] = origin === null ? [] : await client.admin().listOffsets([{ ...origin, at: 'beginning' }])
   const logStart = first?.offset ?? 0
-  const { isCommitted, records, uncommitted, uncompared, missingFrom } = await surveyCopy(
-    copy,
-    isMissing,
-    logStart,
-  )
+  const recovered = new RecoveredRanges(disk, copy, target.topicId)
+  const survey = await surveyCopy(copy, isMissing, recovered, logStart)
+  const { isCommitted, records, isRecovered, uncommitted, uncompared, missingFrom } = survey
   const name = `${target.name}-${partition}`
+  if (isRecovered)
+    printMessage(
+      'Leaving out the records that an earlier run has appended. When you no longer need the copy, ' +
+        'delete it with lograft log discard.',
+    )
   if (uncommitted > 0)
     printMessage(`Leaving out ${count(uncommitted, 'record')} of aborted or open transactions.`)
   if (uncompared > 0)
@@ -144,18 +148,17 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
     await confirm(`${count(records, 'record')} will be appended to ${name}, at new offsets.`, flags)
     const producer = client.producer({ createTopics: false, compression: 'gzip', ...largeRecords })
     for await (const { summary, buffer, at } of batchesIn(copy)) {
-      if (summary.isControl || !isCommitted(summary) || !(await isMissing(summary))) continue
-      const sent = recordsOf(buffer, at, expandedBytesMax).map(({ key, value, headers, timestamp }) =>
-        producer.send({
-          topic: target.name,
-          partition,
-          key,
-          value,
-          headers,
-          ...(timestamp >= 0 && { timestamp }),
-        }),
-      )
-      await Promise.all(sent)
+      if (summary.isControl || !isCommitted(summary) || recovered.has(summary)) continue
+      if (!(await isMissing(summary))) continue
+      const lost = recordsOf(buffer, at, expandedBytesMax).map(({ key, value, headers, timestamp }) => ({
+        topic: target.name,
+        partition,
+        key,
+        value,
+        headers,
+        ...(timestamp >= 0 && { timestamp }),
+      }))
+      await recovered.add(summary, () => Promise.all(lost.map((record) => producer.send(record))))
     }
   }
   if (flags.json === true)
@@ -176,6 +179,7 @@ const largeRecords = { requestBytesMax: 104_857_600, bufferBytesMax: 2 * 104_857
 async function surveyCopy(
   copy: KeptCopy,
   isMissing: (batch: BatchSummary) => Promise<boolean>,
+  recovered: RecoveredRanges,
   logStart: number,
 ) {
   /** By producer id: the base offset and number of records of each missing batch in its open transaction. */
@@ -183,6 +187,7 @@ async function surveyCopy(
   const leftOut = new Map<number, number>()
   let missing = 0
   let uncompared = 0
+  let isRecovered = false
   /** The offset of the first batch, if the partition lacks even that one; else 0. */
   let missingFrom: number | undefined
   for await (const { summary, buffer, at } of batchesIn(copy)) {
@@ -192,6 +197,8 @@ async function surveyCopy(
       if (readEndTransactionMarker(buffer, at)?.isCommit === false)
         for (const one of batches) leftOut.set(...one)
       open.delete(summary.producerId)
+    } else if (recovered.has(summary)) {
+      isRecovered = true
     } else if (await isMissing(summary)) {
       missing += summary.count
       if (!summary.isTransactional) continue
@@ -205,6 +212,7 @@ async function surveyCopy(
   return {
     isCommitted,
     records: missing - uncommitted,
+    isRecovered,
     uncommitted,
     uncompared,
     missingFrom: missingFrom ?? 0,

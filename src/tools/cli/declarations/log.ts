@@ -45,7 +45,8 @@ function addKeptCopies(log: Command): void {
 The cluster must be running. Records keep their keys, headers and timestamps, and get new offsets.
 Those of aborted or open transactions are left out.
 
-Each run appends them again, so use only the longest copy of a partition, and discard it afterwards.`,
+The command notes its progress in the copy, so a second run appends only what the first has not.
+It does not know about other copies of the partition: use only the longest.`,
     )
     .action(async (path, options) => (await commands()).runLogRecover(path, options))
   log
