@@ -89,6 +89,12 @@ export class ImageFiles implements Images {
     return null
   }
 
+  /** The newest image, or null if that is damaged. Unlike `newest`, it changes no file. */
+  peek(): Buffer | null {
+    const id = this.newestId()
+    return id === null ? null : this.#read(id)
+  }
+
   #read(id: ImageId): Buffer | null {
     const bytes = readWholeFile(this.#options, this.#path(id))
     if (bytes.length < headerSize) return null

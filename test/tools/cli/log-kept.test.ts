@@ -1,11 +1,12 @@
 // @integration starts the executable many times
 /** `lograft log kept` and `log recover`, with copies of a running broker's replicas. */
-import { cpSync, readdirSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { startProcessCluster } from '../../support/process-cluster.ts'
-import { commandsFor, lograft } from './executable.ts'
+import { commandsFor, jsonLines, lograft } from './executable.ts'
 
 const cluster = await startProcessCluster({ count: 1 }, t)
 const node = cluster.node(1)
@@ -21,6 +22,27 @@ await node.stop()
 const copy = join(node.dataDir, 'damaged', `${replica}.1000`)
 cpSync(join(node.dataDir, 'partitions', replica), copy, { recursive: true })
 await node.start()
+
+t.test('the list names the partition and the offsets of each copy', async (t) => {
+  const keep = (name: string, from?: string) => {
+    const path = join(node.dataDir, 'damaged', name)
+    if (from === undefined) mkdirSync(path)
+    else cpSync(join(node.dataDir, 'partitions', from), path, { recursive: true })
+  }
+  await run('topic', 'create', 'fresh')
+  const [fresh] = await json('topic', 'describe', 'fresh')
+  keep(`${String(fresh?.topicId)}-0.1001`)
+  keep('11111111-1111-1111-1111-111111111111-4.1002', replica)
+  keep(`${clusterLogName}.1003`)
+  t.hasStrict(jsonLines(await lograft(['log', 'kept', node.dataDir, '--json'])), [
+    { topic: 'orders', partition: 0, offset: 0, endOffset: 3 },
+    { topic: 'fresh', partition: 0, offset: null, endOffset: null },
+    { topic: null, partition: 4 },
+    { topic: '__cluster_metadata', partition: 0 },
+  ])
+  const { stdout } = await lograft(['log', 'kept', node.dataDir])
+  t.match(stdout, /\.1000 +orders-0 +0-2 +loss .*\n.* fresh-0 +- +loss .*\n.* \?-4 /)
+})
 
 t.test('a repeated recovery appends only what earlier runs have not', async (t) => {
   const recover = (...flags: string[]) => run('log', 'recover', copy, '--yes', ...flags)

@@ -2,7 +2,8 @@
 import { resolve } from 'node:path'
 import { Client } from '../../../../client/client.ts'
 import { Cluster, epochEndOf, settingsOf } from '../../../../client/internal.ts'
-import { clusterLogName } from '../../../broker/partitions/internal-topics.ts'
+import { Faulted } from '../../../base/errors.ts'
+import { clusterLogName, metadataTopicName } from '../../../broker/partitions/internal-topics.ts'
 import { parseDirectory } from '../../../broker/partitions/partition-table.ts'
 import { brokerDirectories } from '../../../broker/storage/host-directory.ts'
 import {
@@ -23,6 +24,7 @@ import {
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import { readEndTransactionMarker } from '../../../records/end-transaction-marker.ts'
 import { RecoveredRanges } from '../../recovery/recovered-ranges.ts'
+import { topicNamesIn } from '../../recovery/topic-names.ts'
 import { type ConfirmFlags, confirm } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { byteSize, count } from '../format.ts'
@@ -35,26 +37,79 @@ const disk = new NodeDisk()
 export async function runLogKept(dataDir: string, flags: { json?: boolean }): Promise<void> {
   if (disk.stat(`${dataDir}/partitions`) === null)
     throw new CommandError(`${dataDir} is not a data directory`)
-  const copies = brokerDirectories(disk, dataDir)
-    .flatMap((directory) => keptCopiesIn(disk, directory))
-    .map((copy) => ({
-      path: copy.path,
-      reason: copy.reason,
-      keptAt: new Date(copy.keptAtMs).toISOString(),
-      bytes: bytesUnder(disk, copy.path),
-      waitsForOperator: waitsForOperator(copy),
-    }))
+  const copies: ListedCopy[] = []
+  for (const directory of brokerDirectories(disk, dataDir)) {
+    const kept = keptCopiesIn(disk, directory)
+    if (kept.length === 0) continue
+    const topicNames = await topicNamesIn(disk, directory)
+    for (const copy of kept) copies.push(await describeCopy(copy, topicNames))
+  }
   if (flags.json === true) for (const copy of copies) await printJson(copy)
   else if (copies.length === 0) printMessage(`${dataDir} has no kept copies.`)
   else {
-    const rows = copies.map(({ path, reason, keptAt, bytes, waitsForOperator: waits }) => [
-      path,
-      reason,
-      keptAt,
-      byteSize(bytes),
-      waits ? 'by you' : 'automatically',
+    const rows = copies.map((copy) => [
+      copy.path,
+      `${copy.topic ?? '?'}-${copy.partition ?? '?'}`,
+      copy.offset === null || copy.endOffset === null ? '-' : `${copy.offset}-${copy.endOffset - 1}`,
+      copy.reason,
+      copy.keptAt,
+      byteSize(copy.bytes),
+      copy.waitsForOperator ? 'by you' : 'automatically',
     ])
-    await printTable(['PATH', 'REASON', 'SINCE', 'SIZE', 'REMOVED'], rows)
+    await printTable(['PATH', 'PARTITION', 'OFFSETS', 'REASON', 'SINCE', 'SIZE', 'REMOVED'], rows)
+  }
+}
+
+/** Both are null for a copy without a readable record. */
+interface Offsets {
+  readonly offset: number | null
+  readonly endOffset: number | null
+}
+
+interface ListedCopy extends Offsets, Pick<KeptCopy, 'path' | 'reason'> {
+  readonly topic: string | null
+  readonly partition: number | null
+  readonly keptAt: string
+  readonly bytes: number
+  readonly waitsForOperator: boolean
+}
+
+async function describeCopy(copy: KeptCopy, topicNames: ReadonlyMap<string, string>): Promise<ListedCopy> {
+  const { topicId = '', index = null } = parseDirectory(copy.name) ?? {}
+  return {
+    path: copy.path,
+    topic: copy.name === clusterLogName ? metadataTopicName : (topicNames.get(topicId) ?? null),
+    partition: index,
+    ...(await offsetsOf(copy)),
+    reason: copy.reason,
+    keptAt: new Date(copy.keptAtMs).toISOString(),
+    bytes: bytesUnder(disk, copy.path),
+    waitsForOperator: waitsForOperator(copy),
+  }
+}
+
+/** Reads only the first batch, and the last segment that has one. */
+async function offsetsOf({ path }: KeptCopy): Promise<Offsets> {
+  let offset: number | null = null
+  let endOffset: number | null = null
+  try {
+    const segments = segmentFiles(disk, path)
+    for (const segment of segments) {
+      for await (const { summary } of batchesOf(disk, segment)) {
+        offset = summary.baseOffset
+        break
+      }
+      if (offset !== null) break
+    }
+    for (const segment of segments.toReversed()) {
+      for await (const { summary } of batchesOf(disk, segment)) endOffset = summary.lastOffset + 1
+      if (endOffset !== null) break
+    }
+    return { offset, endOffset }
+  } catch (error) {
+    // A running broker may be removing the copy.
+    if (error instanceof Faulted) return { offset: null, endOffset: null }
+    throw error
   }
 }
 
