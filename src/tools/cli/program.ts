@@ -27,6 +27,7 @@ import { addStart, type Hooks } from './declarations/start.ts'
 import { addTopic } from './declarations/topic.ts'
 import { addTransaction } from './declarations/transaction.ts'
 import { addUser } from './declarations/user.ts'
+import { equivalentOf } from './equivalents.ts'
 import { CommandError, exitCodes } from './errors.ts'
 import { moveLeadingFlags, subcommandOf } from './leading-flags.ts'
 import { acceptChoiceSpellings } from './option-values.ts'
@@ -77,7 +78,6 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
     .exitOverride()
     .configureHelp({ helpWidth: 100 })
     .showSuggestionAfterError()
-    .configureOutput({ outputError: printUsageError })
     .addHelpText(
       'after',
       '\n--context, --bootstrap and --command-config may also come before the command.' +
@@ -112,19 +112,26 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
   for (const command of [root, ...root.commands]) if (command.commands.length > 0) addHelp(command)
   for (const group of root.commands) subcommandOf(group, 'list')?.alias('ls')
   acceptChoiceSpellings(root)
+  configureUsageErrors(root)
   return root
 }
 
 const version = readVersion()
 
-/** Commander's errors quote what was typed, and have a suggestion on a line of its own. */
-function printUsageError(text: string): void {
-  printMessage(
-    text
-      .trimEnd()
-      .replace(/^error: /, 'lograft: ')
-      .split(/\n(?=\(Did you mean [^\n]*$)/),
-  )
+function configureUsageErrors(command: Command): void {
+  command.configureOutput({ outputError: (text) => printUsageError(text, command) })
+  for (const each of command.commands) configureUsageErrors(each)
+}
+
+/** Commander's errors quote what was typed, and have a suggestion on a line of its own. A known equivalent replaces that. */
+function printUsageError(text: string, command: Command): void {
+  const [error = '', ...suggestion] = text
+    .trimEnd()
+    .replace(/^error: /, 'lograft: ')
+    .split(/\n(?=\(Did you mean [^\n]*$)/)
+  const [, word = ''] = /^lograft: unknown (?:command|option) '(-\w|[\w-]+)/.exec(error) ?? []
+  const equivalent = equivalentOf(command, word)
+  printMessage([error, ...(equivalent === undefined ? suggestion : [`(Use ${equivalent}.)`])])
 }
 
 /** Replaces the help command of commander, which ignores all names but the first. */
