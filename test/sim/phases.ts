@@ -7,6 +7,7 @@ import { type Context, sleep } from './context.ts'
 import { compareDisks, readCopies } from './disk-comparison.ts'
 import type { Injector } from './injector.ts'
 import { differencesOf, viewReplicas } from './replica-views.ts'
+import { expiringTopic } from './retention/configs.ts'
 import { notSettled } from './settlement.ts'
 import { FinalChecks } from './tiering/final-checks.ts'
 import { checkTopics, type TopicStates } from './workloads/admin.ts'
@@ -169,7 +170,8 @@ export class Phases {
         const anomalies = workloads.flatMap((one) =>
           decided.flatMap((view) => [...(one.anomaliesOf?.(view) ?? [])]),
         )
-        for (const finding of [...differencesOf(views), ...anomalies]) recorder.violate(finding)
+        for (const finding of [...differencesOf(views, this.#isCompacted(placement.topic)), ...anomalies])
+          recorder.violate(finding)
       }
       return problem
     }
@@ -201,10 +203,17 @@ export class Phases {
     client.close()
     const { machines, stateChecker } = this.#cluster
     await Promise.all(machines.map((machine) => this.#injector.bringDown(machine, 'stop')))
-    const copied = placed.filter(({ topic }) => !isCompacted(topic))
+    const copied = placed.filter(({ topic }) => !this.#isCompacted(topic))
     for (const difference of await compareDisks(machines, copied, stateChecker)) recorder.violate(difference)
     recorder.copies.push(
       ...(await readCopies(machines, placed, stateChecker, recorder.operations, partitions)),
+    )
+  }
+
+  /** Each replica compacts at a time of its own, so only the latest values of such a topic can be compared. */
+  #isCompacted(topic: string): boolean {
+    return (
+      isCompacted(topic) || (topic === expiringTopic && this.#context.plan.retention?.kind === 'compacted')
     )
   }
 

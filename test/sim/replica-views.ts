@@ -144,27 +144,30 @@ async function replay(machine: NonNullable<OpenReplica['machine']>, log: Log, en
 }
 
 /** Returns how the views of one partition differ. Retention may have removed more on one than on another. */
-export function* differencesOf(views: readonly ReplicaView[]): Generator<string> {
+export function* differencesOf(
+  views: readonly ReplicaView[],
+  isByKey = isCompacted(views[0]?.topic ?? ''),
+): Generator<string> {
   const [first, ...others] = views
   if (first === undefined) return
   const from = Math.max(...views.map(({ start }) => start))
-  const expected = contentOf(first, from)
+  const expected = contentOf(first, from, isByKey)
   for (const other of others) {
     const where = `replicas-differ: ${first.topic}-${first.partition} on n${first.node} and n${other.node}`
     if (!isDeepStrictEqual(first.state, other.state)) yield `${where} give different states`
-    const found = contentOf(other, from)
+    const found = contentOf(other, from, isByKey)
     const name = [...expected.keys(), ...found.keys()].find((one) => expected.get(one) !== found.get(one))
     if (name !== undefined)
       yield `${where}: ${name} is ${expected.get(name) ?? 'missing'} and ${found.get(name) ?? 'missing'}`
   }
 }
 
-/** The latest value of each key for the compacted topic, and the record at each offset for all others. */
-function contentOf({ topic, records }: ReplicaView, from: number): Map<string, string> {
+/** The latest value of each key for a compacted topic, and the record at each offset for all others. */
+function contentOf({ records }: ReplicaView, from: number, isByKey: boolean): Map<string, string> {
   const content = new Map<string, string>()
   for (const { offset, key, value } of records) {
     if (offset < from) continue
-    if (!isCompacted(topic)) content.set(`offset ${offset}`, `${key}=${value}`)
+    if (!isByKey) content.set(`offset ${offset}`, `${key}=${value}`)
     else if (value === null) content.delete(`key ${key}`)
     else content.set(`key ${key}`, value)
   }

@@ -140,7 +140,9 @@ t.test('SIGUSR2 prints metrics', async (t) => {
   const directory = await directoryFor(t)
   const { child, outcome, ready } = await startBroker(t, ['--data-dir', directory])
   await using client = new Client({ bootstrap: String(ready.bootstrap) })
-  await client.producer().send({ topic: 'heavy', value: Buffer.alloc(50_000, 'x') })
+  const producer = client.producer({ compression: 'none' })
+  // The first batch of a log bypasses the ring.
+  for (const _ of [1, 2]) await producer.send({ topic: 'heavy', value: Buffer.alloc(50_000, 'x') })
   const answer = once(child.stdout as NonNullable<typeof child.stdout>, 'data')
   child.kill('SIGUSR2')
   const figures: unknown = JSON.parse(String((await answer)[0]))
