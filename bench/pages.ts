@@ -94,7 +94,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     defaults: () => defaultsTable(/MB\/s|p99/),
     failover: () => table(['failover', 'start'], [...saved('failover'), ...saved('start', /./, /one/)]),
     client: () => tableOf('client', /records\/s/),
-    queues: () => tableOf('queues', /jobs\/s|p99/, /^(backlog|live|due|shuffled)$/),
+    queues: () => tableOf('queues', /jobs\/s|p99/, /^(backlog|live|workers|due|shuffled)$/),
     brokers: () => tableOf('brokers', /memory|connections/, /overhead/),
     restart: () => tableOf('restart', /start after|MB/, /partitions/),
   },
