@@ -35,6 +35,18 @@ t.test('files that are named exist', async (t) => {
   t.strictSame(wrong, [])
 })
 
+t.test('the tests that the scripts of a release run exist', async (t) => {
+  const scripts = ['package.json', '.ci/run', '.ci/release'].map((path) =>
+    readFileSync(join(root, path), 'utf8'),
+  )
+  const named = [...scripts.join('\n').matchAll(/ (test\/[\w./-]+)/g)].map(([, path = '']) => path)
+  t.ok(named.length > 10)
+  t.strictSame(
+    named.filter((path) => !exists(path)),
+    [],
+  )
+})
+
 t.test('links between documents lead somewhere', async (t) => {
   const wrong = texts
     .filter(({ path }) => path.endsWith('.md'))
