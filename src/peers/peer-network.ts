@@ -70,6 +70,8 @@ export interface PeerNetworkOptions {
   readonly inbox: PeerInbox
   /** The brokers with which this one shares a quorum. */
   readonly neighbors: () => ReadonlySet<number>
+  /** Whether this broker is connected to an active controller. */
+  readonly hasController: () => boolean
   readonly onEvent: (event: PeerEvent) => void
   /** Both connections to a peer have opened. */
   readonly onConnected?: (peer: number) => void
@@ -137,6 +139,7 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
       connections: this.#connections,
       levels,
       neighbors: options.neighbors,
+      hasController: options.hasController,
     })
     this.#checkMs = Math.min(checkMsMax, settings.idleTimeoutMs / 4)
     this.#scheduleCheck()

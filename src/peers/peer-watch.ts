@@ -7,7 +7,7 @@
  * A machine that loses power closes no connection. So a broker whose neighbor leaves a ping unanswered, or resets the
  * connection, tells all others, and they ping it too. That is only a hint: each broker still decides by its own
  * connection who is alive. Every broker is the neighbor of someone, because it shares the metadata log with the active
- * controller.
+ * controller. While there is none, a broker without partitions would be watched by nobody, so all watch all.
  *
  * @source SWIM (Das, Gupta and Motivala, 2002): failure detection apart from the dissemination of suspicions
  */
@@ -26,13 +26,14 @@ export interface PeerWatchOptions {
   readonly connections: ReadonlyMap<number, PeerConnections>
   readonly levels: Pick<LocalLevels, 'level'>
   readonly neighbors: () => ReadonlySet<number>
+  readonly hasController: () => boolean
 }
 
 const { suspects } = peerCalls
 
 export class PeerWatch {
   readonly #options: PeerWatchOptions
-  /** The neighbors that were disconnected, or had left a ping unanswered, at the last check. */
+  /** The watched peers that were disconnected, or had left a ping unanswered, at the last check. */
   #suspects: readonly number[] = []
 
   constructor(options: PeerWatchOptions) {
@@ -45,15 +46,15 @@ export class PeerWatch {
 
   /** To be called before the connections send their pings. */
   check(): void {
-    const { connections, levels } = this.#options
+    const { connections, levels, neighbors, hasController } = this.#options
     if (levels.level < quietConnectionsLevel) {
       for (const peer of connections.values()) peer.probe()
       return
     }
-    const neighbors = [...this.#options.neighbors()]
-    for (const id of neighbors) connections.get(id)?.probe()
+    const watched = [...(hasController() ? neighbors() : connections.keys())]
+    for (const id of watched) connections.get(id)?.probe()
     const known = new Set(this.#suspects)
-    this.#suspects = neighbors.filter((id) => connections.get(id)?.isSuspect === true)
+    this.#suspects = watched.filter((id) => connections.get(id)?.isSuspect === true)
     const ids = this.#suspects.filter((id) => !known.has(id))
     if (ids.length > 0) this.#announce(suspects.encodeRequest({ ids }))
   }

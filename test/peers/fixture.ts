@@ -82,6 +82,7 @@ export interface NodeOptions {
   readonly settings?: Partial<PeerSettings>
   readonly inbox?: PeerInbox
   readonly neighbors?: () => ReadonlySet<number>
+  readonly hasController?: () => boolean
 }
 
 /** The network of one broker. */
@@ -126,6 +127,7 @@ export class Node {
         connectionRefused: (peer) => this.refused.push(peer),
       },
       neighbors: options.neighbors ?? (() => new Set()),
+      hasController: options.hasController ?? (() => true),
       onEvent: (event) => this.events.push(event),
     })
   }

@@ -60,6 +60,13 @@ t.test('a silent broker is noticed by its neighbor, which tells the others', asy
   t.notOk(nodes[2].network.isConnected(2))
 })
 
+t.test("without an active controller, a broker that is nobody's neighbor is watched too", async (t) => {
+  const { clock, net, nodes } = await start({ hasController: () => false })
+  net.powerOff('n3')
+  await clock.advance(2 * idleTimeoutMs)
+  t.notOk(nodes[0].network.isConnected(3))
+})
+
 t.test('a suspicion alone disconnects nobody', async (t) => {
   const { clock, net, nodes } = await start()
   net.cut('n1', 'n2')

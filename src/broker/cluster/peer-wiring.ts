@@ -99,8 +99,8 @@ export function createPeerNetwork(wiring: PeerWiring): PeerNetwork | null {
     secret: peer.secret,
     settings: peerSettingsOf(settings),
     inbox: peerInbox(host, dataDirectory, founding, onEvent),
-    // Without an active controller, a broker that shares no partition would be watched by nobody.
-    neighbors: () => (hasController() ? host.neighbors() : new Set(image.brokers.keys())),
+    neighbors: () => host.neighbors(),
+    hasController,
     onEvent,
     onConnected,
     onUnknownSender,
