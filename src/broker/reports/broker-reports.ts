@@ -88,7 +88,7 @@ export class BrokerReports implements ClusterReports {
       const [lags, dueJobs] = await Promise.all([this.#localLags(ageMsMax), this.#localDueJobs(ageMsMax)])
       return { ...lags, dueJobs }
     })
-    broker.calls.serve(reportCalls.keepHistory, async () => void (await this.#startedSampler()))
+    broker.calls.serve(reportCalls.keepHistory, async () => (await this.#startedSampler()).newestLoad())
     broker.calls.serve(reportCalls.loadHistory, async () => await (await this.#startedSampler()).load())
     broker.calls.serve(reportCalls.lagHistory, async (query) => (await this.#startedSampler()).lags(query))
     broker.calls.serve(jobCalls.list, ({ groupId, topicIds }) => listJobs(broker, groupId, topicIds))

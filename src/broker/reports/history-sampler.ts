@@ -11,9 +11,8 @@ import { lagsOf } from './group-lags.ts'
 import { historyMs, sampleIntervalMs } from './history-window.ts'
 import { LagHistory } from './lag-history.ts'
 import { LoadHistory, type Reading, readingIntervalMsMin } from './load-history.ts'
-import { keepsHistory } from './shared-history.ts'
+import { fromLoadReport, keepsHistory, type LoadHistoryReport, toLoadReport } from './shared-history.ts'
 
-type LoadHistoryReport = ReturnType<typeof reportCalls.loadHistory.decodeResponse>
 type LagHistoryQuery = ReturnType<typeof reportCalls.lagHistory.decodeRequest>
 type LagHistoryReport = ReturnType<typeof reportCalls.lagHistory.decodeResponse>
 
@@ -60,15 +59,14 @@ export class HistorySampler {
     const nowMs = this.#now()
     const recent = this.#recent.points(nowMs)
     const recentFromMs = recent[0]?.timeMs ?? Number.POSITIVE_INFINITY
-    const points = [...this.#hour.points(nowMs).filter(({ timeMs }) => timeMs < recentFromMs), ...recent]
-    return {
-      points: points.map((point) => ({
-        ...point,
-        produceP50Ms: point.produceP50Ms ?? Number.NaN,
-        produceP99Ms: point.produceP99Ms ?? Number.NaN,
-        syncP99Ms: point.syncP99Ms ?? Number.NaN,
-      })),
-    }
+    return toLoadReport([
+      ...this.#hour.points(nowMs).filter(({ timeMs }) => timeMs < recentFromMs),
+      ...recent,
+    ])
+  }
+
+  newestLoad(): LoadHistoryReport {
+    return toLoadReport(this.#hour.points(this.#now()).slice(-1))
   }
 
   lags({ groupId, isOfDueJobs, topics }: LagHistoryQuery): LagHistoryReport {
@@ -82,17 +80,23 @@ export class HistorySampler {
   }
 
   async #sample(): Promise<void> {
-    const { calls, controllers } = this.#broker
-    if (!keepsHistory(this.#broker)) {
-      // A controller that misses this is reminded in the next round.
-      await Promise.allSettled(controllers.map((id) => calls.call(id, reportCalls.keepHistory, {})))
-      return
-    }
+    if (!keepsHistory(this.#broker)) return await this.#copyFromControllers()
     const { reading, groups, dueJobs = [] } = await this.#read(sampleIntervalMs / 2)
     this.#hour.add(reading)
     await this.#broker.loopBudget.nextTurn()
     this.#lags.add(reading.timeMs, groups)
     this.#dueJobs.add(reading.timeMs, dueJobs)
+  }
+
+  /** Keeps the controllers sampling, and copies the newest load, so that its chart outlasts the loss of them all. */
+  async #copyFromControllers(): Promise<void> {
+    const { calls, controllers } = this.#broker
+    // A controller that misses this is reminded in the next round.
+    const outcomes = await Promise.allSettled(
+      controllers.map((id) => calls.call(id, reportCalls.keepHistory, {})),
+    )
+    const [point] = outcomes.flatMap((one) => (one.status === 'fulfilled' ? fromLoadReport(one.value) : []))
+    if (point !== undefined) this.#hour.copy(point)
   }
 
   async #read(ageMsMax: number): Promise<ClusterLags & { reading: Reading }> {

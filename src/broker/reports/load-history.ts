@@ -35,6 +35,12 @@ export class LoadHistory {
     this.#points = this.points(reading.timeMs - 1)
     if (previous !== null) this.#points.push(pointBetween(previous, reading))
   }
+
+  /** Adds a point that another broker has sampled. */
+  copy(point: LoadPoint): void {
+    this.#previous = null
+    this.#points = [...this.points(point.timeMs - 1), point]
+  }
 }
 
 function pointBetween(previous: Reading, reading: Reading): LoadPoint {

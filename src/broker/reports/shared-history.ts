@@ -6,7 +6,12 @@ import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
 import type { ClusterHistory, LagPoint, LoadPoint } from '../status.ts'
 
-/** Whether a broker samples the cluster itself. If all did, the calls would grow with the square of their number. */
+export type LoadHistoryReport = ReturnType<typeof reportCalls.loadHistory.decodeResponse>
+
+/**
+ * Whether a broker samples the cluster itself. Only the controllers do, because a sample is a call to every broker. The
+ * others fall back to it below feature level 6, and while they are connected to no controller.
+ */
 export function keepsHistory(broker: Broker): boolean {
   const { image, controllers, nodeId } = broker
   if (controllers.includes(nodeId) || !isEnabled(image, 'sharedHistory')) return true
@@ -14,6 +19,26 @@ export function keepsHistory(broker: Broker): boolean {
 }
 
 const orNull = (value: number): number | null => (Number.isNaN(value) ? null : value)
+
+export function toLoadReport(points: readonly LoadPoint[]): LoadHistoryReport {
+  return {
+    points: points.map((point) => ({
+      ...point,
+      produceP50Ms: point.produceP50Ms ?? Number.NaN,
+      produceP99Ms: point.produceP99Ms ?? Number.NaN,
+      syncP99Ms: point.syncP99Ms ?? Number.NaN,
+    })),
+  }
+}
+
+export function fromLoadReport({ points }: LoadHistoryReport): LoadPoint[] {
+  return points.map((point) => ({
+    ...point,
+    produceP50Ms: orNull(point.produceP50Ms),
+    produceP99Ms: orNull(point.produceP99Ms),
+    syncP99Ms: orNull(point.syncP99Ms),
+  }))
+}
 
 export class SharedHistory implements ClusterHistory {
   readonly #broker: Broker
@@ -23,13 +48,7 @@ export class SharedHistory implements ClusterHistory {
   }
 
   async load(): Promise<LoadPoint[]> {
-    const { points } = await this.#ask(reportCalls.loadHistory, {})
-    return points.map((point) => ({
-      ...point,
-      produceP50Ms: orNull(point.produceP50Ms),
-      produceP99Ms: orNull(point.produceP99Ms),
-      syncP99Ms: orNull(point.syncP99Ms),
-    }))
+    return fromLoadReport(await this.#ask(reportCalls.loadHistory, {}))
   }
 
   lagOf(groupId: string, isVisible: (topic: string) => boolean): Promise<LagPoint[]> {

@@ -9,6 +9,22 @@ const topics = { topicIds: array(uuid).nullable }
 const topicRates = { topicId: uuid, recordsPerSecond: float64, bytesPerSecond: float64 }
 const partitionExtent = { index: int32, epoch: int32, logStart: int64, highWatermark: int64, bytes: int64 }
 const deliveryRange = { firstOffset: int64, lastOffset: int64, deliveryCount: int32 }
+/** NaN stands for null. */
+const loadPoints = {
+  points: array({
+    timeMs: int64,
+    recordsInPerSecond: float64,
+    bytesInPerSecond: float64,
+    bytesOutPerSecond: float64,
+    produceP50Ms: float64,
+    produceP99Ms: float64,
+    syncP99Ms: float64,
+    lag: float64,
+    isLoadPartial: bool,
+    isLagPartial: bool,
+    isAfterGap: bool,
+  }),
+}
 const counters = {
   startedMs: int64,
   recordsIn: int64,
@@ -112,30 +128,14 @@ export const reportCalls = {
     response: { coordinated: array(int32), groups: groupLags, dueJobs: groupLags },
   }),
 
-  /** To each controller: sample the history, even without an HTTP port of its own. From feature level 6 on. */
-  keepHistory: peerCall({ kind: 166, timeoutMs, request: {} }),
+  /**
+   * To each controller: sample the history, even without an HTTP port of its own. Returns the newest point, if there is
+   * one. From feature level 6 on.
+   */
+  keepHistory: peerCall({ kind: 166, timeoutMs, request: {}, response: loadPoints }),
 
-  /** To a controller: `ClusterHistory.load`. NaN stands for null. It may wait for `lags`. From feature level 6 on. */
-  loadHistory: peerCall({
-    kind: 164,
-    timeoutMs: 3 * timeoutMs,
-    request: {},
-    response: {
-      points: array({
-        timeMs: int64,
-        recordsInPerSecond: float64,
-        bytesInPerSecond: float64,
-        bytesOutPerSecond: float64,
-        produceP50Ms: float64,
-        produceP99Ms: float64,
-        syncP99Ms: float64,
-        lag: float64,
-        isLoadPartial: bool,
-        isLagPartial: bool,
-        isAfterGap: bool,
-      }),
-    },
-  }),
+  /** To a controller: `ClusterHistory.load`. It may wait for `lags`. From feature level 6 on. */
+  loadHistory: peerCall({ kind: 164, timeoutMs: 3 * timeoutMs, request: {}, response: loadPoints }),
 
   /**
    * To a controller: the history of a group's lag, or of its due jobs, in these topics (NaN: unknown), and all topics
