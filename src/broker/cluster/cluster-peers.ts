@@ -129,7 +129,7 @@ export class ClusterPeers {
     const unreachable = controllers.filter((id) => !this.isAlive(id))
     if (controllers.length === 0) return 'it knows no controller yet (see cluster.admission.waits)'
     if (unreachable.length === 0)
-      return `it is connected to controllers ${controllers.join(', ')}, and none of them leads yet`
+      return `it is connected to controllers ${controllers.join(', ')}, but none of them leads, or the leader has not responded yet`
     return `there is no connection to controllers ${unreachable.join(', ')} (see peer.unreachable and peer.refused above)`
   }
 

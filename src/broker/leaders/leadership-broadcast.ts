@@ -54,8 +54,9 @@ export const sweepMs = 1000
 const newLeaderSweepMs = 50
 const newLeaderSweeps = 20
 const entriesPerRequestMax = 5000
-/** At most 250 requests a second, after a burst of 250. */
+/** Each request advances `#paidUntilMs` by this time, which makes the steady rate 250 requests a second. */
 const requestCostMs = 4
+/** Requests wait while `#paidUntilMs` is further ahead of the clock than this, which allows a burst of 250. */
 const burstMs = 1000
 
 export class LeadershipBroadcast implements PartitionListener {
