@@ -75,7 +75,7 @@ t.test('web frameworks, HTTP clients and id generators work and replay', { skip 
   const links = ['axios', 'express', 'nanoid', 'supertest', 'ulid', 'uuid'].map(
     (name) => `'${tools}/${name}'`,
   )
-  const command = `mkdir node_modules; ln -s ${links.join(' ')} node_modules; node a.test.mjs`
+  const command = `mkdir node_modules; ln -s ${links.join(' ')} '${join(root, 'node_modules/fastify')}' node_modules; node a.test.mjs`
   const program = readFileSync(join(root, 'test/package/programs/simulated-libraries.mjs'), 'utf8')
   t.match(await installation.run(command, { 'a.test.mjs': program }), { code: 0, output: /pass 5/ })
 })
