@@ -17,6 +17,8 @@ export interface Supervision {
   /** Whether a fault may be the reason for a failed start. */
   hasFaultFired(): boolean
   fail(reason: string, cause: unknown): void
+  /** Called before an instance sends a request to a broker. */
+  onRequest(instance: string, apiKey: number): void
 }
 
 type State<App> =
@@ -112,6 +114,7 @@ export class SupervisedInstance<App = unknown> {
       life: this.lives.length + 1,
       onExit: (exit, isFinal) => (isFinal ? this.#finish(process) : this.#onFailure(exit)),
       onRequest: (moment, apiKey) => {
+        if (moment === 'before') this.#supervision.onRequest(this.name, apiKey)
         for (const watcher of this.requestWatchers) watcher(moment, apiKey)
       },
     })

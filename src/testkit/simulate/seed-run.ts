@@ -15,7 +15,7 @@ import { SeededRandom } from '../world/seeded-random.ts'
 import { SimNet } from '../world/sim-net.ts'
 import { VirtualClock } from '../world/virtual-clock.ts'
 import { describeRealWork, type Failure, hang, isHang, isStall, realWorkFailure, thrown } from './failure.ts'
-import { FaultInjector, type InjectedFault } from './faults/injector.ts'
+import { type CrashTarget, FaultInjector, type InjectedFault } from './faults/injector.ts'
 import { fixedSchedule, randomSchedule } from './faults/schedule.ts'
 import { faultKinds } from './faults/scheduled-fault.ts'
 import { Instances } from './instances.ts'
@@ -46,6 +46,7 @@ export interface RunOutcome<T> {
   readonly ending: Ending<T>
   readonly elapsedMs: number
   readonly injected: readonly InjectedFault[]
+  readonly crashTargets: readonly CrashTarget[]
   readonly traceHash: string
 }
 
@@ -182,6 +183,7 @@ class SeedRun<T> {
       processes: this.#processes,
       hasFaultFired: () => this.#injector.injected.some(({ fired }) => fired > 0),
       fail: (reason, cause) => void this.#end(thrown(cause, reason)),
+      onRequest: (instance, apiKey) => this.#injector.noteRequest(instance, apiKey),
     })
     this.#programs = new Programs({
       instances: this.#instances,
@@ -293,6 +295,7 @@ class SeedRun<T> {
       ending: 'reason' in ending && isStall(ending) ? this.#withWaits(ending) : ending,
       elapsedMs: this.#launched.clock.monotonic() - this.#startMs,
       injected: this.#injector.injected,
+      crashTargets: this.#injector.crashTargets,
       traceHash: this.#processes.traceHash,
     }
     this.#processes.endAll()

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { isDeepStrictEqual } from 'node:util'
 import { runInThisContext } from 'node:vm'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
@@ -17,6 +18,7 @@ async function shrinkModel(signatureOf: (times: number[]) => string | null, elap
   const run = (faults: readonly ScheduledFault[]) => ({
     signature: signatureOf(faults.map(({ atMs }) => atMs)),
     injected: faults.map((fault) => ({ fault, fired: 1 })),
+    crashTargets: [],
     elapsedMs,
     number: runs++,
   })
@@ -34,15 +36,19 @@ t.test('shrinking keeps exactly the faults that the same failure needs', async (
 })
 
 t.test('a crash that needs other faults only for its timing is moved next to a request', async (t) => {
-  const lucky: ScheduledFault[] = [...faults.slice(0, 3), { kind: 'crash', atMs: 100, instance: 'shop' }]
-  const isAimed = (fault: ScheduledFault) => fault.kind === 'crash' && fault.after === 'OffsetCommit'
+  const lucky: ScheduledFault[] = [...faults.slice(0, 3), { kind: 'crash', atMs: 100, instance: 'shop-2' }]
+  const aimed = { kind: 'crash', atMs: 69, instance: 'shop-1', after: 'OffsetCommit' }
+  const crashTargets = [10.5, 60.5, 70.5, 90.5].map(
+    (atMs) => ({ instance: 'shop-1', point: 'OffsetCommit', atMs }) as const,
+  )
   const run = (faults: readonly ScheduledFault[]) => ({
-    signature: faults.length === lucky.length || faults.some(isAimed) ? 'bug' : null,
+    signature: faults.length === lucky.length || isDeepStrictEqual(faults, [aimed]) ? 'bug' : null,
     injected: faults.map((fault) => ({ fault, fired: 1 })),
+    crashTargets: faults.length === 0 ? crashTargets : [],
     elapsedMs: 1,
   })
   const shrunk = await shrink(run(lucky), async (faults) => run(faults))
-  t.strictSame(shrunk?.faults, [{ kind: 'crash', atMs: 50, instance: 'shop', after: 'OffsetCommit' }])
+  t.strictSame(shrunk?.faults, [aimed], 'even the second request of another instance')
 })
 
 t.test('the effort is bounded in runs and in virtual time', async (t) => {

@@ -11,7 +11,7 @@ import type { VirtualNetwork } from '../runtime/http/network.ts'
 import type { RequestObserver } from '../runtime/observed-connection.ts'
 import { injectHttpFault } from './http-faults.ts'
 import type { PlannedFault, Targets } from './schedule.ts'
-import { type CrashOptions, crashPoints, type ScheduledFault } from './scheduled-fault.ts'
+import { type CrashOptions, type CrashPoint, crashPoints, type ScheduledFault } from './scheduled-fault.ts'
 
 export interface InjectorOptions {
   readonly cluster: Cluster
@@ -29,19 +29,33 @@ export interface InjectedFault {
   readonly fired: number
 }
 
+/** A request next to which a crash could have been injected. */
+export interface CrashTarget {
+  readonly instance: string
+  readonly point: CrashPoint
+  /** When it was sent, in the time of the schedule. */
+  readonly atMs: number
+}
+
 /**
  * Faults begin and end between two milliseconds. They then never tie with each other or with the scenario's timers, so
  * the order does not depend on when a timer was set. Powers of two keep the arithmetic exact.
  */
 const offsetMs = 1 / 64
 const crashWindowMs = 5000
+const crashTargetsMax = 10_000
+const pointsByApiKey = new Map<number, CrashPoint>(
+  (Object.keys(crashPoints) as CrashPoint[]).map((point) => [crashPoints[point], point]),
+)
 
 export class FaultInjector {
+  readonly crashTargets: CrashTarget[] = []
   readonly #options: InjectorOptions
   readonly #scope: TaskScope
   readonly #injected: { readonly fault: ScheduledFault; readonly effect: Pick<Fault, 'fired'> }[] = []
   /** By node id: the faults that keep the broker down. */
   readonly #outages = new Map<number, number>()
+  #startMs = 0
 
   constructor(options: InjectorOptions) {
     this.#options = options
@@ -55,15 +69,21 @@ export class FaultInjector {
   /** The times of the schedule count from now. */
   start(schedule: Iterable<PlannedFault>): void {
     const { clock } = this.#options
-    const startMs = clock.monotonic()
+    this.#startMs = clock.monotonic()
     this.#spawn(async () => {
       for (const planned of schedule) {
-        await this.#scope.sleep(startMs + planned.atMs + offsetMs - clock.monotonic())
+        await this.#scope.sleep(this.#startMs + planned.atMs + offsetMs - clock.monotonic())
         if (this.#scope.isCancelled) return
         const fault = planned.aim(this.#targets())
         if (fault !== null) this.#injected.push({ fault, effect: this.#inject(fault) })
       }
     })
+  }
+
+  noteRequest(instance: string, apiKey: number): void {
+    const point = pointsByApiKey.get(apiKey)
+    if (point === undefined || this.#scope.isCancelled || this.crashTargets.length === crashTargetsMax) return
+    this.crashTargets.push({ instance, point, atMs: this.#options.clock.monotonic() - this.#startMs })
   }
 
   /** Undoes all faults, and resolves when the brokers and instances that they have ended serve again. */

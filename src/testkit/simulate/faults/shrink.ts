@@ -3,8 +3,9 @@
  * certain to fail. It need not be the smallest: removing a fault changes the timing that another may depend on.
  * @source Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input (delta debugging)
  */
-import type { InjectedFault } from './injector.ts'
-import { type CrashPoint, crashPoints, type ScheduledFault } from './scheduled-fault.ts'
+import { groupBy } from '../../../base/maps.ts'
+import type { CrashTarget, InjectedFault } from './injector.ts'
+import type { ScheduledFault } from './scheduled-fault.ts'
 
 type Faults = readonly ScheduledFault[]
 
@@ -12,6 +13,7 @@ export interface Attempt {
   /** Equal for runs that fail in the same way; null for one that passes. */
   readonly signature: string | null
   readonly injected: readonly InjectedFault[]
+  readonly crashTargets: readonly CrashTarget[]
   readonly elapsedMs: number
 }
 
@@ -40,6 +42,7 @@ export async function shrink<Run extends Attempt>(
   let best = { faults: all as Faults, run: repeated }
   const tried = new Set([JSON.stringify(all)])
   let spentMs = 0
+  let targetsWithoutFaults: readonly CrashTarget[] = []
 
   async function accept(faults: Faults): Promise<boolean> {
     const key = JSON.stringify(faults)
@@ -47,6 +50,7 @@ export async function shrink<Run extends Attempt>(
     tried.add(key)
     const run = await replay(faults)
     spentMs += run.elapsedMs
+    if (faults.length === 0) targetsWithoutFaults = run.crashTargets
     if (run.signature !== original.signature) return false
     best = { faults, run }
     // Faults that have not fired are rarely needed.
@@ -75,7 +79,7 @@ export async function shrink<Run extends Attempt>(
   }
 
   // A crash that has hit a narrow window by chance needs the other faults only for their timing.
-  await acceptFirst(crashesAtRequests(best.faults))
+  await acceptFirst(crashesAtRequests(best.faults, targetsWithoutFaults))
 
   // A fault may suffice alone although the way to it leads through sets that pass.
   await acceptFirst(fired.map((fault) => [fault]))
@@ -88,13 +92,25 @@ export async function shrink<Run extends Attempt>(
   return { ...best, repeated }
 }
 
-/** The last crash alone, next to each kind of request. It comes earlier, as the application does without the other faults. */
-function crashesAtRequests(faults: Faults): Faults[] {
+/**
+ * The last crash alone, next to the requests of the run without faults, in which another instance may do the work. Of
+ * each kind, two in a row are tried, because an explicit commit may alternate with an automatic one. They are taken
+ * from half the time of the crash on, as the application is faster without the other faults.
+ */
+function crashesAtRequests(faults: Faults, targets: readonly CrashTarget[]): Faults[] {
   const crash = faults.findLast((fault) => fault.kind === 'crash')
   if (crash === undefined) return []
-  const { before: _, after: __, ...plain } = { ...crash, atMs: Math.floor(crash.atMs / 2) }
-  const points = Object.keys(crashPoints) as CrashPoint[]
-  return points.flatMap((point) => [[{ ...plain, before: point }], [{ ...plain, after: point }]])
+  const { before: _, after: __, ...plain } = crash
+  const chosen = [...groupBy(targets, ({ instance, point }) => `${point} ${instance}`).values()].flatMap(
+    (ofKind) => {
+      const late = ofKind.filter(({ atMs }) => atMs >= crash.atMs / 2)
+      return late.length >= 2 ? late.slice(0, 2) : ofKind.slice(-2)
+    },
+  )
+  return chosen.flatMap(({ instance, point, atMs }) => {
+    const armed = { ...plain, instance, atMs: Math.max(0, Math.floor(atMs) - 1) }
+    return [[{ ...armed, before: point }], [{ ...armed, after: point }]]
+  })
 }
 
 /** Removes a fault, and brings the later ones forward: by its duration, or so that the next takes its place. */
