@@ -36,15 +36,13 @@ export const phases: readonly Phase[] = [
 ]
 
 /** Founds a cluster, and runs the phases on it in order. */
-export function runPhases(size: ClusterSize, chosen: readonly Phase[]): Promise<Map<Phase, Sample>> {
+export function runPhases(size: ClusterSize, chosen: readonly Phase[]): Promise<Sample[]> {
   return RackedCluster.run(size, async (cluster) => {
     await cluster.start(cluster.ids)
     const partitions = size.replicasPerBroker / replicationFactor
     await Promise.all(cluster.ids.map((id) => cluster.createTopic(`topic-${id}`, partitions)))
-    const samples = new Map<Phase, Sample>()
-    for (const phase of chosen) {
-      samples.set(phase, await phase.run(cluster))
-    }
+    const samples: Sample[] = []
+    for (const phase of chosen) samples.push(await phase.run(cluster))
     await cluster.stop()
     return samples
   })
