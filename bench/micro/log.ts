@@ -41,7 +41,7 @@ export async function open(): Promise<MicroGroup> {
       batch.setLeaderEpoch(bytes, 0, epoch)
       log.append(bytes)
     }
-    log.write()
+    log.stage()
   }
   while (log.sizeBytes < storedBytes) append([large])
   const stored = log.end

@@ -59,7 +59,7 @@ export class LogWriter {
   #truncations = 0
   readonly #fileTruncations: FileTruncations
   readonly #obsolete: ObsoleteSegments
-  /** Whether `write` has left batches in the queue, for one of the four reasons at the top of this file. */
+  /** Whether `stage` has left batches in the queue, for one of the four reasons at the top of this file. */
   #hasBlocked = false
   readonly swap: SegmentSwap
   readonly #shortage: Shortage
@@ -180,7 +180,7 @@ export class LogWriter {
   get shortage(): OutOfResources | null {
     return this.#shortage.cause
   }
-  get blockedBy(): OutOfResources | null {
+  get writeStall(): OutOfResources | null {
     return this.#shortage.lastingCause
   }
 
@@ -218,7 +218,7 @@ export class LogWriter {
     return position
   }
 
-  write(): void {
+  stage(): void {
     this.#diskQueue.throwIfFaulted()
     if (this.shortage !== null || !this.#fileTruncations.isEmpty) this.#hasBlocked = true
     else this.#maybeWritePending()
@@ -284,7 +284,7 @@ export class LogWriter {
 
   #onWaitEnded(): void {
     try {
-      this.write()
+      this.stage()
     } catch (error) {
       if (!(error instanceof Faulted)) throw error // `fault` and the log.faulted event report it
     }

@@ -17,8 +17,8 @@
  * Writing. An entry passes four stages:
  *
  *     appended   `append` and `appendMark` take effect in memory at once, and fix the order
- *     readable   `write` has added it to its segment, where it may still be in memory (write-behind.ts)
- *     written    it is in a file, so it survives the process: in its segment, or durably in the write-ahead log
+ *     readable   `stage` has added it to its segment, where it may still be in memory (write-behind.ts)
+ *     written    it survives the process: a flush has put it in its segment's file, or the write-ahead log has it
  *     durable    `sync` or a commit round of the write-ahead log (wal/) has ended
  *
  * Reading. Batches are returned as they were received (read/log-reader.ts). The high watermark, below which consumers
@@ -27,7 +27,7 @@
  * Faults. After a write or a sync has failed with Faulted, `fault` is set and every later change throws it.
  * Nothing is retried, because the kernel may have dropped the pages. What was durable can still be read.
  *
- * A write that finds the disk full, or no free descriptor, is no fault: `shortage` is set, the files keep their
+ * A write that finds the disk full, or no free descriptor, is no fault: `writeStall` is set, the files keep their
  * last whole batch, and what was appended stays in memory until a later `sync` can write it.
  *
  * Invariants:
@@ -88,12 +88,10 @@ export interface Log {
   readonly unwrittenBytes: number
   readonly lastEpoch: number
   readonly fault: Faulted | null
-  /** The lack of disk space or descriptors that cut the last write or sync short, or null. The next `sync` retries. */
-  readonly shortage: OutOfResources | null
-  /** As `shortage`, but also while that retry is under way. */
-  readonly blockedBy: OutOfResources | null
+  /** The lack of disk space or descriptors that has stopped the writes, or null. Each `sync` retries, until one ends it. */
+  readonly writeStall: OutOfResources | null
   /**
-   * Called when one of the positions, `needsSync`, `shortage` or `fault` has changed in the background, and not by a
+   * Called when one of the positions, `needsSync`, `writeStall` or `fault` has changed in the background, and not by a
    * call.
    */
   onWritten: () => void
@@ -121,12 +119,12 @@ export interface Log {
    * all after the truncation of durable records, batches after a mark other than an epoch start, which must be durable
    * first, and batches that wait for the ring. @throws Faulted
    */
-  write(): void
+  stage(): void
   /** Begins to write what is readable to its segment, for a caller that will not wait for a commit round. @throws Faulted */
   flush(): void
   /**
-   * Makes durable what was appended before the last `write`. Returns the durable end position, which is below the
-   * end of the log while there is a `shortage`. If the log is truncated during the call, the result may count removed
+   * Makes durable what was appended before the last `stage`. Returns the durable end position, which is below the
+   * end of the log during a `writeStall`. If the log is truncated during the call, the result may count removed
    * entries, so the caller must discard it (R-11). Calls that overlap run one after the other. @throws Faulted
    */
   sync(): Promise<number>

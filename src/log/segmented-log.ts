@@ -156,7 +156,7 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
       for (const chunk of continuationOf(logEnd, await walFiles.recordsOf(name))) {
         for (const { bytes, appendedMs } of chunk) this.append(bytes, appendedMs)
         // Sync each chunk, so that the next one is read only when this one has left the memory.
-        this.write()
+        this.stage()
         await this.sync('background')
         if (this.shortage !== null) throw this.shortage
       }

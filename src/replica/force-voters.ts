@@ -88,7 +88,7 @@ function addsObject(mark: Mark): boolean {
 
 /** Makes everything durable that was appended. @throws Faulted, also when the disk is full */
 export async function flush(log: Log): Promise<void> {
-  log.write()
+  log.stage()
   await log.sync()
-  if (log.shortage !== null) throw log.shortage
+  if (log.writeStall !== null) throw log.writeStall
 }

@@ -10,7 +10,7 @@
  * disk.
  *
  * Nothing counts as durable before the log is among the required files (required-files.ts). While the log has a
- * `shortage`, a sync twice a second finds out whether there is disk space again.
+ * write stall, a sync twice a second finds out whether there is disk space again.
  */
 import type { Log } from '../log/log.ts'
 import type { Raft } from '../raft/raft.ts'
@@ -93,14 +93,14 @@ export class LogSync implements SyncTask {
   maybeRequest(): void {
     const log = this.#log
     if (this.#state !== 'idle') return
-    if (log.shortage !== null && !this.#isFlushDue) {
+    if (log.writeStall !== null && !this.#isFlushDue) {
       if (!this.#isRetryScheduled) this.#context.scheduleFlush(shortageRetryMs)
       this.#isRetryScheduled = true
       return
     }
     // If another caller has synced the log, it is not yet recorded as a required file. That takes a sync from here.
     const isUnrecorded = !this.#isRequired && log.durablePosition > 0
-    if (log.shortage === null && !log.needsSync && !isUnrecorded) return
+    if (log.writeStall === null && !log.needsSync && !isUnrecorded) return
     if (isUnrecorded || this.#isDue()) {
       this.#state = 'queued'
       this.#context.queue.request(this)

@@ -529,7 +529,7 @@ export class QuorumMember implements Replica, HostedMember {
     if (this.role !== 'leader') return
     const { log } = this
     try {
-      if (log.readablePosition < log.endPosition) log.write()
+      if (log.readablePosition < log.endPosition) log.stage()
     } catch (error) {
       this.#fail(error)
       return
@@ -570,7 +570,7 @@ export class QuorumMember implements Replica, HostedMember {
   #drainReady(): void {
     // A leader's batches are in the log already. Write them first, so that the same `Ready` can send and commit them.
     if (this.#raft.role === 'leader' && this.log.readablePosition < this.log.endPosition) {
-      this.log.write()
+      this.log.stage()
       this.#maybeCountWritten()
     }
     const { reads } = this.#applyReady()
@@ -596,7 +596,7 @@ export class QuorumMember implements Replica, HostedMember {
       const { durablePosition } = this.#raft
       const isWritten = durablePosition <= log.durablePosition || durablePosition <= log.writtenPosition
       assert(isWritten, 'only written entries count for a majority')
-      if (log.readablePosition < log.endPosition) log.write()
+      if (log.readablePosition < log.endPosition) log.stage()
       this.#sync.maybeRequest()
     }
     if (ready.ballot !== null) this.#ballots.store(ready.ballot)

@@ -52,7 +52,7 @@ export class ReplicaSpace {
   }
 
   get state(): SpaceState {
-    if (this.#member.log.blockedBy !== null) return 'blocked'
+    if (this.#member.log.writeStall !== null) return 'blocked'
     return this.hasSpace(this.#raft.id) ? 'available' : 'low'
   }
 
@@ -67,7 +67,7 @@ export class ReplicaSpace {
   /** Whether a record can be committed only with the help of a voter that is out of space. */
   get lacksMajority(): boolean {
     const raft = this.#raft
-    const isBlocked = this.#member.log.blockedBy !== null
+    const isBlocked = this.#member.log.writeStall !== null
     if (raft.role !== 'leader' || (!isBlocked && this.#host.outOfSpace.size === 0)) return false
     const { membership, id } = raft
     const hasSpace = (voter: number): boolean => (voter === id ? !isBlocked : this.hasSpace(voter))
@@ -80,9 +80,9 @@ export class ReplicaSpace {
 
   /** The refusal for new records while they could not be committed; else null. */
   refusal(partition: string): Refused | null {
-    const { blockedBy } = this.#member.log
-    if (blockedBy !== null)
-      return new Refused('KAFKA_STORAGE_ERROR', `${partition} cannot be written now: ${blockedBy.message}`)
+    const { writeStall } = this.#member.log
+    if (writeStall !== null)
+      return new Refused('KAFKA_STORAGE_ERROR', `${partition} cannot be written now: ${writeStall.message}`)
     if (!this.lacksMajority) return null
     const full = members(this.#raft.membership).filter((voter) => !this.hasSpace(voter))
     return new Refused(
@@ -145,7 +145,7 @@ export class ReplicaSpace {
    * because it may truncate what could not be written.
    */
   drops({ from, entries }: AppendRequest<LogEntries>): boolean {
-    return entries !== null && this.#member.log.blockedBy !== null && from >= this.#raft.endPosition
+    return entries !== null && this.#member.log.writeStall !== null && from >= this.#raft.endPosition
   }
 
   /** Carries out a deletion at the end of this turn, if `broker` still leads in its epoch. */
@@ -161,7 +161,7 @@ export class ReplicaSpace {
   takeEarlyStart(): number {
     const accepted = this.#acceptedStart
     this.#acceptedStart = 0
-    const isStalled = this.#member.log.blockedBy !== null && !this.#member.hasMachine && this.lacksMajority
+    const isStalled = this.#member.log.writeStall !== null && !this.#member.hasMachine && this.lacksMajority
     if (isStalled) return this.#decidedStart()
     return this.#raft.isInstalling ? 0 : accepted
   }

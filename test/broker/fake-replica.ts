@@ -159,7 +159,7 @@ export class FakeReplica implements Replica {
       start,
       end,
       manifest: this.manifest,
-      shortage: null,
+      writeStall: null,
       sizeBytes: this.batches.reduce((sum, { length }) => sum + length, 0),
       producers: {
         check: () => this.verdict,

@@ -24,7 +24,7 @@ t.test('a truncation in the middle removes nothing that is appended afterwards',
     log.truncate(log.positionOf(third))
     startEpoch(log)
     append(log, { size: 410 })
-    log.write()
+    log.stage()
     await raised
     await flush(log)
 
@@ -68,7 +68,7 @@ t.test(
       for (let i = 0; i < steps; i++) await null
       startEpoch(log)
       append(log)
-      log.write()
+      log.stage()
       log.truncate(endPosition - 2)
       while (!isRenamed) await null
       bench.kill()
@@ -90,7 +90,7 @@ t.test('what is appended while the journal is compacted is kept', async (t) => {
     for (let i = 0; i < steps; i++) await null
     startEpoch(log)
     append(log)
-    log.write()
+    log.stage()
     await raised
     await flush(log)
 
@@ -129,7 +129,7 @@ for (const isBatchAfterMark of [false, true]) {
         }
         void log.advanceLogStart(start).catch(() => {})
         log.appendMark({ kind: 'logStart', offset: start }, 1)
-        log.write()
+        log.stage()
         bench.losePower()
 
         bench.mount.remove(segmentPath(0))

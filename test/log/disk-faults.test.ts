@@ -56,7 +56,7 @@ t.test('a failed sync is final', async (t) => {
     }
     startEpoch(log)
     for (let i = 0; i < 12; i++) append(log, { count: 2 })
-    log.write()
+    log.stage()
     const failure = await log.sync().catch((error: unknown) => error)
     t.ok(failure instanceof Faulted && failure.source === 'disk', suffix)
     t.equal(codeOf(failure), 'EIO')
@@ -64,7 +64,7 @@ t.test('a failed sync is final', async (t) => {
     const from = operations.length
     for (const change of [
       () => append(log),
-      () => log.write(),
+      () => log.stage(),
       () => log.truncate(3),
       () => startEpoch(log),
     ]) {
@@ -113,11 +113,11 @@ t.test('a full disk: everything acknowledged is there after a restart', async (t
   for (let round = 0; round < 30; round++) {
     capacity = used + 40 + round * 17
     const acknowledged = log.durablePosition
-    for (let i = 0; log.shortage === null && i < 100; i++) {
+    for (let i = 0; log.writeStall === null && i < 100; i++) {
       append(log, { count: 2 })
       await flush(log)
     }
-    t.equal(codeOf(log.shortage), 'ENOSPC')
+    t.equal(codeOf(log.writeStall), 'ENOSPC')
     t.ok(log.durablePosition >= acknowledged)
     const promised = log.durablePosition
     await log.close()
@@ -170,13 +170,13 @@ t.test('a sync that is in progress during a truncation acknowledges only what is
   let release = (): void => {}
   trouble.device = ({ kind }) => (kind === 'sync' ? new Promise((resolve) => (release = resolve)) : undefined)
   for (let i = 0; i < 4; i++) append(log, { count: 2 })
-  log.write()
+  log.stage()
   const syncing = log.sync()
   await new Promise((resolve) => setImmediate(resolve))
   log.truncate(11)
   startEpoch(log)
   for (let i = 0; i < 6; i++) append(log, { count: 2 })
-  log.write()
+  log.stage()
   t.equal(log.writtenPosition, 24)
   trouble.device = () => undefined
   release()
@@ -190,7 +190,7 @@ t.test('the first sync fails after a truncation: the log has a fault and nothing
   const log = await bench.open()
   startEpoch(log)
   for (let i = 0; i < 4; i++) append(log)
-  log.write()
+  log.stage()
   let release = (): void => {}
   const begun = new Promise<void>((resolve) => {
     trouble.device = ({ kind, path }) => {
@@ -218,7 +218,7 @@ t.test(
     const promises: Promise<number>[] = []
     for (let i = 0; i < 5; i++) {
       append(log)
-      log.write()
+      log.stage()
       promises.push(log.sync())
     }
     const positions = await Promise.all(promises)
@@ -276,7 +276,7 @@ t.test('a read in progress', async (t) => {
     log.truncate(5)
     startEpoch(log, 2)
     for (let i = 0; i < 60; i++) append(log, { count: 2, size: 33 })
-    log.write()
+    log.stage()
     letGo()
     await flush(log)
     const records = (await reading).batches.flatMap(recordsOf)
@@ -338,7 +338,7 @@ t.test('concurrent reads, writes, truncations and retention on a slow disk', asy
     const bytes = batchAt(log.end, log.lastEpoch, { count, size: 10 + random.below(80) })
     for (let i = 0; i < count; i++) epochOf.set(log.end + i, log.lastEpoch)
     log.append(bytes)
-    log.write()
+    log.stage()
     if (random.chance(0.3)) {
       const durable = await log.sync()
       if (random.chance(0.7)) committed = Math.max(committed, log.offsetAt(durable))

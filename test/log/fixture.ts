@@ -161,7 +161,7 @@ export function votersMark(voters: readonly number[]): Mark {
 }
 
 export async function flush(log: Log): Promise<number> {
-  log.write()
+  log.stage()
   return await log.sync()
 }
 

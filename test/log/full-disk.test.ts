@@ -43,12 +43,12 @@ t.test(
         }
         const name = `full at write ${full}, thread pool from ${threadPoolWriteBytesMin} bytes`
         t.equal(log.fault, null, name)
-        if (disk.writes > disk.from) t.equal(codeOf(log.shortage), disk.code, name)
+        if (disk.writes > disk.from) t.equal(codeOf(log.writeStall), disk.code, name)
         const readable = await readAll(log)
         t.ok(readable.length >= 2, `${name}: readers are served`)
         disk.from = Infinity
         t.equal(await log.sync(), log.endPosition, name)
-        t.equal(log.shortage, null, name)
+        t.equal(log.writeStall, null, name)
         t.equal((await readAll(log)).length, 26 - 4, name)
         made.losePower()
         const again = await made.open()
@@ -72,7 +72,7 @@ t.test('the reserve of a log can be written on a full disk, however busy that wa
   made.disk.fill(0)
   for (let i = 0; i < 5; i++) append(log)
   t.equal(await flush(log), log.endPosition)
-  t.equal(log.shortage, null)
+  t.equal(log.writeStall, null)
 })
 
 t.test('records wait while the rest of the disk is kept for deletions', async (t) => {
@@ -86,7 +86,7 @@ t.test('records wait while the rest of the disk is kept for deletions', async (t
   isForRecords = false
   append(log)
   await flush(log)
-  t.match(log.shortage?.message, /reserved for deletions/)
+  t.match(log.writeStall?.message, /reserved for deletions/)
   await log.advanceLogStart(1)
   t.equal(log.start, 1, 'a deletion does not wait')
   isForRecords = true
@@ -103,7 +103,7 @@ t.test('all records can be deleted on a full disk', async (t) => {
   // The last block of the journal has room for its next entry. The simulated disk has no blocks.
   made.disk.fill(100)
   await log.advanceLogStart(log.end)
-  t.equal(log.shortage, null)
+  t.equal(log.writeStall, null)
   t.ok(made.mount.freeBytes('/') > 10_000)
 })
 
@@ -122,7 +122,7 @@ t.test('records can be deleted when the journal cannot be compacted', async (t) 
     append(log, { size: 500 })
     await flush(log)
     await log.advanceLogStart(log.end - 1)
-    t.equal(log.shortage, null)
+    t.equal(log.writeStall, null)
     t.ok(log.segmentSummaries.length <= 2 && round < 1000)
   }
 })
@@ -160,7 +160,7 @@ for (const suffix of ['.log', journalName]) {
       startEpoch(log)
       if (suffix === '.log') append(log)
       await flush(log)
-      t.equal(codeOf(log.shortage), 'ENOSPC')
+      t.equal(codeOf(log.writeStall), 'ENOSPC')
       isFull = false
       t.equal(await log.sync(), log.endPosition)
       made.losePower()

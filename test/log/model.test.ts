@@ -112,15 +112,15 @@ class Run {
         return model.appendMark(mark, log.lastEpoch)
       }
       case 'write':
-        log.write()
+        log.stage()
         return
       case 'sync':
-        log.write()
+        log.stage()
         model.durable = await log.sync()
         check('durable', model.durable, model.units.length)
         return
       case 'syncLater': {
-        log.write()
+        log.stage()
         this.#doLater(log.sync(), (position) => {
           // A truncation may come between the end of the sync and this callback.
           model.durable = Math.min(position, log.durablePosition)
@@ -212,7 +212,7 @@ class Run {
 
   async #read(where: number, maxBytes: number): Promise<void> {
     const { log, model } = this
-    log.write()
+    log.stage()
     await log.sync() // also writes batches that wait for a truncation or a mark
     const offset = model.requestedStart + Math.floor(where * (model.end - model.requestedStart))
     const bounds = model.truncationPositions().map((position) => model.offsetAt(position))
@@ -244,7 +244,7 @@ class Run {
 
   async #time(where: number): Promise<void> {
     const { log, model } = this
-    log.write()
+    log.stage()
     await log.sync()
     const bounds = model.truncationPositions().map((position) => model.offsetAt(position))
     const bound = bounds[Math.floor(where * (bounds.length - 1))] ?? model.end
@@ -286,7 +286,7 @@ class Run {
   }
 
   async finish(): Promise<void> {
-    this.log.write()
+    this.log.stage()
     await Promise.all(this.#later)
     await this.log.sync()
     const problem = await this.model.difference(this.log)

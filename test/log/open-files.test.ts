@@ -46,7 +46,7 @@ t.test('after it was found damaged', async (t) => {
 t.test('after it was discarded between a roll and its sync', async (t) => {
   const { bench, first } = await prepared()
   first.append({ size: 200 })
-  first.log.write()
+  first.log.stage()
   t.equal(first.log.segmentSummaries.length, 2)
   await first.log.discard()
   t.equal(bench.files.openCount, walFilesOpen)

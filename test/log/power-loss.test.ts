@@ -127,7 +127,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
     for (let i = 0; i < 14; i++) {
       s.append(1 + (i % 3), 60)
       if (i % 4 === 3) await s.sync()
-      else if (i % 2 === 1) s.log.write()
+      else if (i % 2 === 1) s.log.stage()
     }
     s.log.maybeRoll()
     s.append(2)
@@ -145,7 +145,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
       s.append(1)
       s.mark(i % 2 === 0 ? 'voters' : 'logStart')
       s.append(2)
-      s.log.write()
+      s.log.stage()
       if (i % 2 === 1) s.epoch()
       s.append(1)
       if (i % 2 === 0) await s.sync()
@@ -160,7 +160,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
     s.epoch()
     s.append(3, 30)
     s.append(1, 90)
-    s.log.write()
+    s.log.stage()
     await s.sync()
     s.truncate(9)
     s.truncate(10)
@@ -173,12 +173,12 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
     for (let i = 0; i < 6; i++) s.append(2, 70)
     await s.sync()
     for (let i = 0; i < 4; i++) s.append(2, 70)
-    s.log.write()
+    s.log.stage()
     const syncing = s.log.sync()
     s.truncate(5)
     s.epoch()
     s.append(1, 20)
-    s.log.write()
+    s.log.stage()
     s.model.durable = Math.min(await syncing, s.model.units.length)
     await s.sync()
   },
@@ -231,7 +231,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
     s.model.committed = s.model.durable
     const start = s.model.end
     for (let i = 0; i < 3; i++) s.append(3, 90)
-    s.log.write()
+    s.log.stage()
     await s.raise(start)
     s.append(1)
     await s.sync()
@@ -324,7 +324,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
     raising.catch(() => {}) // the power may be lost before it is awaited
     s.mark('voters')
     s.append(1)
-    s.log.write()
+    s.log.stage()
     await raising
     await s.sync()
   },
@@ -336,7 +336,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
     s.log = await s.bench.open()
     s.epoch()
     s.append(2)
-    s.log.write()
+    s.log.stage()
     s.truncate(4)
     s.epoch()
     s.append(1)
@@ -361,7 +361,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
       s.truncate(4)
       s.epoch()
       for (let i = 0; i < 4; i++) s.append(2, 70)
-      s.log.write()
+      s.log.stage()
       if (round !== 1) await s.sync()
     }
     await s.sync()

@@ -53,7 +53,7 @@ t.test('a segment is written in chunks of 256 KiB', async (t) => {
   for (let round = 0; round < 8; round++) {
     for (let i = 0; i < 100; i++) {
       store.first.append({ size: 400 })
-      store.first.log.write()
+      store.first.log.stage()
     }
     await store.first.commit()
   }
@@ -76,12 +76,12 @@ t.test('a batch counts as written after its commit round, or after a flush', asy
   const { first } = await prepared()
   const { log } = first
   first.append()
-  log.write()
+  log.stage()
   t.same([log.readablePosition, log.writtenPosition], [5, 3])
   await first.commit()
   t.equal(log.writtenPosition, 5)
   first.append()
-  log.write()
+  log.stage()
   log.flush()
   t.same([log.writtenPosition, log.durablePosition], [7, 5])
 })
@@ -91,7 +91,7 @@ t.test('a commit round begins in the turn that writes the log', async (t) => {
   await store.rounds(1)
   await store.settle()
   store.first.append()
-  store.first.log.write()
+  store.first.log.stage()
   const rounds = store.metrics.rounds
   const atNextTurn = new Promise((resolve) => setImmediate(() => resolve(store.metrics.rounds)))
   t.equal(await atNextTurn, rounds + 1)
@@ -139,7 +139,7 @@ t.test('a sync that overlaps the discarding of a log leaves it intact', async (t
   stall()
   await store.rounds(8)
   first.append()
-  first.log.write()
+  first.log.stage()
   const ending = Promise.all([first.log.sync(), first.log.discard()])
   await store.settle()
   resume()
@@ -153,7 +153,7 @@ t.test('large batches stay in the queue while a flush is far behind', async (t) 
   stall()
   for (let i = 0; i < 12; i++) {
     store.first.append({ count: 1, size: 1_000_000 })
-    log.write()
+    log.stage()
   }
   t.same([log.end, log.offsetAt(log.readablePosition)], [14, 11], 'so no majority can commit them')
   resume()
@@ -182,7 +182,7 @@ t.test('a truncation into a flush in progress leaves no hold on the ring', async
   await store.rounds(2, [idle])
   idle.log.flush()
   idle.append()
-  idle.log.write()
+  idle.log.stage()
   idle.truncate(2)
   await store.rounds(20, [busy])
   t.same(await values(busy.log), upTo(42))
@@ -200,7 +200,7 @@ for (const code of ['ENOSPC', 'EIO']) {
           ? { code, written: 10 }
           : undefined
       await store.rounds(60, [healthy])
-      t.type(sick.log.fault ?? sick.log.shortage, Faulted)
+      t.type(sick.log.fault ?? sick.log.writeStall, Faulted)
       t.same(await values(sick.log), upTo(6))
       t.same(await values(healthy.log), upTo(126))
       store.fault = () => undefined

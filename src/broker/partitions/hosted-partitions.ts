@@ -44,7 +44,7 @@ export class HostedPartitions {
 
   /** Whether a log is waiting, or cannot be opened, because the file system has refused it space. */
   get isWriteRefused(): boolean {
-    for (const { replica } of this.all()) if (replica.log.blockedBy?.isDiskFull === true) return true
+    for (const { replica } of this.all()) if (replica.log.writeStall?.isDiskFull === true) return true
     for (const fault of this.#faults.values())
       if (fault instanceof OutOfResources && fault.isDiskFull) return true
     return false

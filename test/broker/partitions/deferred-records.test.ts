@@ -88,7 +88,7 @@ t.test('batches that a new leader has replaced by others of the same size fail t
     stamp(batch, 0, { baseOffset, leaderEpoch: epoch + 1 })
     log.append(batch)
   }
-  log.write()
+  log.stage()
   await log.sync()
   await t.rejects(records.next(1000, undefined), /deleted or replaced.*epoch/)
 })

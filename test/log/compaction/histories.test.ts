@@ -146,7 +146,7 @@ class History {
     const compaction = this.#keyed.compact({ deleteRetentionMs: this.#deleteRetentionMs })
     for (let left = this.#random.below(6); left > 0; left--) {
       this.#append()
-      log.write()
+      log.stage()
       await keyedRecordsOf(log, 100 + this.#random.below(1000), log.offsetAt(log.writtenPosition))
     }
     if (this.#random.chance(0.5)) await this.#advanceLogStart()

@@ -68,7 +68,7 @@ t.test('reads from the disk return what reads from the page cache do', async (t)
         const shape = { count: 1 + random.below(3), size: 20 + random.below(200) }
         batchStarts.push(log.end)
         for (const one of logs) append(one, shape)
-        for (const one of logs) one.write()
+        for (const one of logs) one.stage()
       } else if (dice === 8) for (const one of logs) await flush(one)
       else if (dice === 9) {
         const offset = batchStarts.filter((start) => start >= log.start).at(-1 - random.below(30))

@@ -8,7 +8,7 @@ t.test('the time of the last append to each segment survives a copy of the direc
   startEpoch(log)
   while (log.segmentSummaries.length < 4) {
     append(log, { size: 200 })
-    log.write()
+    log.stage()
     await Promise.all([log.sync(), bench.clock.advance(60_000)])
   }
   const before = log.segmentSummaries.map(({ lastAppendMs }) => lastAppendMs)
@@ -51,13 +51,13 @@ t.test('a segment that has begun does not make the one before look old', async (
     startEpoch(log)
     await flush(log)
     append(log, { size: 200 })
-    log.write()
+    log.stage()
     await turns()
     isHeld = true
     void log.sync().catch(() => {})
     await turns()
     append(log, { size: bench.settings.segmentBytesMax })
-    log.write()
+    log.stage()
     endSync()
     await turns()
     bench.losePower()

@@ -37,14 +37,14 @@ t.test(
       }
       let log = await open()
       log.appendMark({ kind: 'epochStart', leaderId: 1 }, 1)
-      log.write()
+      log.stage()
       await log.sync()
       const batch = batchOf(['a'])
       stamp(batch, 0, { baseOffset: 0, leaderEpoch: 1 })
       log.append(batch)
       if (failing === 'journal') log.appendMark({ kind: 'epochStart', leaderId: 1 }, 2)
       isFailing = true
-      log.write()
+      log.stage()
       await t.rejects(log.sync(), { name: 'Faulted' })
       disk.kill()
       log = await open()

@@ -19,7 +19,7 @@ async function threeLast(
     positions.push(log.sizeBytes)
     offsets.push(log.end)
     append(log, { count: 1 + (i % 3), size: 20 + i })
-    log.write()
+    log.stage()
   }
   positions.push(log.sizeBytes)
   offsets.push(log.end)
@@ -243,7 +243,7 @@ t.test('after a clean close the log is not read, and the first change deletes th
   log = await bench.open()
   startEpoch(log)
   append(log)
-  log.write()
+  log.stage()
   t.equal(bench.mount.stat(`${directory}/clean`), null)
   bench.kill()
   await bench.open()
@@ -377,7 +377,7 @@ t.test('segments behind a first one that was never durable are kept under other 
     await flush(log)
     while (log.segmentSummaries.length < count) {
       append(log, { size: 400 })
-      log.write()
+      log.stage()
     }
     const [first, ...rest] = log.segmentSummaries.map(({ baseOffset }) => segmentPath(baseOffset))
     bench.kill()
@@ -393,10 +393,10 @@ t.test('the state that recovery has found is durable, also if the log is empty',
     const log = await bench.open()
     startEpoch(log, 2)
     append(log)
-    log.write()
+    log.stage()
     bench.disk.syncAll() // the kernel has written back everything
     log.truncate(0)
-    log.write()
+    log.stage()
     bench.kill()
     const again = await bench.open()
     const found = [again.endPosition, again.lastEpoch]

@@ -9,7 +9,7 @@ t.test('the truncation of a segment whose first batch is torn is reported', asyn
   startEpoch(log)
   await flush(log)
   append(log, { size: 400 })
-  log.write()
+  log.stage()
   bench.kill()
   bench.disk.damage(segmentPath(0), (bytes) => bytes.subarray(0, 100))
   bench.events.length = 0
@@ -34,7 +34,7 @@ t.test('a log that lost all its batches begins with new files', async (t) => {
   const log = await bench.open()
   startEpoch(log)
   append(log, { size: 400 })
-  log.write()
+  log.stage()
   bench.kill()
   bench.disk.damage(segmentPath(0), (bytes) => Buffer.alloc(bytes.length))
   bench.disk.damage(`${directory}/journal`, () => Buffer.alloc(0))
@@ -59,7 +59,7 @@ t.test(
       while (log.segmentSummaries.length < 2) {
         append(log, { size: 400 })
         if (log.end < 4) await flush(log)
-        else log.write()
+        else log.stage()
       }
       const end = log.segmentSummaries[1]?.baseOffset ?? 0
       bench.kill()
@@ -96,7 +96,7 @@ t.test(
         const raised = log.advanceLogStart(end)
         for (let i = 0; i < steps; i++) await null
         append(log)
-        log.write()
+        log.stage()
         await raised
         await flush(log)
         await isWhole({ bench, end })

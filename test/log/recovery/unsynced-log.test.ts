@@ -20,7 +20,7 @@ for (const isSyncFailing of [false, true]) {
     startEpoch(log)
     await log.sync()
     for (let i = 0; i < batches; i++) append(log, { size: 1 << 20 })
-    log.write()
+    log.stage()
     isFailing = isSyncFailing
     if (isFailing) await t.rejects(log.sync(), { name: 'Faulted' })
     isFailing = false

@@ -48,7 +48,7 @@ async function closedLog(): Promise<string> {
     batch.stamp(bytes, 0, { baseOffset: log.end, leaderEpoch: 1 })
     log.append(bytes)
   }
-  log.write()
+  log.stage()
   await log.sync()
   await log.close()
   return directory

@@ -53,19 +53,19 @@ export class Partition {
     this.model.committed = this.model.durable
     this.model.requestedStart = offset
     await this.log.advanceLogStart(offset)
-    if (this.log.shortage === null) this.model.start = offset
+    if (this.log.writeStall === null) this.model.start = offset
   }
 
   /** Makes everything durable as a replica does: with a sync only when the log asks for one. */
   async commit(): Promise<void> {
     const { log, model } = this
-    log.write()
+    log.stage()
     while (log.durablePosition < log.endPosition) {
       if (log.fault !== null) throw log.fault
       if (log.needsSync) await log.sync()
       else await new Promise<void>((resolve) => Object.assign(log, { onWritten: resolve }))
       model.durable = log.durablePosition
-      if (log.shortage !== null) throw log.shortage
+      if (log.writeStall !== null) throw log.writeStall
     }
   }
 }

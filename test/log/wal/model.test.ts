@@ -73,7 +73,7 @@ class Run {
     else if (choice < 84) void log.shortenRecovery(true)
     else if (choice < 88) this.#trim(partition)
     else this.#checkRead(partition).catch(unlessTrimmed)
-    if (random.chance(0.9)) log.write()
+    if (random.chance(0.9)) log.stage()
     for (let count = random.below(8); count > 0; count--) {
       const held = this.#held ?? []
       held.splice(random.below(held.length || 1), 1)[0]?.()
@@ -91,7 +91,7 @@ class Run {
   #trim(partition: Partition): void {
     const { log, model } = partition
     const last = log.marksBetween(0, model.durable).findLast(({ mark }) => mark.kind === 'logStart')
-    if (last !== undefined && last.offset > model.requestedStart && log.shortage === null)
+    if (last !== undefined && last.offset > model.requestedStart && log.writeStall === null)
       partition.advanceLogStart(last.offset).catch(unlessFaulted)
   }
 
@@ -100,7 +100,7 @@ class Run {
     const { log, model } = partition
     const syncing = this.#syncing
     model.durable = log.durablePosition
-    if (syncing.has(partition) || (!log.needsSync && log.shortage === null)) return
+    if (syncing.has(partition) || (!log.needsSync && log.writeStall === null)) return
     syncing.add(partition)
     void log.sync().then(() => syncing.delete(partition), unlessFaulted)
   }
@@ -121,7 +121,7 @@ class Run {
     const busy = this.#store.partitions[1] as Partition
     for (let round = 0; round < 12; round++) {
       busy.append()
-      busy.log.write()
+      busy.log.stage()
       for (let turns = 0; busy.log.durablePosition < busy.log.endPosition; turns++) {
         if (turns === 20) return void this.problems.push('no progress')
         for (const each of this.#store.partitions) this.#follow(each)

@@ -57,7 +57,7 @@ const scripts: Record<string, Script> = {
       await store.rounds(1)
       first.append()
       first.append()
-      first.log.write()
+      first.log.stage()
       first.truncate(1)
       first.epoch()
       await store.rounds(3)
