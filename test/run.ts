@@ -10,7 +10,7 @@ interface Options {
   readonly tier?: readonly Tier[]
   readonly jobs?: number
   readonly shareProcesses?: boolean
-  readonly verbose?: true
+  readonly verbose?: boolean
   readonly requireTools?: true
 }
 
@@ -34,6 +34,7 @@ const command = new Command('node build/test/run.js')
   .option('--share-processes', 'run neighboring files of the fast tier in one process, to save CPU time')
   .option('--no-share-processes', 'give every file a process of its own (default)')
   .option('--verbose', 'list every test (default when paths are given)')
+  .option('--no-verbose', 'list only failures and skips')
   .option('--require-tools', 'fail a test that is skipped because a tool is not installed')
   .parse()
 const { tier, shareProcesses, verbose, requireTools, ...options } = command.opts<Options>()
