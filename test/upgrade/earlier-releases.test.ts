@@ -23,6 +23,7 @@ for (const [commit, build, level] of [
   ['718c09a', builds.level1, 2],
   ['68264e8', builds.level2, 2],
   ['82d36b2c', builds.level3, 3],
+  ['78c858d2', builds.level5, 5],
 ] as const) {
   t.test(`a stopped cluster of ${commit} opens whole, and can be finalized`, { skip }, async (t) => {
     const cluster = await new ReleaseCluster(build).launch(t)
@@ -61,7 +62,7 @@ for (const [commit, build, level] of [
     )
   })
 
-  if (build === builds.level3) continue
+  if (level >= 3) continue
   t.test(
     `a broker refuses peers of ${commit}, and that release still opens its data`,
     { skip },

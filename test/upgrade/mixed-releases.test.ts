@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs'
 import t from 'tap'
 import type { BrokerProcess } from '../support/broker-process.ts'
 import { until } from '../support/until.ts'
-import { builds, missingReleases, peerReleases, ReleaseCluster } from './release-cluster.ts'
+import { builds, missingBuilds, missingReleases, peerReleases, ReleaseCluster } from './release-cluster.ts'
 
 const skip = missingReleases
 const partitions = [0, 1, 2]
@@ -21,7 +21,7 @@ async function request(node: BrokerProcess, path: string, body?: unknown, header
 for (const earlier of peerReleases) {
   t.test(
     `HTTP, the registry and settings work in both directions between ${earlier.name} and this build`,
-    { skip },
+    { skip: missingBuilds(earlier.build) },
     async (t) => {
       const cluster = await new ReleaseCluster(earlier.build, {
         'lograft.election.timeout.ms': '3000',
@@ -122,11 +122,13 @@ for (const [controllers, replacement] of [
   ['current', 'level4'],
   ['level5', 'current'],
   ['current', 'level5'],
+  ['level6', 'current'],
+  ['current', 'level6'],
 ] as const) {
   const earlier = builds[controllers === 'current' ? replacement : controllers]
   t.test(
     `controllers of the ${controllers} build admit a new disk of the ${replacement} build`,
-    { skip },
+    { skip: missingBuilds(earlier) },
     async (t) => {
       const cluster = await new ReleaseCluster(earlier).launch(t)
       const [lost, ...others] = cluster.nodes as [BrokerProcess, ...BrokerProcess[]]

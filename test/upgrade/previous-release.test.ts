@@ -2,11 +2,11 @@
 import t from 'tap'
 import { builds, missingBuilds, ReleaseCluster } from './release-cluster.ts'
 
-const skip = missingBuilds(builds.level5)
+const skip = missingBuilds(builds.level6)
 const values = Array.from({ length: 50 }, (_, n) => `${n}`)
 
-t.test('every replica of 78c858d2 opens whole, after a clean stop or a kill', { skip }, async (t) => {
-  const cluster = await new ReleaseCluster(builds.level5).launch(t)
+t.test('every replica of e2ad8d97 opens whole, after a clean stop or a kill', { skip }, async (t) => {
+  const cluster = await new ReleaseCluster(builds.level6).launch(t)
   const { nodes, client } = cluster
   const admin = client.admin()
   await admin.createTopics([{ name: 'orders', replicationFactor: 3, configs: { 'segment.bytes': '1024' } }])

@@ -18,6 +18,7 @@ export const builds = {
   level3: executableOf('82d36b2c'),
   level4: executableOf('d83ce4ba'),
   level5: executableOf('78c858d2'),
+  level6: executableOf('e2ad8d97'),
   current: executable,
 }
 /** The releases that can share a cluster with this build. */
@@ -25,6 +26,7 @@ export const peerReleases = [
   { name: '82d36b2c', build: builds.level3, level: 3 },
   { name: 'd83ce4ba', build: builds.level4, level: 4 },
   { name: '78c858d2', build: builds.level5, level: 5 },
+  { name: 'e2ad8d97', build: builds.level6, level: 6 },
 ]
 export const missingBuilds = (...needed: string[]): string | false =>
   !needed.every(existsSync) && notInstalled('the earlier releases')

@@ -11,7 +11,7 @@ import { newDirectory } from '../support/directory.ts'
 import { kafkaJars } from '../support/java.ts'
 import { until } from '../support/until.ts'
 import { lograft } from '../tools/cli/executable.ts'
-import { builds, missingReleases, peerReleases, ReleaseCluster } from './release-cluster.ts'
+import { builds, missingBuilds, missingReleases, peerReleases, ReleaseCluster } from './release-cluster.ts'
 
 const skip = missingReleases
 const partitions = [0, 1, 2]
@@ -124,6 +124,7 @@ const storeSettings = (t: Test) => ({
 const tieredConfigs = { 'remote.storage.enable': 'true', 'local.retention.ms': '1000' }
 
 for (const earlier of peerReleases) {
+  const skip = missingBuilds(earlier.build)
   t.test(
     `${earlier.name} is upgraded, rolled back, upgraded and finalized under transactional load`,
     { skip },
@@ -165,16 +166,18 @@ for (const earlier of peerReleases) {
           )
         }
       }
-      t.match(await upgrade(cluster, '--dry-run'), { code: 0, stdout: `stays at level ${earlier.level}` })
-      t.match(await upgrade(cluster), {
-        code: 0,
-        stdout: `finalized feature level ${newestLevel} (was ${earlier.level})`,
-      })
-      await load.progress()
+      if (earlier.level < newestLevel) {
+        t.match(await upgrade(cluster, '--dry-run'), { code: 0, stdout: `stays at level ${earlier.level}` })
+        t.match(await upgrade(cluster), {
+          code: 0,
+          stdout: `finalized feature level ${newestLevel} (was ${earlier.level})`,
+        })
+        await load.progress()
 
-      const last = nodes[2]!
-      await t.rejects(cluster.restart(last, earlier.build), /written by a newer release/)
-      await cluster.restart(last, builds.current)
+        const last = nodes[2]!
+        await t.rejects(cluster.restart(last, earlier.build), /written by a newer release/)
+        await cluster.restart(last, builds.current)
+      }
       await load.progress()
       await load.stop()
 

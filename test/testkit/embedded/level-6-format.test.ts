@@ -1,0 +1,65 @@
+/** The data directories and the backup of e2ad8d97 (test/fixtures/level-6) open whole. */
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import t, { type Test } from 'tap'
+import { Client } from '../../../client/client.ts'
+import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import { newDirectory } from '../../support/directory.ts'
+import { lograft } from '../../tools/cli/executable.ts'
+
+const fixtures = fileURLToPath(new URL('../../../../test/fixtures/level-6/', import.meta.url))
+
+async function start(dataDir: string, nodes: number) {
+  // The fixture ages, and nothing in it may expire.
+  const settings = { 'offsets.retention.minutes': 2 ** 31 - 1, 'log.retention.ms': -1 }
+  const errors: BrokerEvent[] = []
+  const onEvent = (event: BrokerEvent) => event.level === 'error' && errors.push(event)
+  const cluster = await startCluster({ nodes, dataDir, settings, onEvent })
+  const client = new Client({ bootstrap: cluster.bootstrap })
+  return { client, errors, [Symbol.asyncDispose]: () => client.close().then(() => cluster.stop()) }
+}
+
+async function values(client: Client, topic: string, partition = 0): Promise<string[]> {
+  const found: string[] = []
+  const assignments = [{ topic, partition }]
+  const consumer = client.consumer({
+    assignments,
+    from: 'beginning',
+    isolation: 'read_committed',
+    stopAtEnd: true,
+  })
+  for await (const { value } of consumer) found.push(`${value}`)
+  return found
+}
+
+async function checkWhole(t: Test, client: Client): Promise<void> {
+  const admin = client.admin()
+  t.strictSame(await values(client, 'mails'), ['done', 'delayed', 'rejected', 'ready'])
+  t.match((await admin.jobCounts('mails')).topics, [{ ready: 1, delayed: 1, failed: 1 }])
+  t.strictSame(await values(client, 'orders', 0), ['committed', 'first', 'last'])
+  t.strictSame(await values(client, 'orders', 5), ['first', 'last'])
+  t.equal((await admin.committedOffsets('billing')).length, 6)
+}
+
+t.test('a cluster keeps its queue, its transaction and its offsets', async (t) => {
+  const dataDir = newDirectory(t)
+  cpSync(join(fixtures, 'three'), dataDir, { recursive: true })
+  await using running = await start(dataDir, 3)
+  const admin = running.client.admin()
+  t.equal((await admin.describeFeatures()).find(({ name }) => name === 'lograft.version')?.level, 6)
+  await checkWhole(t, running.client)
+  await admin.updateFeatures({ 'lograft.version': newestLevel })
+  await checkWhole(t, running.client)
+  t.strictSame(running.errors, [])
+})
+
+t.test('a backup is verified and restored', async (t) => {
+  const [backup, dataDir] = [join(fixtures, 'backup'), newDirectory(t)]
+  t.match(await lograft(['backup', 'verify', backup]), { code: 0 })
+  t.match(await lograft(['backup', 'restore', backup, '--data-dir', join(dataDir, 'node-1')]), { code: 0 })
+  await using running = await start(dataDir, 1)
+  await checkWhole(t, running.client)
+  t.strictSame(running.errors, [])
+})
