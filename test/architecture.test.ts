@@ -592,3 +592,22 @@ t.test('an exported name means one thing', async (t) => {
     [],
   )
 })
+
+t.test(
+  'only a replica truncates its log, and only those who open a log see more than its view',
+  async (t) => {
+    const outside = sources.filter(({ directory }) => !['src/log', 'src/replica'].includes(directory))
+    const opensLogs = /^src\/(broker\/replicas|tools\/recovery|tools\/backup\/restore)\//
+    const importsWholeLog = /\{[^{}]*\bLog\b[^{}]*\} from '[./]*log\/log\.ts'/
+    const wrong = outside.filter(
+      ({ path, directory, text, code }) =>
+        (importsWholeLog.test(text) && !opensLogs.test(path)) ||
+        // The consensus core has a log of its own, which holds only epochs.
+        (/\blog\.truncate\b/.test(code) && directory !== 'src/raft'),
+    )
+    t.strictSame(
+      wrong.map(({ path }) => path),
+      [],
+    )
+  },
+)

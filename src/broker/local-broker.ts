@@ -246,6 +246,7 @@ export class LocalBroker implements Broker {
         walFiles,
         logMemory,
         space,
+        appendTime: (voters) => broker?.agreedClock.appendTime(voters) ?? clock.now(),
         onEvent,
       })
       const partitions = new HostedPartitions(settings)

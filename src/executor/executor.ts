@@ -138,7 +138,7 @@ export class Executor<
     this.#options = options
     this.#machine = machine
     this.#replica = replica
-    this.#state = new MachineState(machine, replica.log, options.follower)
+    this.#state = new MachineState(machine, replica, options.follower)
     this.#images = new ImageWriter(settings, replica, options.clock)
     this.#limits = new StateLimits(settings.bytesMaxOf ?? (() => Number.POSITIVE_INFINITY))
     this.#timer = new LazyTimer(options.clock, () => (this.isReady ? this.#timerFired() : this.#catchUp()))

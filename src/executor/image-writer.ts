@@ -75,7 +75,7 @@ export class ImageWriter {
       const image = Buffer.isBuffer(encoded) ? encoded : await runInTurns(encoded, this.#clock, isCancelled)
       if (image === null) return false
       this.#imageBytes = image.length
-      await log.images.write(offset, epoch, image)
+      await this.#replica.maintenance.images.write(offset, epoch, image)
       return true
     } catch (error) {
       if (error instanceof Faulted) return error

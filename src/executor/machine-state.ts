@@ -5,8 +5,9 @@
  */
 import { Faulted, Refused } from '../base/errors.ts'
 import type { Steps } from '../base/steps.ts'
-import type { Log } from '../log/log.ts'
+import type { Images, LogView } from '../log/log.ts'
 import type { Machine } from '../machines/machine.ts'
+import type { Replica } from '../replica/replica.ts'
 import { readChanges } from './replay.ts'
 
 /** Keeps a copy of the state of a machine. */
@@ -28,7 +29,8 @@ type ReplayedMachine<State, Change> = Pick<
 export class MachineState<State, Change> {
   value: State
   readonly #machine: ReplayedMachine<State, Change>
-  readonly #log: Log
+  readonly #log: LogView
+  readonly #images: Images
   readonly #listeners = new Set<(change: Change, state: Readonly<State>) => void>()
   readonly #follower: StateFollower<State, Change> | undefined
   /** Callers that wait until listeners were told of every change below an offset. */
@@ -38,11 +40,12 @@ export class MachineState<State, Change> {
 
   constructor(
     machine: ReplayedMachine<State, Change>,
-    log: Log,
+    replica: Pick<Replica, 'log' | 'maintenance'>,
     follower: StateFollower<State, Change> | undefined,
   ) {
     this.#machine = machine
-    this.#log = log
+    this.#log = replica.log
+    this.#images = replica.maintenance.images
     this.#follower = follower
     this.value = machine.empty()
   }
@@ -68,8 +71,8 @@ export class MachineState<State, Change> {
    * @throws Faulted
    */
   *load(): Steps<number> {
-    const { start, end, directory, images } = this.#log
-    const image = images.newest()
+    const { start, end, directory } = this.#log
+    const image = this.#images.newest()
     // An image may lie above the end of the log, when a crash came between installing it and replacing the log. Its
     // content is committed, so it is used.
     const offset = image?.offset ?? 0

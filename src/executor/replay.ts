@@ -1,6 +1,6 @@
 /** Reads the changes of a machine back from its log. */
 import { Faulted, Refused } from '../base/errors.ts'
-import type { Log } from '../log/log.ts'
+import type { LogView } from '../log/log.ts'
 import { isControl } from '../records/batch.ts'
 import { forEachRecord } from '../records/records.ts'
 import { batchPositions } from '../records/scan.ts'
@@ -18,7 +18,7 @@ export interface ReplayedChanges<Change> {
 
 /** Reads changes from `offset` on, which is below `boundOffset`: at least one batch. @throws Faulted */
 export async function readChanges<Change>(
-  log: Log,
+  log: LogView,
   offset: number,
   boundOffset: number,
   decode: (key: Buffer, value: Buffer) => Change,

@@ -64,7 +64,7 @@ export class LogWriter {
   readonly swap: SegmentSwap
   readonly #shortage: Shortage
   onWritten: () => void = () => {}
-  appendTime = (): number => this.#context.clock.now()
+  readonly appendTime = (): number => this.#context.appendTime?.() ?? this.#context.clock.now()
 
   constructor(context: LogContext, recovered: Recovered) {
     this.#context = context

@@ -51,7 +51,8 @@ import type {
 } from './compaction/options.ts'
 import type { ManifestMark, ManifestState } from './state/manifest.ts'
 
-export interface Log {
+/** What anyone may ask of a log. Nothing here changes it. */
+export interface LogView {
   readonly directory: string
   /**
    * The log start offset: the first that users can read. DeleteRecords may put it inside a batch. After a
@@ -90,66 +91,16 @@ export interface Log {
   readonly fault: Faulted | null
   /** The lack of disk space or descriptors that has stopped the writes, or null. Each `sync` retries, until one ends it. */
   readonly writeStall: OutOfResources | null
-  /**
-   * Called when one of the positions, `needsSync`, `writeStall` or `fault` has changed in the background, and not by a
-   * call.
-   */
-  onWritten: () => void
-  /** The time that an append gets, in ms since 1970. It is this broker's wall clock until the owner replaces it. */
-  appendTime: () => number
-  readonly producers: ProducerStates
+  /** The time that an append gets now, in ms since 1970. */
+  appendTime(): number
+  /** When the batches in [from, until) were appended, by segment. */
+  appendTimes(from: number, until: number): AppendTime[]
+  readonly producers: Omit<ProducerStates, 'expireIdle' | 'highWatermarkAdvanced'>
   /**
    * The producer states at `offset`, encoded for the `reset` of another replica: it must recognise a batch
    * that is sent again even if the first copy was trimmed.
    */
   producersBelow(offset: number): Buffer
-
-  /**
-   * Appends one batch and updates the producer states. Its CRC was verified, and its base offset (`end`) and
-   * leader epoch are set. The buffer must not change any more.
-   * @param appendedMs when the leader has appended it, by its `appendTime`; absent: now
-   */
-  append(batch: Buffer, appendedMs?: number): void
-  /** When the batches in [from, until) were appended, by segment. */
-  appendTimes(from: number, until: number): AppendTime[]
-  /** Appends a mark and returns its position. An epoch start begins `epoch`, which must be above `lastEpoch`. */
-  appendMark(mark: Mark, epoch: number): number
-  /**
-   * Makes what was appended readable, and starts it on its way to a file. Some entries follow in the background:
-   * all after the truncation of durable records, batches after a mark other than an epoch start, which must be durable
-   * first, and batches that wait for the ring. @throws Faulted
-   */
-  stage(): void
-  /** Begins to write what is readable to its segment, for a caller that will not wait for a commit round. @throws Faulted */
-  flush(): void
-  /**
-   * Makes durable what was appended before the last `stage`. Returns the durable end position, which is below the
-   * end of the log during a `writeStall`. If the log is truncated during the call, the result may count removed
-   * entries, so the caller must discard it (R-11). Calls that overlap run one after the other. @throws Faulted
-   */
-  sync(): Promise<number>
-
-  /** Removes the marks and batches at and above `position`, and what the producer states know of them. */
-  truncate(position: number): void
-  /**
-   * Applies the marks below `position`, which are committed, to `manifest`. Returns the last one that this call has
-   * applied, if any.
-   */
-  commitMarks(position: number): PlacedMark | undefined
-  /** Takes over the committed manifest of another replica, if that is newer. It is stored with the next log start. */
-  adoptManifest(manifest: ManifestState): void
-  /**
-   * Advances `start` to `offset` and `base` to the batch that holds it, and deletes the segments, producer
-   * snapshots and journal entries below `base`. The records below `offset` are committed and durable. Does
-   * nothing if `offset` is not above `start`. @throws Faulted
-   */
-  advanceLogStart(offset: number): Promise<void>
-
-  /**
-   * Replaces the log, durably, by an empty one that begins at `start`, above `base.position`: the leader has
-   * trimmed what this follower lacks. The log must not change until this has resolved. @throws Faulted
-   */
-  reset(start: NewStart): Promise<void>
 
   /**
    * Reads whole batches from the one that holds `offset`, which may begin earlier; none at or above the
@@ -170,11 +121,6 @@ export interface Log {
    * being read. `boundOffset` must be committed. @throws Faulted
    */
   fileRecords(offset: number, limits: Omit<FetchLimits, 'minOne'>): FileRecords | null
-  /**
-   * Reads and verifies about `bytesMax` that an earlier process wrote and that were not read since. Returns
-   * the number of bytes verified; 0 when everything is verified. @throws Faulted 'bytes' when a batch is damaged
-   */
-  scrub(bytesMax: number): Promise<number>
   /**
    * Size of the batches between two offsets, which are base offsets of batches. Exact near the end of the
    * log, elsewhere rounded to index entries; 0 only when there is no batch.
@@ -231,6 +177,16 @@ export interface Log {
   compactionBacklog(limits: CompactionLimits): CompactionBacklog
   /** The offsets that `compact` could clean now, exclusive of `end`. Everything below `from` is clean. */
   compactionRange(limits: CompactionLimits): { readonly from: number; readonly end: number }
+}
+
+/** The upkeep of a log, which each replica does for itself. It moves no offset and no position. */
+export interface LogMaintenance {
+  readonly producers: ProducerStates
+  /**
+   * Reads and verifies about `bytesMax` that an earlier process wrote and that were not read since. Returns
+   * the number of bytes verified; 0 when everything is verified. @throws Faulted 'bytes' when a batch is damaged
+   */
+  scrub(bytesMax: number): Promise<number>
   /**
    * Removes the records that a later record with the same key supersedes (`cleanup.policy=compact`). Offsets and
    * positions stay as they are, because empty batches take the place of what is removed. Reads and appends continue
@@ -238,10 +194,8 @@ export interface Log {
    * something left to do. Ends early when the log is closed. @throws Faulted
    */
   compact(options: CompactionOptions): Promise<CompactionResult>
-
   /** Images of the replicated machine that lives on this log. */
   readonly images: Images
-
   /** Applies new settings. */
   configure(settings: LogSettings): void
   /**
@@ -256,6 +210,61 @@ export interface Log {
    * leaves the clean marker if it `isIdle`. A failure is reported by `fault`.
    */
   shortenRecovery(isIdle: boolean): Promise<void>
+}
+
+/** The whole log, for its one writer: its replica, or a tool while the broker is stopped. */
+export interface Log extends LogView, LogMaintenance {
+  readonly producers: ProducerStates
+  /**
+   * Called when one of the positions, `needsSync`, `writeStall` or `fault` has changed in the background, and not by a
+   * call.
+   */
+  onWritten: () => void
+  /**
+   * Appends one batch and updates the producer states. Its CRC was verified, and its base offset (`end`) and
+   * leader epoch are set. The buffer must not change any more.
+   * @param appendedMs when the leader has appended it, by its `appendTime`; absent: now
+   */
+  append(batch: Buffer, appendedMs?: number): void
+  /** Appends a mark and returns its position. An epoch start begins `epoch`, which must be above `lastEpoch`. */
+  appendMark(mark: Mark, epoch: number): number
+  /**
+   * Makes what was appended readable, and starts it on its way to a file. Some entries follow in the background:
+   * all after the truncation of durable records, batches after a mark other than an epoch start, which must be durable
+   * first, and batches that wait for the ring. @throws Faulted
+   */
+  stage(): void
+  /** Begins to write what is readable to its segment, for a caller that will not wait for a commit round. @throws Faulted */
+  flush(): void
+  /**
+   * Makes durable what was appended before the last `stage`. Returns the durable end position, which is below the
+   * end of the log during a `writeStall`. If the log is truncated during the call, the result may count removed
+   * entries, so the caller must discard it (R-11). Calls that overlap run one after the other. @throws Faulted
+   */
+  sync(): Promise<number>
+
+  /** Removes the marks and batches at and above `position`, and what the producer states know of them. */
+  truncate(position: number): void
+  /**
+   * Applies the marks below `position`, which are committed, to `manifest`. Returns the last one that this call has
+   * applied, if any.
+   */
+  commitMarks(position: number): PlacedMark | undefined
+  /** Takes over the committed manifest of another replica, if that is newer. It is stored with the next log start. */
+  adoptManifest(manifest: ManifestState): void
+  /**
+   * Advances `start` to `offset` and `base` to the batch that holds it, and deletes the segments, producer
+   * snapshots and journal entries below `base`. The records below `offset` are committed and durable. Does
+   * nothing if `offset` is not above `start`. @throws Faulted
+   */
+  advanceLogStart(offset: number): Promise<void>
+
+  /**
+   * Replaces the log, durably, by an empty one that begins at `start`, above `base.position`: the leader has
+   * trimmed what this follower lacks. The log must not change until this has resolved. @throws Faulted
+   */
+  reset(start: NewStart): Promise<void>
+
   /** Writes and syncs everything, and leaves the clean marker, with which the next opening needs no check. */
   close(): Promise<void>
   /** Closes a log whose files are to be deleted. What was not synced may be lost, as in a crash. */

@@ -1,4 +1,4 @@
-import type { Log, SegmentSummary } from './log.ts'
+import type { LogView, SegmentSummary } from './log.ts'
 import { uploadedEnd } from './state/manifest.ts'
 
 export interface RetentionLimits {
@@ -48,7 +48,7 @@ export interface SegmentRetention<Segment = SegmentSummary> {
  * What retention decides about, with each offset counted once: the entries of the manifest, and then the local
  * segments, or the part of one, above them.
  */
-export function segmentsOfBothTiers(log: Log): readonly SegmentSummary[] {
+export function segmentsOfBothTiers(log: LogView): readonly SegmentSummary[] {
   const { manifest, segmentSummaries } = log
   if (manifest.entries.length === 0) return segmentSummaries
   const from = uploadedEnd(manifest)

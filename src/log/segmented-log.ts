@@ -47,6 +47,8 @@ export interface OpenLogOptions {
   /** The pool of file descriptors, shared by all logs of the broker. */
   readonly files: FilePool
   readonly onEvent?: (event: LogEvent) => void
+  /** See `LogView.appendTime`. The default is the wall clock. */
+  readonly appendTime?: (() => number) | undefined
   /** What the logs of the broker share. */
   readonly memory?: LogMemory
   readonly space?: SharedSpace
@@ -75,6 +77,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     files,
     settings: () => current.settings,
     onEvent,
+    appendTime: options.appendTime,
     space: options.space,
     wal: options.wal,
     producerMemory: options.memory?.producers,

@@ -97,6 +97,7 @@ type Notified = Pick<
 export class QuorumMember implements Replica, HostedMember {
   readonly name: string
   readonly log: Log
+  readonly maintenance: Log
   readonly member: number
   readonly space: ReplicaSpace
   due: DueWork = 'nothing'
@@ -129,7 +130,7 @@ export class QuorumMember implements Replica, HostedMember {
   constructor(options: QuorumMemberOptions) {
     const { name, host, log, raft, settings, slowLeader, requiredFiles } = options
     this.name = name
-    this.log = log
+    this.log = this.maintenance = log
     this.member = raft.id
     this.#host = host
     this.#raft = raft

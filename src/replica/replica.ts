@@ -9,7 +9,7 @@
  * wait for it are called back.
  */
 import type { Faulted, Refused } from '../base/errors.ts'
-import type { Log } from '../log/log.ts'
+import type { LogMaintenance, LogView } from '../log/log.ts'
 import type { ManifestChange } from '../log/state/manifest.ts'
 import type { FollowerSync } from '../raft/follower-lag.ts'
 import type { Membership } from '../raft/membership.ts'
@@ -19,7 +19,8 @@ import type { ReplicaSpace } from './replica-space.ts'
 export interface Replica {
   /** '<topic id>-<partition>', for logs and metrics. */
   readonly name: string
-  readonly log: Log
+  readonly log: LogView
+  readonly maintenance: LogMaintenance
   readonly member: number
   readonly role: 'follower' | 'candidate' | 'leader'
   readonly epoch: number

@@ -1,6 +1,6 @@
 /** Makes an unused partition continue a manifest from the object store, at that manifest's offsets. */
 import { Refused } from '../base/errors.ts'
-import type { Log } from '../log/log.ts'
+import type { LogView } from '../log/log.ts'
 import { type Manifest, restoredManifest, uploadedEnd } from '../log/state/manifest.ts'
 import { batchHeaderSize } from '../records/batch.ts'
 import { emptyBatch, emptyBatchOffsetsMax } from '../records/empty-batch.ts'
@@ -36,13 +36,13 @@ export function skipOffsets(replica: Replica, end: number): void {
 }
 
 /** Whether the local log begins where `manifest` ends, and has the same objects below that. */
-function hasRestored({ manifest: own }: Log, manifest: Manifest): boolean {
+function hasRestored({ manifest: own }: LogView, manifest: Manifest): boolean {
   const isSame = own.start === manifest.start && own.entries[0]?.key === manifest.entries[0]?.key
   return own.revision > 0 && isSame && own.localStart === uploadedEnd(manifest)
 }
 
 /** Whether the log holds nothing but the empty batches of an interrupted restore. */
-function isUnused(log: Log, end: number): boolean {
+function isUnused(log: LogView, end: number): boolean {
   const emptyBytes = Math.ceil(log.end / emptyBatchOffsetsMax) * batchHeaderSize
   const isEmpty = log.sizeBytes + log.queuedBytes === emptyBytes
   return isEmpty && log.start === 0 && log.end <= end && log.manifest.entries.length === 0

@@ -152,6 +152,9 @@ export class FakeReplica implements Replica {
     return Promise.resolve()
   }
 
+  get maintenance(): Log {
+    return this.log
+  }
   get log(): Log {
     const { start, end } = this
     return {

@@ -181,7 +181,7 @@ t.test('an image is taken under load, too: commands are held for one commit', as
   const replies: Promise<number>[] = []
   const images = new Set<number>()
   const checkImage = (): void => {
-    const image = replica.log.images.newest()
+    const image = replica.maintenance.images.newest()
     if (image === null || images.has(image.offset)) return
     images.add(image.offset)
     t.equal(image.image.toString(), `[["x",${image.offset}]]`, 'the image is the state at its offset')

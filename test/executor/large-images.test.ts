@@ -55,7 +55,7 @@ t.test('commands are decided between the steps of an image, which does not inclu
       )
     }
   })
-  const written = t.capture(replica.log.images, 'write', replica.log.images.write)
+  const written = t.capture(replica.maintenance.images, 'write', replica.maintenance.images.write)
   await settled(executor.execute({ type: 'add', name: 'x', by: 5 }))
   t.equal(await settled(added), 6)
   t.equal(String(written.args()[0]?.[2]), '[["x",5]]')
@@ -67,7 +67,7 @@ t.test('an executor that closes during the steps writes no image', async (t) => 
   control.onStep = () => executor.close()
   await settled(executor.execute({ type: 'add', name: 'x', by: 5 }))
   t.equal(control.images, 1)
-  t.equal(replica.log.images.newest(), null)
+  t.equal(replica.maintenance.images.newest(), null)
 })
 
 t.test('an image is loaded in steps', async (t) => {

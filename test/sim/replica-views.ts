@@ -9,7 +9,7 @@ import { Faulted, Refused } from '../../src/base/errors.ts'
 import { runSteps } from '../../src/base/steps.ts'
 import { clusterLogName } from '../../src/broker/partitions/internal-topics.ts'
 import { MachineState } from '../../src/executor/machine-state.ts'
-import type { Log } from '../../src/log/log.ts'
+import type { LogView } from '../../src/log/log.ts'
 import { logStartOf } from '../../src/log/state/manifest.ts'
 import type { ClusterState } from '../../src/machines/cluster/state.ts'
 import { baseOffset, batchSize, isControl, nextOffset } from '../../src/records/batch.ts'
@@ -85,7 +85,7 @@ async function viewOf({ member, machine }: OpenReplica, objects: Objects) {
     for (const stored of await batchesOf(objects, manifest))
       addCommitted(content, stored.batches, new AbortedTransactions(stored.aborted), start, localStart)
     if (machine === undefined) await addLocal(content, log, Math.max(start, localStart), lastStableOffset)
-    const state = machine === undefined ? null : await replay(machine, log, highWatermark)
+    const state = machine === undefined ? null : await replay(machine, member, highWatermark)
     // Compaction may have removed a tombstone after its value was read.
     if (log.sizeBytes !== sizeBytes || log.start !== localStart) return 'changes while it is read'
     return { start, localStart, lastStableOffset, highWatermark, ...content, state }
@@ -100,7 +100,7 @@ interface Content {
   bytes: number
 }
 
-async function addLocal(content: Content, log: Log, start: number, boundOffset: number): Promise<void> {
+async function addLocal(content: Content, log: LogView, start: number, boundOffset: number): Promise<void> {
   for (let from = start; from < boundOffset; ) {
     const read = await log.read(from, { boundOffset, maxBytes: fetchBytes, minOne: true })
     if (read.bytes === 0) throw new Faulted('bytes', `no batch holds offset ${from}`)
@@ -129,8 +129,12 @@ function addCommitted(
   }
 }
 
-async function replay(machine: NonNullable<OpenReplica['machine']>, log: Log, end: number): Promise<unknown> {
-  const state = new MachineState(machine, log, undefined)
+async function replay(
+  machine: NonNullable<OpenReplica['machine']>,
+  member: OpenReplica['member'],
+  end: number,
+): Promise<unknown> {
+  const state = new MachineState(machine, member, undefined)
   runSteps(state.load())
   while (state.applied < end) {
     if (state.isBehindLog)

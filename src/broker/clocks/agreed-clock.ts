@@ -11,6 +11,7 @@ import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { World } from '../../io/world.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { clockCall } from '../../protocol/peer/clock-call.ts'
+import { haveSameMembers } from '../../raft/membership.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import { readSavedTime, saveTime } from './clock-file.ts'
 import { clockToleranceMs, type Jump, SteadyClock } from './steady-clock.ts'
@@ -57,6 +58,8 @@ export class AgreedClock extends BackgroundLoop {
   /** Each clock minus the monotonic time, as of the last call of `onChanged`. */
   #offsets: readonly number[] = []
   #reportedJump: Jump | null = null
+  /** The last result of `appendTime`, which holds until the wall clock ticks or a reading arrives. */
+  #lastAppend = { wallMs: Number.NaN, voters: [] as readonly number[], latestMs: 0 }
   #saved = { atMs: -Infinity, offsetMs: 0 }
 
   constructor(options: AgreedClockOptions) {
@@ -73,12 +76,14 @@ export class AgreedClock extends BackgroundLoop {
     const steady = this.#steady.range()
     if (voters.length <= 1) return steady
     const { nodeId, world } = this.#options
-    const [wallMs, monotonicMs] = [world.clock.now(), world.clock.monotonic()]
+    const wallMs = world.clock.now()
+    const monotonicMs = world.clock.monotonic()
     const own = { earliestMs: wallMs, latestMs: wallMs }
     if ((world.clock.expiryTime?.() ?? 0) > 0) return own
     const known: TimeRange[] = []
     let latestMs = steady.latestMs
-    for (const id of voters.map(brokerOf)) {
+    for (const voter of voters) {
+      const id = brokerOf(voter)
       const reading = this.#readings.get(id)
       if (id === nodeId) known.push(own)
       if (reading === undefined) continue
@@ -87,6 +92,14 @@ export class AgreedClock extends BackgroundLoop {
       latestMs = Math.max(latestMs, range.latestMs)
     }
     return majorityRange(known, voters.length) ?? { earliestMs: -Infinity, latestMs }
+  }
+
+  /** The time of an append to a partition with these voters. The batches of a request share one computation. */
+  appendTime(voters: readonly number[]): number {
+    const wallMs = this.#options.world.clock.now()
+    if (wallMs !== this.#lastAppend.wallMs || !haveSameMembers(voters, this.#lastAppend.voters))
+      this.#lastAppend = { wallMs, voters, latestMs: this.rangeOf(voters).latestMs }
+    return this.#lastAppend.latestMs
   }
 
   /** By how much the clock of each connected neighbor is ahead of this one, in ms. */
@@ -136,6 +149,7 @@ export class AgreedClock extends BackgroundLoop {
     const skewMs =
       wallMs === null ? 0 : Math.max(0, wallMs - receivedWallMs) + Math.min(0, wallMs - sentWallMs)
     this.#readings.set(id, { wallMs, sentMs, receivedMs, skewMs })
+    this.#lastAppend.wallMs = Number.NaN
     this.#reportSkew(id, skewMs)
     this.#maybeAnnounce()
   }

@@ -12,8 +12,20 @@ export interface TimeRange {
  * the latest, so a minority of wrong clocks cannot move either to the unsafe side. Returns null without a majority.
  */
 export function majorityRange(known: readonly TimeRange[], count: number): TimeRange | null {
-  const last = count >>> 1
-  const earliestMs = known.map((one) => one.earliestMs).sort((a, b) => b - a)[last]
-  const latestMs = known.map((one) => one.latestMs).sort((a, b) => a - b)[last]
-  return earliestMs === undefined || latestMs === undefined ? null : { earliestMs, latestMs }
+  const majority = (count >>> 1) + 1
+  if (known.length < majority) return null
+  let earliestMs = -Infinity
+  let latestMs = Infinity
+  // There are few clocks, and counting them allocates nothing, unlike a sort.
+  for (const candidate of known) {
+    let reached = 0
+    let notPassed = 0
+    for (const other of known) {
+      if (other.earliestMs >= candidate.earliestMs) reached++
+      if (other.latestMs <= candidate.latestMs) notPassed++
+    }
+    if (reached >= majority) earliestMs = Math.max(earliestMs, candidate.earliestMs)
+    if (notPassed >= majority) latestMs = Math.min(latestMs, candidate.latestMs)
+  }
+  return { earliestMs, latestMs }
 }

@@ -7,7 +7,7 @@ import { Faulted, Refused } from '../../base/errors.ts'
 import { readChanges } from '../../executor/replay.ts'
 import type { PeerSecret } from '../../io/secret-file.ts'
 import type { Net } from '../../io/world.ts'
-import type { Log } from '../../log/log.ts'
+import type { LogView } from '../../log/log.ts'
 import { clusterChanges } from '../../machines/cluster/changes.ts'
 import type { ClusterState, RegisteredBroker } from '../../machines/cluster/state.ts'
 import type { Peer } from '../../peers/known-peers.ts'
@@ -243,7 +243,7 @@ export class ClusterPeers {
  * The newest registration of each broker in the metadata log, committed or not. After a restart the image lacks the
  * tail of the log until there is a leader, and an older copy of a disk must not help to elect that leader.
  */
-async function readLoggedPeers(log: Log): Promise<RegisteredBroker[]> {
+async function readLoggedPeers(log: LogView): Promise<RegisteredBroker[]> {
   const brokers = new Map<number, RegisteredBroker>()
   try {
     for (let offset = log.start, { end } = log; offset < end; ) {

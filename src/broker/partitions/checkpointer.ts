@@ -6,7 +6,7 @@
 import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { Clock } from '../../io/world.ts'
-import type { Log } from '../../log/log.ts'
+import type { LogView } from '../../log/log.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
 
 export interface CheckpointerOptions {
@@ -29,7 +29,7 @@ const idlePassesMax = 16
 
 export class Checkpointer extends BackgroundLoop {
   readonly #options: CheckpointerOptions
-  readonly #activities = new WeakMap<Log, Activity>()
+  readonly #activities = new WeakMap<LogView, Activity>()
 
   constructor(options: CheckpointerOptions) {
     super(options.clock)
@@ -40,16 +40,16 @@ export class Checkpointer extends BackgroundLoop {
     const { loopBudget, intervalMs, partitions, checkpointIdleWal } = this.#options
     await this.scope.sleep(intervalMs)
     for (const { replica } of partitions.all()) {
-      if (!replica.log.needsRecovery || replica.fault !== null) continue
+      if (!replica.maintenance.needsRecovery || replica.fault !== null) continue
       await loopBudget.yieldIfSpent()
       if (this.scope.isCancelled) return
-      await replica.log.shortenRecovery(this.#visit(replica.log))
+      await replica.maintenance.shortenRecovery(this.#visit(replica.log))
     }
     if (!this.scope.isCancelled) await checkpointIdleWal()
   }
 
   /** Counts a pass for the log, and returns whether it is idle. */
-  #visit(log: Log): boolean {
+  #visit(log: LogView): boolean {
     const activity = this.#activities.get(log) ?? { endPosition: -1, idlePasses: 0, idlePassesMin: 1 }
     this.#activities.set(log, activity)
     activity.idlePasses = activity.endPosition === log.endPosition ? activity.idlePasses + 1 : 0

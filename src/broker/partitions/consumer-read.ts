@@ -1,6 +1,6 @@
 /** Reads the log for consumers, some of which stall on a response whose batches hold no records. */
 import { releaseAll } from '../../base/buffer-pool.ts'
-import type { FetchLimits, Log, ReadBatches } from '../../log/log.ts'
+import type { FetchLimits, LogView, ReadBatches } from '../../log/log.ts'
 import type { RemoteBatches, RemoteLog } from '../../log/remote-log.ts'
 import { recordCount } from '../../records/batch.ts'
 import { batchPositions } from '../../records/scan.ts'
@@ -11,7 +11,7 @@ import { batchPositions } from '../../records/scan.ts'
  * learn from them that they have reached the end.
  */
 export function readForConsumer(
-  log: Pick<Log, 'read'>,
+  log: Pick<LogView, 'read'>,
   offset: number,
   limits: FetchLimits,
 ): ReadBatches | Promise<ReadBatches> {

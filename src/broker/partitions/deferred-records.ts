@@ -9,14 +9,21 @@ import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { DeferredBytes, Piece } from '../../io/deferred-bytes.ts'
 import type { RawSocket } from '../../io/world.ts'
-import type { FetchLimits, FileRecords, Log, PinnedExtent, ReadBatches, SentBatches } from '../../log/log.ts'
+import type {
+  FetchLimits,
+  FileRecords,
+  LogView,
+  PinnedExtent,
+  ReadBatches,
+  SentBatches,
+} from '../../log/log.ts'
 import { recordCount } from '../../records/batch.ts'
 import { batchPositions } from '../../records/scan.ts'
 
 export interface RecordSource {
   /** Of the partition, for messages. */
   readonly name: string
-  readonly log: Pick<Log, 'read' | 'fileRecords'>
+  readonly log: Pick<LogView, 'read' | 'fileRecords'>
   /** Called when the batches cannot be sent as announced, and announcing them again would fail in the same way. */
   onUnfit(cause: unknown): void
 }

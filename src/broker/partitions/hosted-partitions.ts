@@ -84,7 +84,7 @@ export class HostedPartitions {
     const effective = sharedTopicSettings(this.#settings, partition.topic)
     partition.configure(effective)
     partition.replica.configure(replicaSettings(effective, this.#settings))
-    partition.replica.log.configure(
+    partition.replica.maintenance.configure(
       logSettings(effective, this.#settings, keyOf(partition.topic.id, partition.index)),
     )
     for (const listener of this.#listeners) listener(partition)

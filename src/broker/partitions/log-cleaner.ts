@@ -134,7 +134,7 @@ export class LogCleaner extends BackgroundLoop {
     if (!settings.isCompacted || partition.isClosed || replica.fault !== null) return null
     if (replica.log.fault !== null || clock.monotonic() < (this.#failed.get(partition) ?? 0)) return null
     try {
-      replica.log.maybeRoll()
+      replica.maintenance.maybeRoll()
       const backlog = replica.log.compactionBacklog(compactionLimitsOf(partition, settings))
       this.#dirtyRatioMax = Math.max(this.#dirtyRatioMax, backlog.dirtyRatio)
       const isReleased = (backlog.heldOffset ?? Infinity) < this.#options.removalOffsets.of(partition).offset
@@ -183,7 +183,7 @@ export class LogCleaner extends BackgroundLoop {
     const { earliestMs, latestMs } = this.#options.timeOf(partition)
     const nowMs = Math.max(0, earliestMs)
     try {
-      const { bytesBefore, bytesAfter, recordsRemoved, malformed } = await replica.log.compact({
+      const { bytesBefore, bytesAfter, recordsRemoved, malformed } = await replica.maintenance.compact({
         ...compactionLimitsOf(partition, partition.settings),
         nowMs,
         // A tombstone expires by the earliest time, and its retention counts from the latest.

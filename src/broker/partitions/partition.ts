@@ -122,8 +122,8 @@ export class Partition {
     this.#onDamaged = options.onDamaged ?? (() => {})
     this.#onEvent = options.onEvent
     this.#remoteReader = options.remoteReader
-    this.#unsubscribe = options.replica.onChange(({ log, highWatermark }) => {
-      log.producers.highWatermarkAdvanced(highWatermark)
+    this.#unsubscribe = options.replica.onChange(({ maintenance, highWatermark }) => {
+      maintenance.producers.highWatermarkAdvanced(highWatermark)
       this.#appender.uncommitted?.countCommitted(this.replica)
       this.#notifyWatchers()
     })
@@ -428,7 +428,7 @@ export class Partition {
 
   /** Checks about `bytesMax` bytes that are unread since the start. Resolves with the bytes checked; 0 when done. */
   async scrub(bytesMax: number): Promise<number> {
-    return await this.#reportingFaults(this.replica.log.scrub(bytesMax))
+    return await this.#reportingFaults(this.replica.maintenance.scrub(bytesMax))
   }
 
   /** The first readable record whose timestamp is `timestamp` or later. */

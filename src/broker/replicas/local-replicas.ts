@@ -52,6 +52,8 @@ export interface LocalReplicasOptions {
   readonly walFiles: WalFiles
   readonly logMemory: BrokerLogMemory
   readonly space: SharedSpace
+  /** See `AgreedClock.appendTime`. */
+  readonly appendTime: (voters: readonly number[]) => number
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -216,7 +218,13 @@ export class LocalReplicas {
     const directoryName = directoryFor(options)
     const directory = dataDirectory.partitionDirectory(directoryName)
     standings.check(directoryName)
-    const log = await this.#openLog(options, directory)
+    let replica: Replica | undefined
+    // Retention goes by the time of each append, so a leader with a wrong clock must not use its own.
+    const appendTime = (): number =>
+      replica === undefined || hasMachine
+        ? world.clock.now()
+        : this.#options.appendTime(replica.membership.voters)
+    const log = await this.#openLog(options, directory, appendTime)
     try {
       if (hasMachine) requireImage({ disk: world.disk, directory }, log.start)
       await this.#checkEarlierCopy(options, log)
@@ -224,7 +232,7 @@ export class LocalReplicas {
       if (mayStartOver) await this.#skipEpochs(directory)
       await standings.adopt(directoryName)
       const standing = standings.of(directoryName)
-      const replica = await host.open({
+      replica = await host.open({
         name,
         incarnation: incarnationOf(member),
         directory,
@@ -364,7 +372,7 @@ export class LocalReplicas {
     })
   }
 
-  #openLog(options: LogOptions, directory: string): Promise<Log> {
+  #openLog(options: LogOptions, directory: string, appendTime?: () => number): Promise<Log> {
     const { name, settings, reservedBytes = 0 } = options
     const { world, files, logMemory, space, onEvent } = this.#options
     return openLog({
@@ -374,6 +382,7 @@ export class LocalReplicas {
       files,
       memory: logMemory,
       space,
+      appendTime,
       walFiles: this.#options.walFiles,
       // A log with reserved space (the metadata log) bypasses the write-ahead log, to stay writable on a full disk.
       ...(reservedBytes === 0 && { wal: this.#wal }),

@@ -137,9 +137,7 @@ export class Retention extends BackgroundLoop {
     const known = this.#watched.get(partition)
     const watched = known ?? { partition, ages: new SegmentAges(), isChanged: false, deletion: null }
     if (known === undefined) {
-      const { replica } = partition
       this.#watched.set(partition, watched)
-      replica.log.appendTime = () => this.#options.agreedClock.rangeOf(replica.membership.voters).latestMs
       partition.watch({ partitionChanged: () => this.#changed(watched) })
     }
     this.#changed(watched)
@@ -168,7 +166,7 @@ export class Retention extends BackgroundLoop {
     try {
       // Close the segment that a snapshot has cut, so that the next snapshot can delete it.
       if (settings.hasPromptRetention && settings.cleanupPolicy === 'snapshot')
-        replica.log.maybeRoll(partition.start)
+        replica.maintenance.maybeRoll(partition.start)
       if (mayDelete && isServing(partition)) await this.#apply(watched)
     } catch (error) {
       // The partition was deleted, or another broker is about to lead it.
@@ -186,8 +184,8 @@ export class Retention extends BackgroundLoop {
   async #apply(watched: Watched): Promise<void> {
     const { agreedClock, maintainObjects } = this.#options
     const { partition } = watched
-    const { log } = partition.replica
-    log.maybeRoll()
+    const { log, maintenance } = partition.replica
+    maintenance.maybeRoll()
     const plan = this.decide(partition)
     if (plan.decisions.some(({ heldBy }) => heldBy === 'clocks')) agreedClock.reportJump()
     const to = retentionStart(plan.decisions, partition.start)

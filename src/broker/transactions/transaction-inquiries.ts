@@ -2,7 +2,7 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import { groupBy } from '../../base/maps.ts'
 import { readChanges } from '../../executor/replay.ts'
-import type { Log } from '../../log/log.ts'
+import type { LogView } from '../../log/log.ts'
 import { isFromBeforeRecovery } from '../../machines/cluster/producer-id-ranges.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { transactionChanges } from '../../machines/transactions/changes.ts'
@@ -92,7 +92,7 @@ class PartSearch {
 }
 
 /** @throws Refused */
-async function searchLog(log: Log, end: number, search: PartSearch): Promise<void> {
+async function searchLog(log: LogView, end: number, search: PartSearch): Promise<void> {
   try {
     for (let offset = log.start; offset < end; ) {
       const read = await readChanges(log, offset, end, (key, value) => transactionChanges.decode(key, value))

@@ -1,5 +1,5 @@
 /** What a leader uploads, evicts and indexes next. These functions only read. */
-import type { Log, SegmentSummary } from '../../log/log.ts'
+import type { LogView, SegmentSummary } from '../../log/log.ts'
 import { decideRetention, retentionStart } from '../../log/retention.ts'
 import { type EpochOffset, localStartOf, type RemoteRange, uploadedEnd } from '../../log/state/manifest.ts'
 import type { TieredPartition } from './tiered-partition.ts'
@@ -52,13 +52,13 @@ function localRetentionStart({ replica, settings }: TieredPartition, nowMs: numb
 }
 
 /** The size of the closed segments, or of their parts, that are not uploaded yet. */
-export function backlogBytes(log: Log): number {
+export function backlogBytes(log: LogView): number {
   const [from, to] = [uploadedEnd(log.manifest), log.closedSegments.at(-1)?.endOffset ?? 0]
   return from < to ? log.bytesBetween(from, to) : 0
 }
 
 /** The leader epochs of the records in [from, to), which lie in the local log. */
-export function epochsBetween(log: Log, from: number, to: number): EpochOffset[] {
+export function epochsBetween(log: LogView, from: number, to: number): EpochOffset[] {
   const epochs: EpochOffset[] = []
   for (let offset = from; offset < to; ) {
     const epoch = log.epochOf(offset)

@@ -147,7 +147,7 @@ export class PartitionUploader {
     this.#leadership.check()
     if (this.partition.settings.remoteStorage !== 'on') return undefined
     const { log } = this.partition.replica
-    log.maybeRoll()
+    this.partition.replica.maintenance.maybeRoll()
     return segmentToUpload(this.partition, log.appendTime(), clock.monotonic() >= this.#activeDueMs)
   }
 

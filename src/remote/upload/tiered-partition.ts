@@ -19,7 +19,7 @@ export interface TieredPartition {
     readonly configs: ReadonlyMap<string, string>
   }
   readonly index: number
-  readonly replica: Pick<Replica, 'log' | 'epoch' | 'isReady' | 'voters' | 'changeManifest'>
+  readonly replica: Pick<Replica, 'log' | 'maintenance' | 'epoch' | 'isReady' | 'voters' | 'changeManifest'>
   readonly settings: Pick<
     TopicSettings,
     'remoteStorage' | 'localRetentionMs' | 'localRetentionBytes' | 'cleanupPolicy' | 'snapshotsKept'

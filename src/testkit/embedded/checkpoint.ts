@@ -168,7 +168,8 @@ async function forgetClients(view: ClusterView, nextProducerId: number): Promise
   for (const { broker, instance } of view.serving) await instance.whileAlive(forgetAt(broker))
   for (const topic of view.topics) {
     for (const index of topic.placements.keys())
-      for (const { partition } of view.replicas(topic, index)) partition.replica.log.producers.expireIdle()
+      for (const { partition } of view.replicas(topic, index))
+        partition.replica.maintenance.producers.expireIdle()
   }
 }
 

@@ -3,6 +3,7 @@ import t from 'tap'
 import { assert } from '../../../src/base/assert.ts'
 import { sizeOf } from '../../../src/base/bytes.ts'
 import { DeferredRecords } from '../../../src/broker/partitions/deferred-records.ts'
+import type { Log } from '../../../src/log/log.ts'
 import { stamp } from '../../../src/records/batch.ts'
 import { emptyBatch } from '../../../src/records/empty-batch.ts'
 import { batchOf } from '../../handlers/fixture.ts'
@@ -71,7 +72,8 @@ t.test('adjacent empty batches fail the read, across pieces and after the record
 t.test('batches that a new leader has replaced by others of the same size fail the read', async (t) => {
   const { partition, replica, close } = await new Machine().open()
   t.teardown(close)
-  const { log, epoch } = replica
+  const { epoch } = replica
+  const log = replica.log as Log
   for (let count = 0; count < 4; count++) replica.propose(batchOf(['committed']))
   await turns()
   const pinned = partition.deferrableExtent(0, { maxBytes: 1000, boundOffset: 3 })

@@ -48,7 +48,7 @@ export const retentionBugs: readonly Bug[] = [
     caughtBy: early,
     seed: 0,
     scenario: expiring(3, eachClock(-weekMs)),
-    edits: [edit(retention, 'replica.log.appendTime = ', '')],
+    edits: [edit('broker/replicas/local-replicas', 'replica === undefined || hasMachine', 'true')],
   },
   {
     name: 'a single broker accepts a jump of its clock at once',

@@ -11,7 +11,7 @@ import type { LoopBudget } from '../../../io/loop-budget.ts'
 import { TaskScope } from '../../../io/task-scope.ts'
 import { Semaphore } from '../../../io/waiting.ts'
 import type { Clock } from '../../../io/world.ts'
-import type { Log } from '../../../log/log.ts'
+import type { LogView } from '../../../log/log.ts'
 import { isControl, nextOffset } from '../../../records/batch.ts'
 import { batchPositions } from '../../../records/scan.ts'
 import { expandedBytesMaxOf } from '../../partitions/component-settings.ts'
@@ -66,7 +66,7 @@ const indexOf = (chunks: readonly Chunk[], offset: number): number =>
   partitionPoint(chunks.length, (at) => (chunks[at]?.to ?? Infinity) <= offset)
 
 /** Unlike `cleanOffset`, it does not follow the local start when retention or tiering moves that. */
-export const compactedEndOf = ({ cleanOffset, start }: Pick<Log, 'cleanOffset' | 'start'>): number =>
+export const compactedEndOf = ({ cleanOffset, start }: Pick<LogView, 'cleanOffset' | 'start'>): number =>
   cleanOffset > start ? cleanOffset : 0
 
 export class ScanCache {
