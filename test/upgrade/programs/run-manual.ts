@@ -15,8 +15,8 @@ import { manualOf } from './manual.ts'
 import { obstacleOf, type Session, sessionsOf, shell } from './sessions.ts'
 
 /**
- * `serve` replaces the session's broker, which advertises its moved port for clients that do not run on Node. `follow`
- * expects a command to continue until it is interrupted.
+ * `serve` replaces the session's broker, which advertises its moved port for clients that do not run on Node.
+ * `serve_cluster` replaces it with `lograft dev`. `follow` expects a command to continue until it is interrupted.
  */
 const functions = `
 stop_serving() { if [ -n "$served" ]; then kill $served; wait $served; served=; fi; }
@@ -24,6 +24,11 @@ serve() {
   stop_serving
   "$@" --advertised 127.0.0.1:9092 & served=$!
   until curl -fso /dev/null 127.0.0.1:8081/health/ready; do kill -0 $served; sleep 0.2; done
+}
+serve_cluster() {
+  stop_serving
+  "$@" --json > cluster.log & served=$!
+  until grep -qs '"ready"' cluster.log; do kill -0 $served; sleep 0.2; done
 }
 follow() { timeout 2 "$@" || [ $? = 124 ]; }`
 

@@ -88,10 +88,17 @@ function pageSession(page: Page, pages: readonly Page[]): Session {
     title: page.path,
     files: Object.fromEntries(blocks.filter(isProgram).map((block) => [fileOf(block), moduleOf(block)])),
     script:
-      shell(setups[page.path] ?? '') +
+      shell(setupOf(page)) +
       blocks.map((block) => (isProgram(block) ? programStep(block) : commandStep(block))).join(''),
     blocks,
   }
+}
+
+/** A page that starts a local cluster may create topics with three replicas before it does. */
+function setupOf({ path, blocks }: Page): string {
+  const setup = setups[path] ?? ''
+  const startsCluster = blocks.some(({ code }) => code.startsWith('lograft dev '))
+  return setup === broker && startsCluster ? 'serve_cluster lograft dev --nodes 3' : setup
 }
 
 /** The later programs of a page continue with the client of its first. */
@@ -117,11 +124,14 @@ function programStep(block: Block): string {
 
 /** A reader gives a command that does not end a terminal of its own. */
 function commandStep({ language, code }: Block): string {
-  if (language === 'console') return `~~~console\n${code}~~~\n`
+  // `lograft dev` prints the default ports that it advertises, and not the moved ones on which it listens.
+  if (language === 'console')
+    return `~~~console\n${code.replace(/(?<=^\d .* 127\.0\.0\.1:)909\d/gm, '...')}~~~\n`
   const startsCluster = /lograft start.*--voters/.test(code)
   return shell(
     (startsCluster ? `stop_serving\n${code}` : code)
       .replace(/^(npx )?lograft start[^&\n]*$/gm, 'serve $&')
+      .replace(/^lograft dev [^&\n]*$/gm, 'serve_cluster $&')
       .replace(/^(lograft consume(?!.*--(count|exit-at-end))|curl .*event-stream)/gm, 'follow $&'),
   )
 }
