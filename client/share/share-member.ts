@@ -70,7 +70,8 @@ export class ShareMember implements HeartbeatSender {
   ): Promise<HeartbeatResponse> {
     const { groupId, topics } = this.#settings
     const offsetReset = member.memberEpoch === memberEpochs.join ? offsetResetOf(this.#settings) : ''
-    const request = { groupId, ...member, subscribedTopicNames: isFull ? topics : null, offsetReset }
+    const subscribedTopicNames = isFull ? topics : null
+    const request = { groupId, ...member, subscribedTopicNames, offsetReset, wantsEveryPartition: true }
     return this.#cluster.requestCoordinator(groupId, ShareGroupHeartbeat, request, { purpose: this.#purpose })
   }
 }

@@ -47,8 +47,8 @@ export const groupTable = {
   ),
 
   'group.share.max.size': int(
-    200,
-    'How many members a share group may have. It can be at most 1000. Further members get GROUP_MAX_SIZE_REACHED.',
+    1000,
+    'How many members a share group may have. It can be at most 1000, and Kafka defaults to 200. Further members get GROUP_MAX_SIZE_REACHED.',
     { min: 1, max: 1000 },
   ),
   'group.share.session.timeout.ms': int(

@@ -2,6 +2,14 @@ import type { Broker } from '../broker/broker.ts'
 import type { Permissions } from '../machines/security/authorizer.ts'
 import type { ProduceOrder } from './produce-order.ts'
 
+/** What the client has called itself in the connection's ApiVersions request; '' until then. @source KIP-511 */
+export interface ClientSoftware {
+  name: string
+  version: string
+}
+
+export const unknownSoftware = (): ClientSoftware => ({ name: '', version: '' })
+
 /** The client that sent a request, and what its handler may use. */
 export interface RequestContext {
   readonly broker: Broker
@@ -16,6 +24,7 @@ export interface RequestContext {
   readonly clientHost: string
   /** The id of the connection, for fetches that wait and for the log. */
   readonly connection: string
+  readonly software: ClientSoftware
   readonly produceOrder: ProduceOrder
   readonly arrivedMs: number
   /** How far the test kit has advanced the broker's clock beyond the one that has stamped the request's records. */

@@ -17,6 +17,7 @@ import type { BrokerEvent } from '../base/event.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import type { Listener } from '../config/listeners.ts'
 import { ProduceOrder, type ProducerConnection } from '../handlers/produce-order.ts'
+import { unknownSoftware } from '../handlers/request-context.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { Connection } from '../io/world.ts'
 import type { SaslListener } from '../security/authentication/sasl-listener.ts'
@@ -68,6 +69,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   /** The listener that has accepted the connection; undefined for a connection of the gateway. */
   readonly acceptedBy: Listener | undefined
   readonly throttle: Throttle
+  readonly software = unknownSoftware()
   readonly produceOrder: ProduceOrder
   isPipelining = false
   readonly #origin: RequestOrigin

@@ -25,6 +25,7 @@ export interface Caller {
   readonly id: string
   readonly origin: RequestOrigin
   readonly reserve: RequestContext['reserve']
+  readonly software: RequestContext['software']
   readonly produceOrder: RequestContext['produceOrder']
   readonly throttle?: Pick<Throttle, 'meter'>
 }
@@ -100,6 +101,7 @@ export class Dispatch {
       clientId: header.clientId,
       clientHost: `/${origin.address}`,
       connection: caller.id,
+      software: caller.software,
       produceOrder: caller.produceOrder,
       arrivedMs: broker.world.clock.now(),
       quota: meter ?? noQuota,

@@ -142,7 +142,13 @@ export class SaslSession {
       dispatch.run(
         frame,
         { ...route, handler: { ...route.handler, handle } },
-        { id: caller.id, origin: this.#origin, reserve: caller.reserve, produceOrder: caller.produceOrder },
+        {
+          id: caller.id,
+          origin: this.#origin,
+          reserve: caller.reserve,
+          software: caller.software,
+          produceOrder: caller.produceOrder,
+        },
       )
     if (api.key === SaslHandshake.key)
       return runWith(({ mechanism }: RequestOf<typeof SaslHandshake>) =>

@@ -130,6 +130,7 @@ export function startCluster(placements: Readonly<Record<string, string>>) {
         id: 'c',
         origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
         reserve: (bytes: number) => bytes,
+        software: { name: '', version: '' },
         produceOrder: socketlessOrder(),
       }
       const answer = await dispatch.run(frame, dispatch.route(frame), caller)

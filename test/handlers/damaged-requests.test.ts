@@ -98,6 +98,7 @@ t.test('damaged requests get a response or are malformed', async (t) => {
     id: 'c',
     origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
     reserve: (bytes: number) => bytes,
+    software: { name: '', version: '' },
     produceOrder: socketlessOrder(),
   }
   const below = chance(1)

@@ -157,6 +157,7 @@ export function startHandlers(
         id: connection,
         origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
         reserve: (bytes: number) => Math.min(bytes, reserved),
+        software: { name: '', version: '' },
         produceOrder,
       }
       const answer = await dispatch.run(frame, dispatch.route(frame), caller)

@@ -169,6 +169,7 @@ export function startGroups(settings: Partial<GroupSettings> = {}, options: { pa
         id: 'c',
         origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
         reserve: (bytes: number) => bytes,
+        software: { name: '', version: '' },
         produceOrder: socketlessOrder(),
       }
       return await bytesOf(await dispatch.run(frame, dispatch.route(frame), caller))

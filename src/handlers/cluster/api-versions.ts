@@ -14,14 +14,19 @@ import { featuresOf } from './features.ts'
 /** Kafka's pattern for the name and version of a client. */
 const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 const softwareNameSince = 3
+/** A connection does not remember a longer name and version, since its client need not have authenticated. */
+const softwareLengthMax = 200
 /** The first version that lists features with a minimum level of 0, which older clients cannot read (KAFKA-17492). */
 const levelZeroSince = 4
 
 /** @param served returns all handlers, this one included */
 export function apiVersionsHandler(served: () => readonly ApiHandler[]): ApiHandler {
-  return handler(ApiVersions, unrestricted, (request, { broker, version }) => {
+  return handler(ApiVersions, unrestricted, (request, { broker, version, software }) => {
     const error = refusalOf(request, version, broker)
     if (error !== null) return { errorCode: errorCode(error), apiKeys: [], throttleTimeMs: 0 }
+    const { clientSoftwareName: name, clientSoftwareVersion } = request
+    if (name.length + clientSoftwareVersion.length <= softwareLengthMax)
+      Object.assign(software, { name, version: clientSoftwareVersion })
     const features = featuresOf(broker.features)
     return {
       errorCode: 0,

@@ -1,9 +1,11 @@
 /** ShareGroupHeartbeat: the membership protocol of share groups. @source KIP-932 */
 import { checkEnabled } from '../../machines/cluster/features.ts'
+import { everyPartition } from '../../machines/groups/assignors/share.ts'
 import { joinEpoch, leaveEpoch } from '../../machines/groups/modern/member.ts'
 import { onTopic } from '../../protocol/acl.ts'
 import { ShareGroupHeartbeat } from '../../protocol/apis/share-group-heartbeat.ts'
 import { handler } from '../handler.ts'
+import type { ClientSoftware } from '../request-context.ts'
 import { checkNotBlank, checkRequest, identityOf, respondToHeartbeat } from './member-heartbeat.ts'
 import { shareGroupHeartbeatAccess } from './modern-access.ts'
 
@@ -39,6 +41,8 @@ export const shareGroupHeartbeatHandler = handler(
         memberEpoch,
         rackId,
         topics,
+        assignor:
+          request.wantsEveryPartition || expectsEveryPartition(context.software) ? everyPartition : null,
         ...identityOf(context),
         canDefer: false,
       } as const
@@ -49,3 +53,8 @@ export const shareGroupHeartbeatHandler = handler(
       return command
     }),
 )
+
+/** The client of release 0.6 does not ask, because its brokers gave every partition to every member. */
+function expectsEveryPartition({ name, version }: ClientSoftware): boolean {
+  return name === 'lograft' && version.startsWith('0.6.')
+}

@@ -31,7 +31,7 @@ export const groupSettingDefaults: GroupSettings = {
   groupNewMemberJoinTimeoutMs: 300_000,
   groupsMax: 25_000,
   consumerGroupMaxSize: 2_147_483_647,
-  shareGroupMaxSize: 200,
+  shareGroupMaxSize: 1000,
   consumerAssignors: ['uniform', 'range'],
   migrationPolicy: 'bidirectional',
   offsetsRetentionMs: 604_800_000,

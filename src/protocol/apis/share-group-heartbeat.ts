@@ -1,4 +1,4 @@
-import { api, array, int32, string } from '../notation.ts'
+import { api, array, bool, int32, string } from '../notation.ts'
 import { heartbeatResponse } from './consumer-group-heartbeat.ts'
 
 /**
@@ -19,6 +19,11 @@ export const ShareGroupHeartbeat = api({
     subscribedTopicNames: array(string).nullable.or(null),
     /** lograft's own field in a join: 'earliest' or 'latest' replaces share.auto.offset.reset for these topics. */
     offsetReset: string.or('').tag(10_000),
+    /**
+     * lograft's own field: the member wants all partitions of its topics. It is in every heartbeat, because the member
+     * may have joined at a coordinator of release 0.6, which does not store it.
+     */
+    wantsEveryPartition: bool.or(false).tag(10_001),
   },
   response: heartbeatResponse,
 })

@@ -170,6 +170,41 @@ t.test('50 members that join at once share 100 partitions after four rounds of h
   t.strictSame([new Set(owned.map(({ length }) => length)), new Set(owned.flat()).size], [new Set([2]), 100])
 })
 
+t.test('a share member gets every partition only if it asks, or is the client of release 0.6', async (t) => {
+  const { node } = await start(t)
+  await node.createTopic('a', 6)
+  const memberOf = async (clientSoftwareName: string, clientSoftwareVersion: string) => {
+    const client = await node.connect()
+    await client.ask(ApiVersions, { clientSoftwareName, clientSoftwareVersion })
+    const ids = { groupId: 'g', memberId: `${clientSoftwareVersion} ${clientSoftwareName}` }
+    let memberEpoch = 0
+    return async (wantsEveryPartition = false) => {
+      const request = { ...ids, memberEpoch, subscribedTopicNames: ['a'], wantsEveryPartition }
+      const response = await client.ask(ShareGroupHeartbeat, request)
+      memberEpoch = response.memberEpoch
+      return response.assignment?.topicPartitions[0]?.partitions.length
+    }
+  }
+  const java = await memberOf('apache-kafka-java', '4.3.1')
+  const previous = await memberOf('lograft', '0.6.0')
+  const current = await memberOf('lograft', '0.7.0')
+  t.strictSame([await java(), await previous(), await current(), await java()], [6, 6, 2, 2])
+  t.equal(await current(true), 6, 'a member that has joined at an older coordinator asks later')
+  t.strictSame([await java(), await previous()], [2, 6])
+})
+
+t.test('a share group has room for more than the 200 members of Kafka', async (t) => {
+  const { node } = await start(t)
+  await node.createTopic('a', 1)
+  const join = { groupId: 'g', memberEpoch: 0, subscribedTopicNames: ['a'], wantsEveryPartition: true }
+  const errors = new Set<string>()
+  for (let member = 0; member < 201; member++)
+    errors.add(
+      errorName((await node.ask(ShareGroupHeartbeat, { ...join, memberId: `m${member}` })).errorCode),
+    )
+  t.strictSame([...errors], ['NONE'])
+})
+
 t.test('below feature level 3 both protocols are off, and no group is created', async (t) => {
   const features = async (node: Node) => {
     const { finalizedFeatures } = await node.ask(ApiVersions, {

@@ -1,35 +1,145 @@
 /**
- * The assignor of share groups. Locks keep members apart, so each gets all partitions of its topics, and none is idle
- * while a partition has records. A group that is too large for that gives each member a run of consecutive partitions.
- * The runs begin at even distances, so that all partitions have about equally many members.
+ * The assignor of share groups. A member gets as few partitions as on Kafka, because Kafka's consumers rely on that:
+ * Java's fetches from all its leaders at once, so that locks expire in its buffer, and librdkafka's waits at each empty
+ * leader in turn. A member that asks for `everyPartition` gets all partitions of its topics instead, and is never idle
+ * while one of them has records. @source KIP-932
  */
 import type { Steps } from '../../../base/steps.ts'
 import { sumOf } from '../../../base/sum.ts'
+import type { AssignedTopic } from '../modern/group.ts'
 import type { Assignment } from '../modern/partitions.ts'
 import { WorkCounter } from '../work-counter.ts'
-import { type Cohort, collectTargets, type PartitionKey } from './assignor.ts'
+import { type Assignee, type Cohort, collectTargets, type PartitionKey, subscribersOf } from './assignor.ts'
+
+/** The assignor in the profile of a member that wants all partitions. Release 0.6 stores it, and ignores it. */
+export const everyPartition = 'every-partition'
 
 /**
- * Limits members times partitions. Every member's assignment is stored again in each group epoch, and each of its
- * fetches visits its partitions.
+ * Limits the members that want all partitions, times their partitions. Every member's assignment is stored again in
+ * each group epoch, and each of its fetches visits its partitions.
  */
 export const assignedPairsMax = 20_000
 
+interface SharedPartition extends PartitionKey {
+  members: number
+}
+
+interface Holder {
+  readonly id: string
+  readonly previous: readonly SharedPartition[]
+  readonly held: Set<SharedPartition>
+}
+
+const wantsAll = ({ assignor }: Assignee): boolean => assignor === everyPartition
+
 export function* shareAssignor(cohorts: readonly Cohort[]): Steps<Map<string, Assignment>> {
   const work = new WorkCounter()
-  const widthMax = Math.floor(assignedPairsMax / sumOf(cohorts, ({ members }) => members.length))
-  const runs: [string, PartitionKey[]][] = []
-  for (const { topics, members } of cohorts) {
-    const all = topics.flatMap(({ topicId, partitions }) =>
-      Array.from({ length: partitions }, (_, index) => ({ topicId, index })),
-    )
+  const assigned = yield* assignRuns(cohorts, work)
+  for (const pool of yield* poolsOf(cohorts, work)) {
+    if (pool.members.every(wantsAll)) continue
+    for (const { id, held } of yield* divide(pool, work))
+      assigned.set(id, [...(assigned.get(id) ?? []), ...held])
+  }
+  return yield* collectTargets(assigned, work)
+}
+
+/**
+ * Serves the members that want all partitions. If they are too many for that, each gets a run of consecutive ones. The
+ * runs begin at even distances, so that all partitions have about equally many of these members, and at least one.
+ */
+function* assignRuns(cohorts: readonly Cohort[], work: WorkCounter): Steps<Map<string, PartitionKey[]>> {
+  const asking = cohorts.map(({ topics, members }) => ({ topics, members: members.filter(wantsAll) }))
+  const widthMax = Math.floor(assignedPairsMax / sumOf(asking, ({ members }) => members.length))
+  const runs = new Map<string, PartitionKey[]>()
+  for (const { topics, members } of asking.filter(({ members }) => members.length > 0)) {
+    const all = topics.flatMap(partitionsOf)
     const width = Math.min(all.length, Math.max(widthMax, Math.ceil(all.length / members.length)))
     for (const [at, { id }] of members.entries()) {
       const first = width === all.length ? 0 : Math.floor((at * all.length) / members.length)
       const wrapped = Math.max(0, first + width - all.length)
-      runs.push([id, all.slice(0, wrapped).concat(all.slice(first, first + width))])
+      runs.set(id, all.slice(0, wrapped).concat(all.slice(first, first + width)))
     }
     if (work.isStepOver(all.length)) yield
   }
-  return yield* collectTargets(runs, work)
+  return runs
+}
+
+/** Groups the topics that have the same subscribers. A group with one subscription has one pool. */
+function* poolsOf(cohorts: readonly Cohort[], work: WorkCounter): Steps<Cohort[]> {
+  const numbered = cohorts.map(({ topics, members }, id) => ({ id, topics, members }))
+  const pools = new Map<string, { topics: AssignedTopic[]; members: Assignee[] }>()
+  for (const [topic, subscribers] of yield* subscribersOf(numbered, work)) {
+    const key = subscribers.map(({ id }) => id).join()
+    const pool = pools.get(key) ?? { topics: [], members: subscribers.flatMap(({ members }) => members) }
+    pool.topics.push(topic)
+    pools.set(key, pool)
+    if (work.isStepOver(subscribers.length)) yield
+  }
+  return [...pools.values()]
+}
+
+/**
+ * Divides a pool as Kafka does: all partitions get the same, smallest number of members that leaves no member without
+ * a partition. Members keep their previous partitions where the balance allows. Those that want all partitions count
+ * as members, so that the others get no more than they would among Kafka's consumers.
+ */
+function* divide({ topics, members }: Cohort, work: WorkCounter): Steps<Holder[]> {
+  const byTopic = new Map(topics.map((topic) => [topic.topicId, partitionsOf(topic)]))
+  const all = [...byTopic.values()].flat()
+  const sharing = Math.ceil(members.length / all.length)
+  const quota = Math.floor((sharing * all.length) / members.length)
+  const holders: Holder[] = []
+  for (const { id, target } of members.filter((member) => !wantsAll(member))) {
+    const previous = [...target].flatMap(([topicId, indexes]) =>
+      indexes.flatMap((index) => byTopic.get(topicId)?.[index] ?? []),
+    )
+    holders.push({ id, previous, held: new Set() })
+    if (work.isStepOver(1 + target.size + previous.length)) yield
+  }
+  /** How many holders may still get one partition more than the quota. */
+  let extras = ((sharing * all.length) % members.length) - (members.length - holders.length)
+
+  function* deal(size: number, find: (holder: Holder) => Iterable<SharedPartition>): Steps<void> {
+    for (const holder of holders) {
+      const { held } = holder
+      const isFull = () => held.size >= (extras > 0 ? size : quota)
+      if (isFull()) continue
+      for (const partition of find(holder)) {
+        if (work.isStepOver(1)) yield
+        if (partition.members >= sharing || held.has(partition)) continue
+        partition.members++
+        if (held.add(partition).size > quota) extras--
+        if (isFull()) break
+      }
+    }
+  }
+  yield* deal(quota, ({ previous }) => previous)
+  yield* deal(quota + 1, ({ previous }) => previous)
+  const vacancies = new Vacancies(all, sharing)
+  yield* deal(quota, (holder) => vacancies.takeFor(holder))
+  yield* deal(quota + 1, (holder) => vacancies.takeFor(holder))
+  return holders
+}
+
+/** One entry for each member that a partition still lacks. The partitions with the fewest members go first. */
+class Vacancies {
+  /** In reverse order, so that most are removed from the end. */
+  readonly #entries: SharedPartition[]
+
+  constructor(partitions: readonly SharedPartition[], sharing: number) {
+    const levels = Array.from({ length: sharing }, (_, level) => level)
+    this.#entries = levels.flatMap((level) => partitions.filter(({ members }) => members <= level)).reverse()
+  }
+
+  *takeFor({ held }: Holder): Generator<SharedPartition> {
+    for (;;) {
+      const at = this.#entries.findLastIndex((partition) => !held.has(partition))
+      if (at < 0) return
+      yield* this.#entries.splice(at, 1)
+    }
+  }
+}
+
+function partitionsOf({ topicId, partitions }: AssignedTopic): SharedPartition[] {
+  return Array.from({ length: partitions }, (_, index) => ({ topicId, index, members: 0 }))
 }

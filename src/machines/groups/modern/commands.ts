@@ -26,6 +26,8 @@ export interface ConsumerHeartbeatCommand extends MemberHeartbeat {
 
 export interface ShareHeartbeatCommand extends MemberHeartbeat {
   readonly type: 'shareHeartbeat'
+  /** `everyPartition`, if the member asks for that. */
+  readonly assignor?: string | null
 }
 
 /**

@@ -32,7 +32,7 @@ export function updatedProfile(before: Profile | undefined, command: Heartbeat):
     instanceId: consumer?.instanceId ?? before?.instanceId ?? null,
     rackId: command.rackId ?? before?.rackId ?? null,
     rebalanceTimeoutMs: consumer?.rebalanceTimeoutMs ?? before?.rebalanceTimeoutMs ?? -1,
-    assignor: consumer?.assignor ?? before?.assignor ?? null,
+    assignor: command.assignor ?? before?.assignor ?? null,
     subscription:
       topics === null && regex === known.regex ? known : subscriptionOf(topics ?? known.topics, regex),
     classic: null,

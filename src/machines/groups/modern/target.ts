@@ -60,7 +60,7 @@ export function* computeTarget(
   const { cohorts, topics } = yield* resolveSubscriptions(group.members, inputs)
   const isUnchanged = !group.isStale && isSameTopics(group.topics, topics)
   // Always recompute with a regular expression: ACLs can change one member's matches while the group's topics stay.
-  // Recompute a share group's too, because a coordinator of an earlier release has given each member only a part.
+  // Recompute a share group's too, because a coordinator of an earlier release has followed a different policy.
   if (isUnchanged && !group.hasRegex && group.type !== 'share') return null
   const assignor =
     group.type === 'share' ? shareAssignorName : preferredAssignor(group.members, inputs.consumerAssignors)
@@ -129,7 +129,12 @@ function* resolveSubscriptions(
     }
     cohorts.push({
       topics,
-      members: alike.map(({ id, profile, target }) => ({ id, instanceId: profile.instanceId, target })),
+      members: alike.map(({ id, profile: { instanceId, assignor }, target }) => ({
+        id,
+        instanceId,
+        assignor,
+        target,
+      })),
     })
   }
   return { cohorts, topics: [...known.values()] }

@@ -3,7 +3,11 @@ import t from 'tap'
 import { runSteps } from '../../../../src/base/steps.ts'
 import type { Assignor, Cohort } from '../../../../src/machines/groups/assignors/assignor.ts'
 import { rangeAssignor } from '../../../../src/machines/groups/assignors/range.ts'
-import { assignedPairsMax, shareAssignor } from '../../../../src/machines/groups/assignors/share.ts'
+import {
+  assignedPairsMax,
+  everyPartition,
+  shareAssignor,
+} from '../../../../src/machines/groups/assignors/share.ts'
 import { uniformAssignor } from '../../../../src/machines/groups/assignors/uniform.ts'
 import type { Assignment } from '../../../../src/machines/groups/modern/partitions.ts'
 import fc from '../../../support/fast-check.ts'
@@ -147,10 +151,60 @@ t.test('range: topics are co-partitioned, and static members are ordered by inst
   )
 })
 
-t.test('share: every member has all partitions of its topics', async (t) => {
-  forHistories(shareAssignor, fc.oneof(anyShape, homogeneous), (cohorts, targets) => {
-    for (const cohort of cohorts)
-      for (const { id } of cohort.members) assert.deepEqual(listOf(targets.get(id)), partitionsOf(cohort))
+/** The share assignor for a group in which the members with these numbers ask for every partition. */
+const withAsking =
+  (asks: (member: number) => boolean): Assignor =>
+  (cohorts) =>
+    shareAssignor(
+      cohorts.map(({ topics, members }) => ({
+        topics,
+        members: members.map((one) =>
+          asks(Number(one.id.slice(1))) ? { ...one, assignor: everyPartition } : one,
+        ),
+      })),
+    )
+
+const sharingOf = (partitions: readonly string[], targets: Targets) =>
+  partitions.map((one) => [...targets.values()].filter((target) => listOf(target).includes(one)).length)
+
+t.test("share: Kafka's members get as few partitions as on Kafka, and each partition a member", async (t) => {
+  forHistories(shareAssignor, homogeneous, ([cohort], targets) => {
+    if (cohort === undefined) return
+    const all = partitionsOf(cohort)
+    const loads = cohort.members.map(({ id }) => listOf(targets.get(id)).length)
+    const sharing = sharingOf(all, targets)
+    assert.ok(Math.min(...loads) >= 1 && spread(loads) <= 1)
+    assert.ok(Math.min(...sharing) >= 1 && Math.max(...sharing) <= Math.ceil(loads.length / all.length))
+  })
+  forHistories(shareAssignor, anyShape, (cohorts, targets) => {
+    assert.ok(Math.min(...sharingOf(cohorts.flatMap(partitionsOf), targets)) >= 1)
+  })
+  const targets = runSteps(shareAssignor(cohortsOf({ counts: [3, 1, 1], masks: [1, 3, 5] })))
+  t.strictSame([...targets.values()].map(listOf), [['t0-0'], ['t0-1', 't1-0'], ['t0-2', 't2-0']])
+})
+
+t.test(
+  "share: one of Kafka's members that joins takes partitions from the others, and moves no more",
+  async (t) => {
+    const before = runSteps(shareAssignor(cohortsOf({ counts: [6], masks: [0, -1, -1] })))
+    const after = runSteps(shareAssignor(cohortsOf({ counts: [6], masks: [-1, -1, -1] }, before)))
+    for (const id of ['m1', 'm2']) t.strictSame(listOf(after.get(id)), listOf(before.get(id)).slice(0, 2))
+  },
+)
+
+t.test('share: a member that asks has all partitions, and the others no more than their part', async (t) => {
+  const asks = (member: number) => member % 3 === 1
+  forHistories(withAsking(asks), fc.oneof(anyShape, homogeneous), (cohorts, targets) => {
+    assert.ok(Math.min(...sharingOf(cohorts.flatMap(partitionsOf), targets)) >= 1)
+    for (const cohort of cohorts) {
+      const [all, { length: members }] = [partitionsOf(cohort), cohort.members]
+      const part = Math.ceil((Math.ceil(members / all.length) * all.length) / members)
+      for (const { id } of cohort.members) {
+        const own = listOf(targets.get(id))
+        if (asks(Number(id.slice(1)))) assert.deepEqual(own, all)
+        else if (cohorts.length === 1 && all.length > 0) assert.ok(own.length >= 1 && own.length <= part)
+      }
+    }
   })
   t.pass()
 })
@@ -164,7 +218,7 @@ t.test('share: a group beyond the bound covers all partitions evenly', async (t)
     [3, 30_001, 10_001],
   ] as const) {
     const targets = runSteps(
-      shareAssignor(cohortsOf({ counts: [partitions], masks: Array(members).fill(-1) })),
+      withAsking(() => true)(cohortsOf({ counts: [partitions], masks: Array(members).fill(-1) })),
     )
     const sharing = Array<number>(partitions).fill(0)
     for (const target of targets.values()) {
@@ -178,7 +232,7 @@ t.test('share: a group beyond the bound covers all partitions evenly', async (t)
 
 t.test('the assignors yield regularly while they assign 50,000 partitions', async (t) => {
   const cohorts = cohortsOf({ counts: Array(50).fill(1000), masks: Array(500).fill(-1) })
-  for (const assignor of [uniformAssignor, rangeAssignor, shareAssignor]) {
+  for (const assignor of [uniformAssignor, rangeAssignor, shareAssignor, withAsking(() => true)]) {
     t.ok([...assignor(cohorts)].length >= 4, assignor.name)
   }
 })
