@@ -6,7 +6,7 @@
  */
 import { assert } from './assert.ts'
 import { int16At, int32At, int64At } from './big-endian.ts'
-import { Faulted } from './errors.ts'
+import { Faulted, Refused } from './errors.ts'
 import { uuidAt } from './uuid.ts'
 
 /** The bytes do not have the format that they should have. The message names the field and its position. */
@@ -32,6 +32,10 @@ const nothing = Buffer.alloc(0)
  * `bytes`, `records` and `take` return slices without a copy: each keeps the memory of the whole frame alive.
  */
 export class Reader {
+  /** How many entries all lists together may have. Beyond it, `count` throws Refused INVALID_REQUEST. */
+  entriesMax = Infinity
+  #entries = 0
+
   /**
    * @param position of the first byte to read
    * @param end the byte after the last
@@ -222,6 +226,12 @@ export class Reader {
     if (count * elementSizeMin > this.end - this.position) {
       this.fail(`a count of ${count}, more than the frame can hold, in`, field)
     }
+    if (count > 0) this.#entries += count
+    if (this.#entries > this.entriesMax)
+      throw new Refused(
+        'INVALID_REQUEST',
+        `with ${count} in ${field}, the lists of the request have more than ${this.entriesMax} entries`,
+      )
     return count
   }
 

@@ -3,10 +3,11 @@
  * and table.ts lists them all.
  */
 import { Refused } from '../base/errors.ts'
-import type { AnyApi, RequestOf } from '../protocol/notation.ts'
+import type { AnyApi, RequestOf, ResponseInput } from '../protocol/notation.ts'
 import { type Access, type GuardContext, type Handled, type unrestricted, whenHandled } from './access.ts'
 import { auditChange } from './audit.ts'
 import type { RequestContext } from './request-context.ts'
+import type { ErrorFields } from './request-parts.ts'
 
 export { type NoResponse, noResponse, type RequestContext } from './request-context.ts'
 
@@ -23,6 +24,8 @@ export interface ApiHandler {
    * it needs for longer.
    */
   readonly releasesFrame: boolean
+  /** The response to a request that is too large to be decoded. Without it, the connection is closed. */
+  readonly refuse?: ((error: ErrorFields) => unknown) | undefined
   handle(request: never, context: RequestContext): unknown
 }
 
@@ -34,12 +37,17 @@ export function handler<A extends AnyApi>(
   api: A,
   { guard }: NoInfer<Access<A>> | typeof unrestricted,
   handle: (request: RequestOf<A>, context: RequestContext) => Handled<A>,
-  options: { isPipelined?: boolean; releasesFrame?: boolean } = {},
+  options: {
+    isPipelined?: boolean
+    releasesFrame?: boolean
+    refuse?: (error: ErrorFields) => ResponseInput<A>
+  } = {},
 ): ApiHandler {
   return {
     api,
     isPipelined: options.isPipelined ?? false,
     releasesFrame: options.releasesFrame ?? false,
+    refuse: options.refuse,
     handle(request: RequestOf<A>, context) {
       if (guard === null || !hasPermissions(context)) return handle(request, context)
       // Close the connection until the ACLs are loaded: clients retry after that, but give up after an authorization

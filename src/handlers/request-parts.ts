@@ -5,6 +5,7 @@
 import { errorCode } from '../base/error-codes.ts'
 import { Refused } from '../base/errors.ts'
 import { groupBy } from '../base/maps.ts'
+import { sumOf } from '../base/sum.ts'
 
 export interface ErrorFields {
   readonly errorCode: number
@@ -53,6 +54,32 @@ export function distinct<Part>(
 /** @throws Refused INVALID_REQUEST when `isRepeated` */
 export function refuseRepeated(isRepeated: boolean, what: string): void {
   if (isRepeated) throw new Refused('INVALID_REQUEST', `${what} is named more than once in this request`)
+}
+
+/** @param what a plural @throws Refused INVALID_REQUEST */
+export function checkCount(count: number, what: string, limit: number): void {
+  if (count > limit)
+    throw new Refused('INVALID_REQUEST', `the request has ${count} ${what}, and the limit is ${limit}`)
+}
+
+const repeatsMax = 1000
+
+/**
+ * For APIs that respond to each entry, also to a repeated one, as Kafka does. A repeat takes a few bytes of the request,
+ * and can take megabytes of the response.
+ * @throws Refused INVALID_REQUEST
+ */
+export function checkRepeats(keys: readonly string[]): void {
+  if (keys.length > repeatsMax) checkCount(keys.length - new Set(keys).size, 'repeated entries', repeatsMax)
+}
+
+/** `checkRepeats` for topics with their partitions. @throws Refused INVALID_REQUEST */
+export function checkRepeatedPartitions(topics: readonly (readonly [string, readonly number[]])[]): void {
+  const repeats = sumOf([...groupBy(topics, ([name]) => name).values()], (entries) => {
+    const indexes = entries.flatMap(([, partitions]) => partitions)
+    return indexes.length - new Set(indexes).size
+  })
+  checkCount(repeats, 'repeated entries', repeatsMax)
 }
 
 /** The number of partitions of one request that are decided at the same time. */

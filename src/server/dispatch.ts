@@ -14,6 +14,7 @@ import type { Broker } from '../broker/broker.ts'
 import { unsupportedApiVersions } from '../handlers/cluster/api-versions.ts'
 import { type ApiHandler, noResponse, type RequestContext } from '../handlers/handler.ts'
 import { noQuota } from '../handlers/request-context.ts'
+import { errorFields } from '../handlers/request-parts.ts'
 import type { ResponsePart } from '../io/deferred-bytes.ts'
 import { ApiVersions } from '../protocol/apis/api-versions.ts'
 import { decodeRequestHeader, encodeResponseHeader, peekApi } from '../protocol/header.ts'
@@ -44,6 +45,13 @@ export type EncodedResponse = {
   readonly references: readonly Buffer[]
 } | null
 
+/**
+ * The limit on the entries of all lists in a request. An entry takes as little as a byte of the frame, but an object
+ * and often a row of the response. The limit grows with the cluster, so that a request can name all its partitions.
+ */
+const entriesMax = 1_000_000
+const entriesPerPartition = 10
+
 export class Dispatch {
   readonly #broker: Broker
   readonly #byKey: ReadonlyMap<number, ApiHandler>
@@ -70,7 +78,7 @@ export class Dispatch {
 
   /**
    * Decodes and handles a request. Everything that depends on the order of requests is done before this returns.
-   * @throws Malformed, and what the handler throws
+   * @throws Malformed, Refused INVALID_REQUEST, and what the handler throws
    */
   run(
     frame: Buffer,
@@ -79,6 +87,7 @@ export class Dispatch {
   ): EncodedResponse | Promise<EncodedResponse> {
     const { api } = handler
     const reader = new Reader(frame)
+    reader.entriesMax = Math.max(entriesMax, entriesPerPartition * this.#broker.image.topics.partitions)
     if (!isServed(api, version))
       return encode(ApiVersions, 0, correlationIdOf(reader), unsupportedApiVersions(), [])
     const header = decodeRequestHeader(reader, api.requestHeaderVersion(version))
@@ -89,8 +98,14 @@ export class Dispatch {
       clientId: header.clientId,
       bytes: frame.length,
     })
-    const request = api.decodeRequest(reader, version)
     const broker = this.#broker
+    let request: unknown
+    try {
+      request = api.decodeRequest(reader, version)
+    } catch (error) {
+      if (!(error instanceof Refused) || handler.refuse === undefined) throw error
+      return encode(api, version, header.correlationId, handler.refuse(errorFields(error)), [])
+    }
     const references: Buffer[] = []
     const context: RequestContext = {
       broker,

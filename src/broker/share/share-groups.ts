@@ -105,6 +105,11 @@ export class ShareGroups implements DeliveryHost {
     return session
   }
 
+  /** As many partitions as the cluster can have. */
+  get sessionPartitionsMax(): number {
+    return Math.max(this.#image.topics.partitions, this.#settings.get('lograft.partitions.max'))
+  }
+
   /** Ends a session that has grown beyond a limit. @throws Refused INVALID_REQUEST, SHARE_SESSION_LIMIT_REACHED */
   sessionGrew(session: ShareSession): void {
     const refusal = this.#sizeRefusal(session)
@@ -114,10 +119,7 @@ export class ShareGroups implements DeliveryHost {
   }
 
   #sizeRefusal(session: ShareSession): Refused | null {
-    const partitionsMax = Math.max(
-      this.#image.topics.partitions,
-      this.#settings.get('lograft.partitions.max'),
-    )
+    const partitionsMax = this.sessionPartitionsMax
     if (session.partitions.size > partitionsMax)
       return new Refused('INVALID_REQUEST', `a share session can have at most ${partitionsMax} partitions`)
     let partitions = 0

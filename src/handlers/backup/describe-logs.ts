@@ -6,7 +6,7 @@ import { DescribeLogs } from '../../protocol/apis/describe-logs.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
 import { untilCommitted } from '../records/until-committed.ts'
-import { catchRefused, noError } from '../request-parts.ts'
+import { catchRefused, checkRepeats, noError } from '../request-parts.ts'
 import { describeLogsAccess } from './access.ts'
 import { readyLeader } from './ready-leader.ts'
 
@@ -14,17 +14,20 @@ type Requested = RequestOf<typeof DescribeLogs>['partitions'][number]
 
 const commitWaitMs = 5000
 
-export const describeLogsHandler = handler(DescribeLogs, describeLogsAccess, async (request, { broker }) => ({
-  ...noError,
-  partitions: await Promise.all(
-    request.partitions.map((requested) =>
-      catchRefused(
-        () => describe(broker, requested, request.refersToRemote),
-        (error) => error,
+export const describeLogsHandler = handler(DescribeLogs, describeLogsAccess, async (request, { broker }) => {
+  checkRepeats(request.partitions.map(({ topicId, index }) => `${index} ${topicId}`))
+  return {
+    ...noError,
+    partitions: await Promise.all(
+      request.partitions.map((requested) =>
+        catchRefused(
+          () => describe(broker, requested, request.refersToRemote),
+          (error) => error,
+        ),
       ),
     ),
-  ),
-}))
+  }
+})
 
 /** Describes a log. Its end offset covers every record that was acknowledged before the request. @throws Refused */
 async function describe(broker: Broker, { topicId, index, fromOffset }: Requested, refersToRemote: boolean) {

@@ -17,7 +17,7 @@ import { DescribeQuorum } from '../../protocol/apis/describe-quorum.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { findPartition } from '../find-partition.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { errorFields, noError } from '../request-parts.ts'
+import { checkRepeatedPartitions, errorFields, noError } from '../request-parts.ts'
 import { describeQuorumAccess } from './access.ts'
 
 type Row = ResponseInput<typeof DescribeQuorum>['topics'][number]['partitions'][number]
@@ -29,6 +29,12 @@ export const describeQuorumHandler = handler(
   DescribeQuorum,
   describeQuorumAccess,
   async (request, { broker, version, listener }) => {
+    checkRepeatedPartitions(
+      request.topics.map(({ topicName, partitions }) => [
+        topicName,
+        partitions.map(({ partitionIndex }) => partitionIndex),
+      ]),
+    )
     const isRequested = request.topics.some(
       ({ topicName, partitions }) =>
         topicName === metadataTopicName && partitions.some(({ partitionIndex }) => partitionIndex === 0),

@@ -4,7 +4,7 @@ import { topicNameFault } from '../../machines/cluster/topic-name.ts'
 import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { catchRefused } from '../request-parts.ts'
+import { catchRefused, checkCount, checkRepeats } from '../request-parts.ts'
 import { describeConfigsAccess } from './access.ts'
 import {
   type ConfigEntry,
@@ -21,10 +21,15 @@ import { brokerNameOf, isWithoutSettings, resourceType } from './config-resource
 type RequestedResource = RequestOf<typeof DescribeConfigs>['resources'][number]
 type ResourceResult = ResponseInput<typeof DescribeConfigs>['results'][number]
 
+/** A group has configs even if it does not exist, so the cluster's state does not bound the response. */
+const resourcesMax = 100_000
+
 export const describeConfigsHandler = handler(
   DescribeConfigs,
   describeConfigsAccess,
   async (request, context) => {
+    checkCount(request.resources.length, 'resources', resourcesMax)
+    checkRepeats(request.resources.map(({ resourceType, resourceName }) => `${resourceType} ${resourceName}`))
     const results = request.resources.map((requested) => {
       const { resourceType, resourceName } = requested
       return catchRefused(

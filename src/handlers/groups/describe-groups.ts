@@ -6,6 +6,7 @@ import type { GroupDescription } from '../../machines/groups/commands.ts'
 import { DescribeGroups } from '../../protocol/apis/describe-groups.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { checkRepeats } from '../request-parts.ts'
 import { groupOperations, operationsOmitted } from '../security/authorized-operations.ts'
 import { describeGroupsAccess } from './access.ts'
 import { askCoordinator } from './group-coordinator.ts'
@@ -19,6 +20,7 @@ export const describeGroupsHandler = handler(
   DescribeGroups,
   describeGroupsAccess,
   async (request, context) => {
+    checkRepeats(request.groups)
     const operationsOf = (groupId: string) =>
       request.includeAuthorizedOperations ? groupOperations(context, groupId) : operationsOmitted
     const groups = request.groups.map((groupId) => describe(groupId, operationsOf(groupId), context))

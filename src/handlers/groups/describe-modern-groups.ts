@@ -9,7 +9,7 @@ import { ConsumerGroupDescribe } from '../../protocol/apis/consumer-group-descri
 import { ShareGroupDescribe } from '../../protocol/apis/share-group-describe.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { mapBounded } from '../request-parts.ts'
+import { checkRepeats, mapBounded } from '../request-parts.ts'
 import { groupOperations, operationsOmitted } from '../security/authorized-operations.ts'
 import { checkGroupId, coordinatorErrorFields } from './group-coordinator.ts'
 import { consumerGroupDescribeAccess, failedGroup, shareGroupDescribeAccess } from './modern-access.ts'
@@ -44,6 +44,7 @@ async function describeGroups<Row>(
   context: RequestContext,
   rowOf: (member: ModernMember) => Row,
 ) {
+  checkRepeats(request.groupIds)
   const { image, features, coordinators } = context.broker
   const groups = await mapBounded(request.groupIds, async (groupId) => {
     try {

@@ -2,11 +2,13 @@
  * OffsetFetch: the offsets of one group, of several since version 8. A partition without a committed offset
  * has -1 and no error, whether or not it exists.
  */
+
 import { errorCode } from '../../base/error-codes.ts'
 import type { FetchedOffsets, FetchOffsetsCommand } from '../../machines/groups/commands.ts'
 import { OffsetFetch } from '../../protocol/apis/offset-fetch.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { checkRepeats } from '../request-parts.ts'
 import { askCoordinator } from './group-coordinator.ts'
 import { failedTopic, offsetFetchAccess } from './offset-fetch-access.ts'
 
@@ -36,6 +38,7 @@ export const offsetFetchHandler = handler(
   async (request, context): Promise<Response> => {
     const { requireStable } = request
     if (context.version >= 8) {
+      checkRepeats(request.groups.flatMap(({ groupId, topics }) => (topics === null ? groupId : [])))
       const fetchGroup = context.version >= topicIdsSince ? fetchById : fetch
       const groups = request.groups.map(({ groupId, topics, memberId, memberEpoch }) => {
         const isMember = (memberId ?? '') !== '' || memberEpoch >= 0

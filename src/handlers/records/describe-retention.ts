@@ -17,7 +17,7 @@ import { DescribeRetention } from '../../protocol/apis/describe-retention.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { findPartition } from '../find-partition.ts'
 import { handler } from '../handler.ts'
-import { catchRefused, noError } from '../request-parts.ts'
+import { catchRefused, checkRepeatedPartitions, noError } from '../request-parts.ts'
 import { describeRetentionAccess } from './access.ts'
 
 type Assumed = RequestOf<typeof DescribeRetention>['settings']
@@ -33,6 +33,7 @@ export const describeRetentionHandler = handler(
   DescribeRetention,
   describeRetentionAccess,
   async (request, { broker }) => {
+    checkRepeatedPartitions(request.topics.map(({ name, partitions }) => [name, partitions]))
     const timeMs = Math.round(broker.world.clock.now())
     const topics = request.topics.map(async ({ name, partitions }) => ({
       name,

@@ -5,6 +5,7 @@
  * commit it and are later fenced by it.
  * @source KIP-79, KIP-207, KIP-320, KIP-734, KIP-405, KIP-1005, KIP-1023, KIP-1075
  */
+
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { IsolationLevel, Partition } from '../../broker/partitions/partition.ts'
@@ -13,6 +14,7 @@ import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { findPartition, replicaRefusal } from '../find-partition.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { checkRepeatedPartitions } from '../request-parts.ts'
 import { listOffsetsAccess } from './access.ts'
 import { isolationOf } from './isolation.ts'
 import { untilCommitted } from './until-committed.ts'
@@ -57,6 +59,12 @@ interface FoundOffset {
 const notFound: FoundOffset = { offset: -1, timestamp: -1, leaderEpoch: -1 }
 
 export const listOffsetsHandler = handler(ListOffsets, listOffsetsAccess, async (request, context) => {
+  checkRepeatedPartitions(
+    request.topics.map(({ name, partitions }) => [
+      name,
+      partitions.map(({ partitionIndex }) => partitionIndex),
+    ]),
+  )
   const topics = await Promise.all(
     request.topics.map(async ({ name, partitions }) => {
       const repeated = repeatedPartitions(partitions)

@@ -13,7 +13,7 @@ import { DescribeShareGroupOffsets } from '../../protocol/apis/describe-share-gr
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { mapBounded, noError } from '../request-parts.ts'
+import { checkRepeats, mapBounded, noError } from '../request-parts.ts'
 import { describeShareGroupOffsetsAccess } from './access.ts'
 import { askShareCoordinator } from './share-coordinator.ts'
 
@@ -28,16 +28,19 @@ const lagTimeoutMs = 2000
 export const describeShareGroupOffsetsHandler = handler(
   DescribeShareGroupOffsets,
   describeShareGroupOffsetsAccess,
-  async (request, context) => ({
-    groups: await mapBounded(request.groups, (group) =>
-      askShareCoordinator(
-        context,
-        group.groupId,
-        () => describeOffsets(group, context),
-        (error) => ({ ...error, groupId: group.groupId, topics: [] }),
+  async (request, context) => {
+    checkRepeats(request.groups.map(({ groupId }) => groupId))
+    return {
+      groups: await mapBounded(request.groups, (group) =>
+        askShareCoordinator(
+          context,
+          group.groupId,
+          () => describeOffsets(group, context),
+          (error) => ({ ...error, groupId: group.groupId, topics: [] }),
+        ),
       ),
-    ),
-  }),
+    }
+  },
 )
 
 async function describeOffsets(

@@ -6,21 +6,26 @@ import { ShareAcknowledge, shareSessionEpoch } from '../../protocol/apis/share-a
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
 import { LeaderHints } from '../records/leader-hints.ts'
-import { catchRefused, noError } from '../request-parts.ts'
+import { catchRefused, type ErrorFields, noError } from '../request-parts.ts'
 import { shareAcknowledgeAccess } from './access.ts'
 import { acknowledgeAll, leaderHint, requestedPartitions, sessionKeyOf } from './share-request.ts'
 
-export const shareAcknowledgeHandler = handler(ShareAcknowledge, shareAcknowledgeAccess, (request, context) =>
-  catchRefused<ResponseInput<typeof ShareAcknowledge>>(
-    async () => {
+const refuse = (error: ErrorFields) => ({ ...error, responses: [] })
+
+export const shareAcknowledgeHandler = handler(
+  ShareAcknowledge,
+  shareAcknowledgeAccess,
+  (request, context) =>
+    catchRefused<ResponseInput<typeof ShareAcknowledge>>(async () => {
       const { shareGroups } = context.broker
       const member = sessionKeyOf(request, context)
       if (request.shareSessionEpoch === shareSessionEpoch.open)
         throw new Refused('INVALID_SHARE_SESSION_EPOCH', 'only ShareFetch can open a share session')
+      const requested = requestedPartitions(request, context)
       const session = shareGroups.session(member)
       const isLast = request.shareSessionEpoch === shareSessionEpoch.close
       if (!isLast) session.advance(request.shareSessionEpoch)
-      const confirm = acknowledgeAll(requestedPartitions(request), member, request.isRenewAck, context)
+      const confirm = acknowledgeAll(requested, member, request.isRenewAck, context)
       if (isLast) shareGroups.closeSession(session, 'closed')
       const hints = new LeaderHints(context)
       const responses = [...groupBy(await confirm(), ({ topicId }) => topicId)].map(([topicId, results]) => ({
@@ -33,7 +38,6 @@ export const shareAcknowledgeHandler = handler(ShareAcknowledge, shareAcknowledg
       }))
       const acquisitionLockTimeoutMs = shareGroups.configOf(member.groupId).recordLockDurationMs
       return { ...noError, acquisitionLockTimeoutMs, responses, nodeEndpoints: hints.endpoints }
-    },
-    (error) => ({ ...error, responses: [] }),
-  ),
+    }, refuse),
+  { refuse },
 )

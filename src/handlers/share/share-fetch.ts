@@ -11,7 +11,7 @@ import { shareSessionEpoch } from '../../protocol/apis/share-acknowledge.ts'
 import { ShareFetch, shareAcquireMode } from '../../protocol/apis/share-fetch.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type NoResponse, noResponse, type RequestContext } from '../handler.ts'
-import { catchRefused, noError } from '../request-parts.ts'
+import { catchRefused, type ErrorFields, noError } from '../request-parts.ts'
 import { shareFetchAccess } from './access.ts'
 import { ShareFetchPlan } from './share-fetch-plan.ts'
 import { ShareFetchResults } from './share-fetch-results.ts'
@@ -26,18 +26,20 @@ import {
 type Request = RequestOf<typeof ShareFetch>
 type Response = ResponseInput<typeof ShareFetch> | NoResponse
 
-export const shareFetchHandler = handler(ShareFetch, shareFetchAccess, (request, context) =>
-  catchRefused<Response>(
-    () => shareFetch(request, context),
-    (error) => ({ ...error, acquisitionLockTimeoutMs: 0, responses: [] }),
-  ),
+const refuse = (error: ErrorFields) => ({ ...error, acquisitionLockTimeoutMs: 0, responses: [] })
+
+export const shareFetchHandler = handler(
+  ShareFetch,
+  shareFetchAccess,
+  (request, context) => catchRefused<Response>(() => shareFetch(request, context), refuse),
+  { refuse },
 )
 
 async function shareFetch(request: Request, context: RequestContext): Promise<Response> {
   const { shareGroups, purgatory, world } = context.broker
   const deadlineMs = world.clock.monotonic() + request.maxWaitMs
   const member = sessionKeyOf(request, context)
-  const requested = requestedPartitions(request)
+  const requested = requestedPartitions(request, context)
   const acknowledging = requested.filter(({ batches }) => batches.length > 0)
   const claiming = requested.filter(({ claimed }) => claimed !== null)
   checkRequest(request, acknowledging.length > 0, claiming.length > 0)

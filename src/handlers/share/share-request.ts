@@ -2,6 +2,7 @@
 
 import { errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
+import { sumOf } from '../../base/sum.ts'
 import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../broker/share/acknowledgements.ts'
@@ -14,7 +15,7 @@ import type { RequestOf } from '../../protocol/notation.ts'
 import { findPartitionOf } from '../find-partition.ts'
 import type { RequestContext } from '../handler.ts'
 import type { LeaderHints } from '../records/leader-hints.ts'
-import { type ErrorFields, errorFields, noError } from '../request-parts.ts'
+import { checkCount, type ErrorFields, errorFields, noError } from '../request-parts.ts'
 
 type ShareRequest = RequestOf<typeof ShareAcknowledge>
 
@@ -32,6 +33,11 @@ export interface AcknowledgeResult extends PartitionId {
 
 /** Kafka's limit, the length of a uuid. */
 const memberIdLengthMax = 36
+/**
+ * Well above what a member can hold in one partition: at most 10,000 locks (share.partition.max.record.locks), and as
+ * many records again to finish a batch.
+ */
+const heldRecordsMax = 50_000
 
 /** @throws Refused UNSUPPORTED_VERSION */
 export function checkShareGroupsEnabled({ broker }: RequestContext): void {
@@ -47,8 +53,16 @@ export function sessionKeyOf({ groupId, memberId }: ShareRequest, context: Reque
   return { groupId, memberId }
 }
 
-/** Each partition once, with all acknowledgements that the request has for it. */
-export function requestedPartitions({ topics }: ShareRequest): RequestedPartition[] {
+/**
+ * Each partition once, with all acknowledgements that the request has for it.
+ * @throws Refused INVALID_REQUEST for more partitions or records than a member can have
+ */
+export function requestedPartitions(
+  { topics }: ShareRequest,
+  { broker }: RequestContext,
+): RequestedPartition[] {
+  const partitionCount = sumOf(topics, ({ partitions }) => partitions.length)
+  checkCount(partitionCount, 'partitions', broker.shareGroups.sessionPartitionsMax)
   const byKey = new Map<string, RequestedPartition & { batches: AcknowledgementBatch[] }>()
   for (const { topicId, partitions } of topics) {
     for (const { partitionIndex: index, acknowledgementBatches, claimed } of partitions) {
@@ -57,6 +71,11 @@ export function requestedPartitions({ topics }: ShareRequest): RequestedPartitio
       for (const batch of acknowledgementBatches) requested.batches.push(batch)
       byKey.set(key, requested)
     }
+  }
+  for (const { batches, claimed } of byKey.values()) {
+    checkCount(claimed?.length ?? 0, 'claimed leases in one partition', heldRecordsMax)
+    const acknowledgements = sumOf(batches, ({ acknowledgeTypes }) => Math.max(1, acknowledgeTypes.length))
+    checkCount(acknowledgements, 'acknowledgements in one partition', heldRecordsMax)
   }
   return [...byKey.values()]
 }

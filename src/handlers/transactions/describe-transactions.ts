@@ -1,8 +1,10 @@
 /** DescribeTransactions. */
+
 import { errorCode } from '../../base/error-codes.ts'
 import { DescribeTransactions } from '../../protocol/apis/describe-transactions.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { checkRepeats } from '../request-parts.ts'
 import { describeTransactionsAccess, undescribedTransaction } from './access.ts'
 import { askTransactionCoordinator } from './transaction-coordinator.ts'
 
@@ -11,9 +13,12 @@ type Described = ResponseInput<typeof DescribeTransactions>['transactionStates']
 export const describeTransactionsHandler = handler(
   DescribeTransactions,
   describeTransactionsAccess,
-  async ({ transactionalIds }, context) => ({
-    transactionStates: await Promise.all(transactionalIds.map((id) => describe(id, context))),
-  }),
+  async ({ transactionalIds }, context) => {
+    checkRepeats(transactionalIds)
+    return {
+      transactionStates: await Promise.all(transactionalIds.map((id) => describe(id, context))),
+    }
+  },
 )
 
 async function describe(transactionalId: string, { broker }: RequestContext): Promise<Described> {

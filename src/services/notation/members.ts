@@ -44,13 +44,23 @@ function unwrapped(json: Written): Written {
   return typeof value === 'number' && `${value}` !== text ? markedNumber(text) : value
 }
 
-/** Returns the members of an object; null for any other value. */
-export function objectOf(json: Written | undefined): WrittenObject | null {
+/** The limit on the headers of a record, and so on the members of any object that the notation looks into. */
+export const headersMax = 100_000
+
+/** Returns the members of an object; null for any other value. @throws InvalidRecord beyond `headersMax` */
+export function objectOf(json: Written | undefined, path?: string): WrittenObject | null {
   if (!(json instanceof JsonSpan))
     return typeof json === 'object' && !Array.isArray(json) ? (json as WrittenObject | null) : null
-  return json.isObject
-    ? Object.fromEntries(Array.from(json.members(), ([name, value]) => [name, unwrapped(value)]))
-    : null
+  if (!json.isObject) return null
+  const members: [string, Written][] = []
+  for (const [name, value] of json.members()) {
+    if (members.push([name, unwrapped(value)]) > headersMax)
+      throw new InvalidRecord(
+        `${path ?? 'an object of the record'} has more than ${headersMax} entries`,
+        path,
+      )
+  }
+  return Object.fromEntries(members)
 }
 
 /** Returns the items of a list one by one, because a text may hold millions; null for any other value. */
@@ -80,7 +90,7 @@ export class Members {
 
   /** @param path that of a header */
   constructor(written: Written, known: readonly string[], path?: string) {
-    const json = objectOf(written)
+    const json = objectOf(written, path)
     if (json === null)
       throw new InvalidRecord(
         `${path ?? 'a record'} must be a JSON object, not ${describeWritten(written)}`,

@@ -21,6 +21,7 @@ import {
   type ContentEncoding,
   describeWritten,
   headerMembers,
+  headersMax,
   InvalidRecord,
   lengthOf,
   listOf,
@@ -219,13 +220,15 @@ function headersOf(
     }
   }
   const written = record.json.headers ?? []
-  const byName = objectOf(written)
+  const byName = objectOf(written, 'headers')
   if (byName !== null)
     return Object.entries(byName).map(([name, value]) => headerOf({ name, value }, shortName(name)))
   const headers =
     listOf(written) ?? record.fail('headers', `must be an object or a list, not ${describeWritten(written)}`)
+  const count = lengthOf(written)
+  if (count > headersMax) record.fail('headers', `has more than ${headersMax} entries`)
   // Details are matched by position, which means nothing once a header has been added or removed.
-  const own = details !== undefined && lengthOf(details) === lengthOf(written) ? listOf(details) : null
+  const own = details !== undefined && lengthOf(details) === count ? listOf(details) : null
   return Array.from(headers, (item, at) => headerOf(item, at, own?.next().value))
 }
 

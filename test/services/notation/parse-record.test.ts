@@ -74,3 +74,15 @@ t.test('an invalid record names its field', async (t) => {
   ] as const)
     t.throws(() => parse(line), { name: 'InvalidRecord', message }, line)
 })
+
+t.test('headers and other members are counted before they are parsed', async (t) => {
+  const many = (count: number, entry: (at: number) => string) =>
+    Array.from({ length: count }, (_, at) => entry(at)).join()
+  const members = (count: number) => `{${many(count, (at) => `"${at}":null`)}}`
+  const tooMany = { message: 'headers has more than 100000 entries', field: 'headers' }
+  t.equal(parse(`{"value":1,"headers":${members(100_000)}}`)[0]?.headers.length, 100_000)
+  t.throws(() => parse(`{"value":1,"headers":${members(100_001)}}`), tooMany)
+  t.throws(() => parse(`{"value":1,"headers":[${many(100_001, () => '{}')}]}`), tooMany)
+  for (const record of [members(100_001), `{"value":1,"details":${members(100_001)}}`])
+    t.throws(() => parse(record), { name: 'InvalidRecord', message: /more than 100000 entries/ })
+})

@@ -30,7 +30,7 @@ function ofLines(text: string): BodyRecords {
     for (const json of limited(records)) found.push({ json, line })
   }
   try {
-    for (const source of text.split(text.includes('\n') ? '\n' : '\r')) {
+    for (const source of linesOf(text)) {
       line++
       add(reader.push(source))
       if (found.length > recordsMax) break
@@ -40,6 +40,17 @@ function ofLines(text: string): BodyRecords {
     throw notJson(line, error)
   }
   return { records: found.map(({ json }) => json), lineOf: (index) => found[index]?.line }
+}
+
+/** Yields the lines one by one, because a body may have millions of empty ones. */
+function* linesOf(text: string): Generator<string> {
+  const separator = text.includes('\n') ? '\n' : '\r'
+  let start = 0
+  for (let end = text.indexOf(separator); end >= 0; end = text.indexOf(separator, start)) {
+    yield text.slice(start, end)
+    start = end + 1
+  }
+  yield text.slice(start)
 }
 
 function ofDocument(text: string): BodyRecords {
