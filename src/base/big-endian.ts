@@ -22,9 +22,14 @@ export function uint32At(buffer: Buffer, at: number): number {
   return int32At(buffer, at) >>> 0
 }
 
-/** The nearest number: exact up to 2^53. */
+/**
+ * The nearest number: exact up to 2^53. Small values bypass the multiplication, whose result V8 keeps as a double: each
+ * object with such a field would allocate 16 more bytes for it.
+ */
 export function int64At(buffer: Buffer, at: number): number {
-  return int32At(buffer, at) * two32 + uint32At(buffer, at + 4)
+  const high = int32At(buffer, at)
+  const low = int32At(buffer, at + 4)
+  return high === low >> 31 ? low : high * two32 + (low >>> 0)
 }
 
 export function putInt16(buffer: Buffer, at: number, value: number): void {

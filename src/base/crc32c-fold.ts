@@ -78,19 +78,27 @@ export class Crc32cFold {
     for (let i = 0; i < slices * 256; i++) this.#words.setInt32(4 * i, tables[i]!, true)
   }
 
-  /** Returns the state of the checksum after `bytes`, whose length lies between 512 and `foldedBytesMax`. */
-  update(register: number, bytes: Buffer): number {
+  /** Returns the state of the checksum after the bytes in [from, to), of which there are 512 to `foldedBytesMax`. */
+  update(register: number, bytes: Buffer, from = 0, to = bytes.length): number {
     const { fold, finish } = this.#exports
-    const restBytes = spanBytes + ((bytes.length - spanBytes) % strideBytes)
-    const frontEnd = frontAt + bytes.length - restBytes
+    const restBytes = spanBytes + ((to - from - spanBytes) % strideBytes)
+    const frontEnd = frontAt + to - from - restBytes
     const restEnd = restAt + restBytes
-    this.#memory.set(bytes, frontAt)
+    this.#load(bytes, from, to)
     this.#memory.copyWithin(restAt, frontEnd, frontEnd + restBytes).fill(0, frontEnd, frontEnd + restBytesMax)
     this.#words.setInt32(frontAt, this.#words.getInt32(frontAt, true) ^ register, true)
     fold(frontAt, frontAt - spanBytes, frontEnd)
     fold(restAt, frontEnd - spanBytes, restEnd)
     // The rest is padded in front to a multiple of `slices`. Leading zeros do not change a register of 0.
     return finish(restEnd - Math.ceil(restBytes / slices) * slices, 0, restEnd)
+  }
+
+  /** Copies the input to `frontAt`. Clearing the few bytes before a batch's checksummed part is cheaper than a slice. */
+  #load(bytes: Buffer, from: number, to: number): void {
+    const isWhole = from <= strideBytes && to === bytes.length
+    const skipped = isWhole ? from : 0
+    this.#memory.set(isWhole ? bytes : bytes.subarray(from, to), frontAt - skipped)
+    for (let at = frontAt - skipped; at < frontAt; at++) this.#memory[at] = 0
   }
 }
 

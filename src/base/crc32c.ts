@@ -24,17 +24,17 @@ const xToThe8 = 1 << 23
 let folding: Crc32cFold | null | undefined
 
 /**
- * The checksum of `bytes`, unsigned. `initial` is the checksum of the bytes before them, so that
+ * The checksum of `bytes` in [from, to), unsigned. `initial` is the checksum of the bytes before them, so that
  * `crc32c(b, crc32c(a)) === crc32c(a then b)`.
  */
-export function crc32c(bytes: Buffer, initial = 0): number {
-  if (bytes.length < foldedBytesMin) return crc32cByTables(bytes, initial)
+export function crc32c(bytes: Buffer, initial = 0, from = 0, to = bytes.length): number {
+  if (to - from < foldedBytesMin) return crc32cByTables(bytes, initial, from, to)
   if (folding === undefined) folding = startFolding()
-  if (folding === null) return crc32cByTables(bytes, initial)
-  if (bytes.length <= foldedBytesMax) return ~folding.update(~initial, bytes) >>> 0
+  if (folding === null) return crc32cByTables(bytes, initial, from, to)
+  if (to - from <= foldedBytesMax) return ~folding.update(~initial, bytes, from, to) >>> 0
   let crc = initial
-  for (let at = 0; at < bytes.length; at += foldedBytesMax)
-    crc = crc32c(bytes.subarray(at, at + foldedBytesMax), crc)
+  for (let at = from; at < to; at += foldedBytesMax)
+    crc = crc32c(bytes, crc, at, Math.min(at + foldedBytesMax, to))
   return crc
 }
 

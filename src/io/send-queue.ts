@@ -60,7 +60,9 @@ export class SendQueue {
 
   /** Counts the bytes sent instead of waiting for an idle socket: with TLS, the last write is always still pending. */
   #releaseSent(): void {
-    const [unsent, sentBytes] = [this.#unsent, this.#writtenBytes - this.connection.pendingBytes]
+    const unsent = this.#unsent
+    if (unsent.size === 0) return
+    const sentBytes = this.#writtenBytes - this.connection.pendingBytes
     for (; unsent.first !== undefined && unsent.first.until <= sentBytes; unsent.shift())
       releaseAll(unsent.first.references)
   }

@@ -1,11 +1,12 @@
 /** Encodes and decodes the frames between brokers; protocol/peer/frame.ts has their layout. */
+import { int32At, putInt32, uint32At } from '../base/big-endian.ts'
 import type { BufferPool } from '../base/buffer-pool.ts'
 import { sizeOf } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { Faulted } from '../base/errors.ts'
 import { FrameDecoder } from '../base/frame-decoder.ts'
 import { Writer } from '../base/writer.ts'
-import { prefixBytes } from '../protocol/peer/frame.ts'
+import { frameKinds, prefixBytes } from '../protocol/peer/frame.ts'
 
 /** A frame to send. */
 export interface Frame {
@@ -33,14 +34,14 @@ class InvalidFrame extends Faulted {
 /** The allowance for everything in a frame except its one large payload or field. */
 export const headBytesMax = 65_536
 
-const prefix = Buffer.alloc(prefixBytes)
+const nothing = Buffer.alloc(0)
 /** The bytes of the prefix that its checksum covers. */
 const checksummedBytes = 12
 
 /** Starts a frame of this kind. The caller writes its fields, then calls `endFrame`. */
 export function beginFrame(kind: number): Writer {
   const writer = new Writer()
-  writer.raw(prefix)
+  for (let at = 0; at < prefixBytes; at += 4) writer.int32(0)
   writer.int8(kind)
   return writer
 }
@@ -49,11 +50,11 @@ export function beginFrame(kind: number): Writer {
 export function endFrame(writer: Writer, payload: readonly Buffer[] = []): Frame {
   const head = writer.toBuffer()
   const size = head.length - prefixBytes + sizeOf(payload)
-  head.writeInt32BE(size, 0)
-  head.writeInt32BE(head.length - prefixBytes, 4)
-  head.writeUInt32BE(crc32c(head.subarray(prefixBytes)), 8)
-  head.writeUInt32BE(crc32c(head.subarray(0, checksummedBytes)), checksummedBytes)
-  return { pieces: [head, ...payload], bytes: prefixBytes + size, payload }
+  putInt32(head, 0, size)
+  putInt32(head, 4, head.length - prefixBytes)
+  putInt32(head, 8, crc32c(head, 0, prefixBytes))
+  putInt32(head, checksummedBytes, crc32c(head, 0, 0, checksummedBytes))
+  return { pieces: [head].concat(payload), bytes: prefixBytes + size, payload }
 }
 
 /** A frame without fields. */
@@ -76,24 +77,31 @@ export class PeerFrameDecoder extends FrameDecoder {
   }
 
   /**
-   * The next frame, or null until it is complete. The caller takes over the reference to its memory.
+   * The next frame, or null until it is complete. The caller takes over the reference to its memory. A frame of
+   * messages without a payload is valid only until the socket reads again.
    * @throws InvalidFrame
    */
   next(): ReceivedFrame | null {
     const frame = this.nextFrame()
     if (frame === null) return null
-    const head = frame.subarray(0, this.#headBytes)
-    if (crc32c(head) !== this.#headChecksum) throw new InvalidFrame('a damaged frame')
-    return { head, payload: frame.subarray(this.#headBytes) }
+    if (crc32c(frame, 0, 0, this.#headBytes) !== this.#headChecksum) throw new InvalidFrame('a damaged frame')
+    if (this.#headBytes === frame.length) return { head: frame, payload: nothing }
+    return { head: frame.subarray(0, this.#headBytes), payload: frame.subarray(this.#headBytes) }
+  }
+
+  /** Replies and heartbeats are decoded where the socket has put them, because no message keeps a slice of its head. */
+  protected override extract(chunk: Buffer, start: number, end: number): Buffer {
+    const isBorrowed = this.#headBytes === end - start && chunk[start] === frameKinds.messages
+    return isBorrowed ? chunk.subarray(start, end) : super.extract(chunk, start, end)
   }
 
   protected override frameSize(bytes: Buffer): number {
-    if (crc32c(bytes.subarray(0, checksummedBytes)) !== bytes.readUInt32BE(checksummedBytes)) {
+    if (crc32c(bytes, 0, 0, checksummedBytes) !== uint32At(bytes, checksummedBytes)) {
       throw new InvalidFrame('a damaged frame, or a protocol other than the peer protocol')
     }
-    const size = bytes.readInt32BE(0)
-    this.#headBytes = bytes.readInt32BE(4)
-    this.#headChecksum = bytes.readUInt32BE(8)
+    const size = int32At(bytes, 0)
+    this.#headBytes = int32At(bytes, 4)
+    this.#headChecksum = uint32At(bytes, 8)
     if (this.#headBytes < 1 || this.#headBytes > size) throw new InvalidFrame('a frame without a head')
     if (size > this.frameBytesMax) {
       throw new InvalidFrame(`a frame of ${size} bytes, where at most ${this.frameBytesMax} are accepted`)

@@ -146,10 +146,7 @@ export class InboundConnection implements ChannelOwner {
       case frameKinds.messages: {
         const messages = this.#decoder?.messages(reader, payload) ?? []
         owner.messagesReceived(identity.nodeId, messages)
-        // Release the frame, unless it contains a piece of an image, which the receiver keeps.
-        if (payload.length > 0 && !messages.some(({ message }) => message.type === 'installRequest')) {
-          release(payload)
-        }
+        release(payload)
         break
       }
       case frameKinds.brokerHeartbeat: {

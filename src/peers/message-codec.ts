@@ -82,22 +82,18 @@ export class MessageEncoder {
     from: number,
   ): number {
     const type = messages[from]?.message.type
-    const some: QuorumMessage[] = []
-    let until = from
-    for (
-      let next = messages[until];
-      next?.message.type === type && next !== undefined;
-      next = messages[until]
-    ) {
-      some.push(next.message)
-      until++
-    }
+    let until = from + 1
+    while (until < messages.length && messages[until]?.message.type === type) until++
+    const isAll = until - from === messages.length
+    const run = (isAll ? messages : messages.slice(from, until)).map(messageOf)
     const section = sections[type as QuorumMessage['type']] as Section<QuorumMessage>
     writer.int8(section.kind)
-    section.write(writer, this.#version, replicas.slice(from, until), some)
+    section.write(writer, this.#version, isAll ? replicas : replicas.slice(from, until), run)
     return until
   }
 }
+
+const messageOf = ({ message }: PeerMessage): QuorumMessage => message
 
 /** Selects the messages for one frame, at least one, and their batches. */
 function selectForFrame(all: readonly PeerMessage[], at: number): { payload: Buffer[]; next: number } {
@@ -109,7 +105,8 @@ function selectForFrame(all: readonly PeerMessage[], at: number): { payload: Buf
     const size = bulkBytes(message)
     if (bytes > 0 && bytes + size > bulkBytesMax) break
     bytes += size
-    if (message.type === 'appendRequest' && message.entries !== null) payload.push(...message.entries.batches)
+    if (message.type !== 'appendRequest' || message.entries === null) continue
+    for (const batch of message.entries.batches) payload.push(batch)
   }
   return { payload, next }
 }
@@ -130,17 +127,21 @@ export class MessageDecoder {
     const checksum = head.uint32('checksum of batch headers')
     if (batchHeaderChecksum([payload]) !== checksum) throw new Malformed('damaged headers of batches')
     const batches = new Reader(payload)
-    const messages: PeerMessage[] = []
-    while (head.remaining > 0) this.#readSection(head, batches, messages)
+    let messages: PeerMessage[] = []
+    while (head.remaining > 0) {
+      const section = this.#readSection(head, batches)
+      if (messages.length === 0) messages = section
+      else for (const message of section) messages.push(message)
+    }
     batches.expectEnd('the batches of append requests')
     return messages
   }
 
-  #readSection(head: Reader, batches: Reader, into: PeerMessage[]): void {
+  #readSection(head: Reader, batches: Reader): PeerMessage[] {
     const kind = head.int8('kind of section')
     if (kind === sectionKinds.forget) {
       this.#routes = []
-      return
+      return []
     }
     if (kind === sectionKinds.names) {
       for (const { replica, ...route } of names.decode(head, this.#version).names) {
@@ -149,17 +150,19 @@ export class MessageDecoder {
         checkIncarnation(route.fromIncarnation)
         this.#routes.push(route)
       }
-      return
+      return []
     }
     const section = sectionByKind.get(kind)
     if (section === undefined) throw new Malformed(`messages of unknown kind ${kind}`)
     const { replicas, messages } = section.read(head, this.#version, batches)
-    for (const [index, message] of messages.entries()) {
+    if (replicas.length !== messages.length)
+      head.fail('a section whose messages and replicas differ in', 'number')
+    return messages.map((message, index) => {
       const route = this.#routes[replicas[index] ?? -1]
       if (route === undefined) throw new Malformed(`replica number ${replicas[index]} has no name`)
       const { name, fromIncarnation, toIncarnation } = route
-      into.push({ replica: name, fromIncarnation, toIncarnation, message })
-    }
+      return { replica: name, fromIncarnation, toIncarnation, message }
+    })
   }
 }
 

@@ -3,7 +3,7 @@
  * message.
  */
 
-import { Malformed, Reader } from '../base/bytes.ts'
+import { Malformed, Reader, sizeOf } from '../base/bytes.ts'
 import { brokerOf, incarnationMax, incarnationOf, memberOf } from '../base/member.ts'
 import { putUuid } from '../base/uuid.ts'
 import type { Writer } from '../base/writer.ts'
@@ -13,20 +13,7 @@ import { decodeManifestMark, decodeManifestState, encodeManifestMark } from '../
 import type { ValueInput, ValueOf } from '../protocol/notation.ts'
 import * as wire from '../protocol/peer/messages.ts'
 import type { Membership } from '../raft/membership.ts'
-import type {
-  Advance,
-  AppendReply,
-  AppendRequest,
-  Fenced,
-  HeartbeatReply,
-  HeartbeatRequest,
-  InstallReply,
-  InstallRequest,
-  Message,
-  TimeoutNow,
-  VoteReply,
-  VoteRequest,
-} from '../raft/message.ts'
+import type { AppendRequest, InstallRequest, Message } from '../raft/message.ts'
 import type { LogEntries } from '../replica/log-entries.ts'
 import type { PeerMessage } from '../replica/outbox.ts'
 
@@ -54,15 +41,16 @@ interface Columns<In, Out> {
   ): void
 }
 
-/** A section for messages whose fields are those of the layout. */
-function plain<M extends In, In, Out>(
-  kind: number,
-  layout: Columns<In, Out>,
-  decode: (fields: Out) => M,
-): Section<M> {
-  return section<M, In, Out>(kind, layout, (messages) => messages, decode)
+/** A section whose layout decodes the messages themselves. */
+function plain<M>(kind: number, layout: Columns<NoInfer<M>, M>): Section<M> {
+  return {
+    kind,
+    write: (writer, version, replicas, messages) => layout.encode(writer, { replicas, messages }, version),
+    read: (reader, version) => layout.decode(reader, version),
+  }
 }
 
+/** A section whose messages are converted to the fields of its layout, and back. */
 function section<M, In, Out>(
   kind: number,
   layout: Columns<In, Out>,
@@ -75,14 +63,13 @@ function section<M, In, Out>(
       layout.encode(writer, { replicas, messages: encode(messages) }, version),
     read: (reader, version, payload) => {
       const { replicas, messages } = layout.decode(reader, version)
-      if (replicas.length !== messages.length)
-        reader.fail('a section whose messages and replicas differ in', 'number')
       return { replicas, messages: messages.map((fields) => decode(fields, payload)) }
     },
   }
 }
 
 const kinds = wire.sectionKinds
+const none: readonly never[] = []
 
 /**
  * Three messages share the released layout of a conflict. The two of a leader have attempt 0, which no append of this
@@ -106,74 +93,24 @@ const conflicts = section(
   },
 )
 
-// Fields are copied one by one: a spread takes ten times as long, and a broker reads thousands of heartbeats
-// a second.
 export const sections: { readonly [T in QuorumMessage['type']]: Section<SharingKindWith<T>> } = {
-  voteRequest: plain(
-    kinds.voteRequest,
-    wire.voteRequests,
-    (w): VoteRequest => ({
-      type: 'voteRequest',
-      epoch: w.epoch,
-      preVote: w.preVote,
-      transfer: w.transfer,
-      lastEpoch: w.lastEpoch,
-      endPosition: w.endPosition,
-    }),
-  ),
-  voteReply: plain(
-    kinds.voteReply,
-    wire.voteReplies,
-    (w): VoteReply => ({ type: 'voteReply', epoch: w.epoch, preVote: w.preVote, granted: w.granted }),
-  ),
+  voteRequest: plain(kinds.voteRequest, wire.voteRequests),
+  voteReply: plain(kinds.voteReply, wire.voteReplies),
   appendRequest: section(
     kinds.appendRequest,
     wire.appendRequests,
     (requests) => requests.map(appendFields),
     appendOf,
   ),
-  appendReply: plain(
-    kinds.appendReply,
-    wire.appendReplies,
-    (w): AppendReply => ({ type: 'appendReply', epoch: w.epoch, matched: w.matched, durable: w.durable }),
-  ),
+  appendReply: plain(kinds.appendReply, wire.appendReplies),
   conflict: conflicts,
   aheadOfLeader: conflicts,
   removalPosition: conflicts,
-  heartbeatRequest: plain(
-    kinds.heartbeatRequest,
-    wire.heartbeatRequests,
-    (w): HeartbeatRequest => ({
-      type: 'heartbeatRequest',
-      epoch: w.epoch,
-      sentMs: w.sentMs,
-      highWatermark: w.highWatermark,
-      session: w.session,
-    }),
-  ),
-  heartbeatReply: plain(
-    kinds.heartbeatReply,
-    wire.heartbeatReplies,
-    (w): HeartbeatReply => ({
-      type: 'heartbeatReply',
-      epoch: w.epoch,
-      sentMs: w.sentMs,
-      matched: w.matched,
-      durable: w.durable,
-      session: w.session,
-    }),
-  ),
-  advance: plain(
-    kinds.advance,
-    wire.advances,
-    (w): Advance => ({ type: 'advance', epoch: w.epoch, highWatermark: w.highWatermark }),
-  ),
-  timeoutNow: plain(
-    kinds.timeoutNow,
-    wire.timeoutNows,
-    (w): TimeoutNow => ({ type: 'timeoutNow', epoch: w.epoch }),
-  ),
-  fenced: plain(kinds.fenced, wire.fenceds, (w): Fenced => ({ type: 'fenced', epoch: w.epoch })),
+  heartbeatRequest: plain(kinds.heartbeatRequest, wire.heartbeatRequests),
+  heartbeatReply: plain(kinds.heartbeatReply, wire.heartbeatReplies),
+  advance: plain(kinds.advance, wire.advances),
+  timeoutNow: plain(kinds.timeoutNow, wire.timeoutNows),
+  fenced: plain(kinds.fenced, wire.fenceds),
   installRequest: section(
     kinds.installRequest,
     wire.installRequests,
@@ -182,23 +119,16 @@ export const sections: { readonly [T in QuorumMessage['type']]: Section<SharingK
         ...fields,
         membership: { position: membership.position, ...membershipFields(membership) },
       })),
-    ({ membership, manifest, ...fields }): InstallRequest => ({
+    ({ membership, manifest, piece, ...fields }): InstallRequest => ({
       type: 'installRequest',
       ...fields,
-      ...(manifest.length > 0 && { manifest: checkManifest(manifest) }),
+      // The receiver keeps these bytes for longer than the frame is valid.
+      piece: Buffer.from(piece),
+      ...(manifest.length > 0 && { manifest: checkManifest(Buffer.from(manifest)) }),
       membership: { position: membership.position, ...membershipOf(membership) },
     }),
   ),
-  installReply: plain(
-    kinds.installReply,
-    wire.installReplies,
-    (w): InstallReply => ({
-      type: 'installReply',
-      epoch: w.epoch,
-      position: w.position,
-      received: w.received,
-    }),
-  ),
+  installReply: plain(kinds.installReply, wire.installReplies),
 }
 
 /** Sections by the number that identifies them in a frame. */
@@ -219,9 +149,7 @@ export function bulkBytes(message: QuorumMessage): number {
 }
 
 function batchesBytes({ entries }: AppendRequest<LogEntries>): number {
-  let bytes = 0
-  for (const { length } of entries?.batches ?? []) bytes += length
-  return bytes
+  return entries === null ? 0 : sizeOf(entries.batches)
 }
 
 function appendFields(message: AppendRequest<LogEntries>): AppendIn {
@@ -233,18 +161,19 @@ function appendFields(message: AppendRequest<LogEntries>): AppendIn {
     attempt,
     highWatermark,
     epochRanges,
-    marks: entries?.marks.map(markFields) ?? [],
+    marks: entries === null || entries.marks.length === 0 ? none : entries.marks.map(markFields),
     batchesBytes: batchesBytes(message),
-    appendTimes: entries?.appendTimes ?? [],
+    appendTimes: entries?.appendTimes ?? none,
   }
 }
 
 function appendOf(message: AppendOut, payload: Reader): AppendRequest<LogEntries> {
   const { epoch, from, fromEpoch, attempt, highWatermark, epochRanges, marks, batchesBytes, appendTimes } =
     message
-  const batches = batchesBytes === 0 ? [] : [payload.take(batchesBytes, 'batches')]
+  const batches = batchesBytes === 0 ? none : [payload.take(batchesBytes, 'batches')]
+  const placed = marks.length === 0 ? none : marks.map(markOf)
   // A request without epoch ranges is a probe: see AppendRequest.
-  const entries = epochRanges.length === 0 ? null : { marks: marks.map(markOf), batches, appendTimes }
+  const entries = epochRanges.length === 0 ? null : { marks: placed, batches, appendTimes }
   return { type: 'appendRequest', epoch, from, fromEpoch, epochRanges, entries, highWatermark, attempt }
 }
 

@@ -106,11 +106,10 @@ export class PeerConnections implements OutboundConnectionOwner {
   }
 
   send(messages: readonly PeerMessage[]): void {
-    const data = messages.filter(isData)
+    const data = select(messages, isData)
+    const control = select(messages, isControl)
     let dropped = 0
-    if (data.length < messages.length) {
-      dropped += this.#control.send(data.length === 0 ? messages : messages.filter((one) => !isData(one)))
-    }
+    if (control.length > 0) dropped += this.#control.send(control)
     if (data.length > 0) dropped += this.#data.send(data)
     if (dropped > 0) this.#dropped(dropped)
   }
@@ -303,4 +302,11 @@ function outcomeOf({ fault, isSilent }: ClosedConnection): DialOutcome {
 
 function isData({ message }: PeerMessage): boolean {
   return message.type === 'installRequest' || (message.type === 'appendRequest' && message.entries !== null)
+}
+
+const isControl = (message: PeerMessage): boolean => !isData(message)
+
+/** As `filter`, but without a copy in the usual case that all messages of a turn take the same connection. */
+function select(messages: readonly PeerMessage[], matches: typeof isData): readonly PeerMessage[] {
+  return messages.every(matches) ? messages : messages.filter(matches)
 }

@@ -73,6 +73,11 @@ export const deferrableRecords = new Field<readonly Buffer[], readonly (Buffer |
   kind: 'records',
 })
 
+/** Takes no bytes, and is decoded as this text. It makes a decoded struct a member of a discriminated union. */
+export function constant<const Text extends string>(text: Text): Field<Text, Text, true> {
+  return new Field<Text>({ kind: 'string' }).since(Infinity).or(text).ignorable
+}
+
 export function struct<S extends Shape>(shape: S): Field<Decoded<S>, Input<S>> {
   return new Field({ kind: 'struct', shape })
 }

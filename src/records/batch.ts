@@ -143,7 +143,9 @@ export function baseSequence(buffer: Buffer, at: number): number {
  */
 export function lastSequence(buffer: Buffer, at: number): number {
   const base = baseSequence(buffer, at)
-  return base < 0 ? base : (base + lastOffsetDelta(buffer, at)) % 0x80000000
+  if (base < 0) return base
+  const last = base + lastOffsetDelta(buffer, at)
+  return last > 0x7fffffff ? last - 0x80000000 : last
 }
 
 export function recordCount(buffer: Buffer, at: number): number {
@@ -182,5 +184,5 @@ export function writeCrc(buffer: Buffer, at: number): void {
 }
 
 function computeCrc(buffer: Buffer, at: number): number {
-  return crc32c(buffer.subarray(at + checksummedFrom, at + batchSize(buffer, at)))
+  return crc32c(buffer, 0, at + checksummedFrom, Math.min(at + batchSize(buffer, at), buffer.length))
 }

@@ -53,3 +53,17 @@ t.test('crc32c continues from the checksum of the bytes before', async () => {
 t.test('the WebAssembly module compiles, so the tests above do not fall back to the tables', async (t) => {
   t.doesNotThrow(() => new Crc32cFold(new Int32Array(16 * 256)))
 })
+
+t.test('the checksum of a range is that of its slice, whatever was summed before', async (t) => {
+  const bytes = Buffer.from(Array.from({ length: 140_000 }, (_, at) => (at * 31 + (at >> 8)) | 1))
+  for (const size of [100, 1100, 16_384, 65_536 + 21, 65_536 + 64, bytes.length]) {
+    const whole = bytes.subarray(0, size)
+    for (const from of [64, 0, 21, 65])
+      for (const to of [size, size - 3])
+        t.equal(
+          crc32c(whole, 7, from, to),
+          crc32cByTables(whole.subarray(from, to), 7),
+          `${from} to ${to} of ${size}`,
+        )
+  }
+})

@@ -64,7 +64,8 @@ export class SteadyClock {
   }
 
   read(): SavedTime {
-    const [wallMs, monotonicMs] = [this.#clock.now(), this.#clock.monotonic()]
+    const wallMs = this.#clock.now()
+    const monotonicMs = this.#clock.monotonic()
     const waitMs = this.#waitMs()
     // Accept only the jump that has waited. A later one on top of it waits in turn.
     let isAcrossRestart = false

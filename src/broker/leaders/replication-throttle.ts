@@ -59,6 +59,7 @@ class Debts {
 }
 
 type Throttle = readonly [debt: Debt, bytesPerSecond: number]
+const none: readonly Throttle[] = []
 
 export class ReplicationThrottle implements FollowerThrottle {
   readonly #options: ReplicationThrottleOptions
@@ -109,11 +110,11 @@ export class ReplicationThrottle implements FollowerThrottle {
     ]
   }
 
-  #listedThrottles(replica: string, follower: number): Throttle[] {
+  #listedThrottles(replica: string, follower: number): readonly Throttle[] {
     const { image, nodeId, settings } = this.#options
     const leaderRate = settings.get('leader.replication.throttled.rate')
     const followerRate = this.#followerRate(follower)
-    if (leaderRate >= unlimited && followerRate >= unlimited) return []
+    if (leaderRate >= unlimited && followerRate >= unlimited) return none
     const at = replica.lastIndexOf('-')
     const configs = image.topics.byId(replica.slice(0, at))?.configs
     const isListed = (name: string, broker: number): boolean => {
@@ -148,6 +149,7 @@ export class ReplicationThrottle implements FollowerThrottle {
 
   #followerRate(follower: number): number {
     const { brokerConfigs } = this.#options.image
+    if (brokerConfigs.size === 0) return unlimited
     const name = 'follower.replication.throttled.rate'
     const value = brokerConfigs.get(String(follower))?.get(name) ?? brokerConfigs.get('')?.get(name)
     return Number(value ?? unlimited)

@@ -19,6 +19,7 @@ import {
   array,
   bool,
   bytes,
+  constant,
   float64,
   int8,
   int32,
@@ -63,13 +64,19 @@ const membership = {
 } as const
 
 export const voteRequests = messages('voteRequests', {
+  type: constant('voteRequest'),
   epoch: int32,
   preVote: bool,
   transfer: bool,
   lastEpoch: int32,
   endPosition: int64,
 })
-export const voteReplies = messages('voteReplies', { epoch: int32, preVote: bool, granted: bool })
+export const voteReplies = messages('voteReplies', {
+  type: constant('voteReply'),
+  epoch: int32,
+  preVote: bool,
+  granted: bool,
+})
 export const appendRequests = messages('appendRequests', {
   epoch: int32,
   from: int64,
@@ -95,7 +102,12 @@ export const appendRequests = messages('appendRequests', {
   /** When the leader has appended these batches, by its segments. */
   appendTimes: array({ endOffset: int64, appendedMs: float64 }).since(2).or([]).ignorable,
 })
-export const appendReplies = messages('appendReplies', { epoch: int32, matched: int64, durable: int64 })
+export const appendReplies = messages('appendReplies', {
+  type: constant('appendReply'),
+  epoch: int32,
+  matched: int64,
+  durable: int64,
+})
 export const conflicts = messages('conflicts', {
   epoch: int32,
   from: int64,
@@ -104,21 +116,27 @@ export const conflicts = messages('conflicts', {
   attempt: int32,
 })
 export const heartbeatRequests = messages('heartbeatRequests', {
+  type: constant('heartbeatRequest'),
   epoch: int32,
   sentMs: float64,
   highWatermark: int64,
   session: uint32,
 })
 export const heartbeatReplies = messages('heartbeatReplies', {
+  type: constant('heartbeatReply'),
   epoch: int32,
   sentMs: float64,
   matched: int64,
   durable: int64,
   session: uint32,
 })
-export const advances = messages('advances', { epoch: int32, highWatermark: int64 })
-export const timeoutNows = messages('timeoutNows', { epoch: int32 })
-export const fenceds = messages('fenceds', { epoch: int32 })
+export const advances = messages('advances', {
+  type: constant('advance'),
+  epoch: int32,
+  highWatermark: int64,
+})
+export const timeoutNows = messages('timeoutNows', { type: constant('timeoutNow'), epoch: int32 })
+export const fenceds = messages('fenceds', { type: constant('fenced'), epoch: int32 })
 
 export const installRequests = messages('installRequests', {
   epoch: int32,
@@ -135,7 +153,12 @@ export const installRequests = messages('installRequests', {
   at: int64,
   piece: bytes,
 })
-export const installReplies = messages('installReplies', { epoch: int32, position: int64, received: int64 })
+export const installReplies = messages('installReplies', {
+  type: constant('installReply'),
+  epoch: int32,
+  position: int64,
+  received: int64,
+})
 
 export const sectionKinds = {
   names: 1,
