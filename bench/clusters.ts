@@ -1,4 +1,5 @@
 /** The clusters that a benchmark compares: this build, and Apache Kafka, a different build or both. */
+import { mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../client/client.ts'
 import type { Settings } from '../test/support/broker-process.ts'
@@ -20,7 +21,8 @@ export interface Cluster {
 }
 
 export interface Product extends Contestant {
-  start(brokers: number): Promise<Cluster>
+  /** @param parentDirectory where the data goes, instead of the temporary directory */
+  start(brokers: number, parentDirectory?: string): Promise<Cluster>
 }
 
 export interface Running extends Contestant {
@@ -39,9 +41,14 @@ const deleteDelayMs = 50
 /** For clients whose brokers are expected to be slow or silent. */
 export const quietLogger = { debug() {}, info() {}, warn() {}, error() {} }
 
-export function startLograft(count: number, options: Options, program = executable): Promise<ProcessCluster> {
+export function startLograft(
+  count: number,
+  options: Options,
+  program = executable,
+  parentDirectory?: string,
+): Promise<ProcessCluster> {
   const { node = process.execPath, 'node-flag': nodeFlags = [] } = options
-  return startProcessCluster({ count, executable: program, node, nodeFlags, readyWithinMs })
+  return startProcessCluster({ count, executable: program, node, nodeFlags, readyWithinMs, parentDirectory })
 }
 
 /** @throws when Kafka is not installed */
@@ -50,7 +57,11 @@ export function kafkaClassPath(): string {
   return kafkaJars.classPath
 }
 
-export function startProductionKafka(count: number, more: Settings = {}): Promise<Cluster> {
+export function startProductionKafka(
+  count: number,
+  more: Settings = {},
+  parentDirectory?: string,
+): Promise<Cluster> {
   const settings = {
     'group.initial.rebalance.delay.ms': 0,
     'log.segment.delete.delay.ms': deleteDelayMs,
@@ -58,7 +69,7 @@ export function startProductionKafka(count: number, more: Settings = {}): Promis
   }
   // The CPU time of a compiler thread can only be read while the thread exists.
   const jvmFlags = [...productionFlags, '-XX:-UseDynamicNumberOfCompilerThreads']
-  return startKafka({ count, classPath: kafkaClassPath(), jvmFlags, settings })
+  return startKafka({ count, classPath: kafkaClassPath(), jvmFlags, settings, parentDirectory })
 }
 
 export function productsOf(options: Options): Product[] {
@@ -66,18 +77,37 @@ export function productsOf(options: Options): Product[] {
   const products = buildsOf(options).map(
     (one): Product => ({
       name: one.name,
-      start: (brokers) => startLograft(brokers, options, one.executable),
+      start: (brokers, directory) => startLograft(brokers, options, one.executable, directory),
     }),
   )
   return kafka
-    ? [...products, { name: 'Kafka', start: (brokers) => startProductionKafka(brokers) }]
+    ? [
+        ...products,
+        { name: 'Kafka', start: (brokers, directory) => startProductionKafka(brokers, {}, directory) },
+      ]
     : products
 }
 
+/** The type that statfs(2) reports for a file system in memory. */
+const tmpfsMagic = 0x01021994
+
+/** Returns a new directory in memory, which is removed when the process ends. @throws without a tmpfs on /dev/shm */
+export function memoryDirectory(): string {
+  if (statfsSync('/dev/shm').type !== tmpfsMagic) throw new Error('/dev/shm is not a tmpfs')
+  const directory = mkdtempSync('/dev/shm/lograft-bench-')
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
+  return directory
+}
+
 /** Starts one cluster of each product. They run side by side until they are disposed of. */
-export async function startAll(brokers: number, options: Options): Promise<Running[] & AsyncDisposable> {
+export async function startAll(
+  brokers: number,
+  options: Options,
+  parentDirectory?: string,
+): Promise<Running[] & AsyncDisposable> {
   const running: Running[] = []
-  for (const { name, start } of productsOf(options)) running.push({ name, cluster: await start(brokers) })
+  for (const { name, start } of productsOf(options))
+    running.push({ name, cluster: await start(brokers, parentDirectory) })
   return Object.assign(running, {
     async [Symbol.asyncDispose]() {
       for (const { cluster } of running) await cluster.close()

@@ -77,7 +77,7 @@ function headlines(): string {
     ...saved(
       'defaults',
       /^MB\/s$/,
-      /^(java-100-sync|java-100-tuned|node|backlog|three-100|three-100-tuned)$/,
+      /^(java-100-sync|java-100-tuned|node|backlog|three-100|three-6|three-100-tuned|three-memory)$/,
     ),
   ]
   const worst = worstOf(saved('defaults', judgedMetrics), 'Kafka')

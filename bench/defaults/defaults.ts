@@ -1,7 +1,7 @@
 /** Real clients on each cluster in turns. All settings are the defaults, unless the title of a workload names others. */
 import { execFileSync } from 'node:child_process'
 import type { Benchmark, Options, Sample, Samples } from '../benchmark.ts'
-import { type Cluster, createTopic, peerFlags, type Running, startAll } from '../clusters.ts'
+import { type Cluster, createTopic, memoryDirectory, peerFlags, type Running, startAll } from '../clusters.ts'
 import { bareDisk, writeBare } from '../limits/disk.ts'
 import { evictLogs } from '../page-cache.ts'
 import { diagnostics, latencySample, throughputSample } from '../samples.ts'
@@ -34,15 +34,23 @@ const bareTurnSecondsMax = 2
 const quickTurnSeconds = 0.3
 const quickBacklogRecords = 20_000
 
+const clusterKinds = [
+  { brokers: 1, isInMemory: false },
+  { brokers: 3, isInMemory: false },
+  { brokers: 3, isInMemory: true },
+]
+
 const readsBacklog = ({ topic, background }: Workload) => (background?.topic ?? topic) === backlog.topic
 
 /** Workloads and rounds share their clusters and client processes, because a JVM takes long to warm up. */
 async function* run(chosen: readonly Workload[], options: Options): AsyncIterable<[Workload, Samples]> {
   await using clients = new Clients(options.node)
-  for (const brokers of [1, 3] as const) {
-    const sharing = chosen.filter((workload) => workload.brokers === brokers)
+  for (const { brokers, isInMemory } of clusterKinds) {
+    const sharing = chosen.filter(
+      (one) => one.brokers === brokers && (one.isInMemory ?? false) === isInMemory,
+    )
     if (sharing.length === 0) continue
-    await using running = await startAll(brokers, options)
+    await using running = await startAll(brokers, options, isInMemory ? memoryDirectory() : undefined)
     for (const workload of sharing) {
       if (workload === sharing.find(readsBacklog)) await writeBacklog(clients, running, options)
       const connected: Connected[] = []

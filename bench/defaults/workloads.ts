@@ -17,6 +17,8 @@ export interface Workload extends Scenario, ClientLoad {
   /** Also the replication factor. */
   readonly brokers: 1 | 3
   readonly partitions: number
+  /** Whether the three data directories are in memory, which stands in for brokers that do not share one disk. */
+  readonly isInMemory?: boolean
   /** Replaces `client` on Kafka. */
   readonly clientOfKafka?: Program
   readonly topicConfigs?: Readonly<Record<string, string>>
@@ -50,6 +52,7 @@ const ofPreviousRelease = (metric: string, ratio: number): Target => ({
 })
 const memoryLimit: Target = { kind: 'requirement', metric: 'peak MB', ratio: 0.5 }
 const producerAims = [aim('MB/s', 1), aim('CPU s/GB', 1.25)]
+const replicatedTargets = [ofPreviousRelease('CPU s/GB', 0.75), aim('CPU s/GB', 0.85)]
 const consumerTargets = [ofPreviousRelease('MB/s', 0.85)]
 
 function javaProducer(
@@ -220,9 +223,17 @@ const all: readonly Workload[] = [
     {
       ...javaProducer('three-100', 3, 100),
       bareRoundBytes: 2 ** 20,
-      targets: [ofPreviousRelease('MB/s', 1.25), aim('MB/s', 0.8)],
+      targets: [...replicatedTargets, aim('MB/s', 0.8)],
     },
+    { ...javaProducer('three-6', 3, 6), countsSyscalls: false, targets: replicatedTargets },
     tuned(javaProducer('three-100', 3, 100)),
+    {
+      ...javaProducer('three-memory', 3, 100),
+      title: 'Java producer, 100 partitions, three brokers, data in memory',
+      isInMemory: true,
+      countsSyscalls: false,
+      targets: [aim('MB/s', 1), aim('CPU s/GB', 0.85)],
+    },
   ]),
   ...optional([
     bothSync(javaProducer('java-1', 1, 1)),

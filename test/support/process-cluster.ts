@@ -16,19 +16,22 @@ export interface ProcessClusterOptions extends Omit<Partial<BrokerOptions>, 'id'
   /** Whether each broker has an HTTP port, which it keeps across restarts. */
   readonly http?: boolean
   readonly readyWithinMs?: number
+  /** Where the data goes, instead of the temporary directory. */
+  readonly parentDirectory?: string | undefined
 }
 
 /** Ports are reserved for this many brokers beyond `count`, because --voters may name them before they are added. */
 const spareBrokers = 5
 
 export class ProcessCluster {
-  readonly directory = mkdtempSync(join(tmpdir(), 'lograft-cluster-'))
+  readonly directory: string
   readonly #options: ProcessClusterOptions
   readonly #nodes = new Map<number, BrokerProcess>()
   #ports: readonly number[] = []
 
   constructor(options: ProcessClusterOptions) {
     this.#options = options
+    this.directory = mkdtempSync(join(options.parentDirectory ?? tmpdir(), 'lograft-cluster-'))
   }
 
   /** Starts the first brokers. When they are ready, they have elected a controller. */
