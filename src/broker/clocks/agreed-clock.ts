@@ -11,7 +11,6 @@ import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { World } from '../../io/world.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { clockCall } from '../../protocol/peer/clock-call.ts'
-import { haveSameMembers } from '../../raft/membership.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import { readSavedTime, saveTime } from './clock-file.ts'
 import { clockToleranceMs, type Jump, SteadyClock } from './steady-clock.ts'
@@ -58,8 +57,8 @@ export class AgreedClock extends BackgroundLoop {
   /** Each clock minus the monotonic time, as of the last call of `onChanged`. */
   #offsets: readonly number[] = []
   #reportedJump: Jump | null = null
-  /** The last result of `appendTime`, which holds until the wall clock ticks or a reading arrives. */
-  #lastAppend = { wallMs: Number.NaN, voters: [] as readonly number[], latestMs: 0 }
+  /** By the voters of a partition: its last computed append time, and the wall clock then. Each round and reading clears it. */
+  readonly #appendTimes = new Map<readonly number[], { readonly wallMs: number; readonly latestMs: number }>()
   #saved = { atMs: -Infinity, offsetMs: 0 }
 
   constructor(options: AgreedClockOptions) {
@@ -94,12 +93,15 @@ export class AgreedClock extends BackgroundLoop {
     return majorityRange(known, voters.length) ?? { earliestMs: -Infinity, latestMs }
   }
 
-  /** The time of an append to a partition with these voters. The batches of a request share one computation. */
+  /** The time of an append to a partition with these voters. A computed time is briefly continued on the wall clock. */
   appendTime(voters: readonly number[]): number {
     const wallMs = this.#options.world.clock.now()
-    if (wallMs !== this.#lastAppend.wallMs || !haveSameMembers(voters, this.#lastAppend.voters))
-      this.#lastAppend = { wallMs, voters, latestMs: this.rangeOf(voters).latestMs }
-    return this.#lastAppend.latestMs
+    const last = this.#appendTimes.get(voters)
+    if (last !== undefined && wallMs >= last.wallMs && wallMs < last.wallMs + movedMsMin)
+      return last.latestMs + wallMs - last.wallMs
+    const { latestMs } = this.rangeOf(voters)
+    this.#appendTimes.set(voters, { wallMs, latestMs })
+    return latestMs
   }
 
   /** By how much the clock of each connected neighbor is ahead of this one, in ms. */
@@ -124,6 +126,7 @@ export class AgreedClock extends BackgroundLoop {
   }
 
   protected async runRound(): Promise<void> {
+    this.#appendTimes.clear()
     this.#neighbors = this.#options.neighbors()
     // Keep reading a skewed broker that is no neighbor, so that the end of its skew is reported too.
     for (const id of new Set([...this.#neighbors, ...this.#skewed])) this.scope.spawn(() => this.#read(id))
@@ -149,7 +152,7 @@ export class AgreedClock extends BackgroundLoop {
     const skewMs =
       wallMs === null ? 0 : Math.max(0, wallMs - receivedWallMs) + Math.min(0, wallMs - sentWallMs)
     this.#readings.set(id, { wallMs, sentMs, receivedMs, skewMs })
-    this.#lastAppend.wallMs = Number.NaN
+    this.#appendTimes.clear()
     this.#reportSkew(id, skewMs)
     this.#maybeAnnounce()
   }

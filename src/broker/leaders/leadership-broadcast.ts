@@ -102,11 +102,11 @@ export class LeadershipBroadcast implements PartitionListener {
     this.#scheduleSend()
   }
 
-  /** Publishes a gain or loss of leadership. It runs after every turn that changes a replica, so it must be cheap. */
+  /** Publishes a gain or loss of leadership. */
   partitionChanged(partition: Partition): void {
     const { replica } = partition
     if (replica.isReady && partition.publishedEpoch === replica.epoch) return
-    // A replica is named by its partition's key. Followers get here after every commit, so the key is not built again.
+    // A replica is named by its partition's key.
     const published = this.#published.get(replica.name)
     if (replica.isReady) {
       if (published?.epoch === replica.epoch) return

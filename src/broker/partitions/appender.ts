@@ -137,7 +137,7 @@ export class Appender {
       partition.replica.space.refusal(partition.name) ??
       options.refusal ??
       options.overtaking ??
-      queueLimitRefusal(partition)
+      (partition.settings.isQueue ? queueLimitRefusal(partition) : null)
     if (refusal) throw refusal
     const proposed = partition.replica.propose(records)
     this.uncommitted?.add(proposed, records.length)

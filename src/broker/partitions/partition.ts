@@ -25,6 +25,7 @@ import type {
 import type { RemoteBatches, RemoteLog, RemoteLogs } from '../../log/remote-log.ts'
 import { logStartOf, uploadedEnd } from '../../log/state/manifest.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import type { EndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import type { ValidBatch } from '../../records/validate-records.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -85,6 +86,8 @@ export class Partition {
   readonly replica: Replica
   /** '<topic name>-<index>', for messages. */
   readonly name: string
+  /** Whether it belongs to the internal topic with the snapshots of another topic. */
+  readonly holdsSnapshots: boolean
   /** The log end offset that the replica found on disk; 0 for a new one. */
   readonly endOffsetAtOpen: number
   readonly proposalQueue: ProposalQueue = new ProposalQueue(this)
@@ -116,6 +119,7 @@ export class Partition {
     this.replica = options.replica
     this.endOffsetAtOpen = options.replica.log.end
     this.name = `${options.topic.name}-${options.index}`
+    this.holdsSnapshots = isSnapshotsTopic(options.topic.name)
     this.#settings = options.settings
     this.#appender = new Appender(this, options)
     this.#schemas = options.schemas

@@ -313,10 +313,13 @@ export class PartitionRunner {
     const wasPlacedHere = topic.reassignments.get(this.index)?.from.includes(nodeId) === true
     this.#isReplacement = wasPlacedHere && incarnationOf(member) > replica.membership.revision
     // The listener runs after every commit, so it asks for the next step only when one of these values has changed.
-    let { membership, isMembershipCommitted, isStandIn, isReady } = replica
+    let { membership, isMembershipCommitted, isStandIn, isReady, role } = replica
     replica.onChange(() => {
       if (replica.fault !== null && !partition.isClosed) this.#failed(member, replica.fault)
-      listener.partitionChanged(partition)
+      const isSameRole = role === replica.role && isReady === replica.isReady
+      const isUnpublished = replica.isReady && partition.publishedEpoch !== replica.epoch
+      role = replica.role
+      if (!isSameRole || isUnpublished) listener.partitionChanged(partition)
       const isSameQuorum =
         membership === replica.membership && isMembershipCommitted === replica.isMembershipCommitted
       if (isSameQuorum && isStandIn === replica.isStandIn && isReady === replica.isReady) return

@@ -24,7 +24,7 @@ import type { AgreedClock } from '../clocks/agreed-clock.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { isInternalTopic } from '../partitions/internal-topics.ts'
 import { limitEvents } from '../partitions/limit-events.ts'
-import type { Partition } from '../partitions/partition.ts'
+import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
 import { unfinishedFrom } from '../partitions/queue-limit.ts'
 import type { QueueHolds } from '../share/queue-holds.ts'
 import { DeadlineQueue } from './deadline-queue.ts'
@@ -44,7 +44,7 @@ export interface RetentionOptions {
 }
 
 /** What retention keeps about one replica. */
-interface Watched {
+interface Watched extends PartitionWatcher {
   readonly partition: Partition
   readonly ages: SegmentAges
   /** Whether a check is about to follow a change. */
@@ -135,11 +135,14 @@ export class Retention extends BackgroundLoop {
   #watch(partition: Partition): void {
     if (isInternalTopic(partition.topic.name)) return
     const known = this.#watched.get(partition)
-    const watched = known ?? { partition, ages: new SegmentAges(), isChanged: false, deletion: null }
-    if (known === undefined) {
-      this.#watched.set(partition, watched)
-      partition.watch({ partitionChanged: () => this.#changed(watched) })
+    const watched: Watched = known ?? {
+      partition,
+      ages: new SegmentAges(),
+      isChanged: false,
+      deletion: null,
+      partitionChanged: () => this.#changed(watched),
     }
+    this.#watched.set(partition, watched)
     this.#changed(watched)
   }
 
@@ -147,10 +150,11 @@ export class Retention extends BackgroundLoop {
     for (const watched of this.#watched.values()) this.#changed(watched)
   }
 
-  /** This runs after every commit, so it only notes that a check is due. */
+  /** Notes that a check is due. Until that check, further commits need not be watched. */
   #changed(watched: Watched): void {
     if (watched.isChanged || !this.#isStarted) return
     watched.isChanged = true
+    watched.partition.unwatch(watched)
     this.#checks.set(watched, 0)
   }
 
@@ -158,6 +162,7 @@ export class Retention extends BackgroundLoop {
   async #check(watched: Watched, mayDelete: boolean): Promise<void> {
     const { partition, ages } = watched
     watched.isChanged = false
+    partition.watch(watched)
     this.#checks.set(watched, Infinity)
     if (partition.isClosed) this.#watched.delete(partition)
     if (partition.isClosed || this.scope.isCancelled || watched.deletion !== null) return

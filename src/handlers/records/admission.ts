@@ -8,7 +8,6 @@ import type { AppendResult, Partition } from '../../broker/partitions/partition.
 import type { TransactionVerification } from '../../broker/partitions/transactions.ts'
 import { describesSnapshot } from '../../broker/snapshots/snapshots.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
-import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import type { ValidBatch, Verdict } from '../../records/validate-records.ts'
 import type { RequestContext } from '../handler.ts'
 import { joinTransaction } from '../transactions/join-transaction.ts'
@@ -142,13 +141,14 @@ export class BatchAdmission {
     if (this.#hasRegistryTurn || partition.refusal(-1) !== null) return 'append'
     if (transactionalId !== null && !this.#isVerified(batch)) return 'joinTransaction'
     if (this.schemaRefusal !== null) return 'append'
-    if (!this.#areSchemasLoaded && !partition.knowsSchemas(batch)) return 'loadSchemas'
+    if (batch.schemaIds !== null && !this.#areSchemasLoaded && !partition.knowsSchemas(batch))
+      return 'loadSchemas'
     if (partition.settings.cleanupPolicy === 'snapshot' && context.broker.lostOffsets.mustCompare(partition))
       return 'compareSnapshots'
     if (partition.proposalQueue.mustWait(batch)) return 'awaitLeader'
     const { name } = partition.topic
     if (name === schemasTopicName && !isBrokerPrincipal(context.principal)) return 'appendToRegistry'
-    return isSnapshotsTopic(name) && describesSnapshot(batch.records) ? 'publishSnapshot' : 'append'
+    return partition.holdsSnapshots && describesSnapshot(batch.records) ? 'publishSnapshot' : 'append'
   }
 
   /** A verification becomes void when the previous transaction's marker arrives after it, or a new epoch begins. */

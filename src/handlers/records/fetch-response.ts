@@ -95,7 +95,7 @@ export class FetchResponse {
   readonly #plan: FetchPlan
   readonly #isolation: IsolationLevel
   readonly #mayHaveSession: boolean
-  readonly #hints: LeaderHints
+  #hints: LeaderHints | null = null
   /** The response's topics in the order of reading. As in Kafka, a topic may appear more than once. */
   readonly #topics: [TopicToFetch, PartitionResponse[]][] = []
   /** Bytes read in this turn of the event loop. */
@@ -121,7 +121,6 @@ export class FetchResponse {
     this.#plan = plan
     this.#isolation = isolationOf(request)
     this.#mayHaveSession = request.sessionEpoch !== fetchSessionEpoch.none
-    this.#hints = new LeaderHints(context)
   }
 
   /**
@@ -164,7 +163,7 @@ export class FetchResponse {
       topicId,
       partitions,
     }))
-    return { responses, nodeEndpoints: this.#hints.endpoints }
+    return { responses, nodeEndpoints: this.#hints?.endpoints ?? [] }
   }
 
   #add(entry: SessionEntry, response: PartitionResponse, isUrgent: boolean): void {
@@ -341,6 +340,7 @@ export class FetchResponse {
     response.highWatermark = response.lastStableOffset = response.logStartOffset = -1
     const isElsewhere = known === 'NOT_LEADER_OR_FOLLOWER' || known === 'FENCED_LEADER_EPOCH'
     if (!isElsewhere || version < leaderHintsSince || topic === null) return
+    this.#hints ??= new LeaderHints(this.#context)
     response.currentLeader = this.#hints.of(topic, response.partitionIndex)
   }
 }
