@@ -4,39 +4,21 @@
  * through the write-ahead log (wal/wal-tail.ts).
  */
 import { OutOfResources } from '../base/errors.ts'
-import type { Disk } from '../io/world.ts'
 import { logNameOf } from './files/names.ts'
+import type { LogContext } from './log-context.ts'
+import type { Positions } from './positions.ts'
+import type { Recovered } from './recovery/recovery.ts'
 import type { Segment } from './segment/segment.ts'
-import type { Segments } from './segment/segments.ts'
-import type { Barrier, DurableEnd } from './state/barrier.ts'
-import type { Journal } from './state/journal.ts'
-import type { ProducerSnapshots } from './state/producer-snapshots.ts'
+import type { DurableEnd } from './state/barrier.ts'
 import { WalTail, type WalTailListener } from './wal/wal-tail.ts'
-import type { WriteAheadLog } from './wal/write-ahead-log.ts'
-
-export interface DurabilityOptions {
-  readonly disk: Disk
-  readonly directory: string
-  readonly journal: Journal
-  readonly segments: Segments
-  readonly snapshots: ProducerSnapshots
-  readonly barrier: Barrier
-  readonly wal?: WriteAheadLog | undefined
-}
 
 export class Durability implements WalTailListener {
   /** The part of the log that the write-ahead log makes durable; null if every write needs a sync of its segment. */
-  readonly tail: WalTail | null
-  /** Called when a commit round of the write-ahead log has changed `position` or `pendingPosition`. */
-  onChanged: () => void = () => {}
-  readonly #disk: Disk
-  readonly #directory: string
-  readonly #journal: Journal
-  readonly #segments: Segments
-  readonly #snapshots: ProducerSnapshots
-  readonly #barrier: Barrier
-  #position: number
-  #filePosition: number
+  readonly walTail: WalTail | null
+  readonly #context: LogContext
+  readonly #files: Recovered
+  readonly #positions: Positions
+  readonly #onProgress: () => void
   /** Segments written since the last sync. An index is synced only when it is sealed, truncated or at a recovery point. */
   readonly #dirtySegments = new Map<Segment, { withIndex: boolean }>()
   /**
@@ -46,55 +28,42 @@ export class Durability implements WalTailListener {
   #isDirectoryDirty: boolean
   /** Whether the directory's own entry in its parent may not be durable, which holds until the first sync. */
   #isParentDirty: boolean
-  /** For each sync in progress, the end up to which it makes the log durable. Truncations lower it. */
-  readonly #syncedEnds = new Set<{ offset: number; position: number }>()
+  /** The end up to which the sync in progress makes the log durable. Truncations lower it. */
+  #syncEnd: DurableEnd = { offset: 0, position: 0 }
 
-  /** @param position the exclusive position up to which the log is known to be durable */
-  constructor(options: DurabilityOptions, position: number) {
-    this.#disk = options.disk
-    this.#directory = options.directory
-    this.#journal = options.journal
-    this.#segments = options.segments
-    this.#snapshots = options.snapshots
-    this.#barrier = options.barrier
-    this.#position = position
-    this.#filePosition = position
-    this.tail =
-      options.wal === undefined ? null : new WalTail(options.wal, logNameOf(options.directory), this)
-    this.#isDirectoryDirty = !options.barrier.exists
-    this.#isParentDirty = !options.barrier.exists
-  }
-
-  /** The exclusive position up to which the log is durable. */
-  get position(): number {
-    return this.#position
+  constructor(context: LogContext, recovered: Recovered, positions: Positions, onProgress: () => void) {
+    this.#context = context
+    this.#files = recovered
+    this.#positions = positions
+    this.#onProgress = onProgress
+    const { wal, directory } = context
+    this.walTail = wal === undefined ? null : new WalTail(wal, logNameOf(directory), this)
+    this.#isDirectoryDirty = this.#isParentDirty = !recovered.barrier.exists
+    for (const segment of recovered.scanned)
+      this.markSegmentDirty(segment, segment !== recovered.segments.last || recovered.isIndexResumed)
   }
 
   /** The exclusive position up to which the log becomes durable without a `sync`. */
   get pendingPosition(): number {
-    return Math.max(this.#position, this.tail?.pendingAbove(this.#filePosition) ?? 0)
-  }
-
-  /** The exclusive position up to which the log is durable in its own files, without the write-ahead log. */
-  get filePosition(): number {
-    return this.#filePosition
+    const { durable, synced } = this.#positions
+    return Math.max(durable, this.walTail?.pendingAbove(synced) ?? 0)
   }
 
   tailChanged(): void {
     this.#advance()
-    this.onChanged()
+    this.#onProgress()
   }
 
   #advance(): void {
-    this.#position = Math.max(
-      this.#position,
-      this.tail?.committedAbove(this.#filePosition) ?? this.#filePosition,
-    )
+    const positions = this.#positions
+    const { durable, synced } = positions
+    positions.durable = Math.max(durable, this.walTail?.committedAbove(synced) ?? synced)
+    positions.assertOrder()
   }
 
   /** When the log was last appended to. It skips an empty segment, whose first write has not ended yet. */
   get #lastAppendMs(): number {
-    return this.#segments.list.findLast(({ bytes }) => bytes > 0)?.lastAppendMs ?? 0
+    return this.#files.segments.list.findLast(({ bytes }) => bytes > 0)?.lastAppendMs ?? 0
   }
 
   markSegmentDirty(segment: Segment, withIndex: boolean): void {
@@ -108,44 +77,30 @@ export class Durability implements WalTailListener {
     this.#isDirectoryDirty = true
   }
 
-  /** Lowers all durable positions to `end` after a truncation, including those that running syncs will report. */
+  /** Lowers all durable positions to `end` after a truncation, including the one that a running sync will report. */
   truncate(end: DurableEnd): void {
-    this.#position = Math.min(this.#position, end.position)
-    this.#filePosition = Math.min(this.#filePosition, end.position)
-    this.tail?.truncate(end.position)
-    for (const syncedEnd of this.#syncedEnds) {
-      if (syncedEnd.position <= end.position) continue
-      syncedEnd.position = end.position
-      syncedEnd.offset = end.offset
-    }
+    const positions = this.#positions
+    positions.durable = Math.min(positions.durable, end.position)
+    positions.synced = Math.min(positions.synced, end.position)
+    this.walTail?.truncate(end.position)
+    if (end.position < this.#syncEnd.position) this.#syncEnd = end
   }
 
-  /** Whether recovery would report damage if the log ended at `position`. */
-  isBelowBarrier(position: number): boolean {
-    return position < this.#barrier.durable.position
-  }
-
-  /** Syncs all files, which hold the log up to `written`. Returns the durable end position. @throws Faulted */
-  async sync(written: DurableEnd): Promise<number> {
-    const syncedEnd = { ...written }
-    this.#syncedEnds.add(syncedEnd)
-    try {
-      await this.#syncFiles()
-      this.#snapshots.prune((offset) => this.#segments.has(offset))
-      if (!this.#barrier.exists) {
-        await this.#barrier.create({ ...syncedEnd }, this.#lastAppendMs)
-        await this.syncDirectory()
-      }
-      if (syncedEnd.position >= this.#filePosition) {
-        this.#barrier.write({ ...syncedEnd }, this.#lastAppendMs)
-        if (this.#needsBarrierSync) await this.#barrier.sync()
-      }
-      this.#filePosition = Math.max(this.#filePosition, syncedEnd.position)
-      this.#advance()
-    } finally {
-      this.#syncedEnds.delete(syncedEnd)
+  /** Syncs all files, and so makes the flushed entries durable. @throws Faulted */
+  async sync(): Promise<void> {
+    const { segments, snapshots, barrier } = this.#files
+    const positions = this.#positions
+    this.#syncEnd = { offset: positions.flushedOffset, position: positions.flushed }
+    await this.#syncFiles()
+    snapshots.prune((offset) => segments.has(offset))
+    if (!barrier.exists) {
+      await barrier.create(this.#syncEnd, this.#lastAppendMs)
+      await this.syncDirectory()
     }
-    return this.#position
+    barrier.write(this.#syncEnd, this.#lastAppendMs)
+    if (this.#needsBarrierSync) await barrier.sync()
+    positions.synced = this.#syncEnd.position
+    this.#advance()
   }
 
   /**
@@ -154,14 +109,10 @@ export class Durability implements WalTailListener {
    * A recovery point survives a power loss only if the synced barrier has reached it.
    */
   get #needsBarrierSync(): boolean {
-    const { offset } = this.#barrier.durable
-    const last = this.#segments.list.findLast(({ baseOffset }) => baseOffset < offset)
-    return this.#barrier.needsSyncFor(
-      Math.max(
-        last?.baseOffset ?? Infinity,
-        this.#journal.marks.announcedStart,
-        this.#snapshots.lastOffset - 1,
-      ),
+    const { barrier, segments, journal, snapshots } = this.#files
+    const last = segments.list.findLast(({ baseOffset }) => baseOffset < barrier.durable.offset)
+    return barrier.needsSyncFor(
+      Math.max(last?.baseOffset ?? Infinity, journal.marks.announcedStart, snapshots.lastOffset - 1),
     )
   }
 
@@ -170,9 +121,10 @@ export class Durability implements WalTailListener {
    * @throws Faulted
    */
   async lowerBarrier(): Promise<void> {
-    const position = this.#filePosition
-    this.#barrier.write({ position, offset: this.#journal.marks.offsetAt(position) }, this.#lastAppendMs)
-    await allOf([this.#barrier.sync(), this.syncDirectory()])
+    const { barrier, journal } = this.#files
+    const position = this.#positions.synced
+    barrier.write({ position, offset: journal.marks.offsetAt(position) }, this.#lastAppendMs)
+    await allOf([barrier.sync(), this.syncDirectory()])
   }
 
   /** Makes the truncation and the removal of segment files durable. @throws Faulted */
@@ -183,7 +135,7 @@ export class Durability implements WalTailListener {
   async syncDirectory(): Promise<void> {
     this.#isDirectoryDirty = false
     try {
-      await this.#disk.syncFolder(this.#directory)
+      await this.#context.disk.syncFolder(this.#context.directory)
     } catch (error) {
       this.#isDirectoryDirty = true
       throw error
@@ -211,10 +163,11 @@ export class Durability implements WalTailListener {
   }
 
   async #syncFiles(): Promise<void> {
+    const { journal, snapshots } = this.#files
     const work = this.#segmentSyncs()
-    const isJournalNew = this.#journal.isDirty && this.#filePosition === 0
-    if (this.#journal.isDirty) work.push(this.#journal.sync())
-    if (this.#snapshots.isDirty) work.push(this.#snapshots.sync())
+    const isJournalNew = journal.isDirty && this.#positions.synced === 0
+    if (journal.isDirty) work.push(journal.sync())
+    if (snapshots.isDirty) work.push(snapshots.sync())
     // Also sync the directory for a new journal: a full disk may have delayed its creation past an earlier sync.
     if (this.#isDirectoryDirty || isJournalNew) work.push(this.syncDirectory())
     if (this.#isParentDirty) work.push(this.#syncParent())
@@ -222,7 +175,8 @@ export class Durability implements WalTailListener {
   }
 
   async #syncParent(): Promise<void> {
-    await this.#disk.syncFolder(this.#directory.slice(0, this.#directory.lastIndexOf('/')))
+    const { disk, directory } = this.#context
+    await disk.syncFolder(directory.slice(0, directory.lastIndexOf('/')))
     this.#isParentDirty = false
   }
 }

@@ -17,7 +17,7 @@
  * Writing. An entry passes four stages:
  *
  *     appended   `append` and `appendMark` take effect in memory at once, and fix the order
- *     readable   `stage` has added it to its segment, where it may still be in memory (write-behind.ts)
+ *     readable   `stage` has added it to its segment, where it may still be in memory (tail/tail.ts)
  *     written    it survives the process: a flush has put it in its segment's file, or the write-ahead log has it
  *     durable    `sync` or a commit round of the write-ahead log (wal/) has ended
  *
@@ -37,7 +37,7 @@
  * - Recovery never truncates below the barrier. It refuses such a log, and leaves the files as they are.
  *
  * broker/storage/layout.ts lists the files. segmented-log.ts opens logs.
- * dump.ts and verify.ts read the files of a log that is not open.
+ * positions.ts orders the stages. dump.ts and verify.ts read the files of a log that is not open.
  */
 
 import type { Faulted, OutOfResources } from '../base/errors.ts'
@@ -229,15 +229,14 @@ export interface Log extends LogView, LogMaintenance {
   /** Appends a mark and returns its position. An epoch start begins `epoch`, which must be above `lastEpoch`. */
   appendMark(mark: Mark, epoch: number): number
   /**
-   * Makes what was appended readable, and starts it on its way to a file. Some entries follow in the background:
-   * all after the truncation of durable records, batches after a mark other than an epoch start, which must be durable
-   * first, and batches that wait for the ring. @throws Faulted
+   * Makes what was appended readable, and starts it on its way to a file. Entries that have to wait follow in the
+   * background; tail/next-step.ts lists the reasons. @throws Faulted
    */
   stage(): void
   /** Begins to write what is readable to its segment, for a caller that will not wait for a commit round. @throws Faulted */
   flush(): void
   /**
-   * Makes durable what was appended before the last `stage`. Returns the durable end position, which is below the
+   * Stages and flushes what was appended, and makes it durable. Returns the durable end position, which is below the
    * end of the log during a `writeStall`. If the log is truncated during the call, the result may count removed
    * entries, so the caller must discard it (R-11). Calls that overlap run one after the other. @throws Faulted
    */

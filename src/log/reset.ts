@@ -6,29 +6,29 @@
  * below, as after an interrupted advance of the log start.
  */
 import { Faulted } from '../base/errors.ts'
-import type { Durability } from './durability.ts'
-import type { DiskQueue } from './files/disk-queue.ts'
 import type { NewStart } from './log.ts'
-import type { Recovered } from './recovery/recovery.ts'
+import type { LogParts } from './log-parts.ts'
 import { decodeSnapshot } from './state/producer-snapshots.ts'
 import type { ProducerEntry } from './state/producers.ts'
-
-export interface ResetParts extends Recovered {
-  readonly durability: Durability
-  readonly diskQueue: Pick<DiskQueue, 'complete'>
-}
+import type { UnwrittenTail } from './tail/tail.ts'
 
 /**
- * Replaces the log's files, and waits while disk space or a file descriptor is lacking. The append queue must be empty,
- * and no other disk operation in progress.
+ * Replaces the log's files, and waits while disk space or a file descriptor is lacking. Call it from an action in the
+ * disk queue.
  * @param onReplaced called synchronously at the commit point
  * @throws Faulted
  */
 export async function resetFiles(
-  { journal, segments, producers, snapshots, durability, diskQueue }: ResetParts,
+  parts: LogParts,
+  tail: UnwrittenTail,
   start: NewStart,
   onReplaced: () => void,
 ): Promise<void> {
+  const { context, journal, segments, producers, snapshots, positions, durability, diskQueue, cleanMarker } =
+    parts
+  await diskQueue.complete(() => tail.applyTruncations())
+  await tail.drain()
+  diskQueue.guardSync(() => cleanMarker.remove())
   // Write the new log's snapshot first, so that after a crash recovery does not take the producer states from the old
   // log's snapshots. The old log ignores it, because its epoch at that offset differs.
   const entries = producersIn(start)
@@ -42,6 +42,13 @@ export async function resetFiles(
   const old = await diskQueue.complete(async () => {
     await journal.reset(start)
     const replaced = segments.takeFrom(0)
+    segments.active?.dropUnflushed()
+    segments.active = null
+    positions.reset(start.offset, start.position)
+    // A write stall may have left batches in the tail.
+    tail.queue.clear()
+    tail.queue.continueActive()
+    tail.recount()
     producers.restore(entries, start.offset)
     onReplaced()
     return replaced
@@ -50,7 +57,8 @@ export async function resetFiles(
   for (const segment of old) segments.remove(segment)
   snapshots.removeAbove(start.offset)
   snapshots.removeBelow(start.offset)
-  await diskQueue.complete(() => durability.sync({ offset: start.offset, position: start.position }))
+  await diskQueue.complete(() => durability.sync())
+  context.wal?.erase(Infinity)
 }
 
 function producersIn({ producers, offset }: NewStart): readonly ProducerEntry[] {

@@ -1,5 +1,5 @@
 import { unpooledBuffers } from '../base/buffer-pool.ts'
-import { Faulted } from '../base/errors.ts'
+import { Faulted, type OutOfResources } from '../base/errors.ts'
 import { withItem } from '../base/short-list.ts'
 import type { World } from '../io/world.ts'
 import { LogCompaction } from './compaction/compaction.ts'
@@ -9,22 +9,27 @@ import type {
   CompactionOptions,
   CompactionResult,
 } from './compaction/options.ts'
+import { SegmentSwap } from './compaction/segment-swap.ts'
 import type { LogEvent } from './events.ts'
 import type { FilePool } from './files/file-pool.ts'
 import { logNameOf } from './files/names.ts'
 import type * as face from './log.ts'
 import type { LogContext } from './log-context.ts'
+import { type LogParts, partsOf } from './log-parts.ts'
 import { LogWriter } from './log-writer.ts'
 import { LogReader } from './read/log-reader.ts'
 import { PageCache } from './read/page-cache.ts'
 import { type Recovered, recover } from './recovery/recovery.ts'
 import type { Segment } from './segment/segment.ts'
+import type { Segments } from './segment/segments.ts'
 import type { SharedSpace } from './shared-space.ts'
 import { AbortedIndex } from './state/aborted-index.ts'
 import { ImageFiles } from './state/images.ts'
 import type { ManifestState } from './state/manifest.ts'
+import type { Marks } from './state/marks.ts'
 import type { ProducerMemory } from './state/producer-memory.ts'
 import { encodeSnapshot } from './state/producer-snapshots.ts'
+import type { Producers } from './state/producers.ts'
 import { continuationOf } from './wal/replay.ts'
 import type { CheckpointedLog, WalFiles } from './wal/wal-files.ts'
 import type { WriteAheadLog } from './wal/write-ahead-log.ts'
@@ -86,8 +91,8 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
   try {
     const recovered = await recover(context, options.wasSynced, walFiles?.isHeldBy(logNameOf(directory)))
     log = new SegmentedLog(context, recovered, current, options)
-    await log.finishRecovery(recovered.obsolete)
-    if (walFiles !== undefined) await log.attach(walFiles, context)
+    await log.writer.finishRecovery(recovered)
+    if (walFiles !== undefined) await log.attach(walFiles)
     return log
   } catch (error) {
     // A replay that has failed leaves batches in memory, which the flusher counts.
@@ -99,15 +104,22 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
   }
 }
 
-/** LogWriter implements the half of `Log` that writes. This class adds reading, look-ups and images. */
-class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
+/** Joins the parts that write, read and compact a log. */
+export class SegmentedLog implements face.Log, CheckpointedLog {
   readonly directory: string
   readonly images: ImageFiles
+  readonly segments: Segments
+  readonly marks: Marks
+  readonly producers: Producers
+  readonly swap: SegmentSwap
+  readonly writer: LogWriter
+  onWritten: () => void = () => {}
+  readonly appendTime: () => number
+  readonly #parts: LogParts
   readonly #current: { settings: face.LogSettings }
   readonly #reader: LogReader
   readonly #aborted: AbortedIndex
   readonly #compaction: LogCompaction
-  readonly #producerMemory: ProducerMemory | undefined
   #walFiles: WalFiles | null = null
   #closing: Promise<void> | null = null
 
@@ -118,13 +130,18 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     current: { settings: face.LogSettings },
     { world, memory }: OpenLogOptions,
   ) {
-    super(context, recovered)
     const { disk, clock, files, directory, settings, onEvent, space } = context
     const { producers, snapshots, segments } = recovered
+    this.#parts = partsOf(context, recovered, () => this.onWritten())
+    this.appendTime = context.appendTime ?? (() => clock.now())
     this.directory = directory
+    this.segments = segments
+    this.marks = recovered.journal.marks
+    this.producers = producers
+    this.swap = new SegmentSwap(this.#parts)
+    this.writer = new LogWriter(this.#parts, recovered.isClean)
     this.images = new ImageFiles(context)
     this.#current = current
-    this.#producerMemory = memory?.producers
     this.#aborted = new AbortedIndex({ producers, snapshots, segments, marks: () => this.marks })
     const pageCache = memory?.pageCache ?? new PageCache(cachedBytesAlone)
     this.#reader = new LogReader(this, {
@@ -145,25 +162,24 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
       pageCache,
       random: world.random,
     })
-    this.durability.onChanged = () => this.onWritten()
   }
 
   /** Replays what the log lacks, and takes part in checkpoints from now on. @throws Faulted */
-  async attach(walFiles: WalFiles, { directory, onEvent }: LogContext): Promise<void> {
+  async attach(walFiles: WalFiles): Promise<void> {
+    const { directory, onEvent } = this.#parts.context
     const name = logNameOf(directory)
     const { end, segments } = this
     if (walFiles.isHeldBy(name) && segments.last !== undefined) {
       const lastCrc = segments.last.lastBatchCrc()
       const logEnd = { offset: end, position: this.endPosition, epoch: this.lastEpoch, lastCrc }
-      this.writer.isReplaying = true
+      this.writer.tail.isReplaying = true
       for (const chunk of continuationOf(logEnd, await walFiles.recordsOf(name))) {
         for (const { bytes, appendedMs } of chunk) this.append(bytes, appendedMs)
         // Sync each chunk, so that the next one is read only when this one has left the memory.
-        this.stage()
-        await this.sync('background')
-        if (this.shortage !== null) throw this.shortage
+        await this.writer.sync('background')
+        if (this.writeStall !== null) throw this.writeStall
       }
-      this.writer.isReplaying = false
+      this.writer.tail.isReplaying = false
     }
     if (this.end > end) {
       const message = `${directory}: restored offsets ${end} to ${this.end - 1} from the write-ahead log`
@@ -185,7 +201,7 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     try {
       const { readablePosition } = this
       await this.sync()
-      return this.durability.filePosition >= readablePosition
+      return this.#parts.positions.synced >= readablePosition
     } catch (error) {
       if (error instanceof Faulted) return false // `fault` and the log.faulted event report it
       throw error
@@ -195,9 +211,9 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
   }
 
   async shortenRecovery(isIdle: boolean): Promise<void> {
-    if (this.#closing !== null || this.shortage !== null) return
+    if (this.#closing !== null || this.writeStall !== null) return
     try {
-      await this.syncInBackground(isIdle)
+      await this.writer.shortenRecovery(isIdle)
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
     }
@@ -205,16 +221,52 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
   }
 
   get needsSync(): boolean {
-    const { pendingPosition, tail } = this.durability
-    // Leave out batches that wait for the ring, because the write-ahead log may still take them.
-    const isUndecided = tail?.isInUse === true && this.writer.wait !== null
+    const { pendingPosition, walTail } = this.#parts.durability
+    const { state } = this.writer.tail
+    // Leave out batches that wait for the ring or a flush, because the write-ahead log may still take them.
+    const isUndecided = (state === 'awaitingRing' || state === 'awaitingFlush') && walTail?.isInUse === true
     return pendingPosition < (isUndecided ? this.readablePosition : this.endPosition)
   }
 
+  get start(): number {
+    return this.marks.start
+  }
   get base(): face.Base {
     return this.marks.base
   }
-
+  get end(): number {
+    return this.#parts.positions.endOffset
+  }
+  get endPosition(): number {
+    return this.#parts.positions.end
+  }
+  get readableEnd(): number {
+    return this.#parts.positions.readableOffset
+  }
+  get readablePosition(): number {
+    return this.#parts.positions.readable
+  }
+  get writtenPosition(): number {
+    return this.#parts.positions.written
+  }
+  get durablePosition(): number {
+    return this.#parts.positions.durable
+  }
+  get plainFrom(): number {
+    return this.writer.plainFrom
+  }
+  get fault(): Faulted | null {
+    return this.#parts.diskQueue.fault
+  }
+  get writeStall(): OutOfResources | null {
+    return this.writer.tail.writeStall
+  }
+  get needsRecovery(): boolean {
+    return this.writer.needsRecovery
+  }
+  get truncations(): number {
+    return this.writer.truncations + this.segments.replacements
+  }
   get manifest(): ManifestState {
     return this.marks.manifest
   }
@@ -234,7 +286,7 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
   }
 
   get closedSegments(): readonly Segment[] {
-    return this.segments.list.filter((segment) => segment !== this.writer.active)
+    return this.segments.list.filter((segment) => segment !== this.segments.active)
   }
 
   get sizeBytes(): number {
@@ -242,11 +294,11 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
   }
 
   get queuedBytes(): number {
-    return this.queue.bytes
+    return this.writer.tail.queue.bytes
   }
 
   get unwrittenBytes(): number {
-    return this.queue.bytes + this.writeBehind.bytes
+    return this.writer.tail.bytes
   }
 
   get segmentSummaries(): readonly face.SegmentSummary[] {
@@ -258,22 +310,49 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     return Buffer.concat(encodeSnapshot({ offset, epoch, entries: this.producers.entriesBelow(offset) }))
   }
 
-  override append(batch: Buffer, appendedMs?: number): void {
-    super.append(batch, appendedMs)
+  append(batch: Buffer, appendedMs = this.appendTime()): void {
+    this.writer.append(batch, appendedMs)
     this.#reader.appended(batch.length)
   }
 
-  override truncate(position: number): void {
-    super.truncate(position)
+  appendMark(mark: face.Mark, epoch: number): number {
+    return this.writer.appendMark(mark, epoch)
+  }
+
+  stage(): void {
+    this.writer.tail.stage()
+  }
+
+  flush(): void {
+    this.writer.tail.flush()
+  }
+
+  sync(): Promise<number> {
+    return this.writer.sync('foreground')
+  }
+
+  maybeRoll(offset = 0): boolean {
+    return this.writer.maybeRoll(offset, this.appendTime())
+  }
+
+  truncate(position: number): void {
+    this.writer.truncate(position)
     this.#aborted.truncated()
   }
 
-  override async reset(start: face.NewStart): Promise<void> {
+  async advanceLogStart(offset: number): Promise<void> {
+    if (this.swap.isUnderWay) await this.swap.ended()
+    await this.writer.advanceLogStart(offset)
+  }
+
+  async reset(start: face.NewStart): Promise<void> {
     const { image, offset, epoch } = start
+    const { diskQueue } = this.#parts
     // The image is written first: after a crash an image without its log can be used, and a log without its
     // image cannot.
-    if (image !== undefined) await this.complete(() => this.images.write(offset, epoch, image))
-    await super.reset(start)
+    if (image !== undefined)
+      await diskQueue.enqueue(() => diskQueue.complete(() => this.images.write(offset, epoch, image)))
+    await this.writer.reset(start)
   }
 
   read(offset: number, limits: face.FetchLimits): face.ReadBatches | Promise<face.ReadBatches> {
@@ -381,13 +460,13 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     this.producers.configure(settings)
   }
 
-  override close(): Promise<void> {
-    this.#closing ??= this.#closeWith(() => super.close())
+  close(): Promise<void> {
+    this.#closing ??= this.#closeWith(() => this.writer.close())
     return this.#closing
   }
 
-  override discard(): Promise<void> {
-    this.#closing ??= this.#closeWith(() => super.discard())
+  discard(): Promise<void> {
+    this.#closing ??= this.#closeWith(() => this.writer.discard())
     return this.#closing
   }
 
@@ -395,10 +474,10 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
   async #closeWith(closeFiles: () => Promise<void>): Promise<void> {
     const name = logNameOf(this.directory)
     this.#walFiles?.openLogs.delete(name)
-    this.#producerMemory?.release(this.directory)
+    this.#parts.context.producerMemory?.release(this.directory)
     await Promise.all([this.images.idle(), this.#compaction.stop()])
-    await closeFiles().finally(() => this.durability.tail?.abandon())
-    if (this.fault === null && this.durability.filePosition === this.durablePosition)
+    await closeFiles().finally(() => this.#parts.durability.walTail?.abandon())
+    if (this.fault === null && this.#parts.positions.synced === this.durablePosition)
       this.#walFiles?.release(name)
   }
 }

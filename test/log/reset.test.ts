@@ -4,7 +4,7 @@
 import t from 'tap'
 import type { Log, NewStart } from '../../src/log/log.ts'
 import type { DiskOperation } from '../../src/testkit/world/sim-disk.ts'
-import { append, Bench, flush, readAll, startEpoch } from './fixture.ts'
+import { append, Bench, flush, readAll, startEpoch, votersMark } from './fixture.ts'
 
 const disk = '11111111-2222-4333-8444-555555555555'
 const start: NewStart = {
@@ -212,4 +212,25 @@ t.test('without room or a descriptor at any operation, the log is replaced when 
       if (isOver) break
     }
   }
+})
+
+t.test('marks that a full disk kept from the old journal do not reach the new one', async (t) => {
+  let isFull = false
+  const bench = new Bench({
+    onOperation: ({ kind, path }) =>
+      isFull && kind === 'write' && path.endsWith('/journal') ? { code: 'ENOSPC' } : undefined,
+  })
+  const log = await bench.open()
+  await filled(log)
+  isFull = true
+  log.appendMark(votersMark([5]), 3)
+  await flush(log)
+  await log.reset(start)
+  isFull = false
+  startEpoch(log, 9)
+  await flush(log)
+  bench.losePower()
+  const marks = (await bench.open()).marksBetween(0, 999)
+  t.match(marks, [{ mark: start.voters }, { epoch: 9 }])
+  t.equal(marks.length, 2)
 })

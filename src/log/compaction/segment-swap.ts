@@ -9,48 +9,30 @@
  *
  * @see Kafka's UnifiedLog#replaceSegments, whose suffix this is
  */
-import type { Disk } from '../../io/world.ts'
-import type { Durability } from '../durability.ts'
-import type { DiskQueue } from '../files/disk-queue.ts'
 import * as names from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
+import type { LogParts } from '../log-parts.ts'
 import type { Segment } from '../segment/segment.ts'
-import type { Segments } from '../segment/segments.ts'
-import type { CleanMarker } from '../state/clean-marker.ts'
-import type { Journal } from '../state/journal.ts'
-import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
-import type { Producers } from '../state/producers.ts'
 import type { CleanedSegment } from './cleaned-segment.ts'
 import type { SegmentCleaner } from './segment-cleaner.ts'
 import { updateSnapshots } from './transaction-snapshots.ts'
 
-export interface SegmentSwapOptions {
-  readonly disk: Disk
-  readonly directory: string
-  readonly segments: Segments
-  readonly journal: Pick<Journal, 'marks'>
-  readonly producers: Pick<Producers, 'transactions'>
-  readonly snapshots: ProducerSnapshots
-  readonly diskQueue: DiskQueue
-  readonly durability: Durability
-  readonly cleanMarker: CleanMarker
-}
-
 export class SegmentSwap {
-  readonly #options: SegmentSwapOptions
+  readonly #parts: LogParts
   /**
    * Whether a swap is in progress. Meanwhile the log's base must not advance, because it has to lie between two batches
    * of the new segment.
    */
   isUnderWay = false
 
-  constructor(options: SegmentSwapOptions) {
-    this.#options = options
+  constructor(parts: LogParts) {
+    this.#parts = parts
   }
 
   /** Prepares the directory for new files, and deletes those that an earlier round could not. @throws Faulted */
   begin(): void {
-    const { disk, directory, diskQueue, cleanMarker } = this.#options
+    const { context, diskQueue, cleanMarker } = this.#parts
+    const { disk, directory } = context
     diskQueue.throwIfFaulted()
     diskQueue.guardSync(() => cleanMarker.remove())
     for (const name of disk.list(directory))
@@ -62,7 +44,7 @@ export class SegmentSwap {
    * snapshot there is missing.
    */
   openProducersAt(offset: number): ReadonlySet<number> | null {
-    const { snapshots, journal } = this.#options
+    const { snapshots, journal } = this.#parts
     const snapshot = snapshots.newest(offset, journal.marks)
     if (offset > 0 && snapshot?.offset !== offset) return null
     const open = (snapshot?.entries ?? []).filter(({ transactionStart }) => transactionStart >= 0)
@@ -78,14 +60,14 @@ export class SegmentSwap {
     cleaned: CleanedSegment,
     { aborted, removedMarkers }: Pick<SegmentCleaner, 'aborted' | 'removedMarkers'>,
   ): Promise<boolean> {
-    const { directory, segments, diskQueue, durability, journal, producers, snapshots } = this.#options
+    const { context, segments, diskQueue, durability, journal, producers, snapshots } = this.#parts
     return await diskQueue.enqueue(async () => {
       diskQueue.throwIfFaulted()
       if (!this.#mayReplace(sources, cleaned.segment)) return false
       this.isUnderWay = true
       try {
         // The log may have been marked as clean during the round.
-        diskQueue.guardSync(() => this.#options.cleanMarker.remove())
+        diskQueue.guardSync(() => this.#parts.cleanMarker.remove())
         const { baseOffset, endOffset } = cleaned.segment
         if (this.openProducersAt(baseOffset) !== null) {
           const markers = { from: baseOffset, end: endOffset, aborted, removed: removedMarkers }
@@ -94,7 +76,9 @@ export class SegmentSwap {
           )
           await diskQueue.guard(() => snapshots.sync())
         }
-        diskQueue.guardSync(() => cleaned.rename(`${directory}/${names.swapName(baseOffset, endOffset)}`))
+        diskQueue.guardSync(() =>
+          cleaned.rename(`${context.directory}/${names.swapName(baseOffset, endOffset)}`),
+        )
         await diskQueue.complete(() => durability.syncDirectory())
         segments.replace(sources, cleaned.segment)
         await diskQueue.complete(async () => {
@@ -111,17 +95,17 @@ export class SegmentSwap {
   }
 
   async ended(): Promise<void> {
-    while (this.isUnderWay) await this.#options.diskQueue.enqueue(async () => {})
+    while (this.isUnderWay) await this.#parts.diskQueue.enqueue(async () => {})
   }
 
   /** Makes the names of all segments durable. @throws Faulted */
   async sync(): Promise<void> {
-    const { diskQueue, durability } = this.#options
+    const { diskQueue, durability } = this.#parts
     await diskQueue.enqueue(() => diskQueue.guard(() => durability.syncDirectory()))
   }
 
   #mayReplace(sources: readonly Segment[], cleaned: Segment): boolean {
-    const { segments, journal } = this.#options
+    const { segments, journal } = this.#parts
     const { offset } = journal.marks.base
     if (!segments.hasRun(sources)) return false
     return (

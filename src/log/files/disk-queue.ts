@@ -34,21 +34,20 @@ export class DiskQueue {
     try {
       action()
     } catch (error) {
-      throw this.#recordFault(error)
+      throw this.recordFault(error)
     }
   }
 
   /**
    * Like `guardSync`, for an asynchronous operation, which does not start after a fault. Only actions given to
-   * `enqueue` may call it, so that operations do not overlap; the one exception is the flush of
-   * batches (write-behind.ts).
+   * `enqueue` may call it, so that operations do not overlap.
    */
   async guard<Value>(action: () => Promise<Value>): Promise<Value> {
     this.throwIfFaulted()
     try {
       return await action()
     } catch (error) {
-      throw this.#recordFault(error)
+      throw this.recordFault(error)
     }
   }
 
@@ -81,7 +80,8 @@ export class DiskQueue {
     })
   }
 
-  #recordFault(error: unknown): unknown {
+  /** Stops the log if `error` is a fault. Returns `error`. */
+  recordFault(error: unknown): unknown {
     if (!(error instanceof Faulted) || error instanceof OutOfResources || this.#fault !== null) return error
     this.#fault = error
     this.#onFault(error)

@@ -22,7 +22,7 @@ export interface ReadableLog {
   readonly end: number
   /** The exclusive offset up to which the segments hold the log. */
   readonly readableEnd: number
-  /** The number of truncations so far. */
+  /** The number of truncations and of replaced segments so far. A read that spans one starts over. */
   readonly truncations: number
   readonly marks: Pick<Marks, 'epochOf' | 'epochEnd'>
 }

@@ -13,6 +13,8 @@ export type SegmentsOptions = Pick<LogContext, 'disk' | 'files' | 'directory' | 
 export class Segments implements SegmentStore {
   readonly #options: SegmentsOptions
   readonly #list: Segment[] = []
+  /** The last segment, to which batches are staged; null if the next batch begins one. */
+  active: Segment | null = null
   /** How often cleaned segments have taken the place of others. */
   replacements = 0
 
@@ -109,9 +111,9 @@ export class Segments implements SegmentStore {
     return first < 0 ? [] : this.#list.splice(first)
   }
 
-  /** As `takeFrom`, for the segments that end at or below `offset`, except `keep`. */
-  takeBelow(offset: number, keep: Segment | null): Segment[] {
-    const count = this.#list.findIndex((segment) => segment.endOffset > offset || segment === keep)
+  /** As `takeFrom`, for the segments that end at or below `offset`, except the active one. */
+  takeBelow(offset: number): Segment[] {
+    const count = this.#list.findIndex((segment) => segment.endOffset > offset || segment === this.active)
     return this.#list.splice(0, count < 0 ? this.#list.length : count)
   }
 

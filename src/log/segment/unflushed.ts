@@ -1,5 +1,5 @@
 /** The end of a segment that is only in memory: slices of the ring, or the buffers of batches that bypass it. */
-import { releaseAll } from '../../base/buffer-pool.ts'
+import { releaseAll, retainAll } from '../../base/buffer-pool.ts'
 import { withItem } from '../../base/short-list.ts'
 import type { OffsetPosition } from './segment-totals.ts'
 
@@ -21,6 +21,12 @@ export class Unflushed {
   add(buffer: Buffer): void {
     this.#buffers = withItem(this.#buffers, buffer)
     this.bytes += buffer.length
+  }
+
+  /** Adds batches that stay in their own buffers. */
+  retain(batches: readonly Buffer[]): void {
+    retainAll(batches)
+    for (const batch of batches) this.add(batch)
   }
 
   /** Copies what it has of the range that `into` covers from `position` on. Returns how many bytes that is. */

@@ -237,6 +237,7 @@ export class Journal {
     this.#replaceFile(file, path, sizeOf(entries))
     this.#durableNonEpochMarks = this.#nonEpochMarks
     this.#isDirty = false
+    this.#pending = [] // a write stall may have left entries of the old log
     this.marks.reset(base, placed, manifest)
   }
 

@@ -5,10 +5,7 @@
  * @see docs/internals/durability.md
  */
 import { OutOfResources } from '../../base/errors.ts'
-import type { Durability } from '../durability.ts'
-import type { LogContext } from '../log-context.ts'
-import type { Recovered } from '../recovery/recovery.ts'
-import type { Segment } from '../segment/segment.ts'
+import type { LogParts } from '../log-parts.ts'
 import type { ProducerSnapshot } from './producer-snapshots.ts'
 
 /** The share of `recoveryPointBytes` after which a point is due. It is lower when no acknowledgement waits for it. */
@@ -19,64 +16,59 @@ export type SyncKind = keyof typeof shares
 const statesPerInterval = 512
 
 export class RecoveryPoints {
-  readonly #context: LogContext
-  readonly #recovered: Recovered
-  readonly #durability: Durability
+  readonly #parts: LogParts
   /** The bytes that were appended since the last point. */
-  #bytes = 0
+  bytes = 0
 
-  constructor(context: LogContext, recovered: Recovered, durability: Durability) {
-    this.#context = context
-    this.#recovered = recovered
-    this.#durability = durability
-    const { segments, snapshots, isClean } = recovered
+  constructor(parts: LogParts, isClean: boolean) {
+    this.#parts = parts
+    const { segments, snapshots } = parts
     const { last } = segments
     if (!isClean) this.invalidate()
     else if (last !== undefined) {
       // Estimate the bytes from the offsets, which saves a read of the index.
       const share = (last.endOffset - snapshots.lastOffset) / (last.endOffset - last.baseOffset)
-      this.#bytes = Math.round(share * last.bytes)
+      this.bytes = Math.round(share * last.bytes)
     }
-  }
-
-  appended(bytes: number): void {
-    this.#bytes += bytes
   }
 
   /** Stops counting on the last point, because a truncation or a repair may have removed a part of it. */
   invalidate(): void {
-    this.#bytes = Infinity
+    this.bytes = Infinity
   }
 
-  isDue(active: Segment | null, kind: SyncKind): boolean {
-    const { settings, space } = this.#context
-    const { producers } = this.#recovered
+  isDue(kind: SyncKind): boolean {
+    const { context, producers, segments } = this.#parts
+    const { settings, space } = context
     const states = producers.size + producers.transactions.aborted.list.length
     const interval = (settings().recoveryPointBytes ?? Infinity) * Math.max(1, states / statesPerInterval)
     return (
-      Math.min(this.#bytes, active?.bytes ?? 0) >= interval * shares[kind] &&
+      Math.min(this.bytes, segments.active?.bytes ?? 0) >= interval * shares[kind] &&
       (space?.spareBytes ?? Infinity) >= interval
     )
   }
 
-  /** The producer states at `end`, the end of the log. */
-  capture(end: number): ProducerSnapshot {
-    const { journal, producers } = this.#recovered
+  /** The producer states at the end of the log. */
+  capture(): ProducerSnapshot {
+    const { journal, producers, positions } = this.#parts
+    const end = positions.endOffset
     return { offset: end, epoch: journal.marks.epochAt(end - 1), entries: [...producers.entries()] }
   }
 
   /** Writes a point for the next sync, unless it lies outside the active segment or the disk is full. @throws Faulted */
-  write(active: Segment | null, { offset, epoch, entries }: ProducerSnapshot): void {
+  write({ offset, epoch, entries }: ProducerSnapshot): void {
+    const { segments, snapshots, durability } = this.#parts
+    const { active } = segments
     if (active === null || offset <= active.baseOffset || offset > active.endOffset) return
-    this.#bytes = 0
+    this.bytes = 0
     try {
       active.flushIndex()
-      this.#recovered.snapshots.add({ offset, epoch, entries, lastAppendMs: active.lastAppendMs })
+      snapshots.add({ offset, epoch, entries, lastAppendMs: active.lastAppendMs })
     } catch (error) {
       if (error instanceof OutOfResources) return
       throw error
     }
-    this.#durability.markSegmentDirty(active, true)
-    this.#durability.markDirectoryDirty()
+    durability.markSegmentDirty(active, true)
+    durability.markDirectoryDirty()
   }
 }

@@ -49,6 +49,10 @@ export class Ring {
     return this.#head
   }
 
+  get newest(): Region {
+    return this.#regions.last as Region
+  }
+
   get memory(): Buffer {
     this.#memory ??= this.#world.disk.allocateAligned?.(this.bytes) ?? Buffer.allocUnsafeSlow(this.bytes)
     return this.#memory

@@ -7,18 +7,8 @@
  * its start.
  */
 import * as batch from '../../records/batch.ts'
-import type { RingCopy, WalRun, WriteAheadLog } from './write-ahead-log.ts'
-
-/** Batches that continue the log. */
-export interface SegmentWrite {
-  readonly batches: readonly Buffer[]
-  readonly bytes: number
-  readonly appendedMs: number
-  readonly position: number
-  readonly endPosition: number
-  /** Whether they continue their segment, with no mark between them, and must be durable before they count. */
-  readonly isPlain: boolean
-}
+import type { QueuedWrite } from '../tail/append-queue.ts'
+import type { WalRun, WriteAheadLog } from './write-ahead-log.ts'
 
 export interface WalTailListener {
   /** `committedAbove` or `pendingAbove` has changed. */
@@ -60,18 +50,21 @@ export class WalTail {
     return run?.isAbandoned === false && run.start <= synced ? Math.max(synced, run.end) : synced
   }
 
-  /** Whether the write-ahead log is to make `write` durable. */
-  accepts({ bytes, position, isPlain }: SegmentWrite): boolean {
-    return isPlain && position === this.#end && position > this.#truncatedAt && this.#wal.accepts(bytes)
+  /** Whether the write-ahead log can make a write durable that continues its segment. */
+  accepts({ bytes, position }: QueuedWrite): boolean {
+    return position === this.#end && position > this.#truncatedAt && this.#wal.accepts(bytes)
   }
 
-  /** See `WriteAheadLog.waitForSpace`. */
-  waitForSpace({ bytes }: SegmentWrite): Promise<void> | null {
-    return this.#wal.waitForSpace(this.#encodedName, bytes)
+  hasSpaceFor({ bytes }: QueuedWrite): boolean {
+    return this.#wal.hasSpaceFor(this.#encodedName, bytes)
   }
 
-  /** Copies a write that it `accepts` to the write-ahead log. */
-  copy(write: SegmentWrite): RingCopy {
+  whenFreed(): Promise<void> {
+    return this.#wal.whenFreed()
+  }
+
+  /** Copies a write that it `accepts` to the write-ahead log, and returns the copy. */
+  copy(write: QueuedWrite): Buffer {
     const { batches, bytes, appendedMs, position } = write
     if (this.#run?.isAbandoned !== false)
       this.#run = new Run(this.#name, this.#encodedName, position, this.#listener)
@@ -82,12 +75,12 @@ export class WalTail {
   }
 
   /** Ends the run, because only a sync of the segment makes `write` durable. */
-  bypass(write: SegmentWrite): void {
+  bypass(write: QueuedWrite): void {
     this.abandon()
     this.#advance(write)
   }
 
-  #advance({ batches, endPosition }: SegmentWrite): void {
+  #advance({ batches, endPosition }: QueuedWrite): void {
     this.#end = endPosition
     this.#lastCrc = batch.crc(batches.at(-1) as Buffer, 0)
   }

@@ -10,7 +10,7 @@ import { Deque } from '../../base/deque.ts'
 import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Clock, Timer } from '../../io/world.ts'
-import { Flusher } from '../flusher.ts'
+import { Flusher } from './flusher.ts'
 import { FrameBuilder, frameHeaderBytes, padded, recordBytes, type WalRecord } from './frames.ts'
 import { type Region, Ring, type RingWorld } from './ring.ts'
 import type { WalFiles, WalGrowth } from './wal-files.ts'
@@ -47,12 +47,6 @@ export interface WalRun {
   committed(end: number): void
   /** Called when a commit round has failed or was declined, so that the log must sync its segment. */
   aborted(): void
-}
-
-/** A record's batches in the ring. They stay valid while `region` is retained. */
-export interface RingCopy {
-  readonly batches: Buffer
-  readonly region: Region
 }
 
 interface Round {
@@ -100,20 +94,27 @@ export class WriteAheadLog {
     return bytes <= Math.min(recordBytesMax, this.#ring.bytes * recordShare) && isEnabled()
   }
 
-  /** null if the ring has space for a record with batches of this size. Otherwise resolves when it may have. */
-  waitForSpace(name: Buffer, bytes: number): Promise<void> | null {
-    if (this.#ring.hasSpaceFor(padded(frameHeaderBytes + recordBytes(name, bytes)))) return null
+  /** Whether the ring has space for a record with batches of this size. */
+  hasSpaceFor(name: Buffer, bytes: number): boolean {
+    return this.#ring.hasSpaceFor(padded(frameHeaderBytes + recordBytes(name, bytes)))
+  }
+
+  /** Resolves when the ring has more space. */
+  whenFreed(): Promise<void> {
     this.flusher.check()
     return this.#ring.whenFreed()
   }
 
-  /** Adds `record`, the newest of `run`, to a commit round. The caller has checked `accepts` and `waitForSpace`. */
-  append(run: WalRun, record: WalRecord, bytes: number): RingCopy {
+  /**
+   * Adds `record`, the newest of `run`, to a commit round. The caller has checked `accepts` and `hasSpaceFor`. Returns the
+   * copy of its batches, which lies in the newest region of the ring.
+   */
+  append(run: WalRun, record: WalRecord, bytes: number): Buffer {
     const round = this.#roundFor(recordBytes(run.encodedName, bytes))
     round.ends.push({ run, end: run.end })
     round.oldestAppendMs = Math.min(round.oldestAppendMs, record.appendedMs)
     this.#running ??= this.#runRounds()
-    return { batches: round.frame.add(run.encodedName, record), region: round.region }
+    return round.frame.add(run.encodedName, record)
   }
 
   /** Resolves when no commit round is in progress. */

@@ -43,11 +43,16 @@ export const asyncWriteBugs: readonly Bug[] = [
     scenario: (plan) => withoutWal(asyncWrites(clusterWith(1, powerFailures)(plan))),
     edits: [
       edit(
-        'log/log-writer',
-        'this.durability.sync(this.#flushedEnd)',
-        'this.durability.sync({ offset: this.#readableEnd, position: this.#readablePosition })',
+        'log/durability',
+        'positions.flushedOffset, position: positions.flushed }',
+        'positions.readableOffset, position: positions.readable }',
       ),
-      edit('log/write-behind', 'await this.#writing;\n        if (isDue)', 'if (false)'),
+      edit('log/positions', 'synced <= flushed && ', ''),
+      edit(
+        'log/tail/tail',
+        'await this.#endWaits(true);\n        await this.flushed();',
+        'await this.#endWaits(true);',
+      ),
     ],
   },
   {
@@ -63,8 +68,12 @@ export const asyncWriteBugs: readonly Bug[] = [
     seed: 0,
     scenario: (plan) => withoutWal(asyncWrites(isolatedLeaders(plan))),
     edits: [
-      edit('log/log-writer', '!this.writeBehind.isIdle || removesNonEpochMark', 'removesNonEpochMark'),
-      edit('log/file-truncations', 'await this.#writeBehind.flushed();', ''),
+      edit('log/log-writer', "tail.flushStatus !== 'done' || mustSync", 'mustSync'),
+      edit(
+        'log/tail/tail',
+        'await this.flushed();\n            await this.truncations.apply();',
+        'await this.truncations.apply();',
+      ),
     ],
   },
   {
@@ -73,7 +82,7 @@ export const asyncWriteBugs: readonly Bug[] = [
     seed: 1,
     scenario: (plan) => withoutWal(asyncWrites(plan)),
     edits: [
-      edit('log/write-behind', 'retainAll(batches);', ''),
+      edit('log/segment/unflushed', 'retainAll(batches);', ''),
       edit(
         'log/segment/unflushed',
         'releaseAll(this.#buffers.splice(0, count));',

@@ -11,8 +11,8 @@ export const bufferReuseBugs: readonly Bug[] = [
     caughtBy: violations.releasedBuffer,
     seed: 0,
     edits: [
-      edit('log/append-queue', 'retain(bytes);', ''),
-      edit('log/append-queue', 'releaseAll(write.batches);', ''),
+      edit('log/tail/append-queue', 'retain(bytes);', ''),
+      edit('log/tail/append-queue', 'releaseAll(this.#writes.shift().batches);', 'this.#writes.shift();'),
     ],
   },
   {

@@ -115,7 +115,13 @@ export const multiStepBugs: readonly Bug[] = [
       edit('raft/log-state', 'assert(position <= this.#end', 'assert(true'),
       edit('replica/quorum-member', 'assert(isWritten', 'assert(true'),
       // The log has the same check, so both are removed.
-      edit('log/durability', 'if (syncedEnd.position <= end.position)', 'if (true)'),
+      edit('log/durability', 'if (end.position < this.#syncEnd.position)', 'if (false)'),
+      edit('log/positions', 'assertOrder() {', 'assertOrder() { return;'),
+      edit(
+        'log/positions',
+        'return Math.max(',
+        'return this.flushed === this.readable ? this.flushed : Math.max(',
+      ),
     ],
   },
   {

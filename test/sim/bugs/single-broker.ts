@@ -7,6 +7,7 @@ import { FilePool } from '../../../src/log/files/file-pool.ts'
 import { LogWriter } from '../../../src/log/log-writer.ts'
 import { LogReader } from '../../../src/log/read/log-reader.ts'
 import { Segment } from '../../../src/log/segment/segment.ts'
+import { SegmentedLog } from '../../../src/log/segmented-log.ts'
 import { Barrier } from '../../../src/log/state/barrier.ts'
 import { ImageFiles } from '../../../src/log/state/images.ts'
 import { Journal } from '../../../src/log/state/journal.ts'
@@ -43,7 +44,7 @@ export const singleBrokerBugs: readonly Bug[] = [
     faults: powerFailures,
     // With the write-ahead log, records are mostly durable before they are written to their segment.
     scenario: withoutWal,
-    plant: getter(LogWriter.prototype, 'durablePosition', function () {
+    plant: getter(SegmentedLog.prototype, 'durablePosition', function () {
       return this.writtenPosition
     }),
   },
@@ -198,7 +199,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are removed before the decision is durable',
     caughtBy: /^final reading: .* no leader/,
-    seed: 15,
+    seed: 18,
     faults: powerFailures,
     scenario: withConfigs({ 'retention.bytes': '3000' }),
     plant: () => {

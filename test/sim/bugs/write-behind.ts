@@ -32,7 +32,7 @@ export const writeBehindBugs: readonly Bug[] = [
       edit(
         'log/segmented-log',
         'await this.sync();',
-        'if (this.writeBehind.isIdle) await this.sync(); else return true;',
+        'if (this.writer.tail.bytes === 0) await this.sync(); else return true;',
       ),
     ],
   },
@@ -53,7 +53,7 @@ export const writeBehindBugs: readonly Bug[] = [
         'lograft.preallocate.bytes.max': 0,
         checkpointIntervalMs: 30,
       }),
-    edits: [edit('log/segmented-log', 'this.durability.filePosition >= readablePosition', 'true')],
+    edits: [edit('log/segmented-log', 'this.#parts.positions.synced >= readablePosition', 'true')],
   },
   {
     name: 'the write-ahead log is not replayed after a killed process',
@@ -82,9 +82,9 @@ export const writeBehindBugs: readonly Bug[] = [
     scenario: (plan) => smallRing(busyBroker(256, [])(plan)),
     edits: [
       edit(
-        'log/write-behind',
+        'log/tail/tail',
         'hold.isWaiting = false;',
-        '{ this.#flusher.release(hold); this.#writing = this.#writeInPool(segment, null, false); return; }',
+        '{ this.#flusher.release(hold); this.#flushing = this.#flushInPool({ segment, endOffset: segment.endOffset, hold: null });  return; }',
       ),
     ],
   },

@@ -1,14 +1,14 @@
 /**
- * Decides when the batches in the ring (wal/ring.ts) are written to their segments. The write-ahead log has made them
+ * Decides when the batches in the ring (ring.ts) are written to their segments. The write-ahead log has made them
  * durable, so nobody waits for that, and one large write costs far less than many small ones. A log is flushed when
  *
  * - it has collected a chunk,
  * - the ring needs the space of its oldest batch, or
  * - that batch is about a second old, so that the files of a running broker are never far behind.
  */
-import { Deque } from '../base/deque.ts'
-import type { Clock, Timer } from '../io/world.ts'
-import type { Region, Ring } from './wal/ring.ts'
+import { Deque } from '../../base/deque.ts'
+import type { Clock, Timer } from '../../io/world.ts'
+import type { Region, Ring } from './ring.ts'
 
 const chunkBytesMax = 262_144
 /**
@@ -55,8 +55,9 @@ export class Flusher {
     this.chunkBytes = Math.min(chunkBytesMax, ring.bytes / 16)
   }
 
-  /** @param region the newest of the ring */
-  hold(log: FlushedLog, region: Region): RingHold {
+  /** Keeps the newest region of the ring, and all later ones, until `log` has flushed. */
+  hold(log: FlushedLog): RingHold {
+    const region = this.#ring.newest
     const hold = { log, region, isWaiting: true }
     this.#ring.retain(region)
     this.#holds.push(hold)

@@ -1,11 +1,20 @@
 /** Writes in the thread pool, and changes of the log while one is in flight. */
 import t from 'tap'
-import { release } from '../../src/base/buffer-pool.ts'
-import { Faulted } from '../../src/base/errors.ts'
-import type { Log } from '../../src/log/log.ts'
-import type { DiskFault, DiskOperation } from '../../src/testkit/world/sim-disk.ts'
-import { PoisonedBuffers } from '../support/poisoned-buffers.ts'
-import { append, Bench, batchAt, directory, readAll, segmentPath, startEpoch, votersMark } from './fixture.ts'
+import { release } from '../../../src/base/buffer-pool.ts'
+import { Faulted } from '../../../src/base/errors.ts'
+import type { Log } from '../../../src/log/log.ts'
+import type { DiskFault, DiskOperation } from '../../../src/testkit/world/sim-disk.ts'
+import { PoisonedBuffers } from '../../support/poisoned-buffers.ts'
+import {
+  append,
+  Bench,
+  batchAt,
+  directory,
+  readAll,
+  segmentPath,
+  startEpoch,
+  votersMark,
+} from '../fixture.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 

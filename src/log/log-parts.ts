@@ -1,0 +1,34 @@
+import { Durability } from './durability.ts'
+import { DiskQueue } from './files/disk-queue.ts'
+import type { LogContext } from './log-context.ts'
+import { Positions } from './positions.ts'
+import type { Recovered } from './recovery/recovery.ts'
+import { CleanMarker } from './state/clean-marker.ts'
+import { logFaulted } from './state/sync-failed.ts'
+
+/** The state of an open log, which all code that changes the log shares. */
+export interface LogParts
+  extends Pick<Recovered, 'journal' | 'segments' | 'producers' | 'snapshots' | 'barrier'> {
+  readonly context: LogContext
+  readonly positions: Positions
+  readonly diskQueue: DiskQueue
+  readonly durability: Durability
+  readonly cleanMarker: CleanMarker
+  /** Reports that the positions or the state of the tail have changed in the background. */
+  readonly onProgress: () => void
+}
+
+export function partsOf(context: LogContext, recovered: Recovered, onProgress: () => void): LogParts {
+  const { journal, segments, producers, snapshots, barrier, isClean } = recovered
+  segments.active = segments.last ?? null
+  const positions = new Positions(
+    journal.marks,
+    segments.last?.endOffset ?? journal.marks.base.offset,
+    isClean,
+  )
+  const diskQueue = new DiskQueue(context.clock, (fault) => logFaulted(context, fault))
+  const durability = new Durability(context, recovered, positions, onProgress)
+  const cleanMarker = new CleanMarker(context, durability, isClean)
+  // biome-ignore format: the names of the interface; a spread would take a tenth of the time that a log needs to open
+  return { context, journal, segments, producers, snapshots, barrier, positions, diskQueue, durability, cleanMarker, onProgress }
+}

@@ -1,0 +1,146 @@
+/**
+ * Appended batches that are not staged yet, grouped into writes: consecutive batches for one segment, with no mark
+ * between them.
+ *
+ * The queue decides at append time which batch begins a new segment. A snapshot of the producer states goes
+ * with each new segment, and at the time of the write those states already cover later batches.
+ */
+import { releaseAll, retain } from '../../base/buffer-pool.ts'
+import { Deque } from '../../base/deque.ts'
+import * as batch from '../../records/batch.ts'
+import type { LogSettings } from '../log.ts'
+import type { LogParts } from '../log-parts.ts'
+import { isTimeToRoll } from '../segment/roll.ts'
+import type { ProducerEntry } from '../state/producers.ts'
+
+export interface QueuedWrite {
+  readonly baseOffset: number
+  readonly position: number
+  endPosition: number
+  readonly batches: Buffer[]
+  bytes: number
+  /** When the last batch was appended, by the wall clock of the leader. */
+  appendedMs: number
+  /** Whether a mark may lie directly before the first batch. */
+  readonly followsMark: boolean
+  /** The producer states below `baseOffset` if the write begins a new segment; null if it continues the last one. */
+  readonly producersBefore: readonly ProducerEntry[] | null
+}
+
+/** A relative offset in the index is a uint32, but Kafka's clients and tools read it as an int32. */
+const relativeOffsetMax = 0x7fffffff
+const indexEntryBytes = 16
+
+export class AppendQueue {
+  readonly #parts: LogParts
+  readonly #writes = new Deque<QueuedWrite>()
+  /** The segment of the last batch as it will be once the queue is staged; null if the next batch begins one. */
+  #target: { baseOffset: number; bytes: number; firstAppendMs: number; indexBytes: number } | null = null
+  /** The position after the last batch; -1 if it is not known. */
+  #batchEnd: number
+
+  constructor(parts: LogParts) {
+    this.#parts = parts
+    this.#batchEnd = parts.positions.end
+    this.continueActive()
+  }
+
+  get first(): QueuedWrite | null {
+    return this.#writes.first ?? null
+  }
+
+  get bytes(): number {
+    let bytes = 0
+    for (const write of this.#writes) bytes += write.bytes
+    return bytes
+  }
+
+  /** Adds the batch that follows the end of the log, before the positions and the producer states count it. */
+  push(bytes: Buffer, count: number, appendedMs: number): void {
+    const { context, positions, producers } = this.#parts
+    const { end: position, endOffset: baseOffset } = positions
+    const settings = context.settings()
+    const followsMark = position !== this.#batchEnd
+    const endPosition = position + count
+    let producersBefore: ProducerEntry[] | null = null
+    if (this.#target === null || this.#mustRoll(bytes, settings, appendedMs)) {
+      this.#target = { baseOffset, bytes: 0, firstAppendMs: appendedMs, indexBytes: 0 }
+      producersBefore = [...producers.entries()]
+    }
+    const { last } = this.#writes
+    if (last === undefined || followsMark || producersBefore !== null) {
+      // biome-ignore format: the fields of the interface
+      this.#writes.push({ baseOffset, position, endPosition, batches: [bytes], bytes: bytes.length, appendedMs, followsMark, producersBefore })
+    } else {
+      last.batches.push(bytes)
+      last.bytes += bytes.length
+      last.endPosition = endPosition
+      last.appendedMs = appendedMs
+    }
+    retain(bytes)
+    this.#batchEnd = endPosition
+    this.#target.bytes += bytes.length
+    // The index gets at most one entry per batch and one per interval.
+    this.#target.indexBytes += indexEntryBytes * Math.min(1, bytes.length / settings.indexIntervalBytes)
+  }
+
+  /** Removes the first write, which is staged, and releases its buffers. */
+  dequeue(): void {
+    releaseAll((this.#writes.shift() as QueuedWrite).batches)
+  }
+
+  clear(): void {
+    this.#writes.clear()
+    this.#batchEnd = -1
+  }
+
+  *batches(): Generator<Buffer, void, void> {
+    for (const write of this.#writes) yield* write.batches
+  }
+
+  /** The base offset of the batch that holds `offset`, whether it is queued or not. @throws Faulted */
+  baseOf(offset: number): number {
+    for (const bytes of this.batches())
+      if (batch.baseOffset(bytes, 0) <= offset && offset < batch.nextOffset(bytes, 0))
+        return batch.baseOffset(bytes, 0)
+    return this.#parts.segments.baseOf(offset)
+  }
+
+  /** If the queue is empty, makes the next batch continue the active segment, or begin one if there is none. */
+  continueActive(): void {
+    if (this.first !== null) return
+    const { active } = this.#parts.segments
+    if (active === null) this.#target = null
+    else {
+      const { baseOffset, bytes, firstAppendMs, indexBytes } = active
+      this.#target = { baseOffset, bytes, firstAppendMs, indexBytes }
+    }
+  }
+
+  /** Drops the batches at and above `offset`. If one of them began a segment, the next batch begins one again. */
+  truncate(offset: number): void {
+    this.#batchEnd = -1
+    for (let write = this.#writes.last; write !== undefined; write = this.#writes.last) {
+      while (write.batches.length > 0 && batch.baseOffset(write.batches.at(-1) as Buffer, 0) >= offset) {
+        const { length } = write.batches.pop() as Buffer
+        write.bytes -= length
+        write.endPosition = write.position + offset - write.baseOffset
+        if (this.#target !== null) this.#target.bytes -= length
+      }
+      if (write.batches.length > 0) return
+      this.#writes.pop()
+      if (write.producersBefore !== null) this.#target = null
+    }
+  }
+
+  #mustRoll(bytes: Buffer, settings: LogSettings, nowMs: number): boolean {
+    const target = this.#target
+    if (target === null || target.bytes === 0) return false
+    return (
+      target.bytes + bytes.length > settings.segmentBytesMax ||
+      isTimeToRoll(target.firstAppendMs, nowMs, settings) ||
+      target.indexBytes + indexEntryBytes > settings.indexBytesMax ||
+      batch.lastOffset(bytes, 0) - target.baseOffset > relativeOffsetMax
+    )
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Truncates the segments of a log: in memory at once, and their files in the order in which that has to become durable.
+ *
+ * 1. The barrier is lowered. Otherwise recovery after a power loss would report the missing bytes as damage.
+ * 2. The files are truncated.
+ * 3. If a mark other than an epoch start was removed, the truncated files are synced before the journal
+ *    records the truncation. Otherwise a power loss could bring back the batches after the mark without it,
+ *    one position lower. After a removed epoch start, such batches are recognized by their epoch.
+ */
+import type { LogParts } from '../log-parts.ts'
+
+export interface Truncation {
+  readonly truncateFiles: () => void
+  /** Whether step 3 applies. */
+  readonly mustSync: boolean
+}
+
+/** The truncation of entries that no segment has. */
+export const noFiles: Truncation = { truncateFiles: () => {}, mustSync: false }
+
+export class Truncations {
+  readonly #parts: LogParts
+  /** The truncations that wait for `apply`. Nothing is staged meanwhile. */
+  readonly pending: Truncation[] = []
+
+  constructor(parts: LogParts) {
+    this.#parts = parts
+  }
+
+  /** Truncates the segments to `offset` in memory, and returns what is left to do. @throws Faulted */
+  truncateSegments(offset: number, mustSync: boolean): Truncation {
+    const { segments, snapshots, durability } = this.#parts
+    const removed = segments.takeFrom(offset)
+    for (const segment of removed) segment.dropUnflushed()
+    const last = segments.last ?? null
+    const truncatesLast = last !== null && last.endOffset > offset
+    if (truncatesLast) last.truncate(last.locate(offset))
+    // A sealed segment that stays whole stays sealed, because compaction may be replacing it.
+    segments.active = truncatesLast || last === segments.active ? last : null
+    const truncateFiles = (): void => {
+      for (const segment of removed) segments.remove(segment)
+      if (truncatesLast) {
+        last.file.truncate(last.flushedEnd.position)
+        durability.markSegmentDirty(last, last.trimIndex())
+      }
+      snapshots.removeAbove(offset)
+      durability.markDirectoryDirty()
+    }
+    return { truncateFiles, mustSync }
+  }
+
+  /** Applies the pending truncations, unless another one arrives. No flush may be running. @throws Faulted */
+  async apply(): Promise<void> {
+    const { diskQueue, durability } = this.#parts
+    const { pending } = this
+    const count = pending.length
+    await diskQueue.guard(() => durability.lowerBarrier())
+    if (pending.length !== count) return // the new truncation needs a lower barrier
+    for (const { truncateFiles } of pending) diskQueue.guardSync(truncateFiles)
+    const mustSync = pending.some((truncation) => truncation.mustSync)
+    // A placeholder stays pending, so that nothing is staged before the sync.
+    pending.splice(0, count, { ...noFiles, mustSync })
+    if (mustSync) await diskQueue.guard(() => durability.syncTruncations())
+    pending.shift()
+  }
+}

@@ -1,0 +1,102 @@
+/** Checks the decision of the unwritten tail for every combination of facts. */
+import t from 'tap'
+import { nextStep, type TailFacts } from '../../../src/log/tail/next-step.ts'
+
+type Case = TailFacts & { readonly isStaging: boolean }
+type Step = ReturnType<typeof nextStep>
+
+const either = [false, true]
+const values: { readonly [Name in keyof Case]: readonly Case[Name][] } = {
+  isStaging: either,
+  isFaulted: either,
+  isClosed: either,
+  isStalled: either,
+  hasTruncation: either,
+  hasUnstagedMarks: either,
+  flushStatus: ['done', 'pending', 'running'],
+  isFlushRequested: either,
+  hasChunk: either,
+  hasBacklog: either,
+  hasQueuedWrite: either,
+  followsUnsyncedMark: either,
+  hasDiskSpace: either,
+  beginsSegment: either,
+  isForWal: either,
+  fitsRing: either,
+}
+
+const cases = Object.entries(values).reduce<object[]>(
+  (partial, [name, all]) => partial.flatMap((one) => all.map((value) => ({ ...one, [name]: value }))),
+  [{}],
+) as Case[]
+const stepOf = (facts: Case): Step => nextStep(facts, facts.isStaging)
+
+const isOpen = (facts: Case) => !facts.isFaulted && !facts.isClosed
+const mayChangeFiles = (facts: Case) =>
+  isOpen(facts) && facts.isStaging && !facts.isStalled && !facts.hasTruncation
+const hasNextWrite = (facts: Case) => mayChangeFiles(facts) && !facts.hasUnstagedMarks && facts.hasQueuedWrite
+const mayTakeWrite = (facts: Case) => hasNextWrite(facts) && !facts.followsUnsyncedMark && facts.hasDiskSpace
+const mayStage = (facts: Case) => mayTakeWrite(facts) && !facts.beginsSegment
+const needsFlush = (facts: Case) =>
+  mayTakeWrite(facts) && (facts.beginsSegment || (!facts.isForWal && facts.hasBacklog))
+const isFlushDue = (facts: Case) =>
+  facts.isFlushRequested || (facts.hasChunk && !facts.isStalled) || needsFlush(facts)
+
+/** What makes an action safe, and what shows that something will end a state. */
+const preconditions: Record<Step, (facts: Case) => boolean> = {
+  writeJournal: (facts) => mayChangeFiles(facts) && facts.hasUnstagedMarks,
+  roll: (facts) => mayTakeWrite(facts) && facts.beginsSegment && facts.flushStatus === 'done',
+  stageInRing: (facts) => mayStage(facts) && facts.isForWal && facts.fitsRing,
+  stageDirectly: (facts) =>
+    mayStage(facts) && !facts.isForWal && (!facts.hasBacklog || facts.flushStatus === 'done'),
+  flush: (facts) => !facts.isFaulted && facts.flushStatus === 'pending' && isFlushDue(facts),
+  stall: (facts) => hasNextWrite(facts) && !facts.hasDiskSpace,
+  idle: (facts) =>
+    isOpen(facts) &&
+    !facts.isStalled &&
+    !facts.hasTruncation &&
+    !(facts.isStaging && (facts.hasUnstagedMarks || facts.hasQueuedWrite)),
+  awaitingRing: (facts) => mayStage(facts) && facts.isForWal && !facts.fitsRing,
+  awaitingFlush: (facts) => needsFlush(facts) && facts.flushStatus === 'running',
+  awaitingJournalSync: (facts) => hasNextWrite(facts) && facts.followsUnsyncedMark,
+  awaitingTruncation: (facts) => isOpen(facts) && !facts.isStalled && facts.hasTruncation,
+  stalled: (facts) => isOpen(facts) && facts.isStalled,
+  faulted: (facts) => facts.isFaulted,
+  closed: (facts) => facts.isClosed,
+}
+
+t.test('each step is taken only when its precondition holds', async (t) => {
+  t.equal(cases.length, 3 * 2 ** 15)
+  t.same(
+    cases.find((facts) => !preconditions[stepOf(facts)](facts)),
+    undefined,
+  )
+})
+
+t.test('each step is reached', async (t) => {
+  t.same([...new Set(cases.map(stepOf))].sort(), Object.keys(preconditions).sort())
+})
+
+t.test('a flush that is due begins in every state but a fault', async (t) => {
+  t.same(
+    cases.find((facts) => preconditions.flush(facts) && stepOf(facts) !== 'flush'),
+    undefined,
+  )
+})
+
+t.test('the facts of the next write are not read when there is none', async (t) => {
+  const ofWrite = new Set<string | symbol>([
+    'followsUnsyncedMark',
+    'hasDiskSpace',
+    'beginsSegment',
+    'isForWal',
+    'fitsRing',
+  ])
+  const read = new Set<string | symbol>()
+  const get = (facts: Case, name: string | symbol): unknown => {
+    if (ofWrite.has(name)) read.add(name)
+    return Reflect.get(facts, name)
+  }
+  for (const facts of cases) if (!facts.hasQueuedWrite) stepOf(new Proxy(facts, { get }))
+  t.same([...read], [])
+})
