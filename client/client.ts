@@ -170,6 +170,8 @@ export { type PostponeOptions, PostponeRecord } from './share/postpone-record.ts
 export {
   type Acknowledgement,
   LockLost,
+  type JobContext,
+  type JobHandler,
   type ShareHandler,
   type ShareRecord,
 } from './share/record-lock.ts'

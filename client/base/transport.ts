@@ -163,6 +163,10 @@ export function defaultTransport(): Transport {
   return (globalThis as { [transportKey]?: Transport })[transportKey] ?? nodeTransport
 }
 
+export function isNodeNetwork(net: Transport['net']): boolean {
+  return net === nodeTransport.net
+}
+
 function warn({ failure }: { readonly failure?: FailureDescription }, message: string): void {
   process.emitWarning(failure === undefined ? message : `${message}\n${failure.stack}`, 'LograftWarning')
 }

@@ -13,8 +13,8 @@ export interface FailedDelivery {
   readonly failure: FailureDescription
   /**
    * What the consumer does next: 'retry', 'deadLetter' or 'discard'. Only a share consumer without `deadLetter` discards
-   * a rejected record; its group also does so instead of a retry at the delivery limit. In both cases the broker
-   * writes a dead letter if the group has a dead-letter topic.
+   * a record, when it is rejected or has failed its last attempt. The broker then writes a dead letter if the group has a
+   * dead-letter topic, as every declared queue has.
    */
   readonly action: 'retry' | 'deadLetter' | 'discard'
 }

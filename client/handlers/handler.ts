@@ -97,27 +97,27 @@ export class Delivery implements HandlerContext {
  * Decodes a record and calls the handler. It returns and throws what these do, and a promise only if one of them does.
  * @param onStart called just before the handler: the wait for a schema is no part of `handlerTimeoutMs`
  */
-export type Invoker = <D extends Delivery>(delivery: D, onStart: (delivery: D) => void) => unknown
+export type Invoker<C = HandlerContext> = <D extends Delivery & C>(delivery: D, onStart: (delivery: D) => void) => unknown
 
 /**
  * With OpenTelemetry each delivery has a span, which includes the decoding of its record.
  * @throws InvalidArgument
  */
-export function invokerOf<R>(
-  handler: Handler<R>,
+export function invokerOf<R, C = HandlerContext>(
+  handler: (record: R, context: C) => unknown,
   decode: Decoder<R>,
   { instruments }: Telemetry,
   groupId: string | null,
-): Invoker {
+): Invoker<C> {
   if (typeof handler !== 'function')
     throw new InvalidArgument(`run needs a function that handles a record, not ${describeValue(handler)}`)
-  function call<D extends Delivery>(record: R | null, delivery: D, onStart: (delivery: D) => void): unknown {
+  function call<D extends Delivery & C>(record: R | null, delivery: D, onStart: (delivery: D) => void): unknown {
     if (record === null) return undefined
     if (delivery.isAborted) throw delivery.signal.reason
     onStart(delivery)
     return handler(record, delivery)
   }
-  const invoke: Invoker = (delivery, onStart) => {
+  const invoke: Invoker<C> = (delivery, onStart) => {
     const decoded = decode(delivery.record)
     return isPromise(decoded)
       ? decoded.then((record) => call(record, delivery, onStart))

@@ -1,15 +1,38 @@
 /** One delivery of a record to a share consumer, from its acquisition until its acknowledgement. */
 import type { LeaseTerms, OutcomeKind } from '../../src/protocol/leases.ts'
-import { KafkaError } from '../base/errors.ts'
-import type { FailureDescription } from '../base/failure.ts'
+import { ClientClosed, KafkaError } from '../base/errors.ts'
+import { attempt, type FailureDescription } from '../base/failure.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
-import { type DeliveredRecord, Delivery, type Handler } from '../handlers/handler.ts'
+import { type DeliveredRecord, Delivery, type Handler, type HandlerContext } from '../handlers/handler.ts'
 import type { EndSettlement } from '../telemetry/instruments.ts'
 
 export type ShareRecord = DeliveredRecord
 
 /** Returning accepts the record, throwing `RejectRecord` rejects it, `PostponeRecord` postpones it, and anything else releases it. */
 export type ShareHandler<R = ShareRecord> = Handler<R>
+
+/** The second argument of a share consumer's handler. */
+export interface JobContext extends HandlerContext {
+  /**
+   * 1 at first, and one more after each failure. Crashes, shutdowns and postponements do not count. Without leases, as on
+   * Apache Kafka, it is the record's `deliveryCount`.
+   */
+  readonly attempt: number
+  /**
+   * Whether a failure of this attempt is final. Without leases, that needs DescribeConfigs on the group or the option
+   * `deadLetter`; otherwise the limit is assumed to be 5.
+   */
+  readonly isLastAttempt: boolean
+  /**
+   * Aborted when the consumer begins to close. Unlike after `signal`, the handler's result still counts. If the handler
+   * throws this signal's reason, or an error with that `cause`, a different worker gets the job, and with leases no
+   * attempt is used.
+   */
+  readonly shutdownSignal: AbortSignal
+}
+
+/** A `ShareHandler` that gets a `JobContext`. */
+export type JobHandler<R = ShareRecord> = (record: R, context: JobContext) => unknown
 
 export type Outcome = 'accepted' | 'released' | 'rejected'
 
@@ -38,7 +61,7 @@ export class LockLost extends KafkaError {
 export interface Lease extends LeaseTerms {
   /** The earlier deliveries that have ended without an acknowledgement. They are part of `deliveryCount`. */
   readonly crashes: number
-  /** Whether the record ran alone in its member at the last of them. */
+  /** Whether the record ran alone in its process at the last of them. */
   readonly hasCrashedAlone: boolean
 }
 
@@ -56,10 +79,13 @@ export interface LockOwner {
   announce(lock: RecordLock, report: Report): void
 }
 
-export class RecordLock extends Delivery {
+export class RecordLock extends Delivery implements JobContext {
   readonly partition: PartitionId
   /** null for a plain lock, which ends with its connection or leader, and whose every delivery uses an attempt. */
   readonly lease: Lease | null
+  readonly attempt: number
+  /** Set before the handler starts. */
+  isLastAttempt = false
   /** Monotonic milliseconds. */
   renewAt = Infinity
   expiresAt = Infinity
@@ -78,25 +104,40 @@ export class RecordLock extends Delivery {
   /** With OpenTelemetry, from the outcome until its confirmation. */
   endSettlement: EndSettlement | null = null
   readonly #owner: LockOwner
+  /** Created on first use, like the controller of `signal`. */
+  #shutdown: AbortController | null = null
   #onAnnounced: ((isConfirmed: boolean) => void) | null = null
 
   constructor(record: ShareRecord, partition: PartitionId, lease: Lease | null, owner: LockOwner) {
     super(record)
     this.partition = partition
     this.lease = lease
+    this.attempt = record.deliveryCount - (lease?.crashes ?? 0)
     this.#owner = owner
   }
 
-  /** 1 at first, and one more after each failure. */
-  get attempt(): number {
-    return this.record.deliveryCount - (this.lease?.crashes ?? 0)
+  get shutdownSignal(): AbortSignal {
+    this.#shutdown ??= new AbortController()
+    return this.#shutdown.signal
   }
 
-  /** Tells the broker that the handler is about to start. Resolves with whether the broker has stored that. */
-  announce(kind: 'starting' | 'startingAlone'): Promise<boolean> {
+  signalShutdown(): void {
+    this.#shutdown ??= new AbortController()
+    this.#shutdown.abort(new ClientClosed('share consumer'))
+  }
+
+  /** Whether the handler has thrown this because of `shutdownSignal`. Node's APIs wrap the reason in an AbortError. */
+  isShutdownError(thrown: unknown): boolean {
+    const signal = this.#shutdown?.signal
+    if (signal?.aborted !== true) return false
+    return thrown === signal.reason || attempt(() => (thrown as Error).cause) === signal.reason
+  }
+
+  /** Tells the broker that the handler is about to start alone. Resolves with whether the broker has stored that. */
+  announceAlone(): Promise<boolean> {
     return new Promise((resolve) => {
       this.#onAnnounced = resolve
-      this.#owner.announce(this, { kind })
+      this.#owner.announce(this, { kind: 'startingAlone' })
     })
   }
 

@@ -9,7 +9,7 @@
  */
 
 import { channels } from '../base/diagnostics.ts'
-import { asKafkaError, BrokerRefused, ClientClosed, type KafkaError } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, ClientClosed, InvalidArgument, type KafkaError } from '../base/errors.ts'
 import { describeFailure, oneLine } from '../base/failure.ts'
 import { kitClusterAt } from '../base/kit-clusters.ts'
 import { checkOptions } from '../base/options.ts'
@@ -21,7 +21,6 @@ import type { CreateProducer } from '../handlers/dead-letters.ts'
 import {
   alreadyRunning,
   type Decoder,
-  type Handler,
   type Invoker,
   invokerOf,
   refuseOptions,
@@ -30,7 +29,7 @@ import { drainTimeOf } from '../handlers/handler-settings.ts'
 import type { Instruments } from '../telemetry/instruments.ts'
 import { GroupConfigCache } from './group-configs.ts'
 import { isPostponement } from './postpone-record.ts'
-import type { RecordLock, ShareHandler } from './record-lock.ts'
+import type { JobContext, JobHandler, RecordLock } from './record-lock.ts'
 import { ShareDeadLetters } from './share-dead-letters.ts'
 import { ShareFetcher } from './share-fetcher.ts'
 import { ShareMember } from './share-member.ts'
@@ -48,6 +47,8 @@ export class ShareConsumer {
   readonly #settings: ShareSettings
   readonly #member: ShareMember
   readonly #fetcher: ShareFetcher
+  /** The topics that are the declared queues of other groups. */
+  readonly #otherQueues = new Set<string>()
   /** null until the consumer has started. */
   #workers: Workers | null = null
   #hasRun = false
@@ -74,8 +75,11 @@ export class ShareConsumer {
         demand: () => this.#workers?.demand ?? 0,
         acquired: (locks) => {
           this.#isQueue ||= locks[0]?.lease?.isQueue === true
+          // A consumer that has failed starts no handlers, although `close` has not stopped its workers yet.
+          if (this.#failure !== null) this.#workers?.stop()
           this.#workers?.add(locks)
         },
+        queueFound: (topic, isInQueueGroup) => this.#checkQueue(topic, isInQueueGroup),
         decided: (lock) => this.#traceSettlement(lock),
         settled: (lock, error) => this.#report(lock, error),
         failed: (error) => this.#fail(error),
@@ -94,13 +98,13 @@ export class ShareConsumer {
    * outage of brokers only delays it.
    * @throws KafkaError when the consumer cannot continue, for example without authorization. It is closed then.
    */
-  async run(handler: ShareHandler, ...extra: never[]): Promise<void> {
+  async run(handler: JobHandler, ...extra: never[]): Promise<void> {
     refuseOptions(extra)
     return this.runDecoded(handler, (record) => record)
   }
 
   /** @internal */
-  async runDecoded<R>(handler: Handler<R>, decode: Decoder<R>): Promise<void> {
+  async runDecoded<R>(handler: JobHandler<R>, decode: Decoder<R>): Promise<void> {
     const invoke = invokerOf(handler, decode, this.#cluster.telemetry, this.#settings.groupId)
     if (this.#hasRun) throw alreadyRunning()
     this.#hasRun = true
@@ -118,8 +122,9 @@ export class ShareConsumer {
   }
 
   /**
-   * Stops acquiring records, waits for the running handlers, sends their acknowledgements and leaves the group, all
-   * within `timeoutMs`. Handlers that take too long get their signal aborted, and their records are delivered again.
+   * Stops acquiring records, aborts the `shutdownSignal` of the running handlers and waits for them, sends their
+   * acknowledgements and leaves the group, all within
+   * `timeoutMs`. Handlers that take too long get their signal aborted, and their records are delivered again.
    * `timeoutMs` defaults to `closeTimeoutMs`, and may be Infinity. A handler may call this, but must not await it.
    * @throws InvalidArgument for invalid options, and nothing else
    */
@@ -137,7 +142,7 @@ export class ShareConsumer {
     return this.close()
   }
 
-  async #start(invoke: Invoker): Promise<void> {
+  async #start(invoke: Invoker<JobContext>): Promise<void> {
     const cluster = this.#cluster
     const { groupId, topics, deadLetter } = this.#settings
     await setOffsetReset(cluster, this.#settings)
@@ -186,6 +191,21 @@ export class ShareConsumer {
     await scope.race(this.#fetcher.close()).catch(() => {})
     await this.#member.leave(Math.min(timeoutMs, this.#cluster.settings.requestTimeoutMs))
     this.#end()
+  }
+
+  /**
+   * Only the group with a queue's name finishes its jobs. An ordinary group may want a copy of each job, but in the
+   * group of a different queue, the topic can only be meant as a second queue.
+   */
+  #checkQueue(topic: string, isInQueueGroup: boolean): void {
+    const { groupId } = this.#settings
+    if (this.#otherQueues.has(topic)) return
+    this.#otherQueues.add(topic)
+    const message =
+      `share consumer: group ${groupId} cannot finish the jobs of queue ${topic}, which keeps them for its own workers ` +
+      `and fills up without any; to be one, use a consumer with groupId '${topic}' and topics ['${topic}']`
+    if (isInQueueGroup) this.#fail(new InvalidArgument(message))
+    else this.#cluster.settings.logger.warn({ groupId, topic }, message)
   }
 
   #end(): void {

@@ -53,6 +53,11 @@ export class ShareDeadLetters {
     return Math.min(this.#options.deliveriesMax ?? Infinity, lease.deliveryLimit)
   }
 
+  /** Whether the record's next attempt is the one that leases add to the default of plain locks. */
+  isExtraRetry(lock: RecordLock): boolean {
+    return this.#options.deliveriesMax === undefined && lock.attempt === this.attemptsMaxOf(lock) - 1
+  }
+
   /** As `DeadLetters.write`. For a plain lock it also keeps the broker from writing a second dead letter. */
   async write(lock: RecordLock, failure: FailureDescription, isWanted: () => boolean): Promise<boolean> {
     if (lock.lease !== null) return this.#copies.write(lock, failure, isWanted)

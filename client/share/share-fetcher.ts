@@ -15,6 +15,7 @@ export interface ShareFetcherListener {
   /** The number of records that the handlers can take now. */
   demand(): number
   acquired(locks: readonly RecordLock[]): void
+  queueFound(topic: string, isInQueueGroup: boolean): void
   decided(lock: RecordLock): void
   settled(lock: RecordLock, error: KafkaError | null): void
   /** Trying again would not help. */
@@ -105,6 +106,10 @@ export class ShareFetcher implements SessionListener {
 
   acquired(locks: readonly RecordLock[]): void {
     this.#listener.acquired(locks)
+  }
+
+  queueFound(topic: string, isInQueueGroup: boolean): void {
+    this.#listener.queueFound(topic, isInQueueGroup)
   }
 
   decided(lock: RecordLock): void {

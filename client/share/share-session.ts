@@ -42,6 +42,8 @@ export interface SessionListener extends LockListener {
   /** The leases that no session holds. */
   readonly unclaimed: HeldLocks
   acquired(locks: readonly RecordLock[]): void
+  /** A topic is the queue of a different group. This precedes its records. @param isInQueueGroup the group is that of any queue */
+  queueFound(topic: string, isInQueueGroup: boolean): void
   /** A request has ended, or the connection has. */
   sessionChanged(session: ShareSession, error: KafkaError | null): void
   partitionFetched(partition: NamedPartition, error: KafkaError | null): void
@@ -187,6 +189,7 @@ export class ShareSession {
         const row = rows.get(partitionKey(sent.partition))
         this.#settle(sent, errorOf(sent, row?.acknowledgeErrorCode, row?.acknowledgeErrorMessage))
       }
+      for (const topic of response.otherQueues) this.#listener.queueFound(topic, response.leaseTerms?.isQueue === true)
       for (const [key, row] of rows) {
         const partition = partitions.get(key)
         if (partition !== undefined) this.#receive(partition, row, response)

@@ -1,6 +1,6 @@
 /** Runs the application's handler for acquired records, at most `concurrency` at a time, and decides their outcomes. */
 import { ClientClosed, TimedOut } from '../base/errors.ts'
-import type { FailureDescription } from '../base/failure.ts'
+import { attempt, type FailureDescription } from '../base/failure.ts'
 import { partitionName } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import type { Timer } from '../base/transport.ts'
@@ -9,11 +9,11 @@ import { type FailedDelivery, reportFailure } from '../handlers/failure-hook.ts'
 import { type Invoker, isRejection, isSerdeOutage, RejectRecord } from '../handlers/handler.ts'
 import { handlerDefaults, retryDelayOf } from '../handlers/handler-settings.ts'
 import { CrashGuard } from './crash-guard.ts'
-import type { GroupConfigCache, GroupConfigs } from './group-configs.ts'
-import { causesCrashes, concurrencyFor, mustRunAlone } from './isolation.ts'
+import { type GroupConfigCache, type GroupConfigs, limitDefault } from './group-configs.ts'
+import { causesCrashes, type Isolation, type IsolationMember, isolationOf, mustRunAlone } from './isolation.ts'
 import { isPostponement, type PostponeRecord } from './postpone-record.ts'
 import { Prefetch } from './prefetch.ts'
-import type { RecordLock, Report } from './record-lock.ts'
+import type { JobContext, RecordLock, Report } from './record-lock.ts'
 import type { ShareDeadLetters } from './share-dead-letters.ts'
 import type { ShareSettings } from './share-settings.ts'
 
@@ -41,13 +41,14 @@ const delayedMax = 1_000
 
 const unstarted: Report = { kind: 'unstarted' }
 
-export class Workers {
+export class Workers implements IsolationMember {
   readonly #cluster: Cluster
   readonly #settings: ShareSettings
-  readonly #invoke: Invoker
+  readonly #invoke: Invoker<JobContext>
   readonly #deadLetters: ShareDeadLetters | null
   readonly #configs: GroupConfigCache
   readonly #crashGuard: CrashGuard
+  readonly #isolation: Isolation
   readonly #listener: WorkersListener
   readonly #prefetch: Prefetch
   readonly #watchdog: ScheduledTask
@@ -58,19 +59,19 @@ export class Workers {
   readonly #delayed = new Map<RecordLock, { readonly timer: Timer; readonly cause: unknown }>()
   /** The records that occupy a handler, or whose dead letter is being written. */
   readonly #active = new Set<RecordLock>()
-  /** The waiting and active records that have been part of crashes, with the concurrency that each allows. */
-  readonly #suspects = new Map<RecordLock, number>()
   /** Handlers that are still running after their timeout, with the time at which they stop counting. */
   readonly #timedOut = new Map<RecordLock, number>()
   /** Ends the wait for a handler, with the error of its timeout. */
   readonly #interrupts = new Map<RecordLock, (failure: Failure) => void>()
+  /** The record that is to run alone, while it waits for the other handlers of the process to end. */
+  #suspect: RecordLock | null = null
   #isStopped = false
   #onIdle: (() => void) | null = null
 
   constructor(
     cluster: Cluster,
     settings: ShareSettings,
-    invoke: Invoker,
+    invoke: Invoker<JobContext>,
     { configs, deadLetters }: FailureRules,
     listener: WorkersListener,
   ) {
@@ -83,13 +84,14 @@ export class Workers {
     this.#listener = listener
     this.#prefetch = new Prefetch(settings.concurrency, settings.prefetchMax)
     this.#watchdog = new ScheduledTask(cluster.clock, cluster.scope, () => this.#checkDeadlines())
+    this.#isolation = isolationOf(cluster.settings.transport)
+    this.#isolation.join(this)
+    cluster.scope.onCancel(() => this.#isolation.leave(this))
   }
 
   /** The number of further records to acquire. */
   get demand(): number {
-    if (this.#isStopped || !this.#crashGuard.allowsFetch()) return 0
-    if (this.#suspects.size > 0)
-      return this.#waiting.size > 0 ? 0 : Math.max(0, this.#concurrency - this.#occupied)
+    if (this.#isStopped || this.#isolation.isActive || !this.#crashGuard.allowsFetch()) return 0
     const taken = this.#occupied + this.#waiting.size + Math.max(0, this.#delayed.size - delayedMax)
     return Math.max(0, this.#settings.concurrency + this.#prefetch.records - taken)
   }
@@ -98,29 +100,23 @@ export class Workers {
     return this.#active.size + this.#timedOut.size
   }
 
-  /** The most handlers that may run beside the active suspects. */
-  get #concurrency(): number {
-    let most = this.#settings.concurrency
-    for (const [lock, allowed] of this.#suspects) if (this.#active.has(lock)) most = Math.min(most, allowed)
-    return most
+  hasRunningHandlers(): boolean {
+    return this.#interrupts.size + this.#timedOut.size > 0
+  }
+
+  isolationChanged(): void {
+    this.#watchdog.runSoon()
+    this.#listener.workerFreed()
   }
 
   add(locks: readonly RecordLock[]): void {
     const deadline = this.#cluster.clock.monotonic() + waitingMsMax
-    const { concurrency } = this.#settings
     for (const lock of locks) {
       this.#crashGuard.acquired(lock)
-      const crashesMax = this.#attemptsMax(lock)
       // Rejecting such a record needs no handler, so it does not wait for one.
-      if (lock.lease !== null && causesCrashes(lock.lease, crashesMax)) {
-        void this.#occupy(lock)
-        continue
-      }
-      this.#waiting.set(lock, deadline)
-      if (lock.lease === null || lock.lease.crashes === 0) continue
-      const allowed = concurrencyFor(lock.lease, crashesMax, concurrency)
-      if (allowed < concurrency || mustRunAlone(lock.lease.crashes, crashesMax))
-        this.#suspects.set(lock, allowed)
+      if (lock.lease !== null && causesCrashes(lock.lease)) void this.#occupy(lock)
+      else if (isSuspect(lock)) this.#isolate(lock)
+      else this.#waiting.set(lock, deadline)
     }
     if (this.#isStopped) void this.#giveBackWaiting()
     this.#watchdog.runAt(deadline)
@@ -132,6 +128,8 @@ export class Workers {
     this.#isStopped = true
     for (const lock of this.#delayed.keys()) this.#endDelay(lock)
     void this.#giveBackWaiting()
+    this.#startSuspect()
+    for (const lock of this.#active) lock.signalShutdown()
   }
 
   /** Resolves when all handlers have returned or timed out. */
@@ -165,36 +163,49 @@ export class Workers {
 
   #giveBack(lock: RecordLock): void {
     this.#waiting.delete(lock)
-    this.#suspects.delete(lock)
     lock.acknowledge('released', undefined, unstarted)
+  }
+
+  /** Only one record of a process is isolated at a time. The others are left to the broker, which offers them again. */
+  #isolate(lock: RecordLock): void {
+    if (this.#isStopped || this.#isolation.isActive) return this.#giveBack(lock)
+    this.#suspect = lock
+    lock.signal.addEventListener('abort', () => this.#watchdog.runSoon())
+    this.#isolation.begin(this, lock)
   }
 
   #startWaiting(): void {
     const { clock, scope } = this.#cluster
+    this.#startSuspect()
     for (const lock of this.#waiting.keys()) {
-      const allowed = Math.min(this.#concurrency, this.#suspects.get(lock) ?? Infinity)
-      if (scope.isCancelled || (this.#occupied >= allowed && lock.loss === null)) break
+      if (this.#isolation.isActive) {
+        // A crash would count for a waiting lease too.
+        if (lock.lease !== null) this.#giveBack(lock)
+        continue
+      }
+      if (scope.isCancelled || (this.#occupied >= this.#settings.concurrency && lock.loss === null)) break
       this.#waiting.delete(lock)
       // A handler that has blocked the event loop may have outlasted the lock.
       if (lock.loss === null && lock.expiresAt > clock.monotonic()) void this.#occupy(lock)
-      else this.#suspects.delete(lock)
     }
-    if (this.#suspects.size > 0) this.#keepOnlyNextSuspect()
     if (this.#active.size === 0) this.#onIdle?.()
   }
 
-  /** A crash counts for waiting records too. So none waits, except a suspect for which the running handlers make room. */
-  #keepOnlyNextSuspect(): void {
-    const isIsolating = [...this.#suspects.keys()].some((lock) => this.#active.has(lock))
-    const next = isIsolating ? undefined : [...this.#waiting.keys()].find((lock) => this.#suspects.has(lock))
-    for (const lock of this.#waiting.keys()) if (lock !== next && lock.lease !== null) this.#giveBack(lock)
+  #startSuspect(): void {
+    const lock = this.#suspect
+    if (lock === null || (this.#mayStart(lock) && !this.#isolation.isProcessIdle)) return
+    this.#suspect = null
+    void this.#occupy(lock)
+  }
+
+  #mayStart(lock: RecordLock): boolean {
+    return !this.#isStopped && lock.loss === null && lock.outcome === null
   }
 
   async #occupy(lock: RecordLock): Promise<void> {
     this.#active.add(lock)
     await this.#work(lock)
     this.#active.delete(lock)
-    this.#suspects.delete(lock)
     this.#freed()
   }
 
@@ -207,45 +218,51 @@ export class Workers {
     const { clock } = this.#cluster
     const { deliveryCount } = lock.record
     const verdict = this.#verdictOn(lock)
-    if (verdict === null && this.#suspects.has(lock) && !(await this.#announce(lock)))
+    if (verdict !== null) {
+      this.#isolation.recordEnded(lock)
+      lock.isDelivered = true
+      return this.#reject(lock, new RejectRecord(verdict))
+    }
+    if (isSuspect(lock) && !(await this.#announceAlone(lock))) {
+      this.#isolation.recordEnded(lock)
       return this.#giveBack(lock)
+    }
+    // The limit of a plain lock is at least 2, so a first delivery need not wait for the configs.
+    const configs = lock.lease === null && lock.attempt > 1 && this.#deadLetters === null ? await this.#configs.recent() : null
+    lock.isLastAttempt = lock.attempt >= this.#attemptsMax(lock, configs)
     lock.isDelivered = true
-    if (verdict !== null) return this.#reject(lock, new RejectRecord(verdict))
+    if (this.#isStopped) lock.signalShutdown()
     const startedAt = clock.monotonic()
     const failure = await this.#handleInTime(lock)
+    this.#isolation.recordEnded(lock)
     this.#prefetch.handled(clock.monotonic() - startedAt, deliveryCount)
     if (this.#timedOut.has(lock)) this.#prefetch.reset()
     if (lock.outcome !== null) return
     if (failure === null) lock.acknowledge('accepted')
-    else if (isSerdeOutage(failure.cause)) lock.acknowledge('released', failure.cause, unstarted)
+    else if (isSerdeOutage(failure.cause) || lock.isShutdownError(failure.cause)) lock.acknowledge('released', failure.cause, unstarted)
     else if (isPostponement(failure.cause)) this.#postpone(lock, failure.cause)
     else await this.#fail(lock, failure.cause)
   }
 
   /** Returns why a record fails without a handler, if it does. */
   #verdictOn(lock: RecordLock): string | null {
-    const { lease, attempt } = lock
-    const attemptsMax = this.#attemptsMax(lock)
-    if (lease !== null && causesCrashes(lease, attemptsMax))
+    const { lease } = lock
+    const failures = lock.attempt - 1
+    if (lease !== null && causesCrashes(lease))
       return `${lease.crashes} workers have crashed or stalled with this record, the last one while it ran alone`
-    if (this.#deadLetters === null || attempt <= attemptsMax) return null
+    if (this.#deadLetters === null || failures < this.#attemptsMax(lock)) return null
     return lease === null
-      ? `none of ${attempt - 1} deliveries was acknowledged`
-      : `${attempt - 1} attempts have failed`
+      ? `none of ${failures} deliveries was acknowledged`
+      : `${failures} attempts have failed`
   }
 
   /** This also waits until the records that were given back are safe from a crash. */
-  async #announce(lock: RecordLock): Promise<boolean> {
-    const isAlone = mustRunAlone(lock.lease?.crashes ?? 0, this.#attemptsMax(lock))
-    return (
-      (await lock.announce(isAlone ? 'startingAlone' : 'starting')) &&
-      lock.outcome === null &&
-      !this.#isStopped
-    )
+  async #announceAlone(lock: RecordLock): Promise<boolean> {
+    return this.#mayStart(lock) && (await lock.announceAlone()) && this.#mayStart(lock)
   }
 
-  #attemptsMax(lock: RecordLock): number {
-    return this.#deadLetters?.attemptsMaxOf(lock) ?? lock.lease?.deliveryLimit ?? Infinity
+  #attemptsMax(lock: RecordLock, configs: GroupConfigs | null = null): number {
+    return this.#deadLetters?.attemptsMaxOf(lock) ?? (lock.lease ?? configs)?.deliveryLimit ?? limitDefault
   }
 
   /** Resolves when the handler has returned or timed out. */
@@ -256,7 +273,7 @@ export class Workers {
         this.#interrupts.delete(lock)
         this.#running.delete(lock)
         resolve(failure)
-        if (this.#timedOut.delete(lock)) this.#freed()
+        this.#endTimedOut(lock)
       })
     })
   }
@@ -307,9 +324,9 @@ export class Workers {
   }
 
   async #fail(lock: RecordLock, cause: unknown): Promise<void> {
-    const isLast = lock.attempt >= this.#attemptsMax(lock)
-    if (isRejection(cause) || (isLast && this.#deadLetters !== null)) return this.#reject(lock, cause)
-    this.#report(lock, cause, 'retry')
+    const { isLastAttempt } = lock
+    if (isRejection(cause) || (isLastAttempt && this.#deadLetters !== null)) return this.#reject(lock, cause)
+    this.#report(lock, cause, isLastAttempt ? 'discard' : 'retry')
     if (lock.lease !== null)
       return lock.acknowledge('released', cause, {
         kind: 'failed',
@@ -329,7 +346,7 @@ export class Workers {
     const deadLetters = this.#deadLetters
     const failure = this.#report(lock, cause, deadLetters === null ? 'discard' : 'deadLetter')
     // After a lost lock the record comes again, unless this was the last delivery of a plain one.
-    const isLastDelivery = lock.lease === null && lock.attempt > this.#attemptsMax(lock)
+    const isLastDelivery = lock.lease === null && lock.attempt > (deadLetters?.attemptsMaxOf(lock) ?? Infinity)
     const isWanted = (): boolean => lock.outcome === null && (lock.loss === null || isLastDelivery)
     if (deadLetters === null || (await deadLetters.write(lock, failure, isWanted)))
       lock.acknowledge('rejected', cause, { kind: 'failed', copyTopic: deadLetters?.topic ?? null })
@@ -351,11 +368,21 @@ export class Workers {
     if (lock.attempt >= (configs?.deliveryLimit ?? Infinity)) return 0
     if (configs?.hasBackoff === true && this.#settings.retryDelayMs === handlerDefaults.retryDelayMs) return 0
     try {
-      return retryDelayOf(this.#settings, lock.record.deliveryCount)
+      return retryDelayOf(this.#settings, lock.attempt)
     } catch (error) {
+      if (lock.lease !== null && this.#deadLetters?.isExtraRetry(lock) === true) return this.#previousRetryDelayMs(lock)
       this.#listener.failed(error)
       return 0
     }
+  }
+
+  /** Serves a table of delays that was written for plain locks, and is therefore one entry short. */
+  #previousRetryDelayMs({ attempt: failures }: RecordLock): number {
+    this.#cluster.delays.warn(
+      { groupId: this.#settings.groupId },
+      `share consumer: retryDelayMs has no valid delay after attempt ${failures} of ${failures + 1}, so the previous one applies; add a delay, or set deadLetter.deliveriesMax to ${failures}`,
+    )
+    return (failures > 1 ? attempt(() => retryDelayOf(this.#settings, failures - 1)) : undefined) ?? 0
   }
 
   #endDelay(lock: RecordLock): void {
@@ -375,16 +402,23 @@ export class Workers {
     }
     for (const [lock, deadline] of this.#timedOut) {
       if (deadline > now) next = Math.min(next, deadline)
-      else if (this.#timedOut.delete(lock)) this.#freed()
+      else this.#endTimedOut(lock)
     }
     for (const [lock, deadline] of this.#waiting) {
       if (deadline > now) next = Math.min(next, deadline)
-      else if (lock.loss !== null || (mayGiveBack(lock) && !this.#suspects.has(lock))) {
+      else if (lock.loss !== null || mayGiveBack(lock)) {
         this.#giveBack(lock)
         this.#prefetch.reset()
       }
     }
     this.#watchdog.runAt(next)
+    this.#startWaiting()
+  }
+
+  #endTimedOut(lock: RecordLock): void {
+    if (!this.#timedOut.delete(lock)) return
+    this.#isolation.recordEnded(lock)
+    this.#freed()
   }
 
   /** The handler keeps its place for the same time once more. One that never returns must not stop the consumer. */
@@ -398,6 +432,10 @@ export class Workers {
     this.#interrupts.delete(lock)
     lock.abort(error)
   }
+}
+
+function isSuspect({ lease }: RecordLock): boolean {
+  return lease !== null && mustRunAlone(lease)
 }
 
 /** A plain lock on a record that has used up deliveries before needs a handler, because this delivery may be its last. */

@@ -11,6 +11,9 @@ export const leaseTag = 30_000
 /** The feature level from which brokers grant leases. */
 export const leasesLevel = 6
 
+/** After this many crashes a member rejects a record, if it ran alone at the last. The delivery limit has no part in that. */
+export const crashesMax = 5
+
 /** Why a delivery has failed. */
 export interface FailureReason {
   readonly message: string
@@ -38,7 +41,7 @@ export const reasonShape = {
  * | `postponed`     | release         | waits for `delayMs` and until `dueMs`, and the delivery does not count |
  * | `failed`        | release, reject | has used an attempt. If released, it waits for `delayMs` and the group's backoff |
  * | `starting`      | renew           | stays locked. The response confirms the acknowledgements before it |
- * | `startingAlone` | renew           | the same, and no other record runs in its member, so a crash is its fault |
+ * | `startingAlone` | renew           | the same, and no other record runs in its process, so a crash is its fault |
  */
 export const outcomeKinds = ['unstarted', 'postponed', 'failed', 'starting', 'startingAlone'] as const
 export type OutcomeKind = (typeof outcomeKinds)[number]

@@ -26,7 +26,7 @@ import type {
   QueueState,
   ShareProgress,
 } from '../../machines/share-state/state.ts'
-import type { FailureReason } from '../../protocol/leases.ts'
+import { crashesMax, type FailureReason } from '../../protocol/leases.ts'
 import type { Acknowledgement, Outcome } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
 import { type ArchivingRange, FailedRecords } from './failed-records.ts'
@@ -76,7 +76,7 @@ function availableSpan(first: number, end: number, attempts: number, crashes = 0
 }
 
 /**
- * Members reject a record that has crashed while it ran alone. After this many crashes beyond the delivery limit the
+ * Members reject a record that has crashed while it ran alone. After this many crashes beyond `crashesMax` the
  * broker ends it anyway, because it may crash its members before they can isolate it.
  */
 export const spareCrashes = 10
@@ -295,6 +295,8 @@ export class SharePartition {
       this.#split(span.first + count)
       lock(span, memberId, isLease ? 'lease' : 'plain', deadlineMs)
       acquisition.add(span.first, span.end - 1, rangeOf(span).deliveryCount, span)
+      // The next crash is the fault of these records only if their new member announces them as alone too.
+      span.isAlone = false
     }
     if (first <= this.#endOffset && this.#endOffset < end) this.#acquireNew(end, acquisition)
     return acquisition.count > before
@@ -523,7 +525,7 @@ export class SharePartition {
     span.lapsedOwner = span.owner
     span.owner = null
     span.crashes++
-    const isArchived = span.crashes >= policy.deliveryCountLimit + spareCrashes
+    const isArchived = span.crashes >= crashesMax + spareCrashes
     tally[isArchived ? 'archived' : 'released'] += span.end - span.first
     if (isArchived)
       this.#fail(

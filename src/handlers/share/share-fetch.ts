@@ -7,6 +7,7 @@ import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
 import { isQueueOf } from '../../broker/partitions/queue-limit.ts'
 import { partitionKey, type ShareSession } from '../../broker/share/share-session.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
+import { onTopic } from '../../protocol/acl.ts'
 import { shareSessionEpoch } from '../../protocol/apis/share-acknowledge.ts'
 import { ShareFetch, shareAcquireMode } from '../../protocol/apis/share-fetch.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
@@ -84,14 +85,24 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
   const { recordLockDurationMs, deliveryCountLimit, backoff } = shareGroups.configOf(member.groupId)
   const namesake = context.broker.image.topics.byName(member.groupId)
   const isQueue = namesake !== undefined && isQueueOf(namesake, member.groupId)
+  const response = results.response(context)
   return {
     ...noError,
     acquisitionLockTimeoutMs: recordLockDurationMs,
     leaseTerms: session.hasLeases
       ? { deliveryLimit: deliveryCountLimit, hasBackoff: backoff !== null, isQueue }
       : null,
-    ...results.response(context),
+    otherQueues: session.hasLeases ? otherQueuesOf(response.responses, member.groupId, context) : [],
+    ...response,
   }
+}
+
+function otherQueuesOf(topics: readonly { topicId: string }[], groupId: string, { broker, permissions }: RequestContext): string[] {
+  return topics.flatMap(({ topicId }) => {
+    const topic = broker.image.topics.byId(topicId)
+    if (topic === undefined || topic.name === groupId || !isQueueOf(topic, topic.name)) return []
+    return permissions?.has(onTopic('Read', topic.name)) === false ? [] : topic.name
+  })
 }
 
 async function claimLeases(

@@ -103,7 +103,7 @@ t.test('a record that no member lives to isolate fails in the end', async (t) =>
   const share = fresh()
   let crashes = 0
   for (; lease(share, 'a') !== ''; crashes++) share.expire(100, policy)
-  t.equal(crashes, policy.deliveryCountLimit + spareCrashes)
+  t.equal(crashes, 5 + spareCrashes)
   t.match(share.archiving, [{ reason: { message: /have crashed/ } }])
 })
 
