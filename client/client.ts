@@ -169,9 +169,9 @@ export type { BearerToken, TokenProvider } from './security/tokens.ts'
 export { type PostponeOptions, PostponeRecord } from './share/postpone-record.ts'
 export {
   type Acknowledgement,
-  LockLost,
   type JobContext,
   type JobHandler,
+  LockLost,
   type ShareHandler,
   type ShareRecord,
 } from './share/record-lock.ts'

@@ -3,6 +3,7 @@
 import type { RecordContent, RecordHeader } from '../../src/records/record.ts'
 import type { RecordView } from '../../src/records/records.ts'
 import { checkDelaySpelling, hasDelay, withDelay } from './delay.ts'
+import type { DelayWarnings } from './delay-warnings.ts'
 import { describeValue } from './describe-value.ts'
 import { InvalidArgument } from './errors.ts'
 import { checkOptions } from './options.ts'
@@ -80,7 +81,8 @@ const recordFields = [
  * does not exist
  */
 export function checkRecordFields(record: ProducerRecord): void {
-  refuseJobOptions(record)
+  const [name, advice] = jobOptionOf(record) ?? []
+  if (name !== undefined) throw new InvalidArgument(`record: there is no option '${name}'; ${advice}`)
   checkOptions('record', record, recordFields)
 }
 
@@ -95,14 +97,20 @@ const jobOptions = {
   repeat: 'let the handler send the next job with deliverAt',
 }
 
-/** Unlike `checkRecordFields`, this is cheap enough for every record. @throws InvalidArgument */
-function refuseJobOptions(record: object): void {
+/** Unlike `checkRecordFields`, this is cheap enough for every record. */
+function jobOptionOf(record: object): [name: string, advice: string] | undefined {
   const given = record as Record<string, unknown>
   const { jobId, deduplication, attempts, backoff, priority, lifo, repeat } = given
-  if ((jobId ?? deduplication ?? attempts ?? backoff ?? priority ?? lifo ?? repeat) === undefined) return
-  for (const [name, advice] of Object.entries(jobOptions))
-    if (given[name] !== undefined)
-      throw new InvalidArgument(`record: there is no option '${name}'; ${advice}`)
+  if ((jobId ?? deduplication ?? attempts ?? backoff ?? priority ?? lifo ?? repeat) === undefined)
+    return undefined
+  return Object.entries(jobOptions).find(([name]) => given[name] !== undefined)
+}
+
+/** Such a field may be the application's own, as a counter that a retry adds to its record, so the record is still sent. */
+export function warnOfJobOptions(record: object, warnings: Pick<DelayWarnings, 'warn'>): void {
+  const found = jobOptionOf(record)
+  if (found !== undefined)
+    warnings.warn({}, `record: the field '${found[0]}' is no option, and is ignored; ${found[1]}`)
 }
 
 const noHeaders: readonly RecordHeader[] = []
@@ -115,7 +123,6 @@ export function toRecordContent(
 ): RecordContent {
   checkTopic(record.topic)
   checkDelaySpelling(record)
-  refuseJobOptions(record)
   if (record.partition !== undefined) checkPartition(record.partition)
   const timestamp = record.timestamp ?? now
   if (!Number.isSafeInteger(timestamp))

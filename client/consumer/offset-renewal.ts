@@ -3,7 +3,7 @@
  * last commit, unless a member subscribes to its topic (KIP-211).
  *
  * A renewal repeats what the coordinator has, with its metadata. It is not part of the consumer's history of commits,
- * and gives way to any commit of the application or of an operator.
+ * and gives way to any commit of the application or of an operator, and to the deletion of an offset or its group.
  */
 import { asKafkaError } from '../base/errors.ts'
 import type { OffsetToCommit } from '../base/offsets.ts'
@@ -27,10 +27,9 @@ export async function renewOffsets(
   try {
     const rows = await committedOffsets(cluster, membership.groupId, readers)
     const stored = new Map(rows.map((row) => [partitionName(row), row]))
-    const rowOf = ({ name, topic, partition, committed }: PartitionReader): OffsetToCommit =>
-      stored.get(name) ?? { topic, partition, offset: committed }
-    const unchanged = () => readers.filter((one) => isQuiet(one) && rowOf(one).offset === one.committed)
-    const offsets = () => unchanged().map(rowOf)
+    const unchanged = () =>
+      readers.filter((one) => isQuiet(one) && stored.get(one.name)?.offset === one.committed)
+    const offsets = (): OffsetToCommit[] => unchanged().flatMap(({ name }) => stored.get(name) ?? [])
     if (defer !== undefined) defer(unchanged())
     else if (unchanged().length > 0)
       await commitOffsets(cluster, membership, offsets(), topicIdsOf(readers), offsets)

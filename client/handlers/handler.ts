@@ -97,7 +97,10 @@ export class Delivery implements HandlerContext {
  * Decodes a record and calls the handler. It returns and throws what these do, and a promise only if one of them does.
  * @param onStart called just before the handler: the wait for a schema is no part of `handlerTimeoutMs`
  */
-export type Invoker<C = HandlerContext> = <D extends Delivery & C>(delivery: D, onStart: (delivery: D) => void) => unknown
+export type Invoker<C = HandlerContext> = <D extends Delivery & C>(
+  delivery: D,
+  onStart: (delivery: D) => void,
+) => unknown
 
 /**
  * With OpenTelemetry each delivery has a span, which includes the decoding of its record.
@@ -111,7 +114,11 @@ export function invokerOf<R, C = HandlerContext>(
 ): Invoker<C> {
   if (typeof handler !== 'function')
     throw new InvalidArgument(`run needs a function that handles a record, not ${describeValue(handler)}`)
-  function call<D extends Delivery & C>(record: R | null, delivery: D, onStart: (delivery: D) => void): unknown {
+  function call<D extends Delivery & C>(
+    record: R | null,
+    delivery: D,
+    onStart: (delivery: D) => void,
+  ): unknown {
     if (record === null) return undefined
     if (delivery.isAborted) throw delivery.signal.reason
     onStart(delivery)

@@ -26,6 +26,7 @@ import {
   estimateSize,
   type ProducerRecord,
   toRecordContent,
+  warnOfJobOptions,
 } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
@@ -149,6 +150,7 @@ export class RecordAccumulator implements SenderListener {
       // Check the field names only in the first record for a topic: the other records usually have the same fields.
       if (!this.#topics.has(record?.topic)) checkRecordFields(record)
       content = toRecordContent(record, this.#clock.now, this.#cluster)
+      warnOfJobOptions(record, this.#cluster.delays)
     } catch (cause) {
       callback(asKafkaError(cause), null, index)
       return undefined

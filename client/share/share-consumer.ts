@@ -9,7 +9,13 @@
  */
 
 import { channels } from '../base/diagnostics.ts'
-import { asKafkaError, BrokerRefused, ClientClosed, InvalidArgument, type KafkaError } from '../base/errors.ts'
+import {
+  asKafkaError,
+  BrokerRefused,
+  ClientClosed,
+  InvalidArgument,
+  type KafkaError,
+} from '../base/errors.ts'
 import { describeFailure, oneLine } from '../base/failure.ts'
 import { kitClusterAt } from '../base/kit-clusters.ts'
 import { checkOptions } from '../base/options.ts'
@@ -18,13 +24,7 @@ import { checkMinimum } from '../base/settings.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { ConsumerLifetime } from '../consumer/consumer-lifetime.ts'
 import type { CreateProducer } from '../handlers/dead-letters.ts'
-import {
-  alreadyRunning,
-  type Decoder,
-  type Invoker,
-  invokerOf,
-  refuseOptions,
-} from '../handlers/handler.ts'
+import { alreadyRunning, type Decoder, type Invoker, invokerOf, refuseOptions } from '../handlers/handler.ts'
 import { drainTimeOf } from '../handlers/handler-settings.ts'
 import type { Instruments } from '../telemetry/instruments.ts'
 import { GroupConfigCache } from './group-configs.ts'

@@ -189,7 +189,8 @@ export class ShareSession {
         const row = rows.get(partitionKey(sent.partition))
         this.#settle(sent, errorOf(sent, row?.acknowledgeErrorCode, row?.acknowledgeErrorMessage))
       }
-      for (const topic of response.otherQueues) this.#listener.queueFound(topic, response.leaseTerms?.isQueue === true)
+      for (const topic of response.otherQueues)
+        this.#listener.queueFound(topic, response.leaseTerms?.isQueue === true)
       for (const [key, row] of rows) {
         const partition = partitions.get(key)
         if (partition !== undefined) this.#receive(partition, row, response)

@@ -10,7 +10,13 @@ import { type Invoker, isRejection, isSerdeOutage, RejectRecord } from '../handl
 import { handlerDefaults, retryDelayOf } from '../handlers/handler-settings.ts'
 import { CrashGuard } from './crash-guard.ts'
 import { type GroupConfigCache, type GroupConfigs, limitDefault } from './group-configs.ts'
-import { causesCrashes, type Isolation, type IsolationMember, isolationOf, mustRunAlone } from './isolation.ts'
+import {
+  causesCrashes,
+  type Isolation,
+  type IsolationMember,
+  isolationOf,
+  mustRunAlone,
+} from './isolation.ts'
 import { isPostponement, type PostponeRecord } from './postpone-record.ts'
 import { Prefetch } from './prefetch.ts'
 import type { JobContext, RecordLock, Report } from './record-lock.ts'
@@ -168,7 +174,10 @@ export class Workers implements IsolationMember {
 
   /** Only one record of a process is isolated at a time. The others are left to the broker, which offers them again. */
   #isolate(lock: RecordLock): void {
-    if (this.#isStopped || this.#isolation.isActive) return this.#giveBack(lock)
+    if (this.#isStopped || this.#isolation.isActive) {
+      this.#giveBack(lock)
+      return
+    }
     this.#suspect = lock
     lock.signal.addEventListener('abort', () => this.#watchdog.runSoon())
     this.#isolation.begin(this, lock)
@@ -228,7 +237,10 @@ export class Workers implements IsolationMember {
       return this.#giveBack(lock)
     }
     // The limit of a plain lock is at least 2, so a first delivery need not wait for the configs.
-    const configs = lock.lease === null && lock.attempt > 1 && this.#deadLetters === null ? await this.#configs.recent() : null
+    const configs =
+      lock.lease === null && lock.attempt > 1 && this.#deadLetters === null
+        ? await this.#configs.recent()
+        : null
     lock.isLastAttempt = lock.attempt >= this.#attemptsMax(lock, configs)
     lock.isDelivered = true
     if (this.#isStopped) lock.signalShutdown()
@@ -239,7 +251,8 @@ export class Workers implements IsolationMember {
     if (this.#timedOut.has(lock)) this.#prefetch.reset()
     if (lock.outcome !== null) return
     if (failure === null) lock.acknowledge('accepted')
-    else if (isSerdeOutage(failure.cause) || lock.isShutdownError(failure.cause)) lock.acknowledge('released', failure.cause, unstarted)
+    else if (isSerdeOutage(failure.cause) || lock.isShutdownError(failure.cause))
+      lock.acknowledge('released', failure.cause, unstarted)
     else if (isPostponement(failure.cause)) this.#postpone(lock, failure.cause)
     else await this.#fail(lock, failure.cause)
   }
@@ -346,7 +359,8 @@ export class Workers implements IsolationMember {
     const deadLetters = this.#deadLetters
     const failure = this.#report(lock, cause, deadLetters === null ? 'discard' : 'deadLetter')
     // After a lost lock the record comes again, unless this was the last delivery of a plain one.
-    const isLastDelivery = lock.lease === null && lock.attempt > (deadLetters?.attemptsMaxOf(lock) ?? Infinity)
+    const isLastDelivery =
+      lock.lease === null && lock.attempt > (deadLetters?.attemptsMaxOf(lock) ?? Infinity)
     const isWanted = (): boolean => lock.outcome === null && (lock.loss === null || isLastDelivery)
     if (deadLetters === null || (await deadLetters.write(lock, failure, isWanted)))
       lock.acknowledge('rejected', cause, { kind: 'failed', copyTopic: deadLetters?.topic ?? null })
@@ -370,7 +384,8 @@ export class Workers implements IsolationMember {
     try {
       return retryDelayOf(this.#settings, lock.attempt)
     } catch (error) {
-      if (lock.lease !== null && this.#deadLetters?.isExtraRetry(lock) === true) return this.#previousRetryDelayMs(lock)
+      if (lock.lease !== null && this.#deadLetters?.isExtraRetry(lock) === true)
+        return this.#previousRetryDelayMs(lock)
       this.#listener.failed(error)
       return 0
     }

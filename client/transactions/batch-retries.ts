@@ -2,12 +2,12 @@
  * Decides what `transform` changes after a failed attempt, so that the next one can end differently. Each partition has
  * its own record, because the successes of the others say nothing about its batches.
  */
-import { type ErrorCode, type KafkaError, NoSuchPartition, TransactionAborted } from '../base/errors.ts'
+import { type ErrorCode, type KafkaError, TransactionAborted } from '../base/errors.ts'
 
 /**
  * - wait: the cause is outside the batch, and passes.
  * - shrink: the batch is too large.
- * - repeat: the cause may be in the batch, so only a few attempts follow.
+ * - repeat: the cause may be in the batch, so the attempts are limited.
  */
 export type Remedy = 'wait' | 'shrink' | 'repeat' | 'giveUp'
 
@@ -15,9 +15,14 @@ export interface Attempt {
   readonly records: number
   /** Its duration, as a share of the time that a batch may take. */
   readonly timeShare: number
+  /** When it began and ended, in monotonic ms. */
+  readonly startedAt: number
+  readonly endedAt: number
 }
 
-export const repeatsMax = 5
+const repeatsMin = 5
+/** A database that is slow for a while, or a buffer that an outage has filled, looks like a fault of the batch. */
+const repeatMsMin = 120_000
 
 const ofRebalance = new Set<ErrorCode>([
   'REBALANCE_IN_PROGRESS',
@@ -27,17 +32,23 @@ const ofRebalance = new Set<ErrorCode>([
   'FENCED_MEMBER_EPOCH',
 ])
 
-/** Kafka calls these retriable, but the batch itself causes them. A missing topic is not among them: it may be created. */
+/** Kafka calls these retriable, but the batch itself causes them. A missing topic or partition is not among them: it may be created. */
 const isOfBatch = (error: KafkaError): boolean =>
-  error instanceof NoSuchPartition || error.code === 'CORRUPT_MESSAGE' || error.code === 'BUFFER_EXHAUSTED'
+  error.code === 'CORRUPT_MESSAGE' || error.code === 'BUFFER_EXHAUSTED'
 
 export class BatchRetries {
   #recordsMax = Infinity
   #repeats = 0
+  #repeatsSince = 0
 
   /** The size of the next batch. */
   get recordsMax(): number {
     return this.#recordsMax
+  }
+
+  /** The attempts in a row whose failure may be the batch's fault. */
+  get repeats(): number {
+    return this.#repeats
   }
 
   succeeded({ records, timeShare }: Attempt): void {
@@ -46,7 +57,7 @@ export class BatchRetries {
   }
 
   /** @param error a retriable one */
-  failed({ records, timeShare }: Attempt, error: KafkaError): Remedy {
+  failed({ records, timeShare, startedAt, endedAt }: Attempt, error: KafkaError): Remedy {
     const cause = error instanceof TransactionAborted ? error.cause : error
     const { code, retriable } = cause
     const isLate = timeShare >= 1
@@ -56,6 +67,7 @@ export class BatchRetries {
       return 'shrink'
     }
     if (ofRebalance.has(code) ? !isLate : retriable && !isOfBatch(cause)) return 'wait'
-    return ++this.#repeats < repeatsMax ? 'repeat' : 'giveUp'
+    if (++this.#repeats === 1) this.#repeatsSince = startedAt
+    return this.#repeats < repeatsMin || endedAt - this.#repeatsSince < repeatMsMin ? 'repeat' : 'giveUp'
   }
 }

@@ -7,7 +7,7 @@ import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import type { Clock } from '../base/transport.ts'
 import type { Consumer, ConsumerBatch } from '../consumer/consumer.ts'
-import { BatchRetries, repeatsMax } from './batch-retries.ts'
+import { type Attempt, BatchRetries } from './batch-retries.ts'
 import type { Transaction } from './transaction.ts'
 
 export type Transform = (batch: ConsumerBatch, transaction: Transaction) => void | Promise<void>
@@ -64,10 +64,15 @@ export async function transformBatches(
     const history = retriesOf(whole)
     for (let [batch, failures] = [whole, 0]; ; failures++) {
       const startedAt = context.clock.monotonic()
-      const attempt = () => ({
-        records: batch.records.length,
-        timeShare: (context.clock.monotonic() - startedAt) / batchMsMax,
-      })
+      const attempt = (): Attempt => {
+        const endedAt = context.clock.monotonic()
+        return {
+          records: batch.records.length,
+          timeShare: (endedAt - startedAt) / batchMsMax,
+          startedAt,
+          endedAt,
+        }
+      }
       try {
         await producer.transaction(async (transaction) => {
           if (batch.records.length > 0) await consumer.trace(batch, () => work(copyOf(batch), transaction))
@@ -80,7 +85,7 @@ export async function transformBatches(
         const failed = attempt()
         const remedy = history.failed(failed, error)
         const why = failed.timeShare >= 1 ? `, because it took more than ${batchMsMax} ms` : ''
-        if (remedy === 'giveUp') throw gaveUp(batch, why, error)
+        if (remedy === 'giveUp') throw gaveUp(batch, history.repeats, why, error)
         await context.pause(
           failures,
           error,
@@ -107,9 +112,9 @@ export async function transformBatches(
 
 const isRetriable = (error: unknown): error is KafkaError => error instanceof KafkaError && error.retriable
 
-function gaveUp(batch: ConsumerBatch, why: string, cause: KafkaError): KafkaError {
+function gaveUp(batch: ConsumerBatch, attempts: number, why: string, cause: KafkaError): KafkaError {
   const from = batch.records[0] === undefined ? '' : ` at offset ${batch.records[0].offset}`
-  const what = `transform gives up on the batch${from} of ${partitionName(batch)} after ${repeatsMax} attempts${why}`
+  const what = `transform gives up on the batch${from} of ${partitionName(batch)} after ${attempts} attempts${why}`
   const advice =
     why === '' ? cause.advice : 'raise transactionTimeoutMs and maxPollIntervalMs, or work faster'
   return new KafkaError(cause.code, `${what}: ${cause.message}`, { cause, advice })

@@ -32,13 +32,13 @@ function scaled(decimal: string, factor: number): Amount {
   }
 }
 
-/** Whether rounding changes an amount by more than a hundredth. It does for 0.1ms and 1.5ms, but not for 1.1GiB. */
-const isDistorted = ({ whole, written }: Amount): boolean => Math.abs(Number(whole) - written) > written / 100
+/** Whether an amount such as 0.1ms is rounded to 0, which means something else for most settings. */
+const vanishes = ({ whole, written }: Amount): boolean => whole === 0n && written > 0
 
-/** Multiplies a number such as 1.5 without losing digits, and rounds the product. Returns null if that distorts it. */
+/** Multiplies a number such as 1.5 without losing digits, and rounds the product. Returns null if that makes it 0. */
 export function scaleDecimal(decimal: string, factor: number): bigint | null {
   const amount = scaled(decimal, factor)
-  return isDistorted(amount) ? null : amount.whole
+  return vanishes(amount) ? null : amount.whole
 }
 
 function rounded(amount: Amount | null): number | null {
@@ -122,7 +122,7 @@ function amountOf(text: string, unit: Unit): Amount | null {
 }
 
 /**
- * Converts a duration or size to `unit` for a setting. It rounds only to milliseconds or bytes, and only by little. Returns
+ * Converts a duration or size to `unit` for a setting. It rounds only to milliseconds or bytes, and never to 0. Returns
  * the reason if the amount or its unit does not fit, as the end of an error message, and null for text without a unit.
  */
 export function wholeAmount(text: string, unit: Unit): number | { readonly fault: string } | null {
@@ -137,7 +137,7 @@ export function wholeAmount(text: string, unit: Unit): number | { readonly fault
     return {
       fault: `is too large: '${text}' is more than ${Math.floor(Number.MAX_SAFE_INTEGER / per)} ${unit}`,
     }
-  if (isDistorted(amount) || whole % per !== 0)
+  if (vanishes(amount) || whole % per !== 0)
     return { fault: `must be a whole number, not '${text}', which is a fraction in ${unit}` }
   return whole / per
 }

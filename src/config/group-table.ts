@@ -84,7 +84,7 @@ export const groupTable = {
     'How many times a record is delivered to a share group before it is archived.',
     { min: 2, max: 10 },
   ),
-  'group.share.min.delivery.count.limit': int(2, lowest('share.delivery.count.limit'), { min: 2, max: 5 }),
+  'group.share.min.delivery.count.limit': int(1, lowest('share.delivery.count.limit'), { min: 1, max: 5 }),
   'group.share.max.delivery.count.limit': int(10, highest('share.delivery.count.limit'), { min: 5, max: 25 }),
   'group.share.partition.max.record.locks': int(
     2000,

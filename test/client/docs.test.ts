@@ -93,7 +93,7 @@ t.test('the examples in docs/client.md', async (t) => {
   }
 })
 
-t.test('the job queue in docs/queues.md prints what the page says, and ends on SIGINT', async (t) => {
+t.test('the job queue in docs/queues.md prints what the page says, and ends on SIGTERM', async (t) => {
   const { bootstrap } = await startBroker(t)
   const [code = '', expected = ''] = ['js', 'text'].map(
     (type) => queues.split(`\`\`\`${type}\n`)[1]?.split('```')[0],
@@ -107,7 +107,7 @@ t.test('the job queue in docs/queues.md prints what the page says, and ends on S
     () => `all jobs are done: ${printed}`,
     () => printed.length >= expected.length,
   )
-  ended.child.kill('SIGINT')
+  ended.child.kill('SIGTERM')
   t.same(lines((await ended).stdout), lines(expected))
   t.equal(
     await runPage(t, queues + deadLetters, { lograft: lograftFor([bootstrap]) }, 30_000),

@@ -32,8 +32,8 @@ t.test('numbers and other configs stay as they are', async (t) => {
 
 t.test('a value that is no whole number, or too large, is rejected with that reason', async (t) => {
   const fractions = {
-    'retention.ms': ['0.0001s', '1.5ms'],
-    'retention.bytes': ['0.5B', '0.0001kB'],
+    'retention.ms': ['0.0001s', '0.4ms'],
+    'retention.bytes': ['0.4B', '0.0001kB'],
   }
   for (const [name, texts] of Object.entries(fractions))
     for (const text of texts)
@@ -42,8 +42,9 @@ t.test('a value that is no whole number, or too large, is rejected with that rea
   t.throws(() => plainValue('retention.bytes', '9000TiB'), /is too large/)
 })
 
-t.test('a value that rounding hardly changes is rounded, term by term', async (t) => {
+t.test('a value that does not become 0 is rounded, term by term', async (t) => {
   t.strictSame(plain('retention.bytes', ['1.1GiB', '0.1KiB', '0B']), ['1181116006', '102', '0'])
+  t.strictSame(plain('retention.ms', ['1.5ms', '0.0125s']), ['2', '13'])
   t.strictSame(plain('retention.ms', ['1h0.5ms', '1.0005s0.5ms']), ['3600001', '1002'])
   t.strictSame(plain('log.cleaner.io.max.bytes.per.second', ['1.1MiB/s']), ['1153434'])
   t.strictSame(plain('log.retention.hours', ['0.3333333333d']), ['8'])

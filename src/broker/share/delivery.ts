@@ -200,13 +200,14 @@ export class Delivery implements PartitionWatcher, WrittenState {
    * @throws Refused, after which they may be stored nevertheless
    */
   async storeLeases(): Promise<void> {
-    if (!this.#storesLazily) return await this.commit()
+    if (!this.storesLazily) return await this.commit()
     // Nobody can take over, so only a restart needs the leases. That is not worth delaying each job by a sync.
     this.#storeAlarm.setBy(this.#host.clock.monotonic() + lazyStoreMs)
     await this.partition.replica.confirmLeadership()
   }
 
-  get #storesLazily(): boolean {
+  /** Whether records are delivered before their leases are stored. */
+  get storesLazily(): boolean {
     return this.partition.replica.voters.length <= 1
   }
 
@@ -352,7 +353,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
   /** Closes the delivery at a shutdown, and stores the leases that may still await their write. */
   async stop(): Promise<void> {
     this.close()
-    if (!this.#storesLazily || (this.#share?.leaseState().ranges.length ?? 0) === 0) return
+    if (!this.storesLazily || (this.#share?.leaseState().ranges.length ?? 0) === 0) return
     // Ignore a failure: the jobs are then delivered again.
     await Promise.allSettled([withTimeout(this.#host.clock, this.commit(), stopWaitMs, () => {})])
   }

@@ -62,12 +62,20 @@ export class ShareFetchPlan {
     const { maxRecords, deadlineMs } = this.#limits
     const confirmed = this.#session.hasLeases ? [] : await confirm()
     let proven = new Set(confirmed.flatMap(({ written }) => written ?? []))
+    let isConfirmed = !this.#session.hasLeases
     let isOver = false
     const waitMs = () => Math.max(0, Math.ceil(deadlineMs - broker.world.clock.monotonic()))
     try {
       for (;;) {
         this.#findSources()
         if (this.#sources.length === 0 || maxRecords <= 0) return true
+        // Leases that need no write gain nothing from that of the acknowledgements. Acquiring after it also gets the
+        // records that have arrived or become due meanwhile, which would otherwise wait for the next write too.
+        if (!isConfirmed && this.#sources.every(({ partition }) => partition.storesLazily)) {
+          await confirm()
+          isConfirmed = true
+          continue
+        }
         isOver ||= waitMs() <= 0 || this.#isUrgent
         const acquired = isOver || this.#hasMinBytes() ? await this.#acquire() : []
         await Promise.all([confirm(), ...acquired.map((one) => this.#deliver(one, proven))])

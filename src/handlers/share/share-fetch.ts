@@ -1,6 +1,7 @@
 /**
  * ShareFetch: acknowledges, claims leases, then acquires. With plain locks it acquires only after its acknowledgements
- * are durable, so it holds no new locks while it waits for the disk. New leases share the write of the acknowledgements.
+ * are durable, so it holds no new locks while it waits for the disk. New leases share the write of the acknowledgements,
+ * if they have to be stored before their delivery.
  */
 import { Refused } from '../../base/errors.ts'
 import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
@@ -97,7 +98,11 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
   }
 }
 
-function otherQueuesOf(topics: readonly { topicId: string }[], groupId: string, { broker, permissions }: RequestContext): string[] {
+function otherQueuesOf(
+  topics: readonly { topicId: string }[],
+  groupId: string,
+  { broker, permissions }: RequestContext,
+): string[] {
   return topics.flatMap(({ topicId }) => {
     const topic = broker.image.topics.byId(topicId)
     if (topic === undefined || topic.name === groupId || !isQueueOf(topic, topic.name)) return []

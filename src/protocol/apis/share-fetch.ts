@@ -64,6 +64,8 @@ export const ShareFetch = api({
     /** null unless the member's locks are leases. */
     leaseTerms: leaseTerms.nullable.or(null).tag(leaseTag),
     /** With leases: the topics in `responses` that are the declared queues of other groups. */
-    otherQueues: array(string).or([]).tag(leaseTag + 1),
+    otherQueues: array(string)
+      .or([])
+      .tag(leaseTag + 1),
   },
 })

@@ -80,6 +80,17 @@ for (const name of ['autoCommit', 'transform']) {
       t.strictSame(await committed(stage), ['0'])
     })
   })
+
+  t.test(`a renewal with ${name} does not restore a deleted group`, async (t) => {
+    await simulated({}, async (stage) => {
+      await stage.send(3)
+      await programs[name]?.[1](stage)
+      await stage.sleep(12_000)
+      await stage.client.admin().deleteGroups(['g'])
+      await stage.sleep(20_000)
+      t.strictSame(await committed(stage), [])
+    })
+  })
 }
 
 for (const groupProtocol of ['classic', 'consumer'] as const) {

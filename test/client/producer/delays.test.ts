@@ -90,10 +90,9 @@ t.test('a delay that has just passed is due at once', async (t) => {
     t.ok(Number(headers[0]?.value) >= before && Number(headers[0]?.value) <= Date.now())
 })
 
-t.test("other queues' options for a job are refused in any record", async (t) => {
+t.test("other queues' options for a job are refused in the first record for a topic", async (t) => {
   const { client } = await start(t)
   const producer = client.producer()
-  await producer.send({ topic, value: 'a' })
   for (const option of ['jobId', 'attempts', 'priority', 'backoff'])
     await t.rejects(
       producer.send({ topic, value: 'a', [option]: 0 }),

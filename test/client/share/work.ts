@@ -1,8 +1,10 @@
 /** Workers of the group 'g' on the topic 'jobs'. */
-import type { Acknowledgement, Client, ShareConsumerOptions, ShareHandler } from '../../../client/client.ts'
+import { defaultTransport, type Stream, type Transport } from '../../../client/base/transport.ts'
+import type { Acknowledgement, Client, JobHandler, ShareConsumerOptions } from '../../../client/client.ts'
 import { summary } from '../contract/share-groups.ts'
+import type { Stage } from '../simulated.ts'
 
-export function work(client: Client, handler: ShareHandler, options: Partial<ShareConsumerOptions> = {}) {
+export function work(client: Client, handler: JobHandler, options: Partial<ShareConsumerOptions> = {}) {
   const results: string[] = []
   const onAcknowledgement = (one: Acknowledgement) => results.push(summary(one))
   const worker = client.shareConsumer({
@@ -13,6 +15,36 @@ export function work(client: Client, handler: ShareHandler, options: Partial<Sha
     ...options,
   })
   return { worker, results, running: worker.run(handler) }
+}
+
+/** A client whose connections the test can reset, and whose process it can end without a word to the brokers. */
+export function fragile({ connect }: Stage) {
+  const base = defaultTransport()
+  const streams: Stream[] = []
+  let isCut = false
+  const transport: Transport = {
+    ...base,
+    net: {
+      async connect(options) {
+        if (isCut) await new Promise(() => {})
+        const stream = await base.net.connect(options)
+        const write = stream.write.bind(stream)
+        stream.write = (buffers) => isCut || write(buffers)
+        streams.push(stream)
+        return stream
+      },
+    },
+  }
+  const client = connect('worker', { transport })
+  const reset = (): void => {
+    for (const stream of streams.splice(0)) stream.destroy()
+  }
+  const crash = (): void => {
+    isCut = true
+    reset()
+    void client.close({ timeoutMs: 0 }).catch(() => {})
+  }
+  return { client, transport, reset, crash }
 }
 
 export const fail = () => Promise.reject(new Error('no luck'))

@@ -55,7 +55,7 @@ t.test('a single record that is always too slow ends the call with the cause', a
     const transformed = producer.transform(consumerOf(stage), async (_, transaction) => {
       attempts++
       await transaction.send({ topic: 'results', value: 'v' })
-      await stage.sleep(15_000)
+      await stage.sleep(30_000)
     })
     t.match(await failure(transformed), {
       retriable: false,
@@ -65,7 +65,20 @@ t.test('a single record that is always too slow ends the call with the cause', a
   })
 })
 
-t.test('a record for a partition that does not exist ends the call with the cause', async (t) => {
+t.test('a record that is too slow for a minute only delays it', async (t) => {
+  await simulated(options, async (stage) => {
+    await stage.send(1)
+    const recoveredAt = Date.now() + 60_000
+    const producer = stage.client.producer({ transactionalId: 'id', transactionTimeoutMs: 1_000 })
+    await producer.transform(consumerOf(stage), async (_, transaction) => {
+      await transaction.send({ topic: 'results', value: 'v' })
+      if (Date.now() < recoveredAt) await stage.sleep(8_000)
+    })
+    t.strictSame(await results(stage), ['v'])
+  })
+})
+
+t.test('a missing output partition only delays it, with a warning', async (t) => {
   await simulated(options, async (stage) => {
     await stage.send(1)
     const transformed = stage.client
@@ -74,11 +87,12 @@ t.test('a record for a partition that does not exist ends the call with the caus
         consumerOf(stage),
         (_, transaction) => void transaction.send({ topic: 'results', partition: 9, value: 'v' }),
       )
-    t.match(await failure(transformed), {
-      code: 'UNKNOWN_TOPIC_OR_PARTITION',
-      retriable: false,
-      message: /results-9/,
-    })
+    await Promise.all([
+      transformed,
+      stage.sleep(130_000).then(() => stage.client.admin().createPartitions('results', 10)),
+    ])
+    t.strictSame(await results(stage), ['v'])
+    t.match(stage.logged.join('\n'), /transform retries a batch: .*results-9/)
   })
 })
 

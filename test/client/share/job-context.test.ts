@@ -1,0 +1,71 @@
+/** What a handler learns of its attempt, its worker and its queue. */
+import { once } from 'node:events'
+import t from 'tap'
+import type { FailedDelivery, JobHandler } from '../../../client/client.ts'
+import { simulated } from '../simulated.ts'
+import { configure, fail, work } from './work.ts'
+
+const mails = { groupId: 'mails', topics: ['mails'] }
+
+for (const [attempts, expected] of [
+  [1, ['1 true', 'discard']],
+  [3, ['1 false', 'retry', '2 false', 'retry', '3 true', 'discard']],
+] as const) {
+  t.test(`a handler and onFailure know the last of ${attempts} attempts`, async (t) => {
+    await simulated({}, async ({ client, cluster, sleep }) => {
+      await client.admin().createQueue('mails', { attempts, backoffMs: 10 })
+      await client.producer().send({ topic: 'mails', value: 'job' })
+      const seen: string[] = []
+      const onFailure = ({ action }: FailedDelivery) => seen.push(action)
+      work(client, (_, { attempt, isLastAttempt }) => seen.push(`${attempt} ${isLastAttempt}`) && fail(), {
+        ...mails,
+        onFailure,
+      })
+      while ((await cluster.records('dlq.mails')).length === 0) await sleep(100)
+      t.same(seen, expected)
+    })
+  })
+}
+
+t.test('at a shutdown, a job may finish, or give up without using an attempt', async (t) => {
+  await simulated({}, async ({ client, send, until }) => {
+    await configure(client, 3_600_000, 1)
+    await send(3)
+    let started = 0
+    const handler: JobHandler = async ({ offset }, { shutdownSignal, signal }) => {
+      started++
+      await once(shutdownSignal, 'abort')
+      t.notOk(signal.aborted)
+      if (offset === 1) shutdownSignal.throwIfAborted()
+      if (offset === 2) await once(signal, 'abort', { signal: shutdownSignal })
+    }
+    const first = work(client, handler, { concurrency: 3 })
+    await until(() => started === 3)
+    await first.worker.close()
+    t.same(first.results.sort(), ['0#1 accepted', '1#1 released', '2#1 released'])
+    const { results } = work(client, () => {})
+    await until(() => results.length === 2)
+    t.same(results, ['1#1 accepted', '2#1 accepted'])
+  })
+})
+
+t.test('a worker of one queue is refused a second, and runs none of its jobs', async (t) => {
+  await simulated({}, async ({ client }) => {
+    for (const name of ['mails', 'texts']) await client.admin().createQueue(name)
+    await client.producer().send({ topic: 'texts', value: 'job' })
+    const { running, results } = work(client, () => {}, { ...mails, topics: ['mails', 'texts'] })
+    await t.rejects(running, { code: 'INVALID_ARGUMENT', message: /cannot finish the jobs of queue texts/ })
+    t.same(results, [])
+  })
+})
+
+t.test('an ordinary group gets copies of the jobs of a queue, with one warning', async (t) => {
+  await simulated({}, async ({ client, logged, until }) => {
+    await client.admin().createQueue('mails')
+    await client.producer().sendAll(['a', 'b'].map((value) => ({ topic: 'mails', value })))
+    const workers = [work(client, () => {}, mails), work(client, () => {}, { topics: ['mails'] })]
+    await until(() => workers.every(({ results }) => results.length === 2))
+    t.equal(logged.length, 1)
+    t.match(logged[0], /group g cannot finish the jobs of queue mails/)
+  })
+})
