@@ -25,13 +25,7 @@ import {
 } from '../base/errors.ts'
 import { checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
 import { checkPartition, checkTopic, partitionName, type TopicPartition } from '../base/partition.ts'
-import {
-  estimateSize,
-  type ProducerRecord,
-  type RecordMetadata,
-  toRecordContent,
-  warnOfJobOptions,
-} from '../base/record.ts'
+import { estimateSize, type ProducerRecord, type RecordMetadata, toRecordContent } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TracedSend } from '../telemetry/instruments.ts'
 import type { ProducerSettings } from './producer-settings.ts'
@@ -77,7 +71,6 @@ export class ConditionalAppend {
     const now = clock.now()
     const contents = records.map((record, i) => {
       const content = toRecordContent({ ...record, topic }, now, cluster)
-      warnOfJobOptions(record, cluster.delays)
       return i === 0 ? withId(content, this.#id) : content
     })
     const bytes = contents.reduce((sum, content) => sum + estimateSize(content), 0)

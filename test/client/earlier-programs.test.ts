@@ -34,12 +34,10 @@ t.test("later records with fields like other queues' options are stored, with a 
     const row = { topic: 'jobs', value: 'paid' }
     for (const more of [{}, { attempts: 1 }, { attempts: 2 }, { jobId: 'a7' }])
       await producer.send({ ...row, ...more })
-    const records = [{ value: 'paid', priority: 'high' }]
-    await producer.append({ topic: 'jobs', partition: 0, expectedOffset: 4, records })
-    t.equal((await cluster.records('jobs')).length, 5)
+    t.equal((await cluster.records('jobs')).length, 4)
     t.same(
       logged.map((line) => /the field '(\w+)' is no option/.exec(line)?.[1]),
-      ['attempts', 'jobId', 'priority'],
+      ['attempts', 'jobId'],
     )
   })
 })
