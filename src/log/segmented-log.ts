@@ -312,7 +312,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
 
   append(batch: Buffer, appendedMs = this.appendTime()): void {
     this.writer.append(batch, appendedMs)
-    this.#reader.appended(batch.length)
+    this.#reader.cachedTail.write(batch.length)
   }
 
   appendMark(mark: face.Mark, epoch: number): number {

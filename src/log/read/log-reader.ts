@@ -9,6 +9,7 @@ import type { Segment } from '../segment/segment.ts'
 import type { ReadSlice } from './batch-cursor.ts'
 import { extentIn, lastBoundary } from './extent.ts'
 import { SegmentRecords } from './file-records.ts'
+import type { CachedTail } from './page-cache.ts'
 import { PinnedSegments, type PinOptions } from './pinned-extent.ts'
 import { type ReadableLog, SegmentReader, type SegmentReaderOptions, StaleRead } from './segment-reader.ts'
 import { findMaxTimestamp, findTime, type LookupOptions } from './time-lookup.ts'
@@ -25,21 +26,32 @@ export class LogReader {
   readonly #log: ReadableLog
   readonly #options: LogReaderOptions
   readonly #segmentReader: SegmentReader
+  readonly cachedTail: CachedTail
 
   constructor(log: ReadableLog, options: LogReaderOptions) {
     this.#log = log
     this.#options = options
     this.#segmentReader = new SegmentReader(log, options)
-  }
-
-  /** A batch of this size was appended to the log. */
-  appended(bytes: number): void {
-    this.#segmentReader.appended(bytes)
+    this.cachedTail = this.#segmentReader.cachedTail
   }
 
   /** See Log.read. Memory and the page cache serve most reads, without a promise. */
   read(offset: number, { boundOffset, maxBytes, minOne }: FetchLimits): ReadBatches | Promise<ReadBatches> {
     const { segments, start, readableEnd } = this.#log
+    // A reader that keeps up asks for exactly the last write, which needs no search and no look at its headers.
+    const { active } = segments
+    const lastBytes = active?.unflushedWriteBytes(offset) ?? 0
+    if (
+      lastBytes > 0 &&
+      lastBytes <= maxBytes &&
+      offset >= start &&
+      boundOffset >= readableEnd &&
+      active?.endOffset === readableEnd
+    ) {
+      const copy = this.#options.buffers.take(lastBytes)
+      active.unflushed?.copyTo(copy, active.bytes - lastBytes)
+      return { batches: [copy], bytes: lastBytes, nextOffset: readableEnd }
+    }
     const limits = { boundOffset: Math.min(boundOffset, readableEnd), maxBytes, minOne }
     if (offset < start || offset >= limits.boundOffset) return this.#readSlices(offset, limits, null)
     const segment = segments.holding(offset)

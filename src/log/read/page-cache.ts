@@ -53,17 +53,18 @@ export class CachedTail {
   write(bytes: number): void {
     const { bytesAdded, stepBytes } = this.#cache
     const last = this.#samples.at(-1)
-    if (last === undefined || bytesAdded - last.bytesAdded >= stepBytes)
+    if (last === undefined || bytesAdded - last.bytesAdded >= stepBytes) {
+      this.#dropEvicted()
       this.#samples.push({ bytesAdded, logBytes: this.#logBytes })
+    }
     this.#logBytes += bytes
     this.#cache.add(bytes)
-    this.#dropEvicted()
   }
 
   /** The number of bytes at the end of the log that are cached. */
   get bytes(): number {
     this.#dropEvicted()
-    const [first] = this.#samples
+    const first = this.#samples[0]
     return first === undefined ? 0 : this.#logBytes - first.logBytes
   }
 

@@ -49,17 +49,12 @@ const noBytes = Buffer.alloc(0)
 export class SegmentReader {
   readonly #log: ReadableLog
   readonly #options: SegmentReaderOptions
-  readonly #cachedTail: CachedTail
+  readonly cachedTail: CachedTail
 
   constructor(log: ReadableLog, options: SegmentReaderOptions) {
     this.#log = log
     this.#options = options
-    this.#cachedTail = new CachedTail(options.pageCache)
-  }
-
-  /** Bytes were appended to the log. */
-  appended(bytes: number): void {
-    this.#cachedTail.write(bytes)
+    this.cachedTail = new CachedTail(options.pageCache)
   }
 
   /**
@@ -109,7 +104,7 @@ export class SegmentReader {
 
   /** Whether the page cache is likely to hold the log from `position` in `segment` on. */
   isCached(segment: Segment, position: number): boolean {
-    const { bytes } = this.#cachedTail
+    const { bytes } = this.cachedTail
     return (
       position >= segment.recoveredBytes && this.#log.segments.bytesAfter(segment, position, bytes) <= bytes
     )
@@ -228,8 +223,8 @@ export class SegmentReader {
     const { clock } = this.#options
     const startMs = clock.monotonic()
     const got = segment.read(buffer, position)
-    if (clock.monotonic() - startMs < slowReadMs) this.#cachedTail.readFast()
-    else this.#cachedTail.readSlowly(this.#log.segments.bytesAfter(segment, position))
+    if (clock.monotonic() - startMs < slowReadMs) this.cachedTail.readFast()
+    else this.cachedTail.readSlowly(this.#log.segments.bytesAfter(segment, position))
     return got
   }
 }

@@ -82,7 +82,7 @@ export class Segment implements SegmentSummary {
   #damage: Faulted | null = null
   #unflushed: Unflushed | null = null
   /** Where the last write began. Readers that keep up with the log continue there, and need no search. */
-  #lastWrite: IndexedPosition | null = null
+  #lastWrite: { offset: number; position: number; timestampBefore: number } | null = null
   /** The files are being deleted: a read that fails because of that begins again. */
   isRemoved = false
   readonly #addEntry: OnIndexEntry = (offset, position, timestampBefore) =>
@@ -194,7 +194,10 @@ export class Segment implements SegmentSummary {
 
   #add(batches: readonly Buffer[], nowMs: number, onEntry: OnIndexEntry): void {
     if (this.bytes === 0) this.#firstAppendMs = nowMs
-    this.#lastWrite = { offset: this.endOffset, position: this.bytes, timestampBefore: this.maxTimestamp }
+    this.#lastWrite ??= { offset: 0, position: 0, timestampBefore: 0 }
+    this.#lastWrite.offset = this.endOffset
+    this.#lastWrite.position = this.bytes
+    this.#lastWrite.timestampBefore = this.maxTimestamp
     this.#lastAppendMs = nowMs
     const interval = this.#store.indexIntervalBytes
     for (const bytes of batches) {
@@ -246,6 +249,12 @@ export class Segment implements SegmentSummary {
   removePartialWrite(): void {
     // If the batches were truncated meanwhile, that truncation shortens the file when it is safe.
     if (this.#unflushed !== null) this.#preallocation.removePartialWrite(this.#unflushed.start.position)
+  }
+
+  /** The size of the last write if it begins at `offset` and is still in memory; otherwise 0. */
+  unflushedWriteBytes(offset: number): number {
+    const bytes = offset === this.#lastWrite?.offset ? this.bytes - this.#lastWrite.position : 0
+    return bytes <= (this.#unflushed?.bytes ?? 0) ? bytes : 0
   }
 
   /** As `File.read`, with the unflushed batches. */
@@ -300,7 +309,7 @@ export class Segment implements SegmentSummary {
 
   /** The last indexed batch at or before the one that holds `offset`. It is not checked against the file. */
   floorOfOffset(offset: number): IndexedPosition {
-    if (offset === this.#lastWrite?.offset) return this.#lastWrite
+    if (offset === this.#lastWrite?.offset) return { ...this.#lastWrite }
     return this.#withIndex(() => this.#entry(this.#index.floorOfOffset(offset - this.baseOffset)))
   }
 

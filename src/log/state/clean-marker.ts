@@ -20,7 +20,6 @@
 import { Malformed } from '../../base/bytes.ts'
 import { Writer } from '../../base/writer.ts'
 import type { Durability } from '../durability.ts'
-import type { FilePool } from '../files/file-pool.ts'
 import { cleanName } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import {
@@ -58,16 +57,12 @@ export interface CleanSegment {
 
 /** Removes and writes the clean marker of one open log. */
 export class CleanMarker {
-  readonly #context: Pick<LogContext, 'disk' | 'files' | 'directory'>
-  readonly #durability: Pick<Durability, 'markDirectoryDirty'>
+  readonly #context: LogContext
+  readonly #durability: Durability
   /** Whether the marker is there, so that nothing has changed since it was written. */
   exists: boolean
 
-  constructor(
-    context: Pick<LogContext, 'disk' | 'files' | 'directory'>,
-    durability: Pick<Durability, 'markDirectoryDirty'>,
-    exists: boolean,
-  ) {
+  constructor(context: LogContext, durability: Durability, exists: boolean) {
     this.#context = context
     this.#durability = durability
     this.exists = exists
@@ -81,23 +76,15 @@ export class CleanMarker {
     this.#context.disk.remove(`${this.#context.directory}/${cleanName}`)
   }
 
-  /** Writes the marker. All other files of the log must be durable. @throws Faulted */
+  /** Writes the marker without syncing it. All other files of the log must be durable. @throws Faulted */
   write(state: CleanState): void {
-    writeCleanMarker(this.#context, state)
+    const file = this.#context.files.open(`${this.#context.directory}/${cleanName}`, 'create')
+    try {
+      file.write(encode(state), 0)
+    } finally {
+      file.close()
+    }
     this.exists = true
-  }
-}
-
-/** Writes the marker without syncing it. @throws Faulted */
-function writeCleanMarker(
-  { files, directory }: { readonly files: FilePool; readonly directory: string },
-  state: CleanState,
-): void {
-  const file = files.open(`${directory}/${cleanName}`, 'create')
-  try {
-    file.write(encode(state), 0)
-  } finally {
-    file.close()
   }
 }
 

@@ -15,6 +15,8 @@ import { assert } from '../../base/assert.ts'
 import type { Base, Mark, PlacedMark } from '../log.ts'
 import { applyMark, type EpochOffset, emptyManifest, logStartOf, type ManifestState } from './manifest.ts'
 
+const noMarks: readonly PlacedMark[] = []
+
 export class Marks {
   #base: Base
   /** Ascending by position; the first `#below` marks lie below the base. */
@@ -143,6 +145,7 @@ export class Marks {
   /** The marks in [fromPosition, toPosition), in order. */
   between(fromPosition: number, toPosition: number): readonly PlacedMark[] {
     const from = lowerBound(this.#list, 0, 'position', fromPosition)
+    if (from === this.#list.length) return noMarks
     const to = lowerBound(this.#list, from, 'position', toPosition)
     return this.#list.slice(from, to)
   }
@@ -249,6 +252,9 @@ function lowerBound(
 ): number {
   let low = from
   let high = list.length
+  // Most look-ups concern the end of the log, after the last mark.
+  const last = high > 0 ? (list[high - 1] as PlacedMark) : null
+  if (last !== null && (field === 'offset' ? last.offset : last.position) < value) return high
   while (low < high) {
     const middle = (low + high) >> 1
     const { offset, position } = list[middle] as PlacedMark

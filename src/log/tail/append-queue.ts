@@ -13,20 +13,23 @@ import type { LogParts } from '../log-parts.ts'
 import { isTimeToRoll } from '../segment/roll.ts'
 import type { ProducerEntry } from '../state/producers.ts'
 
-export interface QueuedWrite {
-  readonly baseOffset: number
-  readonly position: number
-  endPosition: number
-  readonly batches: Buffer[]
-  bytes: number
+export class QueuedWrite {
+  baseOffset = 0
+  position = 0
+  endPosition = 0
+  readonly batches: Buffer[] = [noBatch]
+  bytes = 0
   /** When the last batch was appended, by the wall clock of the leader. */
-  appendedMs: number
+  appendedMs = 0
+  /** The CRC of the batch before the first, for a write that is copied to the write-ahead log. */
+  previousCrc = 0
   /** Whether a mark may lie directly before the first batch. */
-  readonly followsMark: boolean
+  followsMark = false
   /** The producer states below `baseOffset` if the write begins a new segment; null if it continues the last one. */
-  readonly producersBefore: readonly ProducerEntry[] | null
+  producersBefore: readonly ProducerEntry[] | null = null
 }
 
+const noBatch = Buffer.alloc(0)
 /** A relative offset in the index is a uint32, but Kafka's clients and tools read it as an int32. */
 const relativeOffsetMax = 0x7fffffff
 const indexEntryBytes = 16
@@ -38,6 +41,8 @@ export class AppendQueue {
   #target: { baseOffset: number; bytes: number; firstAppendMs: number; indexBytes: number } | null = null
   /** The position after the last batch; -1 if it is not known. */
   #batchEnd: number
+  /** The last write that was staged. The next one reuses it, so that a batch allocates no write of its own. */
+  #spare: QueuedWrite | null = null
 
   constructor(parts: LogParts) {
     this.#parts = parts
@@ -61,24 +66,27 @@ export class AppendQueue {
     const { end: position, endOffset: baseOffset } = positions
     const settings = context.settings()
     const followsMark = position !== this.#batchEnd
-    const endPosition = position + count
     let producersBefore: ProducerEntry[] | null = null
     if (this.#target === null || this.#mustRoll(bytes, settings, appendedMs)) {
       this.#target = { baseOffset, bytes: 0, firstAppendMs: appendedMs, indexBytes: 0 }
       producersBefore = [...producers.entries()]
     }
-    const { last } = this.#writes
-    if (last === undefined || followsMark || producersBefore !== null) {
-      // biome-ignore format: the fields of the interface
-      this.#writes.push({ baseOffset, position, endPosition, batches: [bytes], bytes: bytes.length, appendedMs, followsMark, producersBefore })
-    } else {
-      last.batches.push(bytes)
-      last.bytes += bytes.length
-      last.endPosition = endPosition
-      last.appendedMs = appendedMs
-    }
+    let write = this.#writes.last
+    if (write === undefined || followsMark || producersBefore !== null) {
+      write = this.#spare ?? new QueuedWrite()
+      this.#spare = null
+      write.baseOffset = baseOffset
+      write.position = position
+      write.batches[0] = bytes
+      write.bytes = 0
+      write.followsMark = followsMark
+      write.producersBefore = producersBefore
+      this.#writes.push(write)
+    } else write.batches.push(bytes)
+    write.bytes += bytes.length
+    write.appendedMs = appendedMs
+    write.endPosition = this.#batchEnd = position + count
     retain(bytes)
-    this.#batchEnd = endPosition
     this.#target.bytes += bytes.length
     // The index gets at most one entry per batch and one per interval.
     this.#target.indexBytes += indexEntryBytes * Math.min(1, bytes.length / settings.indexIntervalBytes)
@@ -86,7 +94,12 @@ export class AppendQueue {
 
   /** Removes the first write, which is staged, and releases its buffers. */
   dequeue(): void {
-    releaseAll((this.#writes.shift() as QueuedWrite).batches)
+    const write = this.#writes.shift() as QueuedWrite
+    releaseAll(write.batches)
+    if (write.batches.length > 1) write.batches.length = 1
+    write.batches[0] = noBatch
+    write.producersBefore = null
+    this.#spare = write
   }
 
   clear(): void {

@@ -65,13 +65,12 @@ export class WalTail {
 
   /** Copies a write that it `accepts` to the write-ahead log, and returns the copy. */
   copy(write: QueuedWrite): Buffer {
-    const { batches, bytes, appendedMs, position } = write
     if (this.#run?.isAbandoned !== false)
-      this.#run = new Run(this.#name, this.#encodedName, position, this.#listener)
+      this.#run = new Run(this.#name, this.#encodedName, write.position, this.#listener)
     this.#run.end = write.endPosition
-    const record = { batches, appendedMs, position, previousCrc: this.#lastCrc }
+    write.previousCrc = this.#lastCrc
     this.#advance(write)
-    return this.#wal.append(this.#run, record, bytes)
+    return this.#wal.append(this.#run, write, write.bytes)
   }
 
   /** Ends the run, because only a sync of the segment makes `write` durable. */
@@ -82,7 +81,7 @@ export class WalTail {
 
   #advance({ batches, endPosition }: QueuedWrite): void {
     this.#end = endPosition
-    this.#lastCrc = batch.crc(batches.at(-1) as Buffer, 0)
+    this.#lastCrc = batch.crc(batches[batches.length - 1] as Buffer, 0)
   }
 
   truncate(position: number): void {

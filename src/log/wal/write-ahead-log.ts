@@ -53,7 +53,8 @@ interface Round {
   readonly region: Region
   readonly frame: FrameBuilder
   /** The run and the end position of each record in the frame. */
-  readonly ends: { readonly run: WalRun; readonly end: number }[]
+  readonly runs: WalRun[]
+  readonly ends: number[]
   oldestAppendMs: number
 }
 
@@ -111,7 +112,8 @@ export class WriteAheadLog {
    */
   append(run: WalRun, record: WalRecord, bytes: number): Buffer {
     const round = this.#roundFor(recordBytes(run.encodedName, bytes))
-    round.ends.push({ run, end: run.end })
+    round.runs.push(run)
+    round.ends.push(run.end)
     round.oldestAppendMs = Math.min(round.oldestAppendMs, record.appendedMs)
     this.#running ??= this.#runRounds()
     return round.frame.add(run.encodedName, record)
@@ -162,7 +164,7 @@ export class WriteAheadLog {
     }
     const region = ring.allocate(padded(frameHeaderBytes + bytes))
     const frame = new FrameBuilder(ring.memory, ring.offsetOf(region))
-    const round = { region, frame, ends: [], oldestAppendMs: Infinity }
+    const round = { region, frame, runs: [], ends: [], oldestAppendMs: Infinity }
     this.#waiting.push(round)
     return round
   }
@@ -174,25 +176,21 @@ export class WriteAheadLog {
       this.flusher.check()
       const isDurable = await this.#commit(round)
       this.#backOffEndMs = isDurable ? null : this.#options.clock.monotonic() + backOffMs
-      this.#count(round, isDurable)
-      for (const { run, end } of round.ends) {
-        if (isDurable) run.committed(end)
-        else run.aborted()
-      }
+      this.#endRound(round, isDurable)
       this.#ring.release(round.region)
     }
     this.#running = null
   }
 
   /** Resolves with whether the records of the round are durable. */
-  async #commit({ region, frame, ends, oldestAppendMs }: Round): Promise<boolean> {
+  async #commit({ region, frame, runs, oldestAppendMs }: Round): Promise<boolean> {
     const { files } = this.#options
     let file = files.activeFor(region.bytes, this.#options)
     try {
       file ??= await files.rotate(this.#options)
       if (file === null) return false
       file.oldestAppendMs = Math.min(file.oldestAppendMs, oldestAppendMs)
-      for (const { run } of ends) if (!run.isAbandoned) file.holders.add(run.name)
+      addHolders(file.holders, runs)
       await files.append(file, frame.finish(file.id))
       this.#hasFailed = false
       return true
@@ -204,11 +202,15 @@ export class WriteAheadLog {
     }
   }
 
-  #count({ region }: Round, isDurable: boolean): void {
-    if (isDurable) {
-      this.#metrics.rounds++
-      this.#metrics.bytes += region.bytes
-    } else this.#metrics.fallbacks++
+  #endRound({ region, runs, ends }: Round, isDurable: boolean): void {
+    this.#metrics[isDurable ? 'rounds' : 'fallbacks']++
+    if (isDurable) this.#metrics.bytes += region.bytes
+    for (let at = 0; at < runs.length; at++) {
+      const run = runs[at] as WalRun
+      const end = ends[at] as number
+      if (isDurable) run.committed(end)
+      else run.aborted()
+    }
   }
 
   #report(fault: Faulted): void {
@@ -223,4 +225,9 @@ export class WriteAheadLog {
         'segment until it works again: check the disk',
     })
   }
+}
+
+/** This loop is outside the asynchronous function, where V8 would allocate an object for each step. */
+function addHolders(holders: Set<string>, runs: readonly WalRun[]): void {
+  for (const run of runs) if (!run.isAbandoned) holders.add(run.name)
 }

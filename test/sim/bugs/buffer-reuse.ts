@@ -12,7 +12,7 @@ export const bufferReuseBugs: readonly Bug[] = [
     seed: 0,
     edits: [
       edit('log/tail/append-queue', 'retain(bytes);', ''),
-      edit('log/tail/append-queue', 'releaseAll(this.#writes.shift().batches);', 'this.#writes.shift();'),
+      edit('log/tail/append-queue', 'releaseAll(write.batches);', ''),
     ],
   },
   {

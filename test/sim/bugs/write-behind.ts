@@ -95,6 +95,11 @@ export const writeBehindBugs: readonly Bug[] = [
     scenario: (plan) => smallRing(isolatedLeaders(plan)),
     edits: [
       edit(
+        'log/read/log-reader',
+        'batches: [copy]',
+        'batches: [active.unflushed.buffers.at(-1).length === lastBytes ? active.unflushed.buffers.at(-1) : copy]',
+      ),
+      edit(
         'log/read/segment-reader',
         'const got = this.#readNow(segment, floor.position, buffer);',
         'const isInRing = segment.unflushed?.start.position === floor.position; if (isInRing) buffer = segment.unflushed.buffers[0]; const got = isInRing ? buffer.length : this.#readNow(segment, floor.position, buffer);',
