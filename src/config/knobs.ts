@@ -16,7 +16,7 @@ export const defaultKnobs = {
   walFileBytes: 67_108_864,
   /** Larger writes bypass the write-ahead log; with 0 all do. */
   walRecordBytesMax: 131_072,
-  /** A sync leaves a recovery point when a log has grown by this much since the last one. */
+  /** A sync leaves a producer checkpoint when a log has grown by this much since the last one. */
   recoveryPointBytes: 67_108_864,
   /** The pause between two passes of the checkpointer. Linux writes dirty pages back after the same time. */
   checkpointIntervalMs: 30_000,

@@ -19,7 +19,7 @@ export class Durability implements WalTailListener {
   readonly #files: Recovered
   readonly #positions: Positions
   readonly #onProgress: () => void
-  /** Segments written since the last sync. An index is synced only when it is sealed, truncated or at a recovery point. */
+  /** Segments written since the last sync. An index is synced only when it is sealed, truncated or at a producer checkpoint. */
   readonly #dirtySegments = new Map<Segment, { withIndex: boolean }>()
   /**
    * Whether the directory has entries that may not be durable. It starts as true for a new log, so that a power loss
@@ -106,7 +106,7 @@ export class Durability implements WalTailListener {
   /**
    * Whether the barrier must be synced too. Recovery notices a lost segment only if the synced barrier lies above both
    * the segment's base and the log start. An announced start counts, because it may be durable once it is written.
-   * A recovery point survives a power loss only if the synced barrier has reached it.
+   * A producer checkpoint survives a power loss only if the synced barrier has reached it.
    */
   get #needsBarrierSync(): boolean {
     const { barrier, segments, journal, snapshots } = this.#files

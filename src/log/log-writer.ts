@@ -12,7 +12,7 @@ import type { Recovered } from './recovery/recovery.ts'
 import { resetFiles } from './reset.ts'
 import { hasPassedSegmentMs } from './segment/roll.ts'
 import { rebuildProducers } from './state/producer-replay.ts'
-import { RecoveryPoints, type SyncKind } from './state/recovery-points.ts'
+import { ProducerCheckpoints, type SyncKind } from './state/producer-checkpoints.ts'
 import { forgetFailedSync } from './state/sync-failed.ts'
 import { sealActive, writeSnapshot } from './tail/active-segment.ts'
 import { UnwrittenTail } from './tail/tail.ts'
@@ -27,7 +27,7 @@ export class LogWriter {
   /** The number of truncations and resets so far. */
   truncations = 0
   readonly #parts: LogParts
-  readonly #recoveryPoints: RecoveryPoints
+  readonly #producerCheckpoints: ProducerCheckpoints
   /** The log start up to which segments are deleted. A full disk may keep it behind. */
   #deletedStart: number
 
@@ -35,7 +35,7 @@ export class LogWriter {
     this.#parts = parts
     this.tail = new UnwrittenTail(parts)
     this.plainFrom = parts.positions.endOffset
-    this.#recoveryPoints = new RecoveryPoints(parts, isClean)
+    this.#producerCheckpoints = new ProducerCheckpoints(parts, isClean)
     this.#deletedStart = parts.journal.marks.start
   }
 
@@ -62,7 +62,7 @@ export class LogWriter {
     this.tail.queue.push(bytes, count, appendedMs)
     producers.append(bytes, 0)
     context.space?.take(bytes.length)
-    this.#recoveryPoints.bytes += bytes.length
+    this.#producerCheckpoints.bytes += bytes.length
     positions.endOffset += count
     positions.end += count
     if ((batch.attributes(bytes, 0) & notPlainBits) !== 0 || batch.recordCount(bytes, 0) !== count)
@@ -109,7 +109,7 @@ export class LogWriter {
     diskQueue.throwIfFaulted()
     try {
       await tail.applyTruncations()
-      if (this.#recoveryPoints.isDue(kind)) await this.#drainWithRecoveryPoint()
+      if (this.#producerCheckpoints.isDue(kind)) await this.#drainWithCheckpoint()
       else await tail.drain()
       await diskQueue.guard(() => durability.sync())
       if (this.#deletedStart < journal.marks.start) await this.#deleteObsolete()
@@ -120,18 +120,18 @@ export class LogWriter {
     return positions.durable
   }
 
-  async #drainWithRecoveryPoint(): Promise<void> {
-    const snapshot = this.#recoveryPoints.capture()
+  async #drainWithCheckpoint(): Promise<void> {
+    const snapshot = this.#producerCheckpoints.capture()
     const { truncations } = this
     await this.tail.drain()
     if (truncations !== this.truncations || this.tail.isStalled) return
-    this.#parts.diskQueue.guardSync(() => this.#recoveryPoints.write(snapshot))
+    this.#parts.diskQueue.guardSync(() => this.#producerCheckpoints.write(snapshot))
   }
 
   /** See `Log.shortenRecovery`. @throws Faulted */
   async shortenRecovery(isIdle: boolean): Promise<void> {
     if (isIdle) await this.#parts.diskQueue.enqueue(() => this.#markClean('background'))
-    else if (this.#recoveryPoints.isDue('background')) await this.sync('background')
+    else if (this.#producerCheckpoints.isDue('background')) await this.sync('background')
   }
 
   get needsRecovery(): boolean {
@@ -164,7 +164,7 @@ export class LogWriter {
       let truncation = noFiles
       if (removesStaged) {
         cleanMarker.remove()
-        this.#recoveryPoints.invalidate()
+        this.#producerCheckpoints.invalidate()
         truncation = tail.truncations.truncateSegments(offset, mustSync)
         tail.queue.continueActive()
         tail.recount()

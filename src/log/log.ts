@@ -206,7 +206,7 @@ export interface LogMaintenance {
   /** Whether an opening after a crash would have to check the log, because it has entries and no clean marker. */
   readonly needsRecovery: boolean
   /**
-   * Reduces what an opening after a crash would read: syncs the log with a recovery point if it has grown enough, and
+   * Reduces what an opening after a crash would read: syncs the log with a producer checkpoint if it has grown enough, and
    * leaves the clean marker if it `isIdle`. A failure is reported by `fault`.
    */
   shortenRecovery(isIdle: boolean): Promise<void>
@@ -432,7 +432,7 @@ export interface LogSettings {
   readonly syncsEveryWrite?: boolean
   /** Smaller writes to a segment run on the event loop. Without it all do. */
   readonly threadPoolWriteBytesMin?: number
-  /** A sync leaves a recovery point after this many bytes (recovery-points.ts). Without it there are none. */
+  /** A sync leaves a producer checkpoint after this many bytes (producer-checkpoints.ts). Without it there are none. */
   readonly recoveryPointBytes?: number
   readonly indexIntervalBytes: number
   readonly indexBytesMax: number

@@ -95,7 +95,7 @@ t.test('after a kill, idle partitions cost the same, and an idle write-ahead log
   }),
 )
 
-t.test('a topic without syncs gets recovery points in the background', (t) =>
+t.test('a topic without syncs gets producer checkpoints in the background', (t) =>
   SimulatedCluster.run(options, async (cluster) => {
     const topicId = await fill(cluster, { 'flush.messages': '1000000' })
     await cluster.pass(checkpointIntervalMs)

@@ -287,7 +287,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
     for (let i = 0; i < 6; i++) s.append(2, 40)
     await s.sync()
   },
-  'truncate below recovery points, and pass them again with other timestamps': async (s) => {
+  'truncate below producer checkpoints, and pass them again with other timestamps': async (s) => {
     s.log.configure({ ...s.bench.settings, segmentBytesMax: 1 << 20 })
     for (const truncated of [0, 7, 4]) {
       s.truncate(truncated)

@@ -164,7 +164,7 @@ function walSettings(seed: number): Plan['settings'] {
   }
 }
 
-/** Most seeds reach recovery points within a segment, and mark idle logs as clean. */
+/** Most seeds reach producer checkpoints within a segment, and mark idle logs as clean. */
 function checkpointSettings(seed: number): Plan['settings'] {
   return {
     recoveryPointBytes: [600, 4000, 8_388_608][(seed % 11) % 3] ?? 0,

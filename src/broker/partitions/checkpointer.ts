@@ -1,6 +1,6 @@
 /**
  * Keeps the start after a crash short. It visits one log after the other, so that logs which grow slowly or are never
- * synced get recovery points, and idle ones get the clean marker. @see docs/internals/durability.md
+ * synced get producer checkpoints, and idle ones get the clean marker. @see docs/internals/durability.md
  */
 
 import { BackgroundLoop } from '../../io/background-loop.ts'

@@ -9,7 +9,7 @@
  *
  * With a clean marker recovery checks the sizes of the files and the batches after the last index entry.
  * Otherwise it checks every batch after the last producer snapshot below the barrier, which lies at the start of a
- * segment or at a recovery point, and in older segments the batches after the last index entry. The others are checked
+ * segment or at a producer checkpoint, and in older segments the batches after the last index entry. The others are checked
  * when they are first read (Segment#verify).
  *
  * A batch is intact only in its place: offsets are consecutive, and its epoch is the one in the journal. So batches

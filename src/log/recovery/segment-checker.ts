@@ -24,7 +24,7 @@ import type { ProducerEntry, Producers } from '../state/producers.ts'
 export interface CheckedSegment extends SegmentContent {
   readonly baseOffset: number
   readonly fileBytes: number
-  /** Whether the segment was searched for its end, from its start or from a recovery point. */
+  /** Whether the segment was searched for its end, from its start or from a producer checkpoint. */
   readonly isScanned: boolean
   /**
    * What is wrong with the bytes after the last intact batch; null if there are none, or only preallocated
@@ -216,7 +216,7 @@ export class SegmentChecker {
   }
 
   /**
-   * Relies on the index below a recovery point. The scan begins at least one batch before the point, which tells a wrong
+   * Relies on the index below a producer checkpoint. The scan begins at least one batch before the point, which tells a wrong
    * index from a torn tail. Returns null if it does not get there, so that every batch has to be read.
    */
   #checkFrom(baseOffset: number, recoveryPoint: number): Promise<CheckedSegment | null> {

@@ -1,7 +1,7 @@
 /**
  * Snapshots of the producer states, so that a restart reads only the batches after the last one.
  * `<offset>.producers` holds the states at that offset and is written when a segment is sealed there, and at a
- * recovery point (recovery-points.ts). The clean marker has the states at the end of the log.
+ * producer checkpoint (producer-checkpoints.ts). The clean marker has the states at the end of the log.
  *
  * The last two are kept, and the one at the start of each segment: if the log start advances to that segment,
  * nothing else tells what the deleted batches said of producers, and a later snapshot may be useless after a

@@ -1,4 +1,4 @@
-/** Recovery continues at the last recovery point, and what it skips is verified before it is served. */
+/** Recovery continues at the last producer checkpoint, and what it skips is verified before it is served. */
 import t from 'tap'
 import type { Log } from '../../../src/log/log.ts'
 import type { DiskOperation } from '../../../src/testkit/world/sim-disk.ts'
@@ -40,7 +40,7 @@ async function stateOf(log: Log) {
 }
 const whole = { records: batches, retry: { baseOffset: 0 }, latest: 0 }
 
-t.test('each start after a crash reads only the batches after the last recovery point', async (t) => {
+t.test('each start after a crash reads only the batches after the last producer checkpoint', async (t) => {
   for (const [seed, crash] of (['kill', 'losePower', 'losePower'] as const).entries()) {
     const { bench, reopen } = await filled(seed)
     for (const bytesMax of [recoveryPointBytes, 1000, 1000]) {
@@ -62,7 +62,7 @@ t.test('recovery does not write a segment or a journal again that the barrier co
   t.notOk(operations.some(({ kind, path }) => kind !== 'read' && path.endsWith('journal')))
 })
 
-t.test('a recovery point costs four syncs, and other syncs cost what they would without it', async (t) => {
+t.test('a producer checkpoint costs four syncs, and other syncs cost what they would without it', async (t) => {
   const { log, operations } = await filled()
   const counts: number[] = []
   for (let round = 0; round < 4; round++) {
@@ -74,7 +74,7 @@ t.test('a recovery point costs four syncs, and other syncs cost what they would 
   t.strictSame(counts, [1, 1, 5, 1])
 })
 
-t.test('damage to the files of a recovery point only makes recovery read more', async (t) => {
+t.test('damage to the files of a producer checkpoint only makes recovery read more', async (t) => {
   const damages: Record<string, [suffix: string, damage: (bytes: Buffer) => Buffer, bytesMax: number]> = {
     'a torn end of the index': ['.index', (bytes) => bytes.subarray(0, -7), 60_000],
     'a hole in the index': ['.index', (bytes) => bytes.fill(0, 9000, 9500), 200_000],
@@ -90,7 +90,7 @@ t.test('damage to the files of a recovery point only makes recovery read more', 
     t.ok(readBytes < bytesMax, `${name}: ${readBytes} bytes`)
     t.match(await stateOf(log), whole)
     bench.losePower()
-    t.ok((await reopen()).readBytes < 1000, 'the recovery point is restored')
+    t.ok((await reopen()).readBytes < 1000, 'the producer checkpoint is restored')
   }
 })
 
@@ -108,7 +108,7 @@ t.test('a corrupt batch that recovery has skipped is not served, and the scrubbe
   }, corrupt)
 })
 
-t.test('a segment that ends below its recovery point is refused after a power loss', async (t) => {
+t.test('a segment that ends below its producer checkpoint is refused after a power loss', async (t) => {
   const { bench } = await filled()
   bench.losePower()
   for (const last of ['v1199.', 'v600.', 'v0.']) {
@@ -141,7 +141,7 @@ t.test('the index entries of truncated batches do not outlive the next sync', as
 })
 
 t.test(
-  'transactions below a recovery point stay aborted or open, also when the log starts above it',
+  'transactions below a producer checkpoint stay aborted or open, also when the log starts above it',
   async (t) => {
     const bench = new Bench({ settings: { ...settings, segmentMs: 60_000 } })
     const keyed = await KeyedLog.open(bench)

@@ -11,7 +11,7 @@ interface Script extends StoreOptions {
 
 const scripts: Record<string, Script> = {
   'checkpoints and reused files': { fileBytes: 8192, run: (store) => store.rounds(8) },
-  'checkpoints with recovery points': {
+  'checkpoints with producer checkpoints': {
     fileBytes: 8192,
     recoveryPointBytes: 250,
     run: (store) => store.rounds(7),

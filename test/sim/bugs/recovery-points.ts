@@ -1,4 +1,4 @@
-/** Bugs in what spares recovery the reading of a whole segment: recovery points, and checkpoints when idle. */
+/** Bugs in what spares recovery the reading of a whole segment: producer checkpoints, and checkpoints when idle. */
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import { clusterWith, every, withSettings } from './scenarios.ts'
@@ -7,7 +7,7 @@ import * as violations from './violations.ts'
 
 const powerLosses = every(300, (atMs) => ({ kind: 'losePowerOfAll', atMs, downMs: 20 }))
 
-/** One broker that loses power, with many recovery points in each segment. */
+/** One broker that loses power, with many producer checkpoints in each segment. */
 function longSegments(seeded: Plan): Plan {
   const plan = clusterWith(1, powerLosses)(seeded)
   const configs = { 'segment.bytes': '1048576', 'index.interval.bytes': '200' }
@@ -20,18 +20,18 @@ function longSegments(seeded: Plan): Plan {
 
 export const recoveryPointBugs: readonly Bug[] = [
   {
-    name: 'a recovery point forgets the producers',
+    name: 'a producer checkpoint forgets the producers',
     caughtBy: /^(aborted|early)-read:|^duplicate/,
     seed: 0,
     scenario: transactional(longSegments),
-    edits: [edit('log/state/recovery-points', '[...producers.entries()]', '[]')],
+    edits: [edit('log/state/producer-checkpoints', '[...producers.entries()]', '[]')],
   },
   {
-    name: 'a recovery point forgets the aborted transactions of its segment',
+    name: 'a producer checkpoint forgets the aborted transactions of its segment',
     caughtBy: /^aborted-read:/,
     seed: 0,
     scenario: transactional(longSegments),
-    edits: [edit('log/state/recovery-points', 'snapshots.add(', 'snapshots.replace(')],
+    edits: [edit('log/state/producer-checkpoints', 'snapshots.add(', 'snapshots.replace(')],
   },
   {
     name: 'an idle write-ahead log is freed before its logs are synced',

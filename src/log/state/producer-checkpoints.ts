@@ -1,5 +1,5 @@
 /**
- * A recovery point is an offset inside the active segment from which recovery can continue without the batches before
+ * A producer checkpoint is an offset inside the active segment from which recovery can continue without the batches before
  * it. It consists of what the end of a sealed segment has: a producer snapshot, and an index that reaches that far.
  * It counts once the barrier has reached it. Both files are caches, so without them recovery only reads more.
  * @see docs/internals/durability.md
@@ -8,16 +8,16 @@ import { OutOfResources } from '../../base/errors.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { ProducerSnapshot } from './producer-snapshots.ts'
 
-/** The share of `recoveryPointBytes` after which a point is due. It is lower when no acknowledgement waits for it. */
+/** The share of `recoveryPointBytes` after which a checkpoint is due. It is lower when no acknowledgement waits for it. */
 const shares = { foreground: 1, background: 1 / 8 }
 export type SyncKind = keyof typeof shares
 
-/** With more producers and aborted transactions than this, snapshots are large, and points are further apart in proportion. */
+/** With more producers and aborted transactions than this, snapshots are large, and checkpoints are further apart in proportion. */
 const statesPerInterval = 512
 
-export class RecoveryPoints {
+export class ProducerCheckpoints {
   readonly #parts: LogParts
-  /** The bytes that were appended since the last point. */
+  /** The bytes that were appended since the last checkpoint. */
   bytes = 0
 
   constructor(parts: LogParts, isClean: boolean) {
@@ -32,7 +32,7 @@ export class RecoveryPoints {
     }
   }
 
-  /** Stops counting on the last point, because a truncation or a repair may have removed a part of it. */
+  /** Stops counting on the last checkpoint, because a truncation or a repair may have removed a part of it. */
   invalidate(): void {
     this.bytes = Infinity
   }
@@ -55,7 +55,7 @@ export class RecoveryPoints {
     return { offset: end, epoch: journal.marks.epochAt(end - 1), entries: [...producers.entries()] }
   }
 
-  /** Writes a point for the next sync, unless it lies outside the active segment or the disk is full. @throws Faulted */
+  /** Writes a checkpoint for the next sync, unless it lies outside the active segment or the disk is full. @throws Faulted */
   write({ offset, epoch, entries }: ProducerSnapshot): void {
     const { segments, snapshots, durability } = this.#parts
     const { active } = segments
