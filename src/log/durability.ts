@@ -1,5 +1,5 @@
 /**
- * Tracks which files of a log have unsynced changes, syncs them, and records in the barrier how far the log
+ * Tracks which files of a log have unsynced changes, syncs them, and records in the recovery point how far the log
  * is durable in them. The caller ensures that syncs do not overlap (see DiskQueue). Beyond that, the log may be durable
  * through the write-ahead log (wal/wal-tail.ts).
  */
@@ -9,7 +9,7 @@ import type { LogContext } from './log-context.ts'
 import type { Positions } from './positions.ts'
 import type { Recovered } from './recovery/recovery.ts'
 import type { Segment } from './segment/segment.ts'
-import type { DurableEnd } from './state/barrier.ts'
+import type { DurableEnd } from './state/recovery-point.ts'
 import { WalTail, type WalTailListener } from './wal/wal-tail.ts'
 
 export class Durability implements WalTailListener {
@@ -23,7 +23,7 @@ export class Durability implements WalTailListener {
   readonly #dirtySegments = new Map<Segment, { withIndex: boolean }>()
   /**
    * Whether the directory has entries that may not be durable. It starts as true for a new log, so that a power loss
-   * never leaves a barrier without a journal.
+   * never leaves a recovery point without a journal.
    */
   #isDirectoryDirty: boolean
   /** Whether the directory's own entry in its parent may not be durable, which holds until the first sync. */
@@ -38,7 +38,7 @@ export class Durability implements WalTailListener {
     this.#onProgress = onProgress
     const { wal, directory } = context
     this.walTail = wal === undefined ? null : new WalTail(wal, logNameOf(directory), this)
-    this.#isDirectoryDirty = this.#isParentDirty = !recovered.barrier.exists
+    this.#isDirectoryDirty = this.#isParentDirty = !recovered.recoveryPoint.exists
     for (const segment of recovered.scanned)
       this.markSegmentDirty(segment, segment !== recovered.segments.last || recovered.isIndexResumed)
   }
@@ -88,43 +88,43 @@ export class Durability implements WalTailListener {
 
   /** Syncs all files, and so makes the flushed entries durable. @throws Faulted */
   async sync(): Promise<void> {
-    const { segments, snapshots, barrier } = this.#files
+    const { segments, snapshots, recoveryPoint } = this.#files
     const positions = this.#positions
     this.#syncEnd = { offset: positions.flushedOffset, position: positions.flushed }
     await this.#syncFiles()
     snapshots.prune((offset) => segments.has(offset))
-    if (!barrier.exists) {
-      await barrier.create(this.#syncEnd, this.#lastAppendMs)
+    if (!recoveryPoint.exists) {
+      await recoveryPoint.create(this.#syncEnd, this.#lastAppendMs)
       await this.syncDirectory()
     }
-    barrier.write(this.#syncEnd, this.#lastAppendMs)
-    if (this.#needsBarrierSync) await barrier.sync()
+    recoveryPoint.write(this.#syncEnd, this.#lastAppendMs)
+    if (this.#needsRecoveryPointSync) await recoveryPoint.sync()
     positions.synced = this.#syncEnd.position
     this.#advance()
   }
 
   /**
-   * Whether the barrier must be synced too. Recovery notices a lost segment only if the synced barrier lies above both
+   * Whether the recovery point must be synced too. Recovery notices a lost segment only if the synced recovery point lies above both
    * the segment's base and the log start. An announced start counts, because it may be durable once it is written.
-   * A producer checkpoint survives a power loss only if the synced barrier has reached it.
+   * A producer checkpoint survives a power loss only if the synced recovery point has reached it.
    */
-  get #needsBarrierSync(): boolean {
-    const { barrier, segments, journal, snapshots } = this.#files
-    const last = segments.list.findLast(({ baseOffset }) => baseOffset < barrier.durable.offset)
-    return barrier.needsSyncFor(
+  get #needsRecoveryPointSync(): boolean {
+    const { recoveryPoint, segments, journal, snapshots } = this.#files
+    const last = segments.list.findLast(({ baseOffset }) => baseOffset < recoveryPoint.durable.offset)
+    return recoveryPoint.needsSyncFor(
       Math.max(last?.baseOffset ?? Infinity, journal.marks.announcedStart, snapshots.lastOffset - 1),
     )
   }
 
   /**
-   * Durably lowers the barrier to the durable end of the files, so that they may be truncated to there.
+   * Durably lowers the recovery point to the durable end of the files, so that they may be truncated to there.
    * @throws Faulted
    */
-  async lowerBarrier(): Promise<void> {
-    const { barrier, journal } = this.#files
+  async lowerRecoveryPoint(): Promise<void> {
+    const { recoveryPoint, journal } = this.#files
     const position = this.#positions.synced
-    barrier.write({ position, offset: journal.marks.offsetAt(position) }, this.#lastAppendMs)
-    await allOf([barrier.sync(), this.syncDirectory()])
+    recoveryPoint.write({ position, offset: journal.marks.offsetAt(position) }, this.#lastAppendMs)
+    await allOf([recoveryPoint.sync(), this.syncDirectory()])
   }
 
   /** Makes the truncation and the removal of segment files durable. @throws Faulted */

@@ -7,13 +7,13 @@ export interface LogEvent extends BrokerEvent<LogEventName> {
 }
 
 export type LogEventName =
-  /** Recovery has truncated bytes above the barrier that a crash had torn. */
+  /** Recovery has truncated bytes above the recovery point that a crash had torn. */
   | 'log.tail.cut'
   /** Recovery has renamed a segment without acknowledged records to `*.cut`, because it lies after a gap. */
   | 'log.segment.aside'
   /** An index did not match its segment and was rebuilt. */
   | 'log.index.rebuilt'
-  /** The barrier is damaged, so recovery cannot tell damage from a torn tail. */
+  /** The recovery point is damaged, so recovery cannot tell damage from a torn tail. */
   | 'log.barrier.damaged'
   /** An image is damaged and was renamed to `*.damaged`. */
   | 'log.image.damaged'

@@ -8,7 +8,7 @@ import { logFaulted } from './state/sync-failed.ts'
 
 /** The state of an open log, which all code that changes the log shares. */
 export interface LogParts
-  extends Pick<Recovered, 'journal' | 'segments' | 'producers' | 'snapshots' | 'barrier'> {
+  extends Pick<Recovered, 'journal' | 'segments' | 'producers' | 'snapshots' | 'recoveryPoint'> {
   readonly context: LogContext
   readonly positions: Positions
   readonly diskQueue: DiskQueue
@@ -19,7 +19,7 @@ export interface LogParts
 }
 
 export function partsOf(context: LogContext, recovered: Recovered, onProgress: () => void): LogParts {
-  const { journal, segments, producers, snapshots, barrier, isClean } = recovered
+  const { journal, segments, producers, snapshots, recoveryPoint, isClean } = recovered
   segments.active = segments.last ?? null
   const positions = new Positions(
     journal.marks,
@@ -30,5 +30,5 @@ export function partsOf(context: LogContext, recovered: Recovered, onProgress: (
   const durability = new Durability(context, recovered, positions, onProgress)
   const cleanMarker = new CleanMarker(context, durability, isClean)
   // biome-ignore format: the names of the interface; a spread would take a tenth of the time that a log needs to open
-  return { context, journal, segments, producers, snapshots, barrier, positions, diskQueue, durability, cleanMarker, onProgress }
+  return { context, journal, segments, producers, snapshots, recoveryPoint, positions, diskQueue, durability, cleanMarker, onProgress }
 }

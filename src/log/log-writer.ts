@@ -41,8 +41,8 @@ export class LogWriter {
 
   /** Syncs what recovery has found: after a crash it may exist in the page cache only, and consensus counts it as durable. */
   async finishRecovery({ obsolete }: Recovered): Promise<void> {
-    const { context, cleanMarker, barrier, journal, durability, positions, segments } = this.#parts
-    if ((cleanMarker.exists && barrier.exists) || journal.bytes === 0) return
+    const { context, cleanMarker, recoveryPoint, journal, durability, positions, segments } = this.#parts
+    if ((cleanMarker.exists && recoveryPoint.exists) || journal.bytes === 0) return
     durability.markDirectoryDirty()
     if (obsolete.length > 0) writeSnapshot(this.#parts, positions.endOffset, null)
     await this.sync('background')
@@ -139,7 +139,7 @@ export class LogWriter {
   }
 
   truncate(position: number): void {
-    const { context, diskQueue, journal, positions, durability, cleanMarker, producers, barrier } =
+    const { context, diskQueue, journal, positions, durability, cleanMarker, producers, recoveryPoint } =
       this.#parts
     const { tail } = this
     const { marks } = journal
@@ -171,7 +171,7 @@ export class LogWriter {
       }
       if (!producers.rollBack(offset)) rebuildProducers(this.#parts, tail.queue.batches(), offset)
       const mustWait = removesStaged && (tail.flushStatus !== 'done' || mustSync)
-      if (mustWait || position < barrier.durable.position || tail.hasTruncation)
+      if (mustWait || position < recoveryPoint.durable.position || tail.hasTruncation)
         tail.truncations.pending.push(truncation)
       else truncation.truncateFiles()
     })
@@ -214,14 +214,14 @@ export class LogWriter {
   }
 
   async discard(): Promise<void> {
-    const { diskQueue, journal, segments, barrier, snapshots } = this.#parts
+    const { diskQueue, journal, segments, recoveryPoint, snapshots } = this.#parts
     this.tail.close()
     await diskQueue.enqueue(async () => {
       // The last flush serves the readers that have pinned the files.
       await this.tail.flushed()
       segments.active?.dropUnflushed()
       this.tail.recount()
-      for (const part of [journal, segments, barrier, snapshots]) part.close()
+      for (const part of [journal, segments, recoveryPoint, snapshots]) part.close()
     })
   }
 

@@ -33,8 +33,8 @@
  * Invariants:
  * - Offsets and positions are dense, and epochs never decrease.
  * - A batch carries the epoch that the journal gives its position.
- * - The barrier is never ahead of what is durable in these files. The write-ahead log (wal/) may hold more.
- * - Recovery never truncates below the barrier. It refuses such a log, and leaves the files as they are.
+ * - The recovery point is never ahead of what is durable in these files. The write-ahead log (wal/) may hold more.
+ * - Recovery never truncates below the recovery point. It refuses such a log, and leaves the files as they are.
  *
  * broker/storage/layout.ts lists the files. segmented-log.ts opens logs.
  * positions.ts orders the stages. dump.ts and verify.ts read the files of a log that is not open.

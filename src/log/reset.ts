@@ -2,7 +2,7 @@
  * Replaces a log by an empty one that begins at a later batch, because no replica has what lies between.
  *
  * The journal's rename is the commit point. After a crash before it, recovery finds the whole old log, with a
- * barrier that is lower than it could be. After a crash after it, recovery finds the new start and old files
+ * recovery point that is lower than it could be. After a crash after it, recovery finds the new start and old files
  * below, as after an interrupted advance of the log start.
  */
 import { Faulted } from '../base/errors.ts'
@@ -36,9 +36,9 @@ export async function resetFiles(
     snapshots.write({ offset: start.offset, epoch: start.epoch, entries })
     await Promise.all([snapshots.sync(), durability.syncDirectory()])
   })
-  // Lower the barrier first; otherwise recovery would report the missing end of the old log as damage.
+  // Lower the recovery point first; otherwise recovery would report the missing end of the old log as damage.
   durability.truncate(journal.marks.base)
-  await diskQueue.complete(() => durability.lowerBarrier())
+  await diskQueue.complete(() => durability.lowerRecoveryPoint())
   const old = await diskQueue.complete(async () => {
     await journal.reset(start)
     const replaced = segments.takeFrom(0)

@@ -6,14 +6,14 @@ import type { LogContext } from '../log-context.ts'
 type Context = Pick<LogContext, 'disk' | 'directory'>
 
 /**
- * Throws if a log that has been synced has no barrier. It is created atomically, so an empty one counts as missing.
+ * Throws if a log that has been synced has no recovery point. It is created atomically, so an empty one counts as missing.
  * @throws Faulted 'bytes'
  */
-export function requireBarrier(context: Context): void {
+export function requireRecoveryPoint(context: Context): void {
   requireFile(context, barrierName, 'so it is unknown whether the log is complete')
 }
 
-/** Throws if the journal is missing or empty. Call it if the barrier covers entries. @throws Faulted 'bytes' */
+/** Throws if the journal is missing or empty. Call it if the recovery point covers entries. @throws Faulted 'bytes' */
 export function requireJournal(context: Context): void {
   requireFile(context, journalName, 'although the log had durable entries')
 }

@@ -4,11 +4,11 @@
  * Recovery first reads everything and changes nothing. Then it either refuses to open the log and leaves the
  * files as they are, or it truncates the torn tail:
  *
- *     intact bytes ... | bad bytes     at or above the barrier: torn by a crash, truncated
- *                                      below the barrier: durable bytes are damaged, the log does not open
+ *     intact bytes ... | bad bytes     at or above the recovery point: torn by a crash, truncated
+ *                                      below the recovery point: durable bytes are damaged, the log does not open
  *
  * With a clean marker recovery checks the sizes of the files and the batches after the last index entry.
- * Otherwise it checks every batch after the last producer snapshot below the barrier, which lies at the start of a
+ * Otherwise it checks every batch after the last producer snapshot below the recovery point, which lies at the start of a
  * segment or at a producer checkpoint, and in older segments the batches after the last index entry. The others are checked
  * when they are first read (Segment#verify).
  *
@@ -22,13 +22,13 @@ import { readExistingFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import { Segments } from '../segment/segments.ts'
-import { Barrier, type DurableEnd } from '../state/barrier.ts'
+import { RecoveryPoint, type DurableEnd } from '../state/recovery-point.ts'
 import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
 import { Journal } from '../state/journal.ts'
 import { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import { Producers } from '../state/producers.ts'
-import { requireBarrier, requireJournal } from './missing-files.ts'
-import { type CheckResult, damagedBelowBarrier, SegmentChecker } from './segment-checker.ts'
+import { requireRecoveryPoint, requireJournal } from './missing-files.ts'
+import { type CheckResult, damagedBelowRecoveryPoint, SegmentChecker } from './segment-checker.ts'
 
 export interface Recovered {
   /** The state files in the directory before any repair. Their names have no suffix. */
@@ -37,7 +37,7 @@ export interface Recovered {
   readonly segments: Segments
   readonly producers: Producers
   readonly snapshots: ProducerSnapshots
-  readonly barrier: Barrier
+  readonly recoveryPoint: RecoveryPoint
   /** Whether the log had its clean marker, so that its files needed no repair. */
   readonly isClean: boolean
   /** Segments that were searched for their end. They may not be durable yet. */
@@ -68,14 +68,14 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const kept = endingAbove(baseOffsets, base.offset)
 
   const marker = readCleanMarker(context, fileNames, journal, kept)
-  // The marker of a clean close proves that the log is complete, as the barrier does.
-  if (wasSynced && marker === null) requireBarrier(context)
-  const barrier = readBarrier(context, fileNames)
-  // A barrier above the marker shows that the marker and the segments are older copies.
-  const clean = marker !== null && marker.position >= (barrier?.durable.position ?? 0) ? marker : null
-  const syncedOffset = barrier?.durable.offset ?? 0
-  if (journal.bytes === 0 && (barrier === null || barrier.durable.position > 0)) requireJournal(context)
-  const durableEnd = higherOf(clean ?? barrier?.durable ?? null, base)
+  // The marker of a clean close proves that the log is complete, as the recovery point does.
+  if (wasSynced && marker === null) requireRecoveryPoint(context)
+  const recoveryPoint = readRecoveryPoint(context, fileNames)
+  // A recovery point above the marker shows that the marker and the segments are older copies.
+  const clean = marker !== null && marker.position >= (recoveryPoint?.durable.position ?? 0) ? marker : null
+  const syncedOffset = recoveryPoint?.durable.offset ?? 0
+  if (journal.bytes === 0 && (recoveryPoint === null || recoveryPoint.durable.position > 0)) requireJournal(context)
+  const durableEnd = higherOf(clean ?? recoveryPoint?.durable ?? null, base)
 
   const producers = newProducers(context)
   const snapshots = new ProducerSnapshots(context, producers.transactions, fileNames, base.offset)
@@ -94,7 +94,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
     marks,
     durableEnd,
     syncedOffset,
-    storedAppendMs: barrier?.storedAppendMs ?? null,
+    storedAppendMs: recoveryPoint?.storedAppendMs ?? null,
     clean,
     producers,
     snapshots,
@@ -105,7 +105,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const end = Math.max(base.offset, checked.end)
   const endPosition = marks.positionOf(end)
   if (durableEnd !== null && endPosition < durableEnd.position) {
-    throw damagedBelowBarrier(
+    throw damagedBelowRecoveryPoint(
       directory,
       `the journal ends at position ${endPosition}, but was durable up to ${durableEnd.position}`,
     )
@@ -119,7 +119,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
     segments,
     producers,
     snapshots,
-    barrier: barrier ?? newBarrier(context),
+    recoveryPoint: recoveryPoint ?? newRecoveryPoint(context),
     isClean,
     scanned: [],
     isIndexResumed: checked.segments.some(({ isScanned, index }) => isScanned && index !== null),
@@ -127,11 +127,11 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   }
   if (isClean) {
     journal.markDurable()
-    recovered.barrier.markDurable()
+    recovered.recoveryPoint.markDurable()
     for (const segment of checked.segments) segments.add(segment.baseOffset, segment)
     return recovered
   }
-  if (journal.loadedEnd <= (barrier?.durable.position ?? 0)) journal.markDurable()
+  if (journal.loadedEnd <= (recoveryPoint?.durable.position ?? 0)) journal.markDurable()
   const scanned = repair(context, { fileNames, end, checked, journal, snapshots, segments })
   const isAlways = isInWal || fileNames.includes(names.syncFailedName)
   for (const segment of scanned) rewriteInPlace(segment, syncedOffset, isAlways)
@@ -258,7 +258,7 @@ const chunkBytes = 1_048_576
 const inDoubtBytesMax = 16 * chunkBytes
 
 /**
- * Writes the part of a segment above the barrier again, with the same bytes, so that the next sync covers it.
+ * Writes the part of a segment above the recovery point again, with the same bytes, so that the next sync covers it.
  * After a failed sync the page cache shows pages that never reached the disk, but considers them clean, and
  * another sync would report success (R-15).
  *
@@ -282,7 +282,7 @@ function rewriteInPlace(segment: Segment, fromOffset: number, isAlways: boolean)
 }
 
 /**
- * Renames a segment after a gap. It lies above the barrier and was never acknowledged, but only an operator
+ * Renames a segment after a gap. It lies above the recovery point and was never acknowledged, but only an operator
  * may delete it.
  */
 function setAside({ disk, directory, onEvent }: LogContext, baseOffset: number, end: number): void {
@@ -319,10 +319,10 @@ function readCleanMarker(
   return isSame ? state : null
 }
 
-/** Opens the barrier. Returns null if it is damaged; the log then opens only if all its bytes are intact. */
-function readBarrier(context: LogContext, fileNames: readonly string[]): Barrier | null {
+/** Opens the recovery point. Returns null if it is damaged; the log then opens only if all its bytes are intact. */
+function readRecoveryPoint(context: LogContext, fileNames: readonly string[]): RecoveryPoint | null {
   try {
-    return new Barrier(context, fileNames)
+    return new RecoveryPoint(context, fileNames)
   } catch (error) {
     if (!(error instanceof Faulted) || error.source !== 'bytes') throw error
     const { directory, onEvent } = context
@@ -331,7 +331,7 @@ function readBarrier(context: LogContext, fileNames: readonly string[]): Barrier
   }
 }
 
-function newBarrier(context: LogContext): Barrier {
+function newRecoveryPoint(context: LogContext): RecoveryPoint {
   context.disk.remove(`${context.directory}/${names.barrierName}`)
-  return new Barrier(context)
+  return new RecoveryPoint(context)
 }

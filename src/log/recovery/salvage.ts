@@ -22,7 +22,7 @@ import * as names from '../files/names.ts'
 import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { Mark } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
-import { Barrier } from '../state/barrier.ts'
+import { RecoveryPoint } from '../state/recovery-point.ts'
 import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
 import { ImageFiles } from '../state/images.ts'
 import { Journal } from '../state/journal.ts'
@@ -115,8 +115,8 @@ async function withSalvage<T>(options: SalvageOptions, work: (salvage: Salvage) 
 class Salvage {
   readonly #options: SalvageOptions
   readonly #fileNames: readonly string[]
-  /** The log's barrier; null if it is damaged. */
-  #barrier: Barrier | null
+  /** The log's recovery point; null if it is damaged. */
+  #recoveryPoint: RecoveryPoint | null
   readonly #clean: CleanState | null
   #journal: Journal
   /** Whether the journal is known to have lost no mark. */
@@ -125,11 +125,11 @@ class Salvage {
   constructor(options: SalvageOptions, fileNames: readonly string[]) {
     this.#options = options
     this.#fileNames = fileNames
-    this.#barrier = openBarrier(options)
+    this.#recoveryPoint = openRecoveryPoint(options)
     this.#clean = decodeCleanMarker(readWholeFile(options, `${options.directory}/${names.cleanName}`))
     this.#journal = Journal.load(options)
     const { marks } = this.#journal
-    const durable = this.#clean ?? (this.#barrier?.exists === true ? this.#barrier.durable : null)
+    const durable = this.#clean ?? (this.#recoveryPoint?.exists === true ? this.#recoveryPoint.durable : null)
     this.#wasJournalComplete = durable !== null && marks.positionOf(durable.offset) >= durable.position
     // An only replica commits everything in its log.
     marks.commit(Infinity)
@@ -168,7 +168,7 @@ class Salvage {
       markers,
       lost: gapsIn(kept, { from: this.#uploadedEnd ?? marks.start, to: Math.max(knownEnd, end) }),
       endOffset: Math.max(end, (markers.at(-1)?.offset ?? -1) + 1),
-      isEndKnown: this.#barrier?.exists === true || this.#clean !== null,
+      isEndKnown: this.#recoveryPoint?.exists === true || this.#clean !== null,
     }
   }
 
@@ -205,7 +205,7 @@ class Salvage {
 
   close(): void {
     this.#journal.close()
-    this.#barrier?.close()
+    this.#recoveryPoint?.close()
   }
 
   #walRecords(): Promise<WalRecords> {
@@ -214,7 +214,7 @@ class Salvage {
 
   /** @param from the index of the first segment, which counts from the end if it is negative */
   #survey(from = 0): Promise<SurveyedSegment[]> {
-    const durable = this.#clean ?? this.#barrier?.durable ?? { offset: 0, position: 0 }
+    const durable = this.#clean ?? this.#recoveryPoint?.durable ?? { offset: 0, position: 0 }
     const survey = new Survey({ ...this.#options, journal: this.#journal, durable })
     return survey.segments(names.offsetsIn(this.#fileNames, names.segmentSuffixes.batches).slice(from))
   }
@@ -295,7 +295,7 @@ class Salvage {
     return Math.max(
       this.#uploadedEnd ?? marks.start,
       marks.list.at(-1)?.offset ?? 0,
-      this.#barrier?.durable.offset ?? 0,
+      this.#recoveryPoint?.durable.offset ?? 0,
       this.#clean?.offset ?? 0,
       intact.at(-1)?.to ?? 0,
       ...suffixes.map((suffix) => names.offsetsIn(this.#fileNames, suffix).at(-1) ?? 0),
@@ -378,9 +378,9 @@ class Salvage {
     journal.removeTornTail()
     journal.write()
     await journal.sync()
-    if (this.#barrier === null) disk.remove(`${directory}/${names.barrierName}`)
-    this.#barrier ??= new Barrier(this.#options)
-    await this.#barrier.create({ offset: end, position: journal.marks.positionOf(end) }, clock.now())
+    if (this.#recoveryPoint === null) disk.remove(`${directory}/${names.barrierName}`)
+    this.#recoveryPoint ??= new RecoveryPoint(this.#options)
+    await this.#recoveryPoint.create({ offset: end, position: journal.marks.positionOf(end) }, clock.now())
     await disk.syncFolder(directory)
     await disk.syncFolder(directory.slice(0, directory.lastIndexOf('/')))
   }
@@ -415,9 +415,9 @@ class Salvage {
   }
 }
 
-function openBarrier(options: SalvageOptions): Barrier | null {
+function openRecoveryPoint(options: SalvageOptions): RecoveryPoint | null {
   try {
-    return new Barrier(options)
+    return new RecoveryPoint(options)
   } catch (error) {
     if (error instanceof Faulted && error.source === 'bytes') return null
     throw error

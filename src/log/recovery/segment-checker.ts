@@ -15,7 +15,7 @@ import { scanFile } from '../segment/scan.ts'
 import { damaged, headerProblem, type SegmentContent } from '../segment/segment.ts'
 import { SegmentIndex } from '../segment/segment-index.ts'
 import { EntryList, SegmentTotals } from '../segment/segment-totals.ts'
-import type { DurableEnd } from '../state/barrier.ts'
+import type { DurableEnd } from '../state/recovery-point.ts'
 import type { CleanSegment, CleanState } from '../state/clean-marker.ts'
 import type { Marks } from '../state/marks.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
@@ -108,7 +108,7 @@ export class SegmentChecker {
       }
     }
     if (durableEnd !== null && Math.max(end, base) < durableEnd.offset) {
-      throw damagedBelowBarrier(
+      throw damagedBelowRecoveryPoint(
         directory,
         `${this.#gapAt(Math.max(end, base))}: the segments end at offset ${end}, but were durable up to ${durableEnd.offset}`,
       )
@@ -132,7 +132,7 @@ export class SegmentChecker {
     if (durableEnd !== null && end >= durableEnd.offset) return
     const bound =
       durableEnd === null ? 'its durable end is unknown' : `it was durable up to offset ${durableEnd.offset}`
-    throw damagedBelowBarrier(directory, `${problem} (offset ${end}; ${bound})`)
+    throw damagedBelowRecoveryPoint(directory, `${problem} (offset ${end}; ${bound})`)
   }
 
   /** A closed segment that the clean marker describes. It needs no I/O, and a start may find a great many. */
@@ -350,7 +350,7 @@ function beginsAt(file: File, offset: number): boolean {
   return file.read(header, 0) === header.length && headerProblem(header, 0, offset) === null
 }
 
-export function damagedBelowBarrier(directory: string, what: string): Faulted {
+export function damagedBelowRecoveryPoint(directory: string, what: string): Faulted {
   return new Faulted(
     'bytes',
     `open log ${directory}: ${what}. Damage below the durable end; nothing was changed`,

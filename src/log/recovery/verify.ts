@@ -1,5 +1,5 @@
 /**
- * Checks logs offline, for `lograft log verify`. It reads every segment, the journal, the barrier and the
+ * Checks logs offline, for `lograft log verify`. It reads every segment, the journal, the recovery point and the
  * write-ahead log, changes nothing, and reports with each finding how a broker would treat it at its next start.
  */
 import { Faulted, Refused } from '../../base/errors.ts'
@@ -9,7 +9,7 @@ import { expand } from '../../records/codecs.ts'
 import { checkStoredRecords } from '../../records/record-scan.ts'
 import { FilePool } from '../files/file-pool.ts'
 import * as names from '../files/names.ts'
-import { Barrier, type DurableEnd } from '../state/barrier.ts'
+import { RecoveryPoint, type DurableEnd } from '../state/recovery-point.ts'
 import { Journal } from '../state/journal.ts'
 import type { Marks } from '../state/marks.ts'
 import { type BatchSummary, batchesOf, type SegmentFile, segmentFiles } from './dump.ts'
@@ -18,7 +18,7 @@ import { OfflineWal, type OfflineWalOptions } from './offline-wal.ts'
 export interface Finding {
   /**
    * - `damage`: durable bytes have changed. A broker does not open this log.
-   * - `torn`: the bytes lie above the barrier. A broker truncates them at its next start, and restores what
+   * - `torn`: the bytes lie above the recovery point. A broker truncates them at its next start, and restores what
    *   was acknowledged from the write-ahead log.
    * - `unreadable`: the batch is as the producer sent it, but its records do not parse. Consumers fail at it.
    */
@@ -62,7 +62,7 @@ export async function verify(options: VerifyOptions): Promise<VerifyReport> {
   const wal = new OfflineWal(options)
   try {
     if (disk.stat(path)?.isFolder === false) {
-      // A single segment is checked without the journal and the barrier.
+      // A single segment is checked without the journal and the recovery point.
       await new DirectoryCheck(options, wal, nothingKnown, counts).run(all, () => onProgress?.(total, total))
     } else {
       for (const dataDir of options.dataDirs ?? [path]) await wal.open(dataDir)
@@ -90,7 +90,7 @@ async function checkDirectory(
       : segmentFiles(disk, directory).filter((one) => one.directory === directory)
   for (let attempt = 1; ; attempt++) {
     const counts = noCounts()
-    // Read the barrier first, because a running broker raises it only after it has written the segments.
+    // Read the recovery point first, because a running broker raises it only after it has written the segments.
     const context = contextOf(disk, directory, counts.findings)
     const segments = list()
     const mayRepeat = (): boolean => attempt < attemptsMax && segments.some((one) => isReplaced(disk, one))
@@ -109,7 +109,7 @@ function isReplaced(disk: Disk, { path, bytes, nextBaseOffset }: SegmentFile): b
   return nextBaseOffset === undefined ? size < bytes : size !== bytes
 }
 
-/** What the journal and the barrier say about the segments; null if they are missing or damaged. */
+/** What the journal and the recovery point say about the segments; null if they are missing or damaged. */
 interface Context {
   readonly marks: Marks | null
   readonly durable: DurableEnd | null
@@ -130,13 +130,13 @@ function contextOf(disk: Disk, directory: string, findings: Finding[]): Context 
     }
   }
   const journal = orFinding(names.journalName, () => Journal.load({ disk, files, directory }))
-  const barrier = orFinding(names.barrierName, () => new Barrier({ disk, files, directory }))
-  const durable = barrier?.exists === true ? barrier.durable : null
+  const recoveryPoint = orFinding(names.barrierName, () => new RecoveryPoint({ disk, files, directory }))
+  const durable = recoveryPoint?.exists === true ? recoveryPoint.durable : null
   if (journal !== null && journal.tornBytes > 0) {
     const detail = `${journal.tornBytes} bytes after the last complete mark`
     findings.push({ kind: 'torn', path: `${directory}/${names.journalName}`, position: null, detail })
   }
-  barrier?.close()
+  recoveryPoint?.close()
   return { marks: journal?.marks ?? null, durable }
 }
 
@@ -220,7 +220,7 @@ class DirectoryCheck {
     const problem = next.value
     if (problem === null) return
     this.#report(
-      this.#isAboveBarrier(fileEnd) ? 'torn' : 'damage',
+      this.#isAboveRecoveryPoint(fileEnd) ? 'torn' : 'damage',
       segment.path,
       problem.position,
       problem.detail,
@@ -233,7 +233,7 @@ class DirectoryCheck {
     const expected = marks.epochAt(baseOffset)
     if (leaderEpoch !== expected) {
       this.#report(
-        this.#isAboveBarrier(baseOffset) ? 'torn' : 'damage',
+        this.#isAboveRecoveryPoint(baseOffset) ? 'torn' : 'damage',
         path,
         position,
         `epoch ${leaderEpoch} where the journal has ${expected}`,
@@ -241,8 +241,8 @@ class DirectoryCheck {
     }
   }
 
-  /** Whether `offset` lies above the barrier, where only the write-ahead log can have made it durable. */
-  #isAboveBarrier(offset: number): boolean {
+  /** Whether `offset` lies above the recovery point, where only the write-ahead log can have made it durable. */
+  #isAboveRecoveryPoint(offset: number): boolean {
     const { durable } = this.#context
     return durable !== null && offset >= durable.offset
   }

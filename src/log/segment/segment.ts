@@ -301,7 +301,7 @@ export class Segment implements SegmentSummary {
 
   /**
    * Removes the entries of truncated batches from the index file. Returns whether it had any; it must then be synced with
-   * the segment, because recovery relies on the entries below the barrier. @throws Faulted
+   * the segment, because recovery relies on the entries below the recovery point. @throws Faulted
    */
   trimIndex(): boolean {
     return this.#index.trim()

@@ -48,7 +48,7 @@ export class Journal {
     marks: Marks,
     bytes: number,
     readonly tornBytes: number,
-    /** A barrier at this position or above proves that the loaded entries were synced. Only marks have positions. */
+    /** A recovery point at this position or above proves that the loaded entries were synced. Only marks have positions. */
     readonly loadedEnd: number,
   ) {
     this.#options = options
@@ -144,7 +144,7 @@ export class Journal {
     this.#durableNonEpochMarks = Math.max(this.#durableNonEpochMarks, nonEpochMarks)
   }
 
-  /** Counts the file as synced, because the clean marker or the barrier shows that it is. */
+  /** Counts the file as synced, because the clean marker or the recovery point shows that it is. */
   markDurable(): void {
     this.#isDirty = false
   }
@@ -172,7 +172,7 @@ export class Journal {
 
   /**
    * Replaces the file by the shortest one with the same meaning. Pending entries are written, so none of them
-   * may be a truncation that has to wait for the barrier. No sync may be in progress. The caller syncs the
+   * may be a truncation that has to wait for the recovery point. No sync may be in progress. The caller syncs the
    * directory; until then a crash may bring the old file back, which has the same meaning. @throws Faulted
    */
   async compact(): Promise<void> {
@@ -197,7 +197,7 @@ export class Journal {
     let nonEpochMarks = this.#nonEpochMarks
     await file.sync()
     // Entries that were written to the old file during the sync may have been acknowledged, so they are
-    // copied. Pending ones may be truncations that have to wait for the barrier, and stay pending.
+    // copied. Pending ones may be truncations that have to wait for the recovery point, and stay pending.
     while (copied < this.#bytes) {
       const added = this.#read(copied)
       file.write([added], bytes)

@@ -1,7 +1,7 @@
 /**
  * A producer checkpoint is an offset inside the active segment from which recovery can continue without the batches before
  * it. It consists of what the end of a sealed segment has: a producer snapshot, and an index that reaches that far.
- * It counts once the barrier has reached it. Both files are caches, so without them recovery only reads more.
+ * It counts once the recovery point has reached it. Both files are caches, so without them recovery only reads more.
  * @see docs/internals/durability.md
  */
 import { OutOfResources } from '../../base/errors.ts'

@@ -5,7 +5,7 @@
  *
  * The last two are kept, and the one at the start of each segment: if the log start advances to that segment,
  * nothing else tells what the deleted batches said of producers, and a later snapshot may be useless after a
- * truncation or above the barrier.
+ * truncation or above the recovery point.
  *
  *     uint32 crc32c of the rest, uint8 version, int64 offset, int32 epoch before it, uint32 count, entries,
  *     int64 last append ms (-1 unknown), aborted transactions
@@ -168,8 +168,8 @@ export class ProducerSnapshots {
    * `rewriteInPlace` in recovery.ts. Deletes damaged ones, so that `prune` does not keep them in place of
    * others. @throws Faulted
    */
-  rewriteInPlace(barrier: number): void {
-    for (const offset of this.#offsets.filter((other) => other >= barrier)) {
+  rewriteInPlace(recoveryPoint: number): void {
+    for (const offset of this.#offsets.filter((other) => other >= recoveryPoint)) {
       const snapshot = this.#read(offset)
       if (snapshot === null) this.#remove(offset)
       else this.#write(offset, encodeSnapshot(snapshot))

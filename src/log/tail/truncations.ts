@@ -1,7 +1,7 @@
 /**
  * Truncates the segments of a log: in memory at once, and their files in the order in which that has to become durable.
  *
- * 1. The barrier is lowered. Otherwise recovery after a power loss would report the missing bytes as damage.
+ * 1. The recovery point is lowered. Otherwise recovery after a power loss would report the missing bytes as damage.
  * 2. The files are truncated.
  * 3. If a mark other than an epoch start was removed, the truncated files are synced before the journal
  *    records the truncation. Otherwise a power loss could bring back the batches after the mark without it,
@@ -54,8 +54,8 @@ export class Truncations {
     const { diskQueue, durability } = this.#parts
     const { pending } = this
     const count = pending.length
-    await diskQueue.guard(() => durability.lowerBarrier())
-    if (pending.length !== count) return // the new truncation needs a lower barrier
+    await diskQueue.guard(() => durability.lowerRecoveryPoint())
+    if (pending.length !== count) return // the new truncation needs a lower recovery point
     for (const { truncateFiles } of pending) diskQueue.guardSync(truncateFiles)
     const mustSync = pending.some((truncation) => truncation.mustSync)
     // A placeholder stays pending, so that nothing is staged before the sync.

@@ -35,6 +35,6 @@ export const lostStateBugs: readonly Bug[] = [
     caughtBy: violations.lostAtRestart,
     seed: 4,
     scenario: lastSegmentAfterPowerLoss,
-    edits: [edit('log/durability', 'barrier.needsSyncFor(', 'false && barrier.needsSyncFor(')],
+    edits: [edit('log/durability', 'recoveryPoint.needsSyncFor(', 'false && recoveryPoint.needsSyncFor(')],
   },
 ]

@@ -8,7 +8,7 @@ import { LogWriter } from '../../../src/log/log-writer.ts'
 import { LogReader } from '../../../src/log/read/log-reader.ts'
 import { Segment } from '../../../src/log/segment/segment.ts'
 import { SegmentedLog } from '../../../src/log/segmented-log.ts'
-import { Barrier } from '../../../src/log/state/barrier.ts'
+import { RecoveryPoint } from '../../../src/log/state/recovery-point.ts'
 import { ImageFiles } from '../../../src/log/state/images.ts'
 import { Journal } from '../../../src/log/state/journal.ts'
 import { ProducerSnapshots } from '../../../src/log/state/producer-snapshots.ts'
@@ -156,7 +156,7 @@ export const singleBrokerBugs: readonly Bug[] = [
     caughtBy: /does not start: .* the segments end at offset/,
     seed: 0,
     plant: method(
-      Barrier.prototype,
+      RecoveryPoint.prototype,
       'write',
       (original) =>
         function (durable: { offset: number; position: number }, lastAppendMs: number) {

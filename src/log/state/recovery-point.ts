@@ -1,9 +1,9 @@
 /**
  * The end up to which a log is known to be durable, as in Kafka. Its file is named `barrier`. Recovery treats bad bytes above the
- * barrier as a write that was torn by a crash, and truncates them. Bad bytes below it are damage: the log does not
+ * recovery point as a write that was torn by a crash, and truncates them. Bad bytes below it are damage: the log does not
  * open.
  *
- * The barrier is written after each sync, but synced itself only once for each segment and producer checkpoint, and
+ * The recovery point is written after each sync, but synced itself only once for each segment and producer checkpoint, and
  * before the log start passes it, so that the loss of a whole segment is always noticed. If it is too low after a crash, damage of the
  * last writes is taken for a torn tail.
  * It must never be too high, so it is lowered, durably, before a truncation below it changes a file.
@@ -22,7 +22,7 @@ export interface DurableEnd {
   readonly position: number
 }
 
-export interface BarrierOptions {
+export interface RecoveryPointOptions {
   readonly disk: Disk
   readonly files: FilePool
   readonly directory: string
@@ -30,7 +30,7 @@ export interface BarrierOptions {
 
 const level1Bytes = 16
 
-export class Barrier {
+export class RecoveryPoint {
   readonly #slots: TwoSlotFile
   #durable: DurableEnd
   /** The last value that was synced, which a power loss cannot undo. */
@@ -42,7 +42,7 @@ export class Barrier {
    * @param fileNames the files in the directory, if the caller has listed them
    * @throws Faulted 'bytes' when the file is damaged
    */
-  constructor(options: BarrierOptions, fileNames?: readonly string[]) {
+  constructor(options: RecoveryPointOptions, fileNames?: readonly string[]) {
     const path = `${options.directory}/${barrierName}`
     this.#slots = new TwoSlotFile(
       { disk: options.disk, files: options.files, path },
@@ -80,7 +80,7 @@ export class Barrier {
   }
 
   /**
-   * Whether a power loss could reset the barrier to 0, or to `offset` or below. Recovery would then miss the loss of
+   * Whether a power loss could reset the recovery point to 0, or to `offset` or below. Recovery would then miss the loss of
    * the journal, or of the records from `offset` on.
    */
   needsSyncFor(offset: number): boolean {
