@@ -22,12 +22,12 @@ import { readExistingFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import { Segments } from '../segment/segments.ts'
-import { RecoveryPoint, type DurableEnd } from '../state/recovery-point.ts'
 import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
 import { Journal } from '../state/journal.ts'
 import { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import { Producers } from '../state/producers.ts'
-import { requireRecoveryPoint, requireJournal } from './missing-files.ts'
+import { type DurableEnd, RecoveryPoint } from '../state/recovery-point.ts'
+import { requireJournal, requireRecoveryPoint } from './missing-files.ts'
 import { type CheckResult, damagedBelowRecoveryPoint, SegmentChecker } from './segment-checker.ts'
 
 export interface Recovered {
@@ -74,7 +74,8 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   // A recovery point above the marker shows that the marker and the segments are older copies.
   const clean = marker !== null && marker.position >= (recoveryPoint?.durable.position ?? 0) ? marker : null
   const syncedOffset = recoveryPoint?.durable.offset ?? 0
-  if (journal.bytes === 0 && (recoveryPoint === null || recoveryPoint.durable.position > 0)) requireJournal(context)
+  if (journal.bytes === 0 && (recoveryPoint === null || recoveryPoint.durable.position > 0))
+    requireJournal(context)
   const durableEnd = higherOf(clean ?? recoveryPoint?.durable ?? null, base)
 
   const producers = newProducers(context)

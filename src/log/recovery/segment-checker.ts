@@ -15,11 +15,11 @@ import { scanFile } from '../segment/scan.ts'
 import { damaged, headerProblem, type SegmentContent } from '../segment/segment.ts'
 import { SegmentIndex } from '../segment/segment-index.ts'
 import { EntryList, SegmentTotals } from '../segment/segment-totals.ts'
-import type { DurableEnd } from '../state/recovery-point.ts'
 import type { CleanSegment, CleanState } from '../state/clean-marker.ts'
 import type { Marks } from '../state/marks.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import type { ProducerEntry, Producers } from '../state/producers.ts'
+import type { DurableEnd } from '../state/recovery-point.ts'
 
 export interface CheckedSegment extends SegmentContent {
   readonly baseOffset: number

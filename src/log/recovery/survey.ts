@@ -6,8 +6,8 @@ import * as names from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { scanFile } from '../segment/scan.ts'
-import type { DurableEnd } from '../state/recovery-point.ts'
 import type { Journal } from '../state/journal.ts'
+import type { DurableEnd } from '../state/recovery-point.ts'
 
 /** The offsets in [from, to). */
 export interface OffsetRange {

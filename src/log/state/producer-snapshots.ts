@@ -164,7 +164,7 @@ export class ProducerSnapshots {
   }
 
   /**
-   * Writes the snapshots at and above `barrier` again, so that the next sync covers them; see
+   * Writes the snapshots at and above `recoveryPoint` again, so that the next sync covers them; see
    * `rewriteInPlace` in recovery.ts. Deletes damaged ones, so that `prune` does not keep them in place of
    * others. @throws Faulted
    */

@@ -1,12 +1,12 @@
 /**
- * The end up to which a log is known to be durable, as in Kafka. Its file is named `barrier`. Recovery treats bad bytes above the
- * recovery point as a write that was torn by a crash, and truncates them. Bad bytes below it are damage: the log does not
- * open.
+ * The end up to which a log's own files are known to be synced, as in Kafka. Its file is named `barrier`. Recovery
+ * treats bad bytes above it as a write that was torn by a crash, and truncates them. Bad bytes below it are damage: the
+ * log does not open.
  *
- * The recovery point is written after each sync, but synced itself only once for each segment and producer checkpoint, and
- * before the log start passes it, so that the loss of a whole segment is always noticed. If it is too low after a crash, damage of the
- * last writes is taken for a torn tail.
- * It must never be too high, so it is lowered, durably, before a truncation below it changes a file.
+ * It is written after each sync, but synced itself only once for each segment and producer checkpoint, and before the
+ * log start passes it, so that the loss of a whole segment is always noticed. If it is too low after a crash, damage of
+ * the last writes is taken for a torn tail. It must never be too high, so it is lowered, durably, before a truncation
+ * below it changes a file.
  *
  *     value: int64 offset, int64 position, int64 time of the last append (missing at feature level 1)
  */

@@ -31,7 +31,7 @@ export const lostStateBugs: readonly Bug[] = [
     edits: [edit('broker/storage/data-directory', '/lock`', '/pid`')],
   },
   {
-    name: 'the barrier is never synced, so a missing last segment passes for a torn tail',
+    name: 'the recovery point is never synced, so a missing last segment passes for a torn tail',
     caughtBy: violations.lostAtRestart,
     seed: 4,
     scenario: lastSegmentAfterPowerLoss,

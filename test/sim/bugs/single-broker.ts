@@ -8,11 +8,11 @@ import { LogWriter } from '../../../src/log/log-writer.ts'
 import { LogReader } from '../../../src/log/read/log-reader.ts'
 import { Segment } from '../../../src/log/segment/segment.ts'
 import { SegmentedLog } from '../../../src/log/segmented-log.ts'
-import { RecoveryPoint } from '../../../src/log/state/recovery-point.ts'
 import { ImageFiles } from '../../../src/log/state/images.ts'
 import { Journal } from '../../../src/log/state/journal.ts'
 import { ProducerSnapshots } from '../../../src/log/state/producer-snapshots.ts'
 import { Producers } from '../../../src/log/state/producers.ts'
+import { RecoveryPoint } from '../../../src/log/state/recovery-point.ts'
 import { QuorumMember } from '../../../src/replica/quorum-member.ts'
 import { type OnSettled, Waiters } from '../../../src/replica/waiters.ts'
 import type { Fault } from '../faults.ts'
@@ -152,7 +152,7 @@ export const singleBrokerBugs: readonly Bug[] = [
     plant: method(ProducerIds.prototype, 'next', () => async () => 7),
   },
   {
-    name: 'the barrier is beyond what is durable',
+    name: 'the recovery point is beyond what is durable',
     caughtBy: /does not start: .* the segments end at offset/,
     seed: 0,
     plant: method(

@@ -62,17 +62,20 @@ t.test('recovery does not write a segment or a journal again that the barrier co
   t.notOk(operations.some(({ kind, path }) => kind !== 'read' && path.endsWith('journal')))
 })
 
-t.test('a producer checkpoint costs four syncs, and other syncs cost what they would without it', async (t) => {
-  const { log, operations } = await filled()
-  const counts: number[] = []
-  for (let round = 0; round < 4; round++) {
-    operations.length = 0
-    append(log, { size: recoveryPointBytes / 4 })
-    await flush(log)
-    counts.push(operations.filter(({ kind }) => kind.startsWith('sync')).length)
-  }
-  t.strictSame(counts, [1, 1, 5, 1])
-})
+t.test(
+  'a producer checkpoint costs four syncs, and other syncs cost what they would without it',
+  async (t) => {
+    const { log, operations } = await filled()
+    const counts: number[] = []
+    for (let round = 0; round < 4; round++) {
+      operations.length = 0
+      append(log, { size: recoveryPointBytes / 4 })
+      await flush(log)
+      counts.push(operations.filter(({ kind }) => kind.startsWith('sync')).length)
+    }
+    t.strictSame(counts, [1, 1, 5, 1])
+  },
+)
 
 t.test('damage to the files of a producer checkpoint only makes recovery read more', async (t) => {
   const damages: Record<string, [suffix: string, damage: (bytes: Buffer) => Buffer, bytesMax: number]> = {
