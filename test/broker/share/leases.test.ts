@@ -99,6 +99,19 @@ t.test('crashes use no attempts, and survive a wait and a new leader', async (t)
   t.match(share.archiving, [{ firstOffset: 0, lastOffset: 2, isRejected: false }])
 })
 
+t.test('a crash is not blamed on a record that ran alone only at an earlier one', async (t) => {
+  const share = fresh()
+  const isAlone = () => share.leaseState().ranges.map((range) => range.isAlone)
+  lease(share, 'a')
+  const outcome = { kind: 'startingAlone', ...plain } as const
+  share.acknowledge('a', [{ firstOffset: 0, lastOffset: 2, type: 'renew', outcome }], 100, policy)
+  share.expire(100, policy)
+  t.same(isAlone(), [true])
+  lease(share, 'b')
+  share.expire(100, policy)
+  t.same(isAlone(), [false])
+})
+
 t.test('a record that no member lives to isolate fails in the end', async (t) => {
   const share = fresh()
   let crashes = 0
