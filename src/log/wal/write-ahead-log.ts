@@ -190,7 +190,11 @@ export class WriteAheadLog {
       file ??= await files.rotate(this.#options)
       if (file === null) return false
       file.oldestAppendMs = Math.min(file.oldestAppendMs, oldestAppendMs)
-      addHolders(file.holders, runs)
+      // A `for...of` loop in this rarely optimized function would allocate an object for each record.
+      for (let at = 0; at < runs.length; at++) {
+        const { isAbandoned, name } = runs[at] as WalRun
+        if (!isAbandoned) file.holders.add(name)
+      }
       await files.append(file, frame.finish(file.id))
       this.#hasFailed = false
       return true
@@ -225,9 +229,4 @@ export class WriteAheadLog {
         'segment until it works again: check the disk',
     })
   }
-}
-
-/** This loop is outside the asynchronous function, where V8 would allocate an object for each step. */
-function addHolders(holders: Set<string>, runs: readonly WalRun[]): void {
-  for (const run of runs) if (!run.isAbandoned) holders.add(run.name)
 }
