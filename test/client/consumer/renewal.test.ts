@@ -93,6 +93,23 @@ for (const name of ['autoCommit', 'transform']) {
   })
 }
 
+for (const [name, [, start]] of Object.entries(programs)) {
+  t.test(`a consumer with ${name} does not restore deleted offsets`, async (t) => {
+    for (const deleted of ['group', 'offsets']) {
+      await simulated({}, async (stage) => {
+        await stage.send(1)
+        const consumer = await start(stage)
+        await stage.sleep(12_000)
+        const admin = stage.client.admin()
+        await (deleted === 'group' ? admin.deleteGroups(['g']) : admin.deleteOffsets('g', [jobs]))
+        await stage.sleep(20_000)
+        await consumer.close()
+        t.strictSame(await committed(stage), [], deleted)
+      })
+    }
+  })
+}
+
 for (const groupProtocol of ['classic', 'consumer'] as const) {
   t.test(
     `${groupProtocol}: a commit leaves out moved partitions, and rejects if no other is left`,
