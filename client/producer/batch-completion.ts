@@ -21,6 +21,10 @@ import type { ProducerSettings } from './producer-settings.ts'
 export interface BatchListener {
   /** A batch was acknowledged or has failed. */
   batchCompleted(batch: ProducerBatch): void
+  /** The batch's partition is full. Returns one that may have room for its records without a key, if there is one. */
+  partitionFull(batch: ProducerBatch): PartitionQueue | null
+  /** Queues a batch that has come from a full partition. */
+  batchMoved(batch: ProducerBatch): void
 }
 
 const unknownOffsets = { baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1 }
@@ -83,8 +87,30 @@ export class BatchCompletion {
     batch.lastError = error
     const verdict = partition.sequencer.reject(batch, failureOf(error))
     if (verdict === 'split') partition.sequencer.split(batch, batch.split())
+    else if (verdict === 'abandon' && error.code === 'POLICY_VIOLATION') this.#moveOrFail(batch, error)
     else if (verdict === 'abandon') this.fail(batch, () => error)
     else this.#scheduleRetry(batch, error, isLeaderKnown)
+  }
+
+  /** A full partition of a declared queue has refused the batch. */
+  #moveOrFail(batch: ProducerBatch, error: KafkaError): void {
+    const { sequencer } = batch.partition
+    const target = this.#listener.partitionFull(batch)
+    // An earlier attempt may have stored the records, and a transaction cannot continue after a gap in its sequence.
+    const mayMove =
+      batch.hasMovable &&
+      !batch.isCompleted &&
+      batch.unknownOutcomes === 0 &&
+      sequencer.producer?.isTransactional !== true
+    if (target === null || !mayMove) {
+      this.fail(batch, () => error)
+      return
+    }
+    sequencer.abandon(batch)
+    const [moved, left] = batch.splitMovable(target)
+    this.#listener.batchMoved(moved)
+    left.fail(() => error)
+    if (left.count > 0) this.#reportCompletion(left, error)
   }
 
   #scheduleRetry(batch: ProducerBatch, error: KafkaError, isLeaderKnown: boolean): void {

@@ -167,6 +167,8 @@ export class ProducerBatch implements SequencedBatch {
   readonly #callbacks: IndexedDeliveryCallback[] = []
   readonly #indexes: number[] = []
   readonly #timestamps: number[] = []
+  /** Whether any partition will do for each record. */
+  readonly #isMovable: boolean[] = []
   /** The indexes of the records with `deliverAt` or `delayMs`, ascending. */
   readonly delayed: number[] = []
   #bytes: Buffer | null = null
@@ -209,8 +211,9 @@ export class ProducerBatch implements SequencedBatch {
     return this.#builder.sizeBytes
   }
 
-  append(content: RecordContent, callback: IndexedDeliveryCallback, index: number): void {
+  append(content: RecordContent, callback: IndexedDeliveryCallback, index: number, isMovable = false): void {
     this.#builder.append(content)
+    this.#isMovable.push(isMovable)
     if (content.isDelayed === true) this.delayed.push(this.count)
     this.#callbacks.push(callback)
     this.#indexes.push(index)
@@ -305,12 +308,24 @@ export class ProducerBatch implements SequencedBatch {
     return this.splitBy((i) => i < middle)
   }
 
+  get hasMovable(): boolean {
+    return this.#isMovable.includes(true)
+  }
+
+  /** Moves the records for which any partition will do into a batch for `target`, and the others into a second one. */
+  splitMovable(target: PartitionQueue): readonly [ProducerBatch, ProducerBatch] {
+    return this.splitBy((i) => this.#isMovable[i] === true, target)
+  }
+
   /** Moves the records into two batches, by their index. */
-  splitBy(isInFirst: (recordIndex: number) => boolean): readonly [ProducerBatch, ProducerBatch] {
+  splitBy(
+    isInFirst: (recordIndex: number) => boolean,
+    partitionOfFirst = this.partition,
+  ): readonly [ProducerBatch, ProducerBatch] {
     const delayed = new Set(this.delayed)
     const settings = { ...this.#settings, format: this.format, estimatedBytes: Math.ceil(this.sizeBytes / 2) }
     const halves = [
-      new ProducerBatch(this.partition, settings),
+      new ProducerBatch(partitionOfFirst, settings),
       new ProducerBatch(this.partition, settings),
     ] as const
     // The builder still has the uncompressed records. A batch that is not stored yet has offsets from 0.
@@ -319,7 +334,7 @@ export class ProducerBatch implements SequencedBatch {
       const callback = this.#callbacks[i]
       const content = delayed.has(i) ? { ...record, isDelayed: true } : record
       if (callback !== undefined)
-        halves[isInFirst(i) ? 0 : 1].append(content, callback, this.#indexes[i] ?? 0)
+        halves[isInFirst(i) ? 0 : 1].append(content, callback, this.#indexes[i] ?? 0, this.#isMovable[i])
     })
     // The second half may complete before the first.
     let incomplete = halves.length

@@ -18,13 +18,20 @@ export function partitionOfKey(key: Buffer, partitionCount: number): number {
   return (murmur2(key) & 0x7fffffff) % partitionCount
 }
 
+/** Records without a key avoid a full partition for this long, and then try it again. */
+const avoidFullMs = 5_000
+
 /**
  * Keeps records without a key on one partition until it has received `switchBytes`, so that batches fill
  * (KIP-480, KIP-794). Ten partitions in turn would cause ten batches of a tenth of the size.
+ *
+ * A partition of a declared queue refuses records while it is full, and its workers may need days to free it.
  */
 export class StickyPartition {
   readonly #switchBytes: number
   readonly #random: { float(): number }
+  /** When each partition has last been full, in monotonic milliseconds. */
+  readonly #fullAt = new Map<number, number>()
   #current = -1
   #bytes = 0
 
@@ -39,16 +46,42 @@ export class StickyPartition {
   }
 
   /**
-   * Returns the partition for a record of `bytes`. Avoids partitions without a leader if there are others.
+   * Returns the partition for a record of `bytes`. Avoids partitions that are full or have no leader if there are others.
    * @param hasSpace the open batch of the current partition has space for the record; it is filled first,
    * because the cost for a broker is per batch
+   * @param now monotonic milliseconds
    */
-  next(partitions: readonly PartitionMetadata[], bytes: number, hasSpace: boolean): number {
+  next(partitions: readonly PartitionMetadata[], bytes: number, hasSpace: boolean, now: number): number {
     const current = partitions[this.#current]
     const isDone = this.#bytes >= this.#switchBytes && !hasSpace
-    if (current === undefined || current.leader < 0 || isDone) this.#choose(partitions)
+    if (current === undefined || current.leader < 0 || isDone)
+      this.#choose(this.#withRoom(partitions, now - avoidFullMs) ?? partitions)
     this.#bytes += bytes
     return this.#current
+  }
+
+  markFull(index: number, now: number): void {
+    this.#fullAt.set(index, now)
+    if (this.#current === index) this.#current = -1
+  }
+
+  /**
+   * Returns a different partition for refused records; null when every partition has been full since they were sent.
+   * @param sentAt monotonic milliseconds, as is `now`
+   */
+  nextWithRoom(partitions: readonly PartitionMetadata[], sentAt: number, now: number): number | null {
+    const candidates =
+      this.#withRoom(partitions, Math.min(sentAt, now - avoidFullMs)) ?? this.#withRoom(partitions, sentAt)
+    if (candidates === null) return null
+    if (!candidates.some(({ index, leader }) => index === this.#current && leader >= 0))
+      this.#choose(candidates)
+    return this.#current
+  }
+
+  /** The partitions that have not been full since this time; null if there are none. */
+  #withRoom(partitions: readonly PartitionMetadata[], since: number): readonly PartitionMetadata[] | null {
+    const found = partitions.filter(({ index }) => (this.#fullAt.get(index) ?? -Infinity) < since)
+    return found.length > 0 ? found : null
   }
 
   #choose(partitions: readonly PartitionMetadata[]): void {

@@ -50,8 +50,8 @@ import { type Line, Waiter } from './waiting-records.ts'
 interface PendingRecord {
   readonly topic: TopicQueue
   readonly content: RecordContent
-  /** The partition that the application chose, if any. */
-  readonly partition: number | undefined
+  /** The partition that the application chose, if any; in a sorted record also that of its key or partitioner. */
+  partition: number | undefined
   readonly callback: IndexedDeliveryCallback
   readonly index: number
   readonly format: SendFormat
@@ -218,6 +218,21 @@ export class RecordAccumulator implements SenderListener {
     this.#admitWaiting()
   }
 
+  partitionFull({ partition, openedAt }: ProducerBatch): PartitionQueue | null {
+    const topic = this.#topic(partition.topic)
+    const now = this.#cluster.clock.monotonic()
+    topic.sticky.markFull(partition.index, now)
+    const index = topic.sticky.nextWithRoom(topic.metadata?.partitions ?? [], openedAt, now)
+    return index === null ? null : this.#partition(topic, index)
+  }
+
+  batchMoved(batch: ProducerBatch): void {
+    const { partition } = batch
+    if (partition.open !== undefined) partition.open.isClosed = true
+    partition.add(batch)
+    this.#sender.add(partition)
+  }
+
   /** Returns when to check again. */
   checkWaiting(now: number): number {
     if (this.hasSpace) return this.#expireWaiting(now)
@@ -354,12 +369,14 @@ export class RecordAccumulator implements SenderListener {
   }
 
   #sort(waiter: Waiter<PendingRecord>): void {
-    const { topic, content, partition: chosen } = waiter.record
+    const { record } = waiter
+    const { topic, content } = record
     let partition: PartitionQueue
     try {
+      record.partition ??= this.#requiredPartition(topic, content)
       partition = this.#partition(
         topic,
-        chosen ?? this.#choosePartition(topic, content, estimateSize(content)),
+        record.partition ?? this.#anyPartition(topic, content, estimateSize(content)),
       )
     } catch (cause) {
       fail(waiter, asKafkaError(cause))
@@ -374,15 +391,7 @@ export class RecordAccumulator implements SenderListener {
   #admit(line: Line<PendingRecord>, mayAdmit: () => boolean, sortedInto?: number): void {
     while (line.first !== undefined && mayAdmit()) {
       const { topic, content, partition, callback, index, format } = line.first.leave()
-      this.#addToBatch(
-        topic,
-        content,
-        estimateSize(content),
-        sortedInto ?? partition,
-        callback,
-        index,
-        format,
-      )
+      this.#addToBatch(topic, content, estimateSize(content), partition, callback, index, format, sortedInto)
     }
   }
 
@@ -394,10 +403,13 @@ export class RecordAccumulator implements SenderListener {
     callback: IndexedDeliveryCallback,
     index: number,
     format: SendFormat,
+    sortedInto?: number,
   ): void {
     let partition: PartitionQueue
+    let required = chosen
     try {
-      partition = this.#partition(topic, chosen ?? this.#choosePartition(topic, content, size))
+      if (sortedInto === undefined) required ??= this.#requiredPartition(topic, content)
+      partition = this.#partition(topic, required ?? sortedInto ?? this.#anyPartition(topic, content, size))
     } catch (cause) {
       callback(asKafkaError(cause), null, index)
       return
@@ -410,7 +422,7 @@ export class RecordAccumulator implements SenderListener {
     const isNew = batch === undefined
     batch ??= this.#openBatch(partition, format)
     const before = isNew ? 0 : batch.sizeBytes
-    batch.append(content, callback, index)
+    batch.append(content, callback, index, required === undefined)
     const addedBytes = batch.sizeBytes - before
     batch.bufferedBytes += addedBytes
     const hadSpace = this.hasSpace
@@ -420,8 +432,11 @@ export class RecordAccumulator implements SenderListener {
     if (before < earlySendBytes && batch.sizeBytes >= earlySendBytes) this.#sender.sendEarly(partition)
   }
 
-  /** @throws InvalidArgument, or what the application's partitioner throws */
-  #choosePartition(topic: TopicQueue, content: RecordContent, size: number): number {
+  /**
+   * Returns undefined when any partition will do.
+   * @throws InvalidArgument, or what the application's partitioner throws
+   */
+  #requiredPartition(topic: TopicQueue, content: RecordContent): number | undefined {
     const partitions = topic.metadata?.partitions ?? []
     const { partitioner } = this.#settings
     const custom = partitioner?.({ topic: topic.name, key: content.key, partitions }) ?? null
@@ -430,10 +445,14 @@ export class RecordAccumulator implements SenderListener {
       const range = `from 0 to ${partitions.length - 1}`
       throw new InvalidArgument(`partitioner must return a partition ${range} or null, not ${custom}`)
     }
-    if (content.key !== null) return partitionOfKey(content.key, partitions.length)
+    return content.key === null ? undefined : partitionOfKey(content.key, partitions.length)
+  }
+
+  #anyPartition(topic: TopicQueue, content: RecordContent, size: number): number {
     // Records that are sorted do not fill the open batch, and would all stay with its partition.
     const batch = this.hasSpace ? topic.partitions[topic.sticky.current]?.open : undefined
-    return topic.sticky.next(partitions, size, batch !== undefined && fits(topic, batch, content, size))
+    const hasSpace = batch !== undefined && fits(topic, batch, content, size)
+    return topic.sticky.next(topic.metadata?.partitions ?? [], size, hasSpace, this.#clock.monotonic)
   }
 
   #partition(topic: TopicQueue, index: number): PartitionQueue {
