@@ -14,23 +14,29 @@ export interface LogDir {
 }
 
 export function logDirsOf(cluster: Cluster, nodeId: number): Promise<LogDir[]> {
-  return cluster.retry(`log dirs of broker ${nodeId}`, async () => {
-    const response = await cluster.request(nodeId, DescribeLogDirs, { topics: null })
-    expectNoError(response.errorCode, `log dirs of broker ${nodeId}`)
-    return response.results.map((row) => {
-      expectNoError(row.errorCode, `log dir ${row.logDir} of broker ${nodeId}`)
-      return {
-        nodeId,
-        path: row.logDir,
-        partitions: row.topics.flatMap(({ name, partitions }) =>
-          partitions
-            .filter(({ isFutureKey }) => !isFutureKey)
-            .map((p) => ({ topic: name, partition: p.partitionIndex, bytes: p.partitionSize })),
-        ),
-        totalBytes: row.totalBytes,
-        usableBytes: row.usableBytes,
-      }
-    })
+  return cluster.retry(`log dirs of broker ${nodeId}`, () => requestLogDirs(cluster, nodeId))
+}
+
+export function allLogDirs(cluster: Cluster): Promise<LogDir[]> {
+  return cluster.retryAtAllBrokers('log dirs', (nodeId) => requestLogDirs(cluster, nodeId))
+}
+
+async function requestLogDirs(cluster: Cluster, nodeId: number): Promise<LogDir[]> {
+  const response = await cluster.request(nodeId, DescribeLogDirs, { topics: null })
+  expectNoError(response.errorCode, `log dirs of broker ${nodeId}`)
+  return response.results.map((row) => {
+    expectNoError(row.errorCode, `log dir ${row.logDir} of broker ${nodeId}`)
+    return {
+      nodeId,
+      path: row.logDir,
+      partitions: row.topics.flatMap(({ name, partitions }) =>
+        partitions
+          .filter(({ isFutureKey }) => !isFutureKey)
+          .map((p) => ({ topic: name, partition: p.partitionIndex, bytes: p.partitionSize })),
+      ),
+      totalBytes: row.totalBytes,
+      usableBytes: row.usableBytes,
+    }
   })
 }
 

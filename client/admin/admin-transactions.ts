@@ -54,24 +54,19 @@ export async function listTransactions(
   cluster: Cluster,
   filter: { readonly producerIds?: readonly number[] } = {},
 ): Promise<TransactionListing[]> {
-  const brokers = await cluster.liveBrokers()
-  const lists = await Promise.all(
-    brokers.map(({ nodeId: coordinator }) =>
-      cluster.retry(`transactions of broker ${coordinator}`, async () => {
-        const response = await cluster.request(coordinator, ListTransactions, {
-          stateFilters: [],
-          producerIdFilters: [...(filter.producerIds ?? [])],
-        })
-        expectNoError(response.errorCode, `transactions of broker ${coordinator}`)
-        return response.transactionStates.map(({ transactionState: state, ...listing }) => ({
-          ...listing,
-          state,
-          coordinator,
-        }))
-      }),
-    ),
-  )
-  return lists.flat().sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
+  const listings = await cluster.retryAtAllBrokers('transactions', async (coordinator) => {
+    const response = await cluster.request(coordinator, ListTransactions, {
+      stateFilters: [],
+      producerIdFilters: [...(filter.producerIds ?? [])],
+    })
+    expectNoError(response.errorCode, `transactions of broker ${coordinator}`)
+    return response.transactionStates.map(({ transactionState: state, ...listing }) => ({
+      ...listing,
+      state,
+      coordinator,
+    }))
+  })
+  return listings.sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
 }
 
 /** @throws KafkaError TRANSACTIONAL_ID_NOT_FOUND */

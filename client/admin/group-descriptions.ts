@@ -79,24 +79,18 @@ export async function listGroups(cluster: Cluster, options: ListGroupsOptions): 
   const { types } = options
   checkList('types', types ?? [])
   for (const type of types ?? []) checkGroupType(type)
-  const brokers = await cluster.liveBrokers()
-  const lists = await Promise.all(
-    brokers.map(({ nodeId }) =>
-      cluster.retry(`groups of broker ${nodeId}`, async () => {
-        const response = await cluster.request(nodeId, ListGroups, {})
-        expectNoError(response.errorCode, `groups of broker ${nodeId}`)
-        return response.groups.map(({ groupId, groupType, protocolType, groupState: state }) => ({
-          groupId,
-          // A broker that sends no types has only classic groups.
-          type: (groupType.toLowerCase() || 'classic') as GroupListing['type'],
-          protocolType,
-          state,
-        }))
-      }),
-    ),
-  )
-  return lists
-    .flat()
+  const groups = await cluster.retryAtAllBrokers('groups', async (nodeId) => {
+    const response = await cluster.request(nodeId, ListGroups, {})
+    expectNoError(response.errorCode, `groups of broker ${nodeId}`)
+    return response.groups.map(({ groupId, groupType, protocolType, groupState: state }) => ({
+      groupId,
+      // A broker that sends no types has only classic groups.
+      type: (groupType.toLowerCase() || 'classic') as GroupListing['type'],
+      protocolType,
+      state,
+    }))
+  })
+  return groups
     .filter(({ type }) => types?.some((wanted) => wanted === type) ?? true)
     .sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
 }

@@ -17,6 +17,7 @@ import type { ClientSettings } from '../base/settings.ts'
 import { brokerName, type Timer } from '../base/transport.ts'
 import type { Connection } from './connection.ts'
 import { openConnection } from './open-connection.ts'
+import { SilenceWatch } from './silence-watch.ts'
 
 /**
  * 'main' is shared by everything in a client. Each consumer also has two connections of its own: a fetch
@@ -32,10 +33,16 @@ export const connectMs = 1_500
 interface PooledConnection {
   connection: Connection | null
   opening: Promise<Connection> | null
+  /** Fails `opening`; null until the attempt has taken `connectMs`. */
+  abandonOpening: ((reason: KafkaError) => void) | null
+  /** Monotonic milliseconds of the last attempt to connect. */
+  openedAt: number
   failures: number
   /** Monotonic milliseconds: the next attempt to connect must not start earlier. */
   retryAt: number
 }
+
+const addressInKey = (key: string): string => key.slice(key.indexOf(' ') + 1)
 
 export class BrokerPool {
   readonly #settings: ClientSettings
@@ -47,6 +54,11 @@ export class BrokerPool {
   readonly #mainConnections = new WeakMap<Address, Connection>()
   /** Keyed by 'PURPOSE HOST:PORT'. */
   readonly #pool = new Map<string, PooledConnection>()
+  readonly #silenceWatch: SilenceWatch
+  /** When a known broker was last missing from a Metadata response, monotonic milliseconds. */
+  #lostBrokerAt = -Infinity
+  /** False before the first Metadata response, when the pool may know only a coordinator. */
+  #knowsBrokers = false
   readonly delays: DelayWarnings
   /** True once any broker has completed a handshake. */
   hasConnected = false
@@ -64,6 +76,11 @@ export class BrokerPool {
     this.#settings = settings
     this.#scope = scope
     this.delays = new DelayWarnings(settings.transport.clock, settings.logger)
+    this.#silenceWatch = new SilenceWatch(settings, scope, {
+      hasSilent: () => this.#silent().length > 0,
+      witness: (turn) => this.#witness(turn),
+      dropDead: (alive) => this.#dropDead(alive),
+    })
     scope.onCancel((reason) => {
       for (const { connection } of this.#pool.values()) connection?.close(reason)
       this.#pool.clear()
@@ -82,9 +99,13 @@ export class BrokerPool {
   update(nodes: Iterable<{ nodeId: number; host: string; port: number }>): void {
     const before = this.#nodes
     this.#isRebootstrapping = false
+    this.#knowsBrokers = true
     this.#nodes = new Map([...nodes].map(({ nodeId, host, port }) => [nodeId, { host, port }]))
     const current = new Set([...this.#nodes.values(), ...this.#settings.bootstrap].map(formatAddress))
-    for (const [nodeId, address] of before) this.#closeIfMoved(nodeId, address)
+    for (const [nodeId, address] of before) {
+      if (this.#nodes.has(nodeId)) this.#closeIfMoved(nodeId, address)
+      else this.#lostBrokerAt = this.#settings.transport.clock.monotonic()
+    }
     this.#closeWhere((address) => !current.has(address), 'the broker has left the cluster')
   }
 
@@ -107,11 +128,56 @@ export class BrokerPool {
   }
 
   #closeWhere(matches: (address: string) => boolean, why: string): void {
-    for (const [key, { connection }] of this.#pool) {
-      if (!matches(key.slice(key.indexOf(' ') + 1))) continue
+    for (const [key, { connection, abandonOpening }] of this.#pool) {
+      if (!matches(addressInKey(key))) continue
       this.#pool.delete(key)
-      connection?.close(new ConnectionLost(connection.address, why))
+      const reason = new ConnectionLost(connection?.address ?? addressInKey(key), why)
+      abandonOpening?.(reason)
+      connection?.close(reason)
     }
+  }
+
+  /** The connections that are silent, or slow to open. */
+  #silent(): { address: string; openedAt: number }[] {
+    return [...this.#pool]
+      .filter(
+        ([, { connection, abandonOpening }]) => abandonOpening !== null || connection?.isSilent === true,
+      )
+      .map(([key, { openedAt }]) => ({ address: addressInKey(key), openedAt }))
+  }
+
+  /** Prefers an idle connection that is open. A request on a busy one could wait for the silent broker too. */
+  #witness(turn: number): Promise<Connection> | null {
+    const { localBroker } = this.#settings.transport
+    const isAlone = this.#knowsBrokers && this.#nodes.size < 2 && this.#lostBrokerAt === -Infinity
+    if (isAlone || this.#isRebootstrapping || !this.hasConnected) return null
+    const brokers = this.#knowsBrokers ? [...this.#nodes.values()] : this.#settings.bootstrap
+    const silent = new Set(this.#silent().map(({ address }) => address))
+    const candidates = (localBroker === undefined ? brokers : [localBroker])
+      .filter((address) => localBroker !== undefined || !silent.has(formatAddress(address)))
+      .map((address) => {
+        const main = this.#pool.get(`main ${formatAddress(address)}`)?.connection
+        const isIdle = main?.checkUsable() === true && main.pendingCount === 0 && !main.isThrottled
+        return { address, isIdle }
+      })
+      .sort((a, b) => Number(b.isIdle) - Number(a.isIdle))
+    const chosen = candidates[turn % candidates.length]
+    return chosen === undefined ? null : this.#connect(chosen.address, chosen.isIdle ? 'main' : 'metadata')
+  }
+
+  /**
+   * `update` spares the bootstrap addresses. One of those can lead to any broker, so a silent connection to it counts
+   * as dead if the cluster has lost a broker since it was opened, or may have.
+   */
+  #dropDead(alive: readonly (Address & { readonly nodeId: number })[]): void {
+    const { localBroker, clock } = this.#settings.transport
+    if (!this.#knowsBrokers) this.#lostBrokerAt = clock.monotonic()
+    this.update(alive)
+    const listed = new Set([...alive, ...(localBroker === undefined ? [] : [localBroker])].map(formatAddress))
+    const dead = this.#silent()
+      .filter(({ address, openedAt }) => !listed.has(address) && openedAt <= this.#lostBrokerAt)
+      .map(({ address }) => address)
+    this.#closeWhere((address) => dead.includes(address), 'it is silent, and the cluster has lost a broker')
   }
 
   /**
@@ -260,24 +326,35 @@ export class BrokerPool {
     const key = `${purpose} ${formatAddress(address)}`
     let pooled = this.#pool.get(key)
     if (pooled === undefined) {
-      pooled = { connection: null, opening: null, failures: 0, retryAt: 0 }
+      pooled = { connection: null, opening: null, abandonOpening: null, openedAt: 0, failures: 0, retryAt: 0 }
       this.#pool.set(key, pooled)
     }
     if (pooled.connection?.checkUsable() === true) return pooled.connection
-    pooled.opening ??= this.#open(key, address, pooled).finally(() => {
+    pooled.opening ??= new Promise<Connection>((resolve, reject) => {
+      this.#open(key, address, pooled, reject).then(resolve, reject)
+    }).finally(() => {
       pooled.opening = null
     })
     return pooled.opening
   }
 
-  async #open(key: string, address: Address, pooled: PooledConnection): Promise<Connection> {
+  async #open(
+    key: string,
+    address: Address,
+    pooled: PooledConnection,
+    abandon: (reason: KafkaError) => void,
+  ): Promise<Connection> {
     const { clock, random } = this.#settings.transport
     const delay = pooled.retryAt - clock.monotonic()
     if (delay > 0) await this.#scope.sleep(delay)
+    pooled.openedAt = clock.monotonic()
     const slow = this.#scope.setTimer(connectMs, () => {
       const name = brokerName(this.#settings.transport, address)
       const message = `broker ${name} does not respond; waiting for up to ${this.#settings.connectTimeoutMs / 1000} s`
       this.delays.warn({ address: name }, message)
+      if (this.#pool.get(key) !== pooled) abandon(new ConnectionLost(name, 'it is no longer needed'))
+      pooled.abandonOpening = abandon
+      this.#silenceWatch.start()
     })
     const reportLoss = (): void => {
       // The pool removes the connections that it closes itself.
@@ -307,6 +384,7 @@ export class BrokerPool {
       throw cause
     } finally {
       slow.cancel()
+      pooled.abandonOpening = null
     }
   }
 
@@ -315,6 +393,7 @@ export class BrokerPool {
     const { address } = connection
     logger.debug({ clientId, address }, `connected to broker ${address}`)
     if (channels.connected.hasSubscribers) channels.connected.publish({ clientId, address })
+    connection.onSilent = () => this.#silenceWatch.start()
     connection.onClose = (reason) => {
       this.wasTurnedAway ||= connection.wasTurnedAway
       reportLoss()

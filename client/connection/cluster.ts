@@ -194,6 +194,14 @@ export class Cluster {
     return (await this.retry('brokers', () => this.metadata.fetch([], false))).brokers
   }
 
+  /** Retries `attempt` with all live brokers. These are looked up for each attempt, because one may have died. */
+  retryAtAllBrokers<T>(what: string, attempt: (nodeId: number) => Promise<readonly T[]>): Promise<T[]> {
+    return this.retry(what, async () => {
+      const { brokers } = await this.metadata.fetch([], false)
+      return (await Promise.all(brokers.map(({ nodeId }) => attempt(nodeId)))).flat()
+    })
+  }
+
   async #connection(target: RequestTarget, purpose: ConnectionPurpose) {
     if (typeof target === 'number') return this.connection(target, purpose)
     if (target === 'any') return this.brokers.anyConnection()

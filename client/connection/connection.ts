@@ -79,6 +79,9 @@ export interface SaslSession {
 /** Throttling postpones a timeout by at most this much at a time. */
 const throttleGraceMaxMs = 300_000
 
+/** A connection is silent when a request has waited this long, and no response has arrived meanwhile. */
+const silenceMs = 2_000
+
 /** Marks the correlation ids of requests that expect no response. Azure Event Hubs responds to them anyway. */
 const noResponseBit = 0x4000_0000
 
@@ -119,12 +122,16 @@ export class Connection {
   #responsesToConfirm = 0
   /** The monotonic time of the last response, or of the last request that expects no response, in ms. */
   #usedAt: number
+  /** The monotonic time of the last response, in ms. */
+  #respondedAt = -Infinity
   #lastResponseKey: number | null = null
   #isReauthenticating = false
   /** Called once when the connection has closed. */
   onClose: (reason: KafkaError) => void = () => {}
   /** The same, for the share session that lives on this connection. */
   onSessionEnd: ((reason: KafkaError) => void) | null = null
+  /** Called repeatedly while the connection is silent. */
+  onSilent: () => void = () => {}
 
   constructor(stream: Stream, options: ConnectionOptions) {
     this.address = options.address
@@ -160,6 +167,16 @@ export class Connection {
 
   get isThrottled(): boolean {
     return this.#options.clock.monotonic() < this.#throttledUntil
+  }
+
+  /** Whether the broker has owed a response for a while. It may be waiting on purpose, or its machine may be dead. */
+  get isSilent(): boolean {
+    return this.#options.clock.monotonic() >= this.#silentAt
+  }
+
+  get #silentAt(): number {
+    const oldest = this.#inFlight[0] ?? this.#buffered[0]
+    return oldest === undefined ? Infinity : Math.max(oldest.sentAt, this.#respondedAt) + silenceMs
   }
 
   /** The number of requests that have not completed. */
@@ -352,7 +369,7 @@ export class Connection {
       pending.reject(new KafkaError('INVALID_REQUEST', `${api.name}: ${messageOf(cause)}`, { cause }))
       return
     }
-    this.#scheduleTimer(pending.deadline)
+    this.#scheduleTimer(Math.min(pending.deadline, now + silenceMs))
     if (hasResponse) {
       this.#inFlight.push(pending)
       return
@@ -385,7 +402,7 @@ export class Connection {
 
   #handleResponse(frame: Buffer): void {
     if (this.#closed !== null) return
-    this.#usedAt = this.#options.clock.monotonic()
+    this.#usedAt = this.#respondedAt = this.#options.clock.monotonic()
     if (this.#unconfirmedAt > -Infinity && frame.length >= 4 && frame.readInt32BE(0) >= noResponseBit) return
     const pending = this.#inFlight[0]
     if (pending === undefined) {
@@ -491,7 +508,10 @@ export class Connection {
       return false
     })
     for (const pending of sent) this.#scheduleTimer(pending.deadline)
+    const { isSilent } = this
+    this.#scheduleTimer(isSilent ? now + silenceMs : this.#silentAt)
     this.#sendQueued()
+    if (isSilent) this.onSilent()
   }
 
   #timeoutError(pending: PendingRequest): TimedOut {
