@@ -87,6 +87,8 @@ export type {
 } from './admin/group-descriptions.ts'
 export type { HistoryChoice, RemoteHistory } from './admin/history-choice.ts'
 export type { WaitOptions } from './admin/polling.ts'
+export type { DeletedQueue, DeleteQueueOptions } from './admin/queue-deletion.ts'
+export type { QueueDescription, QueueJobs, QueueListing } from './admin/queue-descriptions.ts'
 export type { LeaderTransfer } from './admin/transfer-plan.ts'
 export type { CallOptions } from './base/abort.ts'
 export type { ClientEvents } from './base/diagnostics.ts'

@@ -5,6 +5,7 @@
 
 export { Admin } from './admin/admin.ts'
 export { nullWithoutBalancer } from './admin/admin-balancer.ts'
+export { configOfEach } from './admin/admin-configs.ts'
 export { findFeatureLevel } from './admin/admin-features.ts'
 export { availableLogDirs } from './admin/admin-log-dirs.ts'
 export { hasHistories } from './admin/admin-remote-topics.ts'

@@ -1,9 +1,10 @@
 /** Configs of topics, brokers and groups. */
+import { errorName } from '../../src/base/error-codes.ts'
 import { unitOf, wholeAmount } from '../../src/base/units.ts'
 import { DescribeConfigs } from '../../src/protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts'
 import { describeValue } from '../base/describe-value.ts'
-import { InvalidArgument } from '../base/errors.ts'
+import { expectNoError, InvalidArgument } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import type { Cluster, RequestTarget } from '../connection/cluster.ts'
 import { itemResult, retryFailedItems } from './item-results.ts'
@@ -80,6 +81,37 @@ export async function describeConfigs(
   return entries
 }
 
+/** Bounds the size of a request. */
+const resourcesPerRequest = 1_000
+
+/** Returns one config of many topics or groups, by their names. Leaves out those that are gone, or denied to the user. */
+export async function configOfEach(
+  cluster: Cluster,
+  type: 'topic' | 'group',
+  names: readonly string[],
+  config: string,
+): Promise<Map<string, string | null>> {
+  const values = new Map<string, string | null>()
+  for (let at = 0; at < names.length; at += resourcesPerRequest) {
+    const resources = names
+      .slice(at, at + resourcesPerRequest)
+      .map((resourceName) => ({
+        resourceType: resourceTypes[type],
+        resourceName,
+        configurationKeys: [config],
+      }))
+    const { results } = await cluster.retry(`${config} of ${type}s`, () =>
+      cluster.request('any', DescribeConfigs, { resources }),
+    )
+    for (const { resourceName, errorCode, errorMessage, configs } of results) {
+      if (/^UNKNOWN_TOPIC|_AUTHORIZATION_FAILED$/.test(errorName(errorCode))) continue
+      expectNoError(errorCode, `${type} ${resourceName}`, errorMessage)
+      values.set(resourceName, configs[0]?.value ?? null)
+    }
+  }
+  return values
+}
+
 /**
  * Returns the configs in Kafka's plain form, so that units work with any broker.
  * @throws InvalidArgument naming the config
@@ -120,12 +152,16 @@ function plainConfig(name: string, value: ConfigValue): string {
   return String(value)
 }
 
-/** A value of null restores the default. */
+/**
+ * A value of null restores the default.
+ * @param ifAbsent the changes that apply only to configs without a value. Brokers before lograft 0.7 apply them all
+ */
 export async function alterConfigs(
   cluster: Cluster,
   resource: ConfigResource,
   changes: { readonly [name: string]: ConfigValue | null },
   options: { validateOnly?: boolean },
+  ifAbsent: readonly string[] = [],
 ): Promise<void> {
   const plain = plainConfigs(changes)
   checkChangeOptions(cluster, 'alterConfigs', options, ['validateOnly'])
@@ -139,6 +175,7 @@ export async function alterConfigs(
             name,
             configOperation: value === null ? 1 : 0,
             value,
+            ...(ifAbsent.includes(name) && { ifAbsent: true }),
           })),
         },
       ],

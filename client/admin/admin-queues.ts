@@ -1,21 +1,31 @@
 /**
- * Declared queues: a topic, the share group of the same name, and a topic for its dead letters. Each step does only what
- * is missing, so a call can be repeated, run in several processes at once, and complete one that was interrupted.
+ * The creation of a queue. Each step does only what is missing, so a call can be repeated, run in several processes at
+ * once, and complete one that was interrupted.
  */
 
 import { queueConfig, queuesSinceLevel } from '../../src/protocol/queues.ts'
-import { describeValue } from '../base/describe-value.ts'
-import { asKafkaError, type ErrorCode, InvalidArgument, KafkaError } from '../base/errors.ts'
+import { InvalidArgument, KafkaError } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import { checkTopic } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { checkInteger } from '../handlers/handler-settings.ts'
-import { alterConfigs, type ConfigResource, describeConfigs, plainConfigs } from './admin-configs.ts'
+import { alterConfigs, type ConfigResource, plainConfigs } from './admin-configs.ts'
 import { featureLevelOf } from './admin-features.ts'
 import { resetOffsets } from './admin-groups.ts'
 import { listPartitionReassignments } from './admin-reassignments.ts'
-import { createPartitions, createTopics, describeTopics, type NewTopic } from './admin-topics.ts'
+import { createPartitions, createTopics, type NewTopic } from './admin-topics.ts'
 import { describeGroup } from './group-descriptions.ts'
+import { isAutoCreated, otherUseOf } from './queue-adoption.ts'
+import {
+  type Configs,
+  checkQueueName,
+  deadLetterConfig,
+  defaultDeadLetterTopic,
+  ownConfigs,
+  queueGroupConfigs,
+  sizeOf,
+  unless,
+} from './queue-parts.ts'
 import { startOffsets } from './share-group-offsets.ts'
 
 export interface QueueOptions {
@@ -43,7 +53,11 @@ export interface CreatedQueue {
   readonly deadLetterTopic: string
 }
 
-type Configs = { readonly [name: string]: string }
+/** A config that is `given` replaces a stored value, and one of the `defaults` never does. */
+interface WantedConfigs {
+  readonly defaults?: Configs
+  readonly given: Configs
+}
 
 const optionNames = [
   'partitions',
@@ -53,7 +67,6 @@ const optionNames = [
   'bytesMax',
   'deadLetterTopic',
 ]
-const deadLetterConfig = 'errors.deadletterqueue.topic.name'
 const consent = { 'errors.deadletterqueue.group.enable': 'true' }
 
 const topicDefaults = plainConfigs({
@@ -68,11 +81,9 @@ const deadLetterDefaults = plainConfigs({
   'retention.bytes': -1,
 })
 const groupDefaults = plainConfigs({
-  'share.auto.offset.reset': 'earliest',
-  'share.isolation.level': 'read_committed',
+  ...queueGroupConfigs,
   'lograft.share.backoff.ms': '5s',
   'lograft.share.backoff.jitter': 0.2,
-  'errors.deadletterqueue.copy.record.enable': true,
 })
 
 export async function createQueue(
@@ -87,31 +98,36 @@ export async function createQueue(
   await checkSupported(cluster, name)
 
   // Check everything first, so that a refused call leaves nothing behind.
-  const exists = await checkTopicIsQueue(cluster, topic)
+  const exists = (await checkTopicCanBeQueue(cluster, topic)) !== 'missing'
   const stored = await ownConfigs(cluster, group)
-  const deadLetterTopic = options.deadLetterTopic ?? (stored[deadLetterConfig] || `dlq.${name}`)
-  const groupConfigs = { ...groupDefaults, ...stored, ...given.group, [deadLetterConfig]: deadLetterTopic }
+  const letters = options.deadLetterTopic ?? (stored[deadLetterConfig] || defaultDeadLetterTopic(name))
+  const groupConfigs = {
+    defaults: { ...groupDefaults, [deadLetterConfig]: letters },
+    given: { ...(stored[deadLetterConfig] === '' && { [deadLetterConfig]: letters }), ...given.group },
+  }
   await setConfigs(cluster, group, stored, groupConfigs, { validateOnly: true })
 
   // The topic comes last, so that no job can run without the group's configs.
-  await ensureTopic(
-    cluster,
-    { name: deadLetterTopic, partitions: 1, replicationFactor, configs: deadLetterDefaults },
-    consent,
-  )
+  await ensureDeadLetterTopic(cluster, {
+    name: letters,
+    partitions: 1,
+    replicationFactor,
+    configs: deadLetterDefaults,
+  })
   await setConfigs(cluster, group, stored, groupConfigs)
-  const isNew = !exists && (await createIfMissing(cluster, topic))
-  if (!isNew) await updateTopic(cluster, topic, given.topic)
+  const isNew =
+    (!exists && (await createIfMissing(cluster, topic))) || (await updateTopic(cluster, topic, given.topic))
   const size = await sizeOf(cluster, name)
   await ensureGroup(cluster, name, size.partitions)
+  // A concurrent call may have named a different topic.
+  const deadLetterTopic =
+    options.deadLetterTopic ?? ((await ownConfigs(cluster, group))[deadLetterConfig] || letters)
   return { name, isNew, ...size, deadLetterTopic }
 }
 
 /** The configs that the options stand for. @throws InvalidArgument */
 function configsOf(name: string, options: QueueOptions): { topic: Configs; group: Configs } {
-  if (typeof name !== 'string')
-    throw new InvalidArgument(`createQueue needs the name of a queue, not ${describeValue(name)}`)
-  checkTopic(name)
+  checkQueueName('createQueue', name)
   checkOptions('createQueue', options, optionNames)
   const { attempts, backoffMs, bytesMax, deadLetterTopic } = options
   for (const option of ['partitions', 'replicationFactor', 'attempts'] as const) {
@@ -122,7 +138,11 @@ function configsOf(name: string, options: QueueOptions): { topic: Configs; group
   if (deadLetterTopic === name) throw new InvalidArgument('deadLetterTopic must not be the queue itself')
   return {
     topic: givenConfigs({ 'retention.bytes': bytesMax }),
-    group: givenConfigs({ 'share.delivery.count.limit': attempts, 'lograft.share.backoff.ms': backoffMs }),
+    group: givenConfigs({
+      'share.delivery.count.limit': attempts,
+      'lograft.share.backoff.ms': backoffMs,
+      [deadLetterConfig]: deadLetterTopic,
+    }),
   }
 }
 
@@ -145,32 +165,45 @@ async function checkSupported(cluster: Cluster, name: string): Promise<void> {
     )
 }
 
-/** Returns whether the topic exists. @throws KafkaError if it cannot be created, or differs in what cannot change */
-async function checkTopicIsQueue(cluster: Cluster, topic: NewTopic): Promise<boolean> {
-  const { name, partitions, replicationFactor } = topic
+/** @throws KafkaError if the topic cannot be created, has a different use, or differs in what cannot change */
+async function checkTopicCanBeQueue(
+  cluster: Cluster,
+  topic: NewTopic,
+): Promise<'missing' | 'queue' | 'undeclared'> {
+  const { name } = topic
   const configs = await unless('UNKNOWN_TOPIC_OR_PARTITION', ownConfigs(cluster, { type: 'topic', name }))
   if (configs === null) {
     await unless('TOPIC_ALREADY_EXISTS', createTopics(cluster, [topic], { validateOnly: true }))
-    return false
+    return 'missing'
   }
-  if (configs[queueConfig] !== 'true')
-    throw new KafkaError('TOPIC_ALREADY_EXISTS', `topic ${name} exists, and is not a queue`, {
+  const isQueue = configs[queueConfig] === 'true'
+  const use = isQueue ? null : await otherUseOf(cluster, name, configs)
+  if (use !== null)
+    throw new KafkaError('TOPIC_ALREADY_EXISTS', `topic ${name} exists, and is not a queue: ${use}`, {
       advice: `to make its records jobs, set its config ${queueConfig}=true, and create the queue again`,
     })
+  const fault = await sizeFaultOf(cluster, topic)
+  // If a job came first, the topic has the cluster's defaults. That must not keep the application from starting.
+  if (fault !== null && !(await isAutoCreated(cluster, name))) throw new InvalidArgument(fault)
+  if (fault !== null)
+    cluster.delays.warn({ queue: name }, `${fault}; it was created by a job that came before createQueue`)
+  return isQueue ? 'queue' : 'undeclared'
+}
+
+async function sizeFaultOf(
+  cluster: Cluster,
+  { name, partitions, replicationFactor }: NewTopic,
+): Promise<string | null> {
   const size = await sizeOf(cluster, name)
   if (partitions !== undefined && partitions < size.partitions)
-    throw new InvalidArgument(
-      `queue ${name} has ${size.partitions} partitions, which cannot be reduced to ${partitions}`,
-    )
+    return `queue ${name} has ${size.partitions} partitions, which cannot be reduced to ${partitions}`
   if (
-    replicationFactor !== undefined &&
-    replicationFactor !== size.replicationFactor &&
-    !(await isMoving(cluster, name))
+    replicationFactor === undefined ||
+    replicationFactor === size.replicationFactor ||
+    (await isMoving(cluster, name))
   )
-    throw new InvalidArgument(
-      `queue ${name} has replication factor ${size.replicationFactor}; reassign its partitions to get ${replicationFactor}`,
-    )
-  return true
+    return null
+  return `queue ${name} has replication factor ${size.replicationFactor}; reassign its partitions to get ${replicationFactor}`
 }
 
 /** A reassignment adds replicas for a while. */
@@ -178,32 +211,32 @@ async function isMoving(cluster: Cluster, topic: string): Promise<boolean> {
   return (await listPartitionReassignments(cluster, [{ topic, partition: 0 }])).length > 0
 }
 
-async function updateTopic(cluster: Cluster, topic: NewTopic, configs: Configs): Promise<void> {
+/** Returns whether this has made the topic a queue. */
+async function updateTopic(cluster: Cluster, topic: NewTopic, given: Configs): Promise<boolean> {
   const { name, partitions = 1 } = topic
+  const resource = { type: 'topic', name } as const
   // Another call or a producer may have created the topic since the first check, and some brokers may not know it yet.
   await cluster.topic(name)
-  await checkTopicIsQueue(cluster, topic)
-  await ensureConfigs(cluster, name, configs)
-  if (partitions <= (await sizeOf(cluster, name)).partitions) return
-  // A concurrent call may have added them.
-  await unless('INVALID_PARTITIONS', createPartitions(cluster, name, partitions, {}))
+  const isNew = (await checkTopicCanBeQueue(cluster, topic)) === 'undeclared'
+  await setConfigs(cluster, resource, await ownConfigs(cluster, resource), {
+    defaults: isNew ? topicDefaults : {},
+    given,
+  })
+  // A concurrent call may have added the partitions.
+  if (partitions > (await sizeOf(cluster, name)).partitions)
+    await unless('INVALID_PARTITIONS', createPartitions(cluster, name, partitions, {}))
+  return isNew
 }
 
-/** @param required the configs that an existing topic gets too */
-async function ensureTopic(cluster: Cluster, topic: NewTopic, required: Configs): Promise<void> {
+async function ensureDeadLetterTopic(cluster: Cluster, topic: NewTopic): Promise<void> {
   const resource = { type: 'topic', name: topic.name } as const
   const stored = await unless('UNKNOWN_TOPIC_OR_PARTITION', ownConfigs(cluster, resource))
   if (stored === null) await createIfMissing(cluster, topic)
-  else await setConfigs(cluster, resource, stored, required)
+  else await setConfigs(cluster, resource, stored, { given: consent })
 }
 
 async function createIfMissing(cluster: Cluster, topic: NewTopic): Promise<boolean> {
   return (await unless('TOPIC_ALREADY_EXISTS', createTopics(cluster, [topic], {}))) !== null
-}
-
-async function ensureConfigs(cluster: Cluster, name: string, wanted: Configs): Promise<void> {
-  const resource = { type: 'topic', name } as const
-  await setConfigs(cluster, resource, await ownConfigs(cluster, resource), wanted)
 }
 
 /** Creates the group, so that its jobs are counted before the first worker runs. Existing progress stays. */
@@ -215,35 +248,22 @@ async function ensureGroup(cluster: Cluster, name: string, count: number): Promi
   await unless('NON_EMPTY_GROUP', resetOffsets(cluster, name, { type: 'share', partitions, to: 'beginning' }))
 }
 
-async function sizeOf(cluster: Cluster, name: string) {
-  const partitions = (await describeTopics(cluster, [name]))[0]?.partitions ?? []
-  return { partitions: partitions.length, replicationFactor: partitions[0]?.replicas.length ?? 0 }
-}
-
-/** The configs that are set on the topic or group itself. */
-async function ownConfigs(cluster: Cluster, resource: ConfigResource): Promise<Configs> {
-  const entries = await describeConfigs(cluster, resource, null)
-  return Object.fromEntries(
-    entries.filter(({ source }) => source === resource.type).map(({ name, value }) => [name, value ?? '']),
-  )
-}
-
-/** Sends only what differs, so that a repeated call needs no right to alter anything. */
+/**
+ * Sends only what differs, so that a repeated call needs no right to alter anything. The controller decides whether a
+ * default applies, because a concurrent call may have set the config since `stored` was read.
+ */
 async function setConfigs(
   cluster: Cluster,
   resource: ConfigResource,
   stored: Configs,
-  wanted: Configs,
+  { defaults = {}, given }: WantedConfigs,
   options: { validateOnly?: boolean } = {},
 ): Promise<void> {
-  const changes = Object.entries(wanted).filter(([name, value]) => stored[name] !== value)
-  if (changes.length > 0) await alterConfigs(cluster, resource, Object.fromEntries(changes), options)
-}
-
-/** Resolves with null if the call fails with this code. */
-function unless<T>(code: ErrorCode, call: Promise<T>): Promise<T | null> {
-  return call.catch((cause: unknown) => {
-    if (asKafkaError(cause).code === code) return null
-    throw cause
-  })
+  const absent = Object.entries(defaults).filter(
+    ([name]) => stored[name] === undefined && given[name] === undefined,
+  )
+  const changes = [...absent, ...Object.entries(given).filter(([name, value]) => stored[name] !== value)]
+  const ifAbsent = absent.map(([name]) => name)
+  if (changes.length > 0)
+    await alterConfigs(cluster, resource, Object.fromEntries(changes), options, ifAbsent)
 }

@@ -31,7 +31,7 @@ import {
 import * as features from './admin-features.ts'
 import * as groups from './admin-groups.ts'
 import { type ElectionType, electLeaders, transferLeadership } from './admin-leaders.ts'
-import { type LogDir, logDirsOf } from './admin-log-dirs.ts'
+import { allLogDirs, type LogDir, logDirsOf } from './admin-log-dirs.ts'
 import { type CreatedQueue, createQueue, type QueueOptions } from './admin-queues.ts'
 import {
   describeQuorum,
@@ -52,6 +52,8 @@ import * as descriptions from './group-descriptions.ts'
 import { jobCounts } from './job-counts.ts'
 import { checkChangeOptions } from './lenient-options.ts'
 import { type WaitOptions, waitOptionNames } from './polling.ts'
+import { type DeletedQueue, type DeleteQueueOptions, deleteQueue } from './queue-deletion.ts'
+import { describeQueue, listQueues, type QueueDescription, type QueueListing } from './queue-descriptions.ts'
 import type { LeaderTransfer } from './transfer-plan.ts'
 
 export interface ClusterDescription {
@@ -106,11 +108,33 @@ export class Admin {
 
   /**
    * Creates a queue: a topic and a share group of this name, with backoff and a dead-letter topic. If the queue exists,
-   * the given options are applied and all else is kept, so a program can call this at every start. Rejects with
-   * UNSUPPORTED_VERSION at Apache Kafka, and below feature level 6.
+   * the given options are applied and all else is kept, so a program can call this at every start. Jobs that were sent
+   * before it are kept. Rejects with UNSUPPORTED_VERSION at Apache Kafka, and below feature level 6.
    */
   createQueue(name: string, options: QueueOptions = {}): Promise<CreatedQueue> {
     return this.#run('createQueue', (cluster) => createQueue(cluster, name, options))
+  }
+
+  /** Lists the declared queues by name. It leaves out those without DescribeConfigs on their topic. */
+  listQueues(): Promise<QueueListing[]> {
+    return this.#run('listQueues', listQueues)
+  }
+
+  /**
+   * Returns a queue's options, the number of its workers, and the counts of its jobs.
+   * @throws KafkaError UNKNOWN_TOPIC_OR_PARTITION, also for a topic that is not a queue
+   */
+  describeQueue(name: string): Promise<QueueDescription> {
+    return this.#run('describeQueue', (cluster) => describeQueue(cluster, name))
+  }
+
+  /**
+   * Deletes a queue without workers: its jobs, its group with its configs, and the topic `dlq.NAME`, unless
+   * `keepDeadLetters` is set or a different group uses that topic. A call after an interruption continues the work.
+   * @throws KafkaError NON_EMPTY_GROUP; UNKNOWN_TOPIC_OR_PARTITION, also for a topic that is not a queue
+   */
+  deleteQueue(name: string, options: DeleteQueueOptions = {}): Promise<DeletedQueue> {
+    return this.#run('deleteQueue', (cluster) => deleteQueue(cluster, name, options))
   }
 
   /** Deletes topics and their records. */
@@ -343,8 +367,8 @@ export class Admin {
 
   /** Returns the size of all replicas on the brokers' disks, for all brokers unless ids are given. */
   async describeLogDirs(nodeIds?: readonly number[]): Promise<LogDir[]> {
-    const ids = nodeIds === undefined ? null : [...new Set(nodeIds)]
-    const brokers = ids ?? (await this.describeCluster()).brokers.map(({ nodeId }) => nodeId)
+    if (nodeIds === undefined) return await this.#run('describeLogDirs', allLogDirs)
+    const brokers = [...new Set(nodeIds)]
     const perBroker = await this.#run('describeLogDirs', (cluster) =>
       Promise.all(brokers.map((nodeId) => logDirsOf(cluster, nodeId))),
     )

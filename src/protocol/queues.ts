@@ -3,5 +3,11 @@
 /** The topic config that makes a topic the queue of the share group with the same name. */
 export const queueConfig = 'lograft.queue'
 
+/**
+ * A read-only entry of DescribeConfigs that is true for a topic that Metadata has created. It is returned only to a
+ * request that names it, because tools copy and reconcile all other entries.
+ */
+export const autoCreatedConfig = 'lograft.auto.created'
+
 /** The level of the feature `lograft.version` that has declared queues and the start positions of subscriptions. */
 export const queuesSinceLevel = 6

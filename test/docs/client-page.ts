@@ -31,7 +31,7 @@ const chapters = {
   'Producing': ['Producer', 'ProducerOptions', 'ProducerRecord', 'RecordMetadata', 'Append', 'Transaction'],
   'Consuming': ['Consumer', 'ConsumerOptions', 'RebalanceHooks', 'ConsumerRecord', 'ConsumerPosition'],
   'Handlers': ['HandlerOptions', 'HandlerContext', 'DeliveredRecord', 'DeadLetterOptions', 'FailedDelivery', 'FailureDescription', 'FailureCause'],
-  'Queues': ['QueueOptions', 'CreatedQueue', 'ShareConsumer', 'ShareConsumerOptions', 'JobContext', 'Acknowledgement'],
+  'Queues': ['QueueOptions', 'CreatedQueue', 'QueueDescription', 'DeleteQueueOptions', 'DeletedQueue', 'ShareConsumer', 'ShareConsumerOptions', 'JobContext', 'Acknowledgement'],
   'Application state': ['Snapshots', 'NewSnapshot', 'RestoredSnapshot'],
   'Serdes': ['TypedClient', 'SchemaRegistry', 'SchemaRegistryOptions', 'RegistrySerdeOptions', 'AvroOptions', 'ProtobufOptions'],
   'Administration': ['Admin', 'AdminOptions'],

@@ -22,6 +22,7 @@ interface Resource {
 }
 interface Alteration {
   readonly set: ReadonlyMap<string, string>
+  readonly ifAbsent?: readonly string[]
   readonly remove: readonly string[]
   readonly replace: boolean
   readonly validateOnly: boolean
@@ -51,6 +52,7 @@ export const incrementalAlterConfigsHandler = handler(
       request.resources.map((resource) =>
         alter(resource, request.resources, context, () => ({
           ...operationsOf(resource.configs, (name) => currentOf(resource, name, context)),
+          ifAbsent: resource.configs.filter(({ ifAbsent }) => ifAbsent).map(({ name }) => name),
           replace: false,
           validateOnly: request.validateOnly,
         })),

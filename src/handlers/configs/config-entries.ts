@@ -4,12 +4,13 @@ import type { Broker } from '../../broker/broker.ts'
 import { brokerDefaultOf, groupConfigRows } from '../../config/group-settings.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { formatListener } from '../../config/listeners.ts'
-import { int, type Row, type SettingType, text } from '../../config/row.ts'
+import { boolean, int, type Row, type SettingType, text } from '../../config/row.ts'
 import { isDynamicStore } from '../../config/scoped-names.ts'
 import { isSettingName, type SettingSource, type Settings } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
 import { textOf } from '../../config/values.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import { autoCreatedConfig } from '../../protocol/queues.ts'
 
 /** Kafka's ConfigEntry.ConfigSource. */
 const source = {
@@ -56,10 +57,14 @@ export interface ConfigEntry {
 /** All settings of a topic, or those in `keys`. */
 export function describeTopic(
   settings: Settings,
-  { configs, hasPromptDefault = false }: Pick<Topic, 'configs' | 'hasPromptDefault'>,
+  {
+    configs,
+    hasPromptDefault = false,
+    isAutoCreated = false,
+  }: Pick<Topic, 'configs' | 'hasPromptDefault' | 'isAutoCreated'>,
   keys: readonly string[] | null,
 ): ConfigEntry[] {
-  return [...topicSettingDefaults]
+  const entries = [...topicSettingDefaults]
     .filter(([name]) => keys === null || keys.includes(name))
     .map(([name, broker]) => {
       const row: Row<unknown> = table[broker]
@@ -73,6 +78,9 @@ export function describeTopic(
         own === undefined ? inherited : [{ name, value: own, source: source.topic }, ...inherited]
       return entry(name, row, synonyms, false)
     })
+  if (keys?.includes(autoCreatedConfig) !== true) return entries
+  const row = boolean(isAutoCreated, 'Whether the topic was created by auto.create.topics.enable.')
+  return [...entries, entry(autoCreatedConfig, row, [], true)]
 }
 
 /** All configs of a group, or those in `keys`. */

@@ -100,7 +100,7 @@ async function findOrCreate(
  */
 async function create({ broker, quota }: RequestContext, name: string): Promise<Refused | null> {
   try {
-    const topic = defaultTopic(broker, name)
+    const topic = { ...defaultTopic(broker, name), isAutoCreated: true }
     await quota.mutate(topic.partitions ?? 0, 'reject', () => broker.controller.createTopic(topic))
     return null
   } catch (error) {

@@ -32,7 +32,7 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
       state.retired.add(change.id)
       return
     case 'topicCreated': {
-      const { name, id, placements, configs } = change
+      const { name, id, placements, configs, isAutoCreated } = change
       state.topics.add({
         name,
         id,
@@ -42,6 +42,7 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
         histories: new Map(),
         hasPromptDefault: isEnabled(state, 'promptRetention'),
         epochFloor: state.epochFloors.get(name) ?? 0,
+        ...(isAutoCreated === true && { isAutoCreated }),
       })
       state.epochFloors.delete(name)
       return

@@ -23,6 +23,7 @@ export type ClusterChange =
       readonly id: string
       readonly placements: ReplicaAssignment
       readonly configs: ReadonlyMap<string, string>
+      readonly isAutoCreated?: boolean
     }
   | { readonly type: 'topicDeleted'; readonly id: string; readonly epochFloor?: number }
   | { readonly type: 'tieredTopicDiscarded'; readonly id: string }
@@ -131,16 +132,24 @@ export const clusterChanges = changeCodec<ClusterChange>({
   brokerRegistered: { kind: 2, layout: layout(registrationShape, v0), toWire: same, fromWire: same },
   topicCreated: {
     kind: 3,
-    layout: layout(topicShape, v0),
+    layout: layout({ ...topicShape, isAutoCreated: bool.tag(0) }, v0),
     toWire: (change) => ({
       ...change,
       placements: replicasOf(change.placements),
       configs: pairsOf(change.configs),
     }),
-    fromWire: (
-      fields: Wired<{ name: string; id: string; placements: { replicas: number[] }[]; configs: Pairs }>,
-    ) => ({
+    fromWire: ({
+      isAutoCreated,
+      ...fields
+    }: Wired<{
+      name: string
+      id: string
+      placements: { replicas: number[] }[]
+      configs: Pairs
+      isAutoCreated: boolean
+    }>) => ({
       ...fields,
+      ...(isAutoCreated && { isAutoCreated }),
       placements: placementsOf(fields.placements),
       configs: configsOf(fields.configs),
     }),

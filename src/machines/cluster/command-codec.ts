@@ -46,6 +46,9 @@ const configChange = {
   validateOnly: bool,
 } as const
 
+/** A controller of an earlier release skips this field, and sets all configs. */
+const ifAbsent = array(string).tag(0)
+
 const commands = changeCodec<ForwardedCommand>({
   registerBroker: {
     kind: 1,
@@ -66,6 +69,7 @@ const commands = changeCodec<ForwardedCommand>({
         validateOnly: bool,
         partitionsMax: int32,
         unreachable: array(int32),
+        isAutoCreated: bool.tag(0),
       },
       v0,
     ),
@@ -123,7 +127,7 @@ const commands = changeCodec<ForwardedCommand>({
   },
   alterTopicConfigs: {
     kind: 5,
-    layout: layout({ topic: string, ...configChange }, v0),
+    layout: layout({ topic: string, ...configChange, ifAbsent }, v0),
     toWire: setToWire,
     fromWire: setFromWire<Fields<'alterTopicConfigs'>>,
   },
@@ -135,7 +139,7 @@ const commands = changeCodec<ForwardedCommand>({
   },
   alterGroupConfigs: {
     kind: 20,
-    layout: layout({ groupId: string, ...configChange, groupsMax: int32 }, v0),
+    layout: layout({ groupId: string, ...configChange, groupsMax: int32, ifAbsent }, v0),
     toWire: setToWire,
     fromWire: setFromWire<Fields<'alterGroupConfigs'>>,
   },

@@ -57,6 +57,7 @@ export type ClusterCommand =
       readonly replicationFactor: number | null
       readonly assignment: ReplicaAssignment | null
       readonly configs: ReadonlyMap<string, string>
+      readonly isAutoCreated?: boolean
       readonly validateOnly: boolean
       /** Limit for the partitions of the whole cluster. */
       readonly partitionsMax: number
@@ -89,6 +90,8 @@ export type ClusterCommand =
       readonly type: 'alterTopicConfigs'
       readonly topic: string
       readonly set: ReadonlyMap<string, string>
+      /** The names in `set` that keep their value if they have one. */
+      readonly ifAbsent?: readonly string[]
       readonly remove: readonly string[]
       /** Whether to remove every setting that `set` does not name, as AlterConfigs does. */
       readonly replace: boolean
@@ -107,6 +110,8 @@ export type ClusterCommand =
       readonly type: 'alterGroupConfigs'
       readonly groupId: string
       readonly set: ReadonlyMap<string, string>
+      /** The names in `set` that keep their value if they have one. */
+      readonly ifAbsent?: readonly string[]
       readonly remove: readonly string[]
       readonly replace: boolean
       readonly validateOnly: boolean

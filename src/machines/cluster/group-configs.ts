@@ -5,6 +5,7 @@ import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkEnabled } from './features.ts'
 import type { ClusterState } from './state.ts'
+import { configsToSet } from './stored-configs.ts'
 
 /** Checks that the feature level allows the configs. @throws Refused UNSUPPORTED_VERSION */
 export function checkGroupConfigsEnabled(
@@ -25,7 +26,8 @@ export function alterGroupConfigs(
   const { groupId, groupsMax } = command
   const configs = new Map(command.replace ? [] : state.groupConfigs.get(groupId))
   for (const name of command.remove) configs.delete(name)
-  for (const [name, value] of command.set) configs.set(name, storedGroupConfig(name, value))
+  for (const [name, value] of configsToSet(configs, command))
+    configs.set(name, storedGroupConfig(name, value))
   if (configs.size > 0 && !state.groupConfigs.has(groupId) && state.groupConfigs.size >= groupsMax) {
     throw new Refused(
       'POLICY_VIOLATION',

@@ -49,6 +49,7 @@ const imageLayout = layout(
         ),
         hasPromptDefault: bool.tag(0),
         epochFloor: int32.tag(1),
+        isAutoCreated: bool.tag(2),
       }),
     ),
     brokerConfigs: array(struct({ broker: string, configs: configShape })),
@@ -129,6 +130,7 @@ export const clusterImage = {
       histories,
       hasPromptDefault,
       epochFloor,
+      isAutoCreated,
     } of fields.topics) {
       state.topics.add({
         name,
@@ -137,6 +139,7 @@ export const clusterImage = {
         configs: configsOf(configs),
         hasPromptDefault,
         epochFloor,
+        ...(isAutoCreated && { isAutoCreated }),
         reassignments: new Map(
           reassignments.map(({ index, reason, ...one }) => [index, { ...one, ...reasonOf(reason) }]),
         ),

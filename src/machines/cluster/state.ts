@@ -158,6 +158,11 @@ export interface Topic {
    * ignores the leaders of a successor until they have reached them.
    */
   readonly epochFloor?: number
+  /**
+   * Metadata has created the topic, so it may hold jobs that were sent before their queue was declared. Earlier
+   * releases lose this field, and the topic then counts as one that was created on purpose.
+   */
+  readonly isAutoCreated?: boolean
 }
 
 /** All topics. The look-ups that decisions need take constant time. */

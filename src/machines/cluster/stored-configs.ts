@@ -63,3 +63,12 @@ function atLevel(state: Readonly<ClusterState>, name: string, text: string): str
     `cannot be set yet. ${levelTooLow(`'${text}'`, featureLevels[feature], state.finalizedLevel)}`,
   )
 }
+
+/** Leaves out the defaults of a command for which a value is stored. */
+export function configsToSet(
+  stored: ReadonlyMap<string, string>,
+  { set, ifAbsent }: { readonly set: ReadonlyMap<string, string>; readonly ifAbsent?: readonly string[] },
+): [name: string, value: string][] {
+  const kept = new Set(ifAbsent?.filter((name) => stored.has(name)))
+  return [...set].filter(([name]) => !kept.has(name))
+}

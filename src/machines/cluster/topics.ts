@@ -8,7 +8,7 @@ import { checkEnabled, isEnabled } from './features.ts'
 import { checkAssignment, place } from './placement.ts'
 import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
 import type { ClusterState, Topic } from './state.ts'
-import { storedTopicConfig } from './stored-configs.ts'
+import { configsToSet, storedTopicConfig } from './stored-configs.ts'
 import { checkTiering } from './tiered-topics.ts'
 import { checkNewTopicName, topicNameFault } from './topic-name.ts'
 
@@ -50,7 +50,14 @@ export function createTopic(
     replicationFactor: placements[0]?.length ?? 0,
   }
   const topic = { name: command.name, id: command.freshId, placements }
-  const changes: ClusterChange[] = [{ type: 'topicCreated', ...topic, configs }]
+  const changes: ClusterChange[] = [
+    {
+      type: 'topicCreated',
+      ...topic,
+      configs,
+      ...(command.isAutoCreated === true && { isAutoCreated: true }),
+    },
+  ]
   if (keepsSnapshots(configs)) changes.push(snapshotsTopicCreated(state, topic))
   return { changes: command.validateOnly ? [] : changes, reply: created }
 }
@@ -167,7 +174,8 @@ export function alterTopicConfigs(
   const topic = topicNamed(state, command.topic)
   const configs = new Map(command.replace ? [] : topic.configs)
   for (const name of command.remove) configs.delete(name)
-  for (const [name, value] of command.set) configs.set(name, storedTopicConfig(state, name, value))
+  for (const [name, value] of configsToSet(configs, command))
+    configs.set(name, storedTopicConfig(state, name, value))
   checkTopicConfigs(configs)
   checkTiering(state, topic.configs, configs)
   const changes: ClusterChange[] = [{ type: 'topicConfigsChanged', id: topic.id, configs }]

@@ -17,6 +17,8 @@ export const IncrementalAlterConfigs = api({
         name: string,
         configOperation: int8,
         value: string.nullable,
+        /** lograft's own: a topic or group that has a value for this config keeps it. Other brokers skip the field. */
+        ifAbsent: bool.or(false).tag(30_000),
       }),
     }),
     validateOnly: bool,

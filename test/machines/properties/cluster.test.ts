@@ -126,10 +126,16 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
     replicationFactor: fc.option(numberOf(1, 2), { freq: 20 }),
     assignment,
     configs: topicConfigs,
+    isAutoCreated: fc.constant(true),
     ...placing,
   }),
   command('createPartitions', { topic, count: numberOf(2, 3, 4), assignment, ...placing }),
-  command('alterTopicConfigs', { topic, set: topicConfigs, ...altering(topicConfigNames) }),
+  command('alterTopicConfigs', {
+    topic,
+    set: topicConfigs,
+    ifAbsent: fc.constant(topicConfigNames.slice(0, 1)),
+    ...altering(topicConfigNames),
+  }),
   command('alterBrokerConfigs', {
     broker: textOf('', '1'),
     set: configsOf(brokerConfigNames),
@@ -348,6 +354,7 @@ t.test(
     const alterations = command('alterGroupConfigs', {
       groupId: textOf('g', 'h'),
       set: configsOf(names),
+      ifAbsent: fc.subarray(names),
       ...altering(names),
       groupsMax: numberOf(1, 2),
     })
