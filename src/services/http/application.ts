@@ -19,6 +19,7 @@ import { aclRoutes } from './admin/acls.ts'
 import { brokerRoutes } from './admin/brokers.ts'
 import { clusterRoutes } from './admin/cluster.ts'
 import { groupRoutes } from './admin/groups.ts'
+import { queueRoutes } from './admin/queues.ts'
 import { quotaRoutes } from './admin/quotas.ts'
 import { retentionRoutes } from './admin/retention.ts'
 import { statsRoutes } from './admin/stats.ts'
@@ -107,6 +108,7 @@ export async function httpApplication(
   readRoutes(app, context, shutdown.scope)
   await produceRoute(app, context, gateway.topics)
   groupRoutes(app, context)
+  queueRoutes(app)
   userRoutes(app)
   aclRoutes(app)
   quotaRoutes(app)

@@ -31,7 +31,7 @@ export async function jobsOf(
   }
 }
 
-function cellOf(jobs: TopicJobs, state: JobState): string | number {
+export function cellOf(jobs: Omit<TopicJobs, 'topic'>, state: JobState): string | number {
   if (!jobs.incomplete.includes(state)) return jobs[state]
   return jobs[state] === 0 ? '?' : `${jobs[state]}+`
 }

@@ -139,3 +139,36 @@ t.test(
     t.match((await tab.rows('Dead letters')).join(), /not an address.*rejected/)
   },
 )
+
+t.test(
+  'a queue is created and deleted as a whole, and deleting its group says what follows',
+  options,
+  async (t) => {
+    const secured = await SecuredBrokers.start(t, [{}], { 'offsets.topic.num.partitions': 1 })
+    const browser = await launchBrowser()
+    t.teardown(() => browser.close())
+    const tab = await openTab(t, { browser, url: secured.url() })
+    await tab.go('queues')
+    await tab.fill({ User: 'admin', Password: passwordOf('admin') })
+    await tab.button('Sign in').click()
+    await tab.button('Create queue').click()
+    await tab.fill({ Name: 'mails', Attempts: '3', Backoff: '1m' })
+    await tab.button('Create').click()
+    await tab.sees('3 attempts, backoff from 1 min')
+    await secured.client.producer().send({ topic: 'mails', value: 'ada' })
+
+    await tab.go('groups/mails')
+    await tab.button('Delete group').click()
+    await tab.sees('run again, also the finished ones')
+    await tab.button('Delete').click()
+    await tab.sees('Deleted group mails')
+    await tab.go('queues')
+    await tab.sees('These queues have no group')
+    await tab.link('mails').click()
+    await tab.button('Delete queue').click()
+    await tab.fill({ 'Type its name to confirm': 'mails' })
+    await tab.button('Delete').click()
+    await tab.sees('Deleted queue mails')
+    t.strictSame(await secured.client.admin().listTopics(), [])
+  },
+)

@@ -17,18 +17,18 @@ type Rights = ResponseFrom<typeof rightsRoute>
 /** The rights on the cluster, and on the topic, group or subject of the page. */
 export const PageRights = createContext<Rights | null>(null)
 
-const resourceOfSection = new Map([
-  ['topics', 'topic'],
-  ['groups', 'group'],
-  ['queues', 'group'],
-  ['schemas', 'subject'],
+const resourcesOfSection = new Map([
+  ['topics', ['topic']],
+  ['groups', ['group']],
+  ['queues', ['group', 'queue']],
+  ['schemas', ['subject']],
 ])
 
 export function useRightsAt({ section, name }: Address) {
-  const resource = resourceOfSection.get(section)
+  const resources = resourcesOfSection.get(section) ?? []
   return useRoute(
     rightsRoute,
-    { query: resource === undefined || name === null ? {} : { [resource]: name } },
+    { query: name === null ? {} : Object.fromEntries(resources.map((resource) => [resource, name])) },
     polled,
   )
 }

@@ -9,7 +9,7 @@ import { callerOf, type HttpCaller } from './caller.ts'
 import { type PathParams, permissionText, type RouteAccess } from './route-access.ts'
 import type { HttpExposure } from './security.ts'
 
-const resourceParams = ['topic', 'group', 'subject'] as const
+const resourceParams = ['topic', 'group', 'queue', 'subject'] as const
 
 /** To be called before any route that needs a permission is added. */
 export function rightsRoute(app: FastifyInstance, exposure: HttpExposure, hasAuthorizer: boolean): void {
@@ -47,7 +47,10 @@ export function rightsRoute(app: FastifyInstance, exposure: HttpExposure, hasAut
 function deniedCreations(caller: HttpCaller): Partial<Record<HttpRoute, string>> {
   const mayCreateTopic = caller.may(onCluster('Create')) || caller.mayOnSomeTopic('Create')
   return {
-    ...(!mayCreateTopic && { 'POST /api/topics': 'Create on a topic or on the cluster' }),
+    ...(!mayCreateTopic && {
+      'POST /api/topics': 'Create on a topic or on the cluster',
+      'POST /api/queues': 'Create on a topic or on the cluster',
+    }),
     ...(!caller.mayOnSomeTopic('Write') && { 'POST /subjects/:subject/versions': 'Write on a topic' }),
   }
 }

@@ -34,6 +34,12 @@ export const needsGroup =
   ({ group = '' }) =>
     onGroup(operation, group)
 
+/** The right on the queue's topic. The handlers check those on its group and on its dead letters. */
+export const needsQueue =
+  (operation: AclOperation): RouteAccess =>
+  ({ queue = '' }) =>
+    onTopic(operation, queue)
+
 export const needsCluster =
   (operation: AclOperation): RouteAccess =>
   () =>

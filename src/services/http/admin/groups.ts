@@ -2,11 +2,14 @@
 import type { Static } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { type GroupDescription, KafkaError, type TopicPartition } from '../../../../client/client.ts'
+import { configOfEach } from '../../../../client/internal.ts'
 import { Refused } from '../../../base/errors.ts'
 import { groupBy } from '../../../base/maps.ts'
 import type { ClusterReports, GroupPosition, GroupReport, ListedJob } from '../../../broker/status.ts'
+import { topicNameFault } from '../../../machines/cluster/topic-name.ts'
 import { startOffsetOf } from '../../../machines/share-state/state.ts'
 import { onGroup, onTopic } from '../../../protocol/acl.ts'
+import { queueConfig } from '../../../protocol/queues.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
 import { needsGroup, needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
@@ -44,6 +47,7 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
     const seconds = await lagSecondsOf(partitions, callerOf(request), clock)
     return {
       ...group,
+      ...((await isQueue(group, request)) && { isQueue: true }),
       groupEpoch: epochOf(group.groupEpoch),
       assignmentEpoch: epochOf(group.assignmentEpoch),
       members: group.members.map(({ memberEpoch, targetAssignment, ...member }) => ({
@@ -170,6 +174,20 @@ export function describable<Group extends { groupId: string }>(
   return [...new Map(groups.map((group) => [group.groupId, group])).values()]
     .filter(({ groupId }) => caller.may(onGroup('Describe', groupId)))
     .sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
+}
+
+async function isQueue({ groupId, type }: GroupDescription, request: FastifyRequest): Promise<boolean> {
+  if (
+    type !== 'share' ||
+    topicNameFault(groupId) !== null ||
+    !callerOf(request).may(onTopic('DescribeConfigs', groupId))
+  )
+    return false
+  const marks = await readerOf(request).withCluster(
+    (cluster) => configOfEach(cluster, 'topic', [groupId], queueConfig),
+    'describeConfigs',
+  )
+  return marks.get(groupId) === 'true'
 }
 
 /** Hides topics that the caller may not describe. The handler cannot: a classic assignment is opaque bytes to it. */

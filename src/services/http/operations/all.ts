@@ -2,6 +2,7 @@
 import type { clusterApi } from './cluster.ts'
 import type { groupApi } from './groups.ts'
 import type { RequestPart, ResponseBody } from './operation.ts'
+import type { queueApi } from './queues.ts'
 import type { recordApi } from './records.ts'
 import type { schemaApi, subjectApi } from './registry.ts'
 import type { registrySettingApi } from './registry-settings.ts'
@@ -14,6 +15,7 @@ import type { topicApi } from './topics.ts'
 type All = typeof clusterApi &
   typeof recordApi &
   typeof groupApi &
+  typeof queueApi &
   typeof registrySettingApi &
   typeof schemaApi &
   typeof subjectApi &

@@ -47,6 +47,11 @@ const lag = Type.Integer({
 
 const Group = Type.Object({
   ...groupIdentity,
+  isQueue: Type.Optional(
+    Type.Boolean({
+      description: 'true for the group of a declared queue, given DescribeConfigs on its topic',
+    }),
+  ),
   protocol: Type.String({ description: 'the assignor' }),
   coordinator: Type.Integer(),
   groupEpoch: nullableInteger({ description: 'null for a classic group' }),
@@ -168,20 +173,24 @@ const Deliveries = Type.Object({
   unreportedBrokers,
 })
 
+export const jobCountFields = {
+  ready: Type.Integer({ description: 'jobs that wait only for a worker' }),
+  delayed: Type.Integer({ description: 'jobs that are not due yet, because of a delay or a backoff' }),
+  active: Type.Integer({ description: 'jobs that a worker has locked' }),
+  failed: Type.Integer({
+    description: 'dead letters that are not replayed; without a dead-letter topic, discarded jobs',
+  }),
+  incomplete: Type.Array(oneOfStrings(['ready', 'delayed', 'active', 'failed']), {
+    description: 'the counts that are only lower bounds',
+  }),
+}
+
 const JobCounts = Type.Object({
   deadLetterTopic: nullableString({ description: 'null if the group has none, or without Describe on it' }),
   topics: Type.Array(
     Type.Object({
       topic: Type.String(),
-      ready: Type.Integer({ description: 'jobs that wait only for a worker' }),
-      delayed: Type.Integer({ description: 'jobs that are not due yet, because of a delay or a backoff' }),
-      active: Type.Integer({ description: 'jobs that a worker has locked' }),
-      failed: Type.Integer({
-        description: 'dead letters that are not replayed; without a dead-letter topic, discarded jobs',
-      }),
-      incomplete: Type.Array(oneOfStrings(['ready', 'delayed', 'active', 'failed']), {
-        description: 'the counts that are only lower bounds',
-      }),
+      ...jobCountFields,
     }),
   ),
 })
@@ -271,6 +280,8 @@ export const groupApi = operations('groups', {
   'DELETE /api/groups/:group': {
     id: 'deleteGroup',
     summary: 'Delete a group without members, and its offsets',
+    description:
+      'Without its group, a declared queue runs its finished jobs again. `DELETE /api/queues/{queue}` deletes the whole queue.',
     params: GroupParams,
     responses: { 204: null },
     errors: [404, 409],

@@ -39,7 +39,12 @@ export const sessionApi = operations('session', {
   'GET /api/session/rights': {
     id: 'getRights',
     summary: 'List the routes that the caller has no right to use',
-    query: strict({ topic: resource('topic'), group: resource('group'), subject: resource('subject') }),
+    query: strict({
+      topic: resource('topic'),
+      group: resource('group'),
+      queue: resource('queue'),
+      subject: resource('subject'),
+    }),
     responses: { 200: Rights },
   },
   'POST /api/session': {

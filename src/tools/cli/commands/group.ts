@@ -17,6 +17,7 @@ import { count, dashIfUnknown, named, nullIfUnknown } from '../format.ts'
 import { jobsOf, printJobs } from '../group-jobs.ts'
 import { totalLags } from '../group-lags.ts'
 import type { TopicSelection } from '../option-values.ts'
+import { warnOfQueues } from '../queue-warnings.ts'
 import { print, printJson, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -211,6 +212,7 @@ export function runGroupDeleteOffsets(
   return withClient(flags, async (client) => {
     const admin = client.admin()
     const described = await admin.describeTopics(topics)
+    if (topics.includes(group)) await warnOfQueues(admin, 'group', [group])
     await confirmOnCluster(`delete the offsets of group ${group} in ${named('topic', topics)}?`, flags)
     await admin.deleteOffsets(group, partitionsOf(described))
     for (const { name: topic } of described) {
@@ -225,8 +227,9 @@ export function runGroupDelete(
   flags: ClientFlags & ConfirmFlags,
 ): Promise<void> {
   return withClient(flags, async (client) => {
-    await confirmOnCluster(`delete ${named('group', groupIds)} with all offsets?`, flags)
     const admin = client.admin()
+    await warnOfQueues(admin, 'group', groupIds)
+    await confirmOnCluster(`delete ${named('group', groupIds)} with all offsets?`, flags)
     return deleteEach('group', groupIds, flags, (group) => admin.deleteGroups([group]))
   })
 }

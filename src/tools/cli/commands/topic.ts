@@ -17,6 +17,7 @@ import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'
 import { UsageError } from '../errors.ts'
 import { byteSize, count, named, nullIfUnknown } from '../format.ts'
+import { warnOfQueues } from '../queue-warnings.ts'
 import { print, printJson, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -211,8 +212,9 @@ async function checkConfigNames(admin: Admin, topic: string, names: readonly str
 
 export function runTopicDelete(names: readonly string[], flags: ClientFlags & ConfirmFlags): Promise<void> {
   return withClient(flags, async (client) => {
-    await confirmOnCluster(`delete ${named('topic', names)} with all records?`, flags)
     const admin = client.admin()
+    await warnOfQueues(admin, 'topic', names)
+    await confirmOnCluster(`delete ${named('topic', names)} with all records?`, flags)
     return deleteEach('topic', names, flags, (name) => admin.deleteTopics([name]))
   })
 }

@@ -2,10 +2,11 @@
 
 import type { Command } from 'commander'
 import * as values from '../option-values.ts'
-import { addClientFlags } from './client-flags.ts'
+import { addClientFlags, yesOption } from './client-flags.ts'
 
 export function addQueue(root: Command): void {
-  const queue = root.command('queue').description('Create job queues.')
+  const queue = root.command('queue').description('Create, list, describe and delete job queues.')
+  const command = () => import('../commands/queue.ts')
   addClientFlags(queue.command('create <NAME>'), 'changes')
     .description('Create a queue: a topic and a share group of this name, with backoff and dead letters.')
     .option(
@@ -42,7 +43,22 @@ export function addQueue(root: Command): void {
       'after',
       `
 For a queue that exists, the command applies the given flags and keeps everything else.
-\`lograft group describe NAME\` counts its jobs.`,
+Jobs that were sent before it are kept.`,
     )
-    .action(async (name, options) => (await import('../commands/queue.ts')).runQueueCreate(name, options))
+    .action(async (name, options) => (await command()).runQueueCreate(name, options))
+  addClientFlags(queue.command('list'), 'reads')
+    .description('List queues, with their workers and jobs.')
+    .action(async (options) => (await command()).runQueueList(options))
+  addClientFlags(queue.command('describe <NAME>'), 'reads')
+    .description("Show a queue's options, and count its jobs.")
+    .action(async (name, options) => (await command()).runQueueDescribe(name, options))
+  addClientFlags(queue.command('delete <NAME...>'), 'changes')
+    .description('Delete queues without workers: their jobs, groups and dead letters.')
+    .option('--keep-dead-letters', 'keep the dead-letter topic')
+    .addOption(yesOption())
+    .addHelpText(
+      'after',
+      '\nA dead-letter topic also remains if it is not named dlq.NAME, or if a different group uses it.',
+    )
+    .action(async (names, options) => (await command()).runQueueDelete(names, options))
 }

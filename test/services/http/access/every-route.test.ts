@@ -24,6 +24,7 @@ const withoutRights: Readonly<Record<string, unknown>> = {
   'GET /api/topics': { items: [], next: null },
   'GET /api/cluster/partitions': { items: [], total: 0 },
   'GET /api/groups': { items: [], next: null },
+  'GET /api/queues': { items: [], next: null },
   'GET /api/stats/topics': { items: [], total: 0, unreportedBrokers: [] },
   'GET /api/stats/groups': { items: [], total: 0, unreportedBrokers: [] },
   'GET /subjects': [],
@@ -45,6 +46,7 @@ const guid = guidOf({ schemaType: 'AVRO', schema, targets: [] })
 const existing = {
   topic: 'payroll',
   group: 'auditors',
+  queue: 'payroll-jobs',
   subject: 'payroll-value',
   version: '1',
   id: '1',
@@ -53,6 +55,7 @@ const existing = {
 const absent = {
   topic: 'lottery',
   group: 'gamblers',
+  queue: 'lottery-jobs',
   subject: 'lottery-value',
   version: '1',
   id: '9',
@@ -76,7 +79,7 @@ function requestOf(route: string, names: Readonly<Record<string, string>>): [str
     .replace('/dek-registry/*', '/dek-registry/x')
     .replace('*', '')
   const bodies: [RegExp, unknown][] = [
-    [/^POST \/api\/topics$/, { name: names.topic }],
+    [/^POST \/api\/(topics|queues)$/, { name: names.topic }],
     [/^POST .*\/records$/, { value: 'forged' }],
     [/^POST .*\/reset-offsets$/, { to: 'end' }],
     [/^POST .*\/resend$/, {}],
@@ -102,6 +105,7 @@ const isRegistry = (route: string): boolean =>
 const secured = await SecuredBrokers.start(t)
 const admin = secured.as('admin')
 await admin('POST', '/api/topics', { name: 'payroll' })
+await admin('POST', '/api/queues', { name: 'payroll-jobs' })
 await admin('POST', '/api/topics/payroll/records', [{ value: 'hidden_value' }, { value: 'hidden_value' }])
 await admin('POST', '/api/groups/auditors/reset-offsets', { to: 1, topics: ['payroll'] })
 await admin('POST', '/subjects/payroll-value/versions', { schema })
@@ -175,7 +179,7 @@ t.test(
 t.test('the rights of a session name the routes that refuse it', async (t) => {
   await secured.allow('alice', [onTopic('Read', 'payroll'), onCluster('Describe')])
   const alice = secured.as('alice')
-  const path = '/api/session/rights?topic=payroll&group=auditors&subject=payroll-value'
+  const path = '/api/session/rights?topic=payroll&group=auditors&queue=payroll-jobs&subject=payroll-value'
   const { denied } = JSON.parse((await alice('GET', path)).text) as { denied: Record<string, string> }
   t.equal(denied['DELETE /api/topics/:topic'], "Delete on topic 'payroll'")
   t.notMatch(JSON.stringify(secured.brokers.eventsOf(1, 'audit.denied')), 'alice', 'asking is not audited')

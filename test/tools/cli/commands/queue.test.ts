@@ -36,3 +36,31 @@ t.test('mistakes are named', async (t) => {
   t.match(await attempt('orders'), { code: 1, stderr: /is not a queue.*lograft\.queue=true/ })
   t.match(await attempt('jobs', '--backoff', '5'), { code: 2, stderr: /with a unit/ })
 })
+
+t.test('a queue is listed, described and deleted as a whole', async (t) => {
+  await createClient(t, address).producer().send({ topic: 'mails', value: 'ada@example.com' })
+  t.match(
+    (await run('queue', 'ls')).stdout,
+    /^QUEUE +PARTITIONS +WORKERS +READY +DELAYED +ACTIVE +FAILED\nmails +2 +0 +1 +0 +0 +0\n$/,
+  )
+  t.match(
+    (await run('queue', 'describe', 'mails')).stdout,
+    /attempts +3\n +backoff +1m\n.*dlq\.mails.*READY.*\n +1 /s,
+  )
+  t.match(await json('queue', 'describe', 'mails'), [{ queue: 'mails', attempts: 3, jobs: { ready: 1 } }])
+  t.match(await run('group', 'delete', 'mails'), {
+    stdout: 'group mails deleted\n',
+    stderr: /mails is a queue.*run again/,
+  })
+  t.match((await run('queue', 'describe', 'mails')).stdout, /it has no group/)
+  t.match(await lograft(['queue', 'delete', 'orders', 'mails', '--bootstrap', address]), {
+    code: 1,
+    stdout: 'queue mails deleted\n',
+    stderr: /queue orders: the topic of that name is not a queue/,
+  })
+  t.strictSame(
+    (await admin.listTopics()).map(({ name }) => name),
+    ['orders'],
+  )
+  t.equal((await run('queue', 'list')).stdout, 'no queues\n')
+})

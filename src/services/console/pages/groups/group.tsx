@@ -13,6 +13,7 @@ import { Badge, Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, currentPaging, PagedTable } from '../../ui/table.tsx'
 import { Count, NameLink, Text } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
+import { DeleteQueueButton, QueueWithoutGroup } from '../queues/declared-queue.tsx'
 import { Queue } from '../queues/queue.tsx'
 import { GroupState, groupTypes } from './group-badges.tsx'
 import { ResetOffsets } from './reset-offsets.tsx'
@@ -25,6 +26,7 @@ const tabs = ['offsets', 'members'] as const
 export function GroupPage({ group, parent }: { group: string; parent: 'Groups' | 'Queues' }) {
   const details = useRoute('GET /api/groups/:group', { params: { group } }, { pollMs: defaultPollMs })
   const { value } = details
+  if (parent === 'Queues' && details.error?.status === 404) return <QueueWithoutGroup name={group} />
   const badges = value && (
     <>
       {parent === 'Groups' && <GroupState state={value.state} />}
@@ -32,7 +34,12 @@ export function GroupPage({ group, parent }: { group: string; parent: 'Groups' |
     </>
   )
   return (
-    <Page title={group} parent={parent} badges={badges} actions={value && <Actions group={value} />}>
+    <Page
+      title={group}
+      parent={parent}
+      badges={badges}
+      actions={value && <Actions group={value} parent={parent} />}
+    >
       <Loaded query={details}>
         {(loaded) =>
           loaded.type === 'share' ? (
@@ -82,27 +89,43 @@ function LagChart({ group }: { group: string }) {
   )
 }
 
-function Actions({ group }: { group: Group }) {
+function Actions({ group, parent }: { group: Group; parent: 'Groups' | 'Queues' }) {
+  return (
+    <>
+      {group.isQueue === true && parent === 'Queues' ? (
+        <DeleteQueueButton name={group.groupId} />
+      ) : (
+        <DeleteGroupButton group={group} />
+      )}
+      <DialogButton label="Reset offsets" route="POST /api/groups/:group/reset-offsets" icon="refresh">
+        {(close) => <ResetOffsets group={group} onClose={close} />}
+      </DialogButton>
+    </>
+  )
+}
+
+function consequenceOfDeletion({ type, isQueue }: Group): string {
+  if (isQueue === true)
+    return 'It belongs to a queue, which remains: all jobs that its topic still has run again, also the finished ones. The Queues page deletes the whole queue.'
+  const reset = 'Consumers that join it later start where their reset policy says.'
+  return type === 'share' ? `${reset} If that is the beginning, finished jobs run again.` : reset
+}
+
+function DeleteGroupButton({ group }: { group: Group }) {
   const remove = async (): Promise<void> => {
     await call('DELETE /api/groups/:group', { params: { group: group.groupId } })
     showToast(`Deleted group ${group.groupId}.`)
     navigate(linkTo(parseAddress(location.hash).section))
   }
   return (
-    <>
-      <DeleteButton kind="group" route="DELETE /api/groups/:group" onDelete={remove}>
-        This deletes{' '}
-        <b>
-          <Text value={group.groupId} />
-        </b>{' '}
-        and its {group.type === 'share' ? 'delivery state' : 'committed offsets'}. Consumers that join it
-        later start where their reset policy says. It cannot be undone, and works only while the group has no
-        members.
-      </DeleteButton>
-      <DialogButton label="Reset offsets" route="POST /api/groups/:group/reset-offsets" icon="refresh">
-        {(close) => <ResetOffsets group={group} onClose={close} />}
-      </DialogButton>
-    </>
+    <DeleteButton kind="group" route="DELETE /api/groups/:group" onDelete={remove}>
+      This deletes{' '}
+      <b>
+        <Text value={group.groupId} />
+      </b>{' '}
+      and its {group.type === 'share' ? 'delivery state' : 'committed offsets'}.{' '}
+      {consequenceOfDeletion(group)} It cannot be undone, and works only while the group has no members.
+    </DeleteButton>
   )
 }
 

@@ -7,6 +7,7 @@ import { Page } from '../../ui/page.tsx'
 import { Empty, Loaded, NoneListed, Unreported } from '../../ui/states.tsx'
 import { currentPaging, TablePage } from '../../ui/table.tsx'
 import { Count, NameLink } from '../../ui/text.tsx'
+import { CreateQueueButton, QueuesWithoutGroup } from './declared-queue.tsx'
 import { JobCount, jobStateTitles, useJobCountsOf } from './job-counts.tsx'
 
 /** The jobs of each queue on a page are counted by a request of their own. */
@@ -26,11 +27,12 @@ export function QueueList() {
   const queues = useRoute('GET /api/stats/groups', { query }, { pollMs: defaultPollMs, keepsValue: true })
   const counts = useJobCountsOf(queues.value?.items.map(({ groupId }) => groupId) ?? [])
   return (
-    <Page title="Queues">
+    <Page title="Queues" actions={<CreateQueueButton />}>
       <div class="toolbar">
         <Filter label="Filter by name" />
         {queues.value !== null && <span class="end muted">{plural(queues.value.total, 'queue')}</span>}
       </div>
+      <QueuesWithoutGroup search={search} />
       <Loaded query={queues}>
         {({ items, total, unreportedBrokers }) => (
           <>
@@ -69,7 +71,8 @@ export function QueueList() {
                 empty={
                   search === '' ? (
                     <NoneListed what="queues" icon="queues">
-                      Create one with <code>lograft queue create NAME</code>. Every share group appears here.
+                      Create one here, or with <code>lograft queue create NAME</code>. Every share group
+                      appears here.
                     </NoneListed>
                   ) : (
                     <Empty title="No queue matches the filter" icon="search" />

@@ -7,6 +7,7 @@ import { formatCompact, formatCount } from '../../text/format.ts'
 import { Chart } from '../../ui/chart.tsx'
 import { Tabs } from '../../ui/page.tsx'
 import { Empty, Loaded, Unreported } from '../../ui/states.tsx'
+import { QueueOptions } from './declared-queue.tsx'
 import { Failures } from './failures.tsx'
 import { countOf, countsRoute, JobCounts } from './job-counts.tsx'
 import { ActiveJobs, type Deliveries, FailedJobs, WaitingJobs } from './jobs.tsx'
@@ -20,7 +21,7 @@ interface QueueProps {
 const tabs = ['ready', 'delayed', 'active', 'failed', 'failures', 'members', 'offsets'] as const
 const polled = { pollMs: defaultPollMs }
 
-export function Queue({ group: { groupId, members }, views }: QueueProps) {
+export function Queue({ group: { groupId, members, isQueue }, views }: QueueProps) {
   const params = { group: groupId }
   const counts = useRoute(countsRoute, { params }, polled)
   const delivered = useRoute('GET /api/groups/:group/deliveries', { params }, polled)
@@ -52,6 +53,7 @@ export function Queue({ group: { groupId, members }, views }: QueueProps) {
     <>
       <Unreported brokers={delivered.value?.unreportedBrokers ?? []} />
       <JobCounts query={counts} workers={members.length} />
+      {isQueue === true && <QueueOptions name={groupId} />}
       <DueChart group={groupId} />
       <Tabs ids={tabs} current={tab} titles={{ failures: 'Recent failures', members: 'Workers' }} />
       {tab === 'members' || tab === 'offsets' ? (

@@ -1,0 +1,33 @@
+/** What follows when only one part of a declared queue is deleted. */
+import type { Admin } from '../../../client/client.ts'
+import { configOfEach } from '../../../client/internal.ts'
+import { topicNameFault } from '../../machines/cluster/topic-name.ts'
+import { queueConfig } from '../../protocol/queues.ts'
+import { printWarning } from './terminal.ts'
+
+const consequences = {
+  group: 'without its progress, all jobs that its topic still has run again, also the finished ones',
+  topic: 'its group and its dead letters remain, and the next job creates an ordinary topic',
+}
+
+/** Never fails: the user may lack the right to ask, and the deletion reports its own errors. */
+export async function warnOfQueues(
+  admin: Admin,
+  part: keyof typeof consequences,
+  names: readonly string[],
+): Promise<void> {
+  const marks = await admin.withCluster(
+    (cluster) =>
+      cluster.bestEffort((brief) =>
+        configOfEach(brief, 'topic', [...new Set(names)].filter(isTopicName), queueConfig),
+      ),
+    'describeConfigs',
+  )
+  for (const [name, mark] of marks ?? [])
+    if (mark === 'true')
+      printWarning(
+        `${name} is a queue: ${consequences[part]}. \`lograft queue delete ${name}\` deletes the whole queue`,
+      )
+}
+
+const isTopicName = (name: string): boolean => topicNameFault(name) === null
