@@ -21,8 +21,8 @@ export function addQueue(root: Command): void {
     )
     .option(
       '--attempts <N>',
-      'how often a job is tried before it becomes a dead letter; 2 to 10, unless the broker allows more (default: 5)',
-      values.integer('The number of attempts', 2),
+      'how often a job is tried before it becomes a dead letter; 1 to 10, unless the broker allows more (default: 5)',
+      values.integer('The number of attempts', 1),
     )
     .option(
       '--backoff <DURATION>',
