@@ -56,11 +56,13 @@ const onlyStart: Plugin = {
     ),
 }
 
-/** Only `simulate` uses acorn, which does not justify a dependency. */
-const inlineAcorn: Plugin = {
-  name: 'inline-acorn',
+/** Only `simulate` uses these parsers, which does not justify a dependency. */
+const inlineParsers: Plugin = {
+  name: 'inline-parsers',
   setup: (bundler) =>
-    bundler.onResolve({ filter: /^acorn$/ }, () => ({ path: fileURLToPath(import.meta.resolve('acorn')) })),
+    bundler.onResolve({ filter: /^(acorn|cjs-module-lexer)$/ }, ({ path }) => ({
+      path: fileURLToPath(import.meta.resolve(path)),
+    })),
 }
 
 rmSync(new URL('../bundle', import.meta.url), { recursive: true, force: true })
@@ -85,7 +87,7 @@ const [webConsole, entries] = await Promise.all([
     ],
     outdir: 'build/bundle',
     chunkNames: 'chunks/[name]-[hash]',
-    plugins: [inlineAcorn, directImports],
+    plugins: [inlineParsers, directImports],
     metafile: true,
     splitting: true,
     format: 'esm',

@@ -16,4 +16,5 @@ const packagesOf = (part: string, names: string) => ({
 })
 
 export const smokeTools = packagesOf('smoke', 'jest, vitest and axe-core')
+export const programTools = packagesOf('programs', 'the packages that simulate is compared on')
 export const recipeTools = packagesOf('recipes', "pg, PGlite and AWS's signer")

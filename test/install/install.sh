@@ -11,7 +11,7 @@
 #   go       the Go clients, into Go's own caches; needs Go
 #   smoke    jest, vitest and axe-core, which the smoke tier uses too
 #   recipes  pg, PGlite and AWS's signer for MSK, which examples import
-#   node     ts-jest, TypeScript 5, NestJS and the package linters, for the tests of the packed tarball; the registry's clients
+#   node     ts-jest, TypeScript 5, NestJS and the package linters, for the tests of the packed tarball; the registry's clients; what simulate runs
 #   bullmq   BullMQ and Debian's Redis, for the queues benchmark; Redis needs root or sudo
 #   runtimes Bun, Deno and Yarn 1, from their makers' npm packages
 #   image    the Node and npm of the Dockerfile's base image, for the tests of docker/ and of native code; needs Linux
@@ -108,6 +108,7 @@ install_node() {
   install_npm node
   install_npm registry
   install_npm services
+  install_npm programs
 }
 
 install_bullmq() {

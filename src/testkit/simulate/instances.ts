@@ -43,6 +43,11 @@ export class SupervisedInstance<App = unknown> {
   lastProblem: string | null = null
   /** What the current start is waiting for, in full sentences. */
   awaited = awaitedOfMain
+  /** Whether it is up only so that the scenario can call it. A crash would make a job run again. */
+  isDormant = (): boolean => false
+  hasBeenCalled = false
+  /** What `call` gets after a job has ended. */
+  remains: { readonly process: SimulatedProcess; readonly app: App } | null = null
   readonly #main: () => App | Promise<App>
   readonly #supervision: Supervision
   #state: State<App> = { phase: 'down', restart: null }
@@ -93,7 +98,19 @@ export class SupervisedInstance<App = unknown> {
 
   async call<Result>(work: (app: App) => Result | Promise<Result>): Promise<Result> {
     is.callback(work, 'call: the argument')
-    while (this.#state.phase !== 'running') await this.#stateChange()
+    this.hasBeenCalled = true
+    const succeed = this.#supervision.processes.coverage.countRequest(`call of ${this.name}`)
+    const result = await this.#call(work)
+    succeed()
+    return result
+  }
+
+  async #call<Result>(work: (app: App) => Result | Promise<Result>): Promise<Result> {
+    while (this.#state.phase !== 'running') {
+      const { remains } = this
+      if (remains !== null) return await remains.process.run(() => work(remains.app))
+      await this.#stateChange()
+    }
     const { process, app } = this.#state
     return await new Promise((resolve, reject) => {
       process.onEnd(() => {
@@ -108,6 +125,7 @@ export class SupervisedInstance<App = unknown> {
   #start(): void {
     const { processes } = this.#supervision
     if (!processes.scenario.isAlive) return
+    this.remains = null
     this.crash(Infinity)
     const process: SimulatedProcess = processes.spawn({
       host: `instance-${this.name}`,

@@ -24,6 +24,10 @@ export interface SimulateOptions
   readonly http?: boolean | undefined
   /** The virtual time after which a scenario counts as hung; '10m' by default. Faults stop after half of it. */
   readonly timeLimit?: Duration | undefined
+  /** Whether a program is treated exactly as in Node, or else fails the seed. By default most differences are warnings. */
+  readonly strict?: boolean | undefined
+  /** Whether a pass prints what it has covered to stderr, as by default; or a function that gets the text instead. */
+  readonly summary?: boolean | ((text: string) => void) | undefined
 }
 
 /** The streams that are forked from a seed depend on its lower 32 bits only. */
@@ -38,6 +42,8 @@ export function checkSimulateOptions(options: SimulateOptions, scenario: unknown
     seeds: is.integer(1, seedMax),
     faults: is.listOf(checkedBelow),
     shrink: is.flag,
+    strict: is.flag,
+    summary: (summary, name) => typeof summary === 'function' || is.flag(summary, name),
     timeLimit: (limit, name) => is.integer(1)(millisecondsOf(limit as Duration, name), name),
     nodes: checkedBelow,
     topics: checkedBelow,

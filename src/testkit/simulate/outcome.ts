@@ -13,6 +13,23 @@ export interface FiredFault {
   readonly fired: number
 }
 
+export interface RequestCount {
+  /** The method and host of HTTP requests, such as `POST shop`; or `call of shop`. */
+  readonly target: string
+  readonly sent: number
+  /** Those whose client has received a status below 400, and the calls that have returned. */
+  readonly succeeded: number
+}
+
+/** What has got through, to and from the scenario and its instances. A repetition counts again. */
+export interface Coverage {
+  readonly requests: readonly RequestCount[]
+  /** The records that a broker has acknowledged to a Kafka client. */
+  readonly recordsProduced: number
+  /** The records in the responses that Kafka clients have received. */
+  readonly recordsFetched: number
+}
+
 export interface SeedReport {
   readonly seed: number
   /** The virtual time that the scenario took. */
@@ -25,6 +42,9 @@ export interface SeedReport {
 export interface SeedResult<T> extends SeedReport {
   /** What the scenario returned. */
   readonly value: T
+  readonly coverage: Coverage
+  /** The differences from Node that its programs have met. */
+  readonly warnings: readonly string[]
 }
 
 /** The run with the fewest faults that fails in the same way as its seed. */

@@ -4,7 +4,7 @@
  */
 import v8 from 'node:v8'
 import type { Clock } from '../../io/world.ts'
-import { framesOf, isApplicationFrame } from './runtime/call-stack.ts'
+import { framesOf, isApplicationFrame, isPackageFrame } from './runtime/call-stack.ts'
 import { isNode } from './runtime/node-internals.ts'
 import type { Overrides } from './runtime/overrides.ts'
 import { processStorage, type SimulatedProcess } from './runtime/processes.ts'
@@ -67,6 +67,15 @@ export class PendingAwaits {
       if (!byLine.has(line)) byLine.set(line, { frame, sinceMs: wait.sinceMs })
     }
     return [...byLine.values()]
+  }
+
+  /** Whether a package waits on behalf of the process. */
+  isInPackage(process: SimulatedProcess): boolean {
+    for (const wait of this.#waits.values()) {
+      const [waiter = ''] = wait.process === process ? framesOf(stackLinesOf(wait.origin).join('\n')) : []
+      if (isPackageFrame(waiter)) return true
+    }
+    return false
   }
 }
 

@@ -20,7 +20,9 @@ import { fixedSchedule, randomSchedule } from './faults/schedule.ts'
 import { faultKinds } from './faults/scheduled-fault.ts'
 import { Instances } from './instances.ts'
 import { clusterOptionsOf, faultsEndMsOf, isExact, type SimulateOptions, timeLimitMsOf } from './options.ts'
+import type { Coverage } from './outcome.ts'
 import { PendingAwaits } from './pending-awaits.ts'
+import { Differences, describeDifference } from './program/differences.ts'
 import { Programs } from './program/programs.ts'
 import { installRandomness } from './runtime/crypto/random.ts'
 import { installHttp } from './runtime/http/http.ts'
@@ -48,17 +50,26 @@ export interface RunOutcome<T> {
   readonly injected: readonly InjectedFault[]
   readonly crashTargets: readonly CrashTarget[]
   readonly traceHash: string
+  readonly coverage: Coverage
+  readonly warnings: readonly string[]
+  /** Set if the run was abandoned by `rerunAfter`. */
+  readonly prepare?: (() => unknown) | undefined
 }
 
 const loadDeclaredCluster = lazyModule(() => import('../embedded/declaration/declared-cluster.ts'))
 const realClock = new NodeClock()
 /** How far the clock advances before the end of the run is checked. */
 const stepMs = 50
+const rerunsMax = 32
 const startMsMax = 60_000
 /** The part of the time limit that a wait of the cluster has: it ends after the faults, and before the limit. */
 const waitShare = 0.75
 /** Runs of concurrent tests take turns, so that each unhandled rejection belongs to one of them. */
 const turns = new Semaphore(1)
+const generatedImport = describeDifference(
+  'generated import',
+  'import() works in generated code only if the call of Function or of a direct eval contains its text.',
+)
 let isInScenario = false
 
 /** @throws what `startCluster` throws */
@@ -71,11 +82,16 @@ export async function runSeed<T>(
   return await turns.run(async () => {
     checkNodeInternals()
     if (options.http !== false || options.file !== undefined) await loadLazyModules()
-    // In a turn of its own, nothing else of the process is queued.
-    await nextTurn(realClock)
-    return await catchingRejections(async (rejected) =>
-      new SeedRun<T>(await launch(seed, options), options).play(scenario, rejected),
-    )
+    for (let reruns = 0; reruns <= rerunsMax; reruns++) {
+      // In a turn of its own, nothing else of the process is queued.
+      await nextTurn(realClock)
+      const outcome = await catchingRejections(async (rejected) =>
+        new SeedRun<T>(await launch(seed, options), options).play(scenario, rejected),
+      )
+      if (outcome.prepare === undefined) return outcome
+      await outcome.prepare()
+    }
+    throw new Error(`simulate: seed ${seed} has called rerunAfter more than ${rerunsMax} times`)
   })
 }
 
@@ -158,6 +174,8 @@ class SeedRun<T> {
   readonly #overrides = new Overrides()
   readonly #awaits: PendingAwaits
   readonly #programs: Programs
+  readonly #differences: Differences
+  #prepare: (() => unknown) | undefined
   #outcome: RunOutcome<T> | null = null
 
   constructor(launched: Launched, options: SimulateOptions) {
@@ -173,8 +191,18 @@ class SeedRun<T> {
     this.#limitMs = timeLimitMsOf(options)
     this.#startMs = clock.monotonic()
     this.#awaits = new PendingAwaits(clock)
+    this.#differences = new Differences(options.strict === true, (reason) =>
+      this.#end({ reason, signature: null }),
+    )
+    const rerunAfter = (prepare: () => unknown): void => {
+      this.#prepare = prepare
+      this.#end({ reason: 'the run was abandoned', signature: null })
+    }
     // The application's wall clock follows `cluster.clock.advance`.
-    this.#processes = new Processes({ clock: context.clock, net, random, brokers, isHealthy }, onError)
+    this.#processes = new Processes(
+      { clock: context.clock, net, random, brokers, isHealthy, rerunAfter },
+      onError,
+    )
     this.#network = new VirtualNetwork(
       this.#processes,
       cluster.brokers.flatMap(({ http }) => http ?? []),
@@ -191,6 +219,8 @@ class SeedRun<T> {
       awaits: this.#awaits,
       watch: this.#watch,
       overrides: this.#overrides,
+      differences: this.#differences,
+      timeLimitMs: this.#limitMs,
     })
     this.#injector = new FaultInjector({
       cluster,
@@ -228,7 +258,7 @@ class SeedRun<T> {
     isInScenario = false
     overrides.restore()
     const ending = this.#explained(outcome.ending)
-    confineLeftovers('reason' in ending)
+    confineLeftovers('reason' in ending && outcome.prepare === undefined)
     return { ...outcome, ending }
   }
 
@@ -297,6 +327,9 @@ class SeedRun<T> {
       injected: this.#injector.injected,
       crashTargets: this.#injector.crashTargets,
       traceHash: this.#processes.traceHash,
+      coverage: this.#processes.coverage.coverage,
+      warnings: [...this.#differences.warnings],
+      prepare: this.#prepare,
     }
     this.#processes.endAll()
     return this.#outcome
@@ -322,6 +355,10 @@ class SeedRun<T> {
     if ('value' in ending) return this.#missingInstance() ?? ending
     const notes = [
       ...(isHang(ending) ? [] : describeRealWork(isStall(ending) ? found : found.slice(0, 1))),
+      ...this.#differences.warnings,
+      ...(String((Object(ending.cause) as { code?: unknown }).code).startsWith('ERR_VM_DYNAMIC_IMPORT')
+        ? [generatedImport]
+        : []),
       ...describeStaleClients(this.#processes, this.#instances.all),
       ...this.#instances.all.flatMap(({ lastProblem }) =>
         lastProblem === null || ending.reason.startsWith(lastProblem) ? [] : `Earlier, ${lastProblem}`,

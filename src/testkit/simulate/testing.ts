@@ -8,6 +8,7 @@
  *     })
  *
  *   verdict.ts      one seed: its result, or its failure with the fewest faults
+ *   summary.ts      what the seeds that have passed have covered (coverage.ts)
  *   seed-run.ts     one run: the cluster, the scenario, and the clock that drives them
  *   instances.ts    starts, crashes and restarts the application
  *   program/        runs an instance from its entry file, with its own modules and `process` in each life
@@ -18,13 +19,22 @@
 import { checkSimulateOptions, type SimulateOptions, seedsOf } from './options.ts'
 import type { SeedResult } from './outcome.ts'
 import type { Scenario } from './simulation.ts'
+import { summarize } from './summary.ts'
 import { checkSeed } from './verdict.ts'
 
 export type { FaultKind, ScheduledFault } from './faults/scheduled-fault.ts'
 export { InstanceCrashed } from './instances.ts'
 export { lifeSignal } from './life-signal.ts'
 export type { SimulateOptions } from './options.ts'
-export { type FiredFault, type SeedResult, type ShrunkFailure, SimulationFailed } from './outcome.ts'
+export {
+  type Coverage,
+  type FiredFault,
+  type RequestCount,
+  type SeedResult,
+  type ShrunkFailure,
+  SimulationFailed,
+} from './outcome.ts'
+export { rerunAfter } from './rerun.ts'
 export type {
   ExitStatus,
   Instance,
@@ -56,5 +66,9 @@ export async function simulate<T>(options: SimulateOptions, scenario: Scenario<T
   const results: SeedResult<T>[] = []
   const { first, count } = seedsOf(options, process.env.LOGRAFT_SEED)
   for (let seed = first; seed < first + count; seed++) results.push(await checkSeed(seed, options, scenario))
+  const { summary = true, faults } = options
+  const text = summarize(results, faults?.length !== 0)
+  if (typeof summary === 'function') summary(text)
+  else if (summary) process.stderr.write(`${text}\n`)
   return options.seeds === undefined ? results[0] : results
 }

@@ -27,8 +27,8 @@ export async function checkSeed<T>(
   scenario: Scenario<T>,
 ): Promise<SeedResult<T>> {
   const outcome = await runSeed(seed, options, scenario)
-  const { ending } = outcome
-  if ('value' in ending) return { ...reportOf(seed, outcome), value: ending.value }
+  const { ending, coverage, warnings } = outcome
+  if ('value' in ending) return { ...reportOf(seed, outcome), value: ending.value, coverage, warnings }
   const shrinks =
     ending.signature !== null && outcome.injected.length > 0 && (options.shrink ?? !isExact(options.faults))
   const details = shrinks ? await shrinkFailure(seed, options, scenario, outcome) : {}
@@ -51,10 +51,17 @@ async function shrinkFailure<T>(
   if (shrunk === null)
     return { warning: `A second run with the same faults did not fail in this way. ${causesOfDivergence}` }
   const { faults, run, repeated } = shrunk
-  const { nodes, topics, file, settings, http, tieredStorage, timeLimit } = options
-  const given = Object.entries({ nodes, topics, file, settings, http, tieredStorage, timeLimit }).filter(
-    ([, value]) => value !== undefined,
-  )
+  const { nodes, topics, file, settings, http, tieredStorage, timeLimit, strict } = options
+  const given = Object.entries({
+    nodes,
+    topics,
+    file,
+    settings,
+    http,
+    tieredStorage,
+    timeLimit,
+    strict,
+  }).filter(([, value]) => value !== undefined)
   return {
     shrunk: {
       ...reportOf(seed, run),

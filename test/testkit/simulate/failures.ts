@@ -7,7 +7,7 @@ import {
 } from '../../../src/testkit/simulate/testing.ts'
 
 /** The cheapest cluster, without faults. */
-export const quiet = { nodes: 1, faults: [], http: false } as const
+export const quiet = { nodes: 1, faults: [], http: false, summary: false } as const
 
 export async function failureOf(options: SimulateOptions, scenario: Scenario): Promise<SimulationFailed> {
   try {

@@ -103,7 +103,7 @@ export class FaultInjector {
           throw error
         }
       },
-      instances: instances.all.map(({ name }) => name),
+      instances: instances.all.flatMap(({ name, remains }) => (remains === null ? name : [])),
       httpHosts: network.hosts,
       allowsBrokerFaults: view.nodes.every(
         ({ nodeId, instance }) => instance?.isAlive === true || this.#outages.has(nodeId),
@@ -146,7 +146,7 @@ export class FaultInjector {
     const instance = this.#options.instances.find(options.instance)
     if (instance === undefined) return effect
     const crash = (): void => {
-      if (instance.phase === 'down') return
+      if (instance.phase === 'down' || (instance.phase === 'running' && instance.isDormant())) return
       effect.fired = 1
       instance.crash(downMs + offsetMs / 4)
     }

@@ -18,20 +18,45 @@ const transfers: Readonly<Record<string, string>> = {
   writev: 'bytesWritten',
 }
 
-export function createBlockingFs(): typeof fs {
+/** The number of leading arguments that are paths, where it is not one. A link's target is relative to the link. */
+const pathCounts: Readonly<Record<string, number>> = { copyFile: 2, cp: 2, link: 2, rename: 2, symlink: 2, glob: 0 }
+
+export interface FsContext {
+  /** Resolves a path against the program's working directory. It gets file descriptors too. */
+  pathOf(this: void, path: unknown): unknown
+  onWatch(this: void, name: string): void
+}
+
+export function createBlockingFs({ pathOf, onWatch }: FsContext): typeof fs {
+  const inDirectory =
+    (name: string, real: Callable): Callable =>
+    (...args) => {
+      const isPath = (index: number): boolean => index < (pathCounts[name] ?? 1) && (name !== 'symlink' || index > 0)
+      return real(...args.map((arg, index) => (isPath(index) ? pathOf(arg) : arg)))
+    }
   const promises = { ...fs.promises }
   const blocking = Object.defineProperties({} as typeof fs, {
     ...Object.getOwnPropertyDescriptors(fs),
     promises: { value: promises, enumerable: true, configurable: true },
   })
-  for (const name of Object.keys(fs).filter((key) => `${key}Sync` in fs)) {
-    const sync = Reflect.get(fs, `${name}Sync`) as Callable
-    const define = (owner: object, value: unknown): void =>
-      void Object.defineProperty(owner, name, { value, enumerable: true, writable: true, configurable: true })
+  for (const name of Object.keys(fs).filter((key) => typeof Reflect.get(fs, `${key}Sync`) === 'function')) {
+    const sync = inDirectory(name, Reflect.get(fs, `${name}Sync`) as Callable)
+    const define = (owner: object, value: unknown, key = name): void =>
+      void Object.defineProperty(owner, key, { value, enumerable: true, writable: true, configurable: true })
+    define(blocking, sync, `${name}Sync`)
     if (!unsupported.callbacks.includes(name)) define(blocking, withCallback(name, sync))
     if (name in promises && !unsupported.promises.includes(name)) define(promises, withPromise(sync))
   }
-  Object.assign(blocking.realpath, { native: withCallback('realpath', fs.realpathSync.native as Callable) })
+  const native = inDirectory('realpath', fs.realpathSync.native as Callable)
+  Object.assign(blocking.realpathSync, { native })
+  Object.assign(blocking.realpath, { native: withCallback('realpath', native) })
+  for (const name of ['watch', 'watchFile'] as const) {
+    const watch = (...args: unknown[]): unknown => {
+      onWatch(name)
+      return inDirectory(name, fs[name] as Callable)(...args)
+    }
+    Object.assign(blocking, { [name]: watch })
+  }
   for (const name of ['createReadStream', 'createWriteStream'] as const) {
     const create = (path: fs.PathLike, options?: BufferEncoding | object): unknown =>
       fs[name](path, { fs: blocking, ...(typeof options === 'string' ? { encoding: options } : options) })

@@ -2,35 +2,82 @@
 import type asyncHooks from 'node:async_hooks'
 import type { EventEmitter } from 'node:events'
 import { createRequire } from 'node:module'
-import { fileURLToPath } from 'node:url'
+import { resolve } from 'node:path'
 import type workerThreads from 'node:worker_threads'
 import { nodeProcess } from '../runtime/node-process.ts'
 import type { Overrides } from '../runtime/overrides.ts'
-import type { SimulatedProcess } from '../runtime/processes.ts'
+import { ProcessExited, processStorage, type SimulatedProcess } from '../runtime/processes.ts'
 import { createBlockingFs } from './blocking-fs.ts'
+import type { Differences } from './differences.ts'
+import { createModuleClass, type Loader, type ModuleClass } from './module-class.ts'
 
 const realModule = (name: string): object =>
   nodeProcess.getBuiltinModule?.(`node:${name}`) ?? createRequire(nodeProcess.execPath)(`node:${name}`)
 
+/** Getters are not called, because some load further modules or warn of a deprecation. */
+function copyExports(module: object, target: object): object {
+  for (const name of Object.keys(module)) {
+    const { value, get } = Object.getOwnPropertyDescriptor(module, name) as PropertyDescriptor
+    const copy = get === undefined ? { value } : { get: () => Reflect.get(module, name) }
+    Object.defineProperty(target, name, { ...copy, enumerable: true, configurable: true })
+  }
+  return target
+}
+
+function functionsOf(owner: object): Map<string, unknown> {
+  const values = Object.getOwnPropertyNames(owner).map(
+    (key) => [key, Object.getOwnPropertyDescriptor(owner, key)?.value] as const,
+  )
+  return new Map(values.filter(([, value]) => typeof value === 'function'))
+}
+
+const languageClasses = [Object, Function, Array, String, Number, BigInt, Date, Promise, Error]
+
 /** Undoes the patches of a run's programs when it ends, such as those of a logger or of instrumentation. */
 export class SharedBuiltIns {
+  /** The test's working directory. */
+  readonly directory = processStorage.exit(() => nodeProcess.cwd())
   readonly #overrides: Overrides
-  readonly #preserved = new Set<object>()
+  /** The functions that each object had at first. */
+  readonly #originals = new Map<object, { readonly name: string; readonly functions: Map<string, unknown> }>()
 
   constructor(overrides: Overrides) {
     this.#overrides = overrides
-    for (const owner of [console, Error]) this.preserve(owner)
+    this.preserve(console, 'console')
+    overrides.preserve(Error)
+    for (const { name, prototype } of languageClasses) this.#remember(prototype, `${name}.prototype`)
     for (const stream of [process.stdout, process.stderr]) this.#preserveListeners(stream)
-    const directory = nodeProcess.cwd()
-    overrides.onRestore(() => {
-      // A worker thread has no `chdir`.
-      if (nodeProcess.cwd() !== directory) nodeProcess.chdir(directory)
-    })
+    this.#muteEndedProcesses()
   }
 
-  preserve(owner: object): void {
-    if (!this.#preserved.has(owner)) this.#overrides.preserve(owner)
-    this.#preserved.add(owner)
+  preserve(owner: object, name: string): void {
+    if (this.#originals.has(owner)) return
+    this.#overrides.preserve(owner)
+    this.#remember(owner, name)
+  }
+
+  /** The names of the functions that have been added or replaced, which a new life would not find in Node. */
+  get patches(): string[] {
+    return [...this.#originals].flatMap(([owner, { name, functions }]) =>
+      [...functionsOf(owner)].flatMap(([key, value]) =>
+        functions.get(key) === value ? [] : `${name}.${key}`,
+      ),
+    )
+  }
+
+  #remember(owner: object, name: string): void {
+    this.#originals.set(owner, { name, functions: functionsOf(owner) })
+  }
+
+  /** `process.exit` throws, and the `catch` of a command-line tool would print that as an error. */
+  #muteEndedProcesses(): void {
+    for (const stream of [process.stdout, process.stderr]) {
+      const write = Reflect.get(stream, 'write') as (...args: unknown[]) => boolean
+      this.#overrides.set(stream, 'write', (...args: unknown[]) => {
+        const life = processStorage.getStore()
+        return (life?.isAlive === false && life.scenario.isAlive) || write.apply(stream, args)
+      })
+    }
   }
 
   #preserveListeners(emitter: EventEmitter): void {
@@ -46,64 +93,81 @@ export class SharedBuiltIns {
   }
 }
 
-export class BuiltIns {
-  readonly #shared: SharedBuiltIns
-  readonly #life: SimulatedProcess
-  readonly #createRequire: (file: string) => unknown
-  readonly #loaded = new Map<string, object>()
+export interface BuiltInsOptions {
+  readonly shared: SharedBuiltIns
+  readonly life: SimulatedProcess
+  readonly process: NodeJS.Process
+  readonly differences: Differences
+  loader(this: void): Loader
+}
 
-  constructor(
-    shared: SharedBuiltIns,
-    life: SimulatedProcess,
-    process: NodeJS.Process,
-    createRequire: (file: string) => unknown,
-  ) {
-    this.#shared = shared
-    this.#life = life
-    this.#createRequire = createRequire
-    this.#loaded.set('process', process)
+export class BuiltIns {
+  readonly #options: BuiltInsOptions
+  readonly #life: SimulatedProcess
+  readonly #loaded = new Map<string, object>()
+  /** The named exports of each module. As in Node, a later patch of the module does not change them. */
+  readonly #exports = new Map<string, object>()
+
+  constructor(options: BuiltInsOptions) {
+    this.#options = options
+    this.#life = options.life
+  }
+
+  get Module(): ModuleClass {
+    return this.get('module') as ModuleClass
   }
 
   /** @param name without `node:` */
   get(name: string): object {
-    const loaded = this.#loaded.get(name) ?? this.#load(name)
+    const known = this.#loaded.get(name)
+    if (known !== undefined) return known
+    const loaded = this.#load(name)
     this.#loaded.set(name, loaded)
+    this.#exports.set(name, copyExports(loaded, Object.create(null)))
     return loaded
+  }
+
+  exportsOf(name: string): object {
+    this.get(name)
+    return this.#exports.get(name) as object
   }
 
   #load(name: string): object {
     const real = realModule(name)
+    const { shared, process, differences, loader } = this.#options
     switch (name) {
+      case 'process':
+        return process
       case 'fs':
-        return createBlockingFs()
+        return createBlockingFs({
+          pathOf: (path) => {
+            // Only a `catch` around `process.exit` can get here, and a real process would have left the file alone.
+            if (!this.#life.isAlive) throw new ProcessExited('the simulated process has ended')
+            const directory = process.cwd()
+            return typeof path === 'string' && path !== '' && directory !== shared.directory
+              ? resolve(directory, path)
+              : path
+          },
+          onWatch: (name) => differences.report('file watcher', `fs.${name} never reports a change.`),
+        })
       case 'fs/promises':
         return Reflect.get(this.get('fs'), 'promises')
       case 'module':
-        return this.#module(real as new () => object)
+        return createModuleClass(real as new () => object, {
+          loader,
+          syncBuiltinESMExports: () => {
+            for (const [one, exported] of this.#exports) copyExports(this.get(one), exported)
+          },
+          onHook: (detail) => differences.report('loader hook', detail),
+        })
       case 'async_hooks':
         return this.#asyncHooks(real as typeof asyncHooks)
       case 'worker_threads':
         return this.#workerThreads(real as typeof workerThreads)
       default:
-        if (this.#life.isAlive) this.#shared.preserve(real)
+        if (this.#life.isAlive) shared.preserve(real, name)
         return real
     }
-  }
-
-  /** Hooks for Node's loader would not see the program's modules, and would outlive it. */
-  #module(RealModule: new () => object): object {
-    class Module extends RealModule {}
-    const tables = Object.entries(RealModule).map(([key, value]) => [
-      key,
-      typeof value === 'object' && !Array.isArray(value) ? { ...value } : value,
-    ])
-    return Object.assign(Module, Object.fromEntries(tables), {
-      Module,
-      createRequire: (from: string | URL) =>
-        this.#createRequire(String(from).startsWith('file:') ? fileURLToPath(String(from)) : String(from)),
-      register: () => {},
-      registerHooks: () => ({ deregister: () => {} }),
-    })
   }
 
   /** An enabled hook or storage would slow down every promise of all later lives. */

@@ -6,13 +6,20 @@ import { readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { runInThisContext } from 'node:vm'
 import { messageOf } from '../../../base/errors.ts'
-import { importName, type ModuleSyntax, metaName, rewriteModule, rewriteScript } from './module-syntax.ts'
+import {
+  importName,
+  type ModuleSyntax,
+  mayImport,
+  metaName,
+  rewriteModule,
+  rewriteScript,
+} from './module-syntax.ts'
 import { isTypeScript } from './paths.ts'
 import { isInstalled, packageAround } from './resolve.ts'
 import { addSourceMap } from './source-maps.ts'
 import { type ModuleFormat, transpile } from './typescript.ts'
 
-export type DynamicImport = (specifier: unknown) => Promise<object>
+export type DynamicImport = (specifier: unknown, options?: unknown) => Promise<object>
 
 /** Takes the names that hide Node's globals. A module may declare the same names itself. */
 type Scoped<Body> = (
@@ -23,10 +30,13 @@ type Scoped<Body> = (
   functionConstructor: FunctionConstructor,
 ) => Body
 
-export interface CompiledScript {
-  readonly format: 'commonjs'
+interface CompiledCode {
   /** Whether it hides `import()` from compilers in the text of a function, as TypeORM does. */
   readonly importsThroughFunction: boolean
+}
+
+export interface CompiledScript extends CompiledCode {
+  readonly format: 'commonjs'
   readonly inScope: Scoped<
     (
       this: unknown,
@@ -39,10 +49,10 @@ export interface CompiledScript {
   >
 }
 
-/** Its first step declares the module's functions and passes the getters of its exports; the second runs the code. */
+/** Its first step declares the module's functions and passes getters of its exported variables; the second runs the code. */
 export type ModuleBody = Generator<void, void> | AsyncGenerator<void, void>
 
-export interface CompiledModule extends Omit<ModuleSyntax, 'body'> {
+export interface CompiledModule extends CompiledCode, Omit<ModuleSyntax, 'body'> {
   readonly format: 'module'
   /** TypeScript is compiled file by file, so an import or export of a type may remain in the code. */
   readonly mayImportTypes: boolean
@@ -72,7 +82,12 @@ export function compileFile(file: string, outside: <T>(work: () => T) => T): Com
   return compiled
 }
 
-/** As in Node, a file whose format nothing declares is CommonJS, unless it is valid only as an ES module. */
+/** Compiles the text of a `data:` URL. @throws SyntaxError */
+export function compileText(source: string, url: string): CompiledModule {
+  return compileModule(source, url, false)
+}
+
+/** As in Node, a file that is not declared to be an ES module is CommonJS, unless it is valid only as an ES module. */
 function compileSource(source: string, file: string): Compiled {
   const isModule =
     /\.m[jt]s$/.test(file) || (!/\.c[jt]s$/.test(file) && packageAround(file)?.type === 'module')
@@ -80,10 +95,15 @@ function compileSource(source: string, file: string): Compiled {
   try {
     return compileAs('commonjs', source, file)
   } catch (error) {
-    const mayBeModule =
-      !/\.c[jt]s$/.test(file) && /^\s*(import|export)\b|\bimport\.meta\b|\bawait\b/m.test(source)
+    const mayBeModule = !/\.c[jt]s$/.test(file) && /\b(import|export|await|const|let|class)\b/.test(source)
     if ((error as Error).name !== 'SyntaxError' || !mayBeModule) throw error
+  }
+  try {
     return compileAs('module', source, file)
+  } catch (error) {
+    // The error that helps is the one for the format which the author has meant.
+    if (/^\s*(import|export)\b|\bimport\.meta\b|\bawait\b/m.test(source)) throw error
+    return compileAs('commonjs', source, file)
   }
 }
 
@@ -103,24 +123,33 @@ function compileAs(format: ModuleFormat, source: string, file: string): Compiled
   }
 }
 
+const importsThroughFunction = (code: string): boolean =>
+  /\bFunction\s*\([^;]{0,200}?\bimport\s*\(/.test(code)
+
 function compileScript(code: string, name: string): CompiledScript {
   const head = 'function (exports, require, module, __filename, __dirname) {'
   return {
     format: 'commonjs',
-    importsThroughFunction: /\bFunction\(.*\bimport\(/.test(code),
+    importsThroughFunction: importsThroughFunction(code),
     inScope: evaluate(head, rewriteScript(code), '}', name),
   }
 }
 
 function compileModule(code: string, name: string, mayImportTypes: boolean): CompiledModule {
   const { body, ...syntax } = rewriteModule(code)
-  const getters = [...syntax.exports].flatMap(([exported, local]) =>
-    typeof local === 'string' ? `[${JSON.stringify(exported)}]: () => ${local}` : [],
+  const getters = [...new Set(syntax.exports.values())].flatMap((local) =>
+    typeof local === 'string' ? `['${local}']: () => ${local}` : [],
   )
   const head =
     `function (_$imports, ${metaName}, _$declare) { with (_$imports) return (${syntax.hasTopLevelAwait ? 'async ' : ''}` +
     `function* () { 'use strict'; _$declare({ ${getters.join(', ')} }); yield;`
-  return { format: 'module', mayImportTypes, ...syntax, inScope: evaluate(head, body, '})() }', name) }
+  return {
+    format: 'module',
+    mayImportTypes,
+    importsThroughFunction: importsThroughFunction(code),
+    ...syntax,
+    inScope: evaluate(head, body, '})() }', name),
+  }
 }
 
 function evaluate<Body>(head: string, body: string, tail: string, filename: string): Scoped<Body> {
@@ -132,10 +161,13 @@ function evaluate<Body>(head: string, body: string, tail: string, filename: stri
 
 /** Returns a `Function` whose functions import through the program's loader. */
 export function functionConstructorFor(dynamicImport: DynamicImport): FunctionConstructor {
-  const create = (_: unknown, args: string[]): unknown =>
-    Function(importName, rewriteScript(`return ${Function(...args).toString()}`))(dynamicImport)
+  const create = (args: string[]): object => {
+    const plain = Function(...args)
+    const text = plain.toString()
+    return mayImport(text) ? Function(importName, rewriteScript(`return ${text}`))(dynamicImport) : plain
+  }
   return new Proxy(Function, {
-    apply: (real, _, args: string[]) => create(real, args),
-    construct: (real, args: string[]) => create(real, args) as object,
+    apply: (_real, _this, args: string[]) => create(args),
+    construct: (_, args: string[]) => create(args),
   })
 }

@@ -1,63 +1,20 @@
 /** An ES module of one life. @source "Cyclic Module Records" in the ECMAScript specification */
 import type { CompiledModule, ModuleBody } from './compile.ts'
-import type { ImportedName } from './module-syntax.ts'
+import type { Asked, Importable, Resolution, ValueModule } from './importable.ts'
+import type { ImportAttributes, ImportedName } from './module-syntax.ts'
+import type { Getter } from './namespace.ts'
 
-/** A module as an ES module sees it. */
-export interface Importable {
-  /** Returns a promise only if it has to wait. A second call reports the same outcome. */
-  evaluate(): Promise<void> | undefined
-  /** @param visited the modules that an `export *` has passed, which may form a cycle */
-  names(visited: Set<Importable>): string[]
-  /** False only if the name is certain to be missing. */
-  mayExport(name: string, visited: Set<Importable>): boolean
-  get(name: string): unknown
-}
-
-const namespaces = new WeakMap<Importable, object>()
-
-export function moduleNamespaceOf(module: Importable): object {
-  const namespace =
-    namespaces.get(module) ?? Object.create(null, { [Symbol.toStringTag]: { value: 'Module' } })
-  if (namespaces.has(module)) return namespace
-  namespaces.set(module, namespace)
-  for (const name of module.names(new Set()).sort())
-    Object.defineProperty(namespace, name, { get: () => module.get(name), enumerable: true })
-  return namespace
-}
-
-/** Any other module, whose exports are one value. */
-export class ValueModule implements Importable {
-  readonly #load: () => unknown
-  readonly #mayHaveDefault: boolean
-  #loaded: { readonly value: unknown } | null = null
-
-  /** @param mayHaveDefault whether a property `default` is the default export. For CommonJS, the value always is */
-  constructor(load: () => unknown, mayHaveDefault: boolean) {
-    this.#load = load
-    this.#mayHaveDefault = mayHaveDefault
-  }
-
-  evaluate(): undefined {
-    this.#loaded ??= { value: this.#load() }
-  }
-
-  names(): string[] {
-    return [...new Set(['default', ...Object.keys(Object(this.#loaded?.value))])]
-  }
-
-  /** CommonJS may add an export later, and a replacement has only what the test needs. */
-  mayExport(): boolean {
-    return true
-  }
-
-  get(name: string): unknown {
-    const value = this.#loaded?.value
-    const isWhole = name === 'default' && !(this.#mayHaveDefault && name in Object(value))
-    return isWhole ? value : Reflect.get(Object(value), name)
-  }
+/** What a module needs from its loader. */
+export interface ModuleHost {
+  find(specifier: string, attributes: ImportAttributes): Importable
+  namespaceOf(module: Importable): object
+  /** Called for an import of a property that Node does not detect as an export. null if that is an error. */
+  readonly onUndetected: ((error: SyntaxError) => void) | null
 }
 
 type State =
+  | { readonly phase: 'new' }
+  /** Its imports have been checked. */
   | { readonly phase: 'linked' }
   /** `evaluate` is on the stack. */
   | { readonly phase: 'visiting' }
@@ -69,11 +26,15 @@ let visits = 0
 
 export class EsModule implements Importable {
   readonly #compiled: CompiledModule
+  readonly #host: ModuleHost
   readonly #dependencies = new Map<string, Importable>()
-  readonly #getters = new Map<string, () => unknown>()
+  /** By the local name. */
+  #getters: Readonly<Record<string, Getter>> = {}
+  /** The imports that only the values of its dependencies can satisfy. */
+  readonly #undetected: ImportedName[] = []
   readonly #body: ModuleBody
   readonly #url: string
-  #state: State = { phase: 'linked' }
+  #state: State = { phase: 'new' }
   #visitIndex = 0
   /** The earliest module of its cycle that it is known to reach. */
   #ancestor: EsModule = this
@@ -82,29 +43,62 @@ export class EsModule implements Importable {
     compiled: CompiledModule,
     instantiate: ReturnType<CompiledModule['inScope']>,
     meta: { readonly url: string },
+    host: ModuleHost,
   ) {
     this.#compiled = compiled
+    this.#host = host
     this.#url = meta.url
     const imports = Object.create(null)
-    for (const [local, imported] of compiled.imports)
-      Object.defineProperty(imports, local, { get: () => this.#valueOf(imported) })
-    for (const [name, origin] of compiled.exports)
-      if (typeof origin !== 'string') this.#getters.set(name, () => this.#valueOf(origin))
+    for (const [local, imported] of compiled.imports) {
+      let getter: Getter | undefined
+      const get = (): unknown => {
+        getter ??= this.#getterOf(imported)
+        return getter()
+      }
+      Object.defineProperty(imports, local, { get })
+    }
     this.#body = instantiate(imports, meta, (getters) => {
-      for (const [name, getter] of Object.entries(getters)) this.#getters.set(name, getter)
-      if (compiled.hasRenamedDefault) Object.defineProperty(getters.default?.(), 'name', { value: 'default' })
+      this.#getters = getters
+      const local = compiled.hasRenamedDefault ? compiled.exports.get('default') : undefined
+      if (typeof local === 'string') Object.defineProperty(getters[local]?.(), 'name', { value: 'default' })
     })
     void this.#body.next()
   }
 
+  get isBeingEvaluated(): boolean {
+    return this.#state.phase === 'visiting'
+  }
+
   /** Finds the dependencies, some of which may import this module in turn. */
-  link(find: (specifier: string) => Importable): void {
-    try {
-      for (const specifier of this.#compiled.requests) this.#dependencies.set(specifier, find(specifier))
-    } catch (error) {
-      this.#state = { phase: 'failed', error }
-      throw error
-    }
+  load(): void {
+    this.#failing(() => {
+      for (const [specifier, attributes] of this.#compiled.requests)
+        this.#dependencies.set(specifier, this.#host.find(specifier, attributes))
+    })
+  }
+
+  /** Checks the imports of the whole graph, before any of it runs. @throws SyntaxError */
+  link(): void {
+    if (this.#state.phase === 'failed') throw this.#state.error
+    if (this.#state.phase !== 'new') return
+    this.#state = { phase: 'linked' }
+    this.#failing(() => {
+      for (const dependency of this.#dependencies.values())
+        if (dependency instanceof EsModule) dependency.link()
+      if (this.#compiled.mayImportTypes) return
+      for (const origin of [...this.#compiled.imports.values(), ...this.#compiled.exports.values()])
+        if (typeof origin !== 'string') this.#checkImport(origin)
+    })
+  }
+
+  /** Whether it or a dependency has a top-level await. */
+  isAsync(visited = new Set<Importable>()): boolean {
+    if (visited.has(this)) return false
+    visited.add(this)
+    return (
+      this.#compiled.hasTopLevelAwait ||
+      [...this.#dependencies.values()].some((other) => other instanceof EsModule && other.isAsync(visited))
+    )
   }
 
   evaluate(): Promise<void> | undefined {
@@ -117,21 +111,17 @@ export class EsModule implements Importable {
     if (state.phase === 'started') return state.pending
     this.#state = { phase: 'visiting' }
     this.#visitIndex = visits++
-    try {
+    return this.#failing(() => {
       const waits = [...this.#dependencies.values()].flatMap((dependency) => this.#visit(dependency) ?? [])
-      if (!this.#compiled.mayImportTypes) this.#checkImports()
       const pending = waits.length === 0 ? this.#run() : Promise.all(waits).then(() => this.#run())
       this.#state = { phase: 'started', pending }
-      // Its importers report a failure. After a success, `require` can load it.
+      // Its importers report a failure.
       const markDone = (): void => {
         this.#state = { phase: 'started', pending: undefined }
       }
       pending?.then(markDone, () => {})
       return pending
-    } catch (error) {
-      this.#state = { phase: 'failed', error }
-      throw error
-    }
+    })
   }
 
   names(visited: Set<Importable>): string[] {
@@ -141,19 +131,39 @@ export class EsModule implements Importable {
     return [...new Set([...this.#compiled.exports.keys(), ...inherited.filter((name) => name !== 'default')])]
   }
 
-  mayExport(name: string, visited: Set<Importable>): boolean {
-    if (visited.has(this)) return false
-    visited.add(this)
-    if (this.#compiled.exports.has(name)) return true
-    return name !== 'default' && this.#stars().some((module) => module.mayExport(name, visited))
+  resolve(name: string, asked: Asked): Resolution {
+    const origin = this.#compiled.exports.get(name)
+    if (typeof origin === 'string') return { owner: this, name: origin, get: this.#getters[origin] as Getter }
+    if (origin === undefined && (name === 'default' || this.#compiled.stars.length === 0)) return null
+    const names = asked.get(this) ?? new Set()
+    if (names.has(name)) return null
+    asked.set(this, names.add(name))
+    if (origin !== undefined)
+      return this.#resolveImport(origin, asked) ?? this.#undetectedExport(name, origin)
+    let found: Resolution = null
+    for (const module of this.#stars()) {
+      const one = module.resolve(name, asked)
+      if (one === null) continue
+      if (one === 'ambiguous' || (found !== null && (found.owner !== one.owner || found.name !== one.name)))
+        return 'ambiguous'
+      found = one
+    }
+    return found
   }
 
-  get(name: string): unknown {
-    const known = this.#getters.get(name)
-    if (known !== undefined || name === 'default') return known?.()
-    const origin = this.#stars().find((module) => module.names(new Set([this])).includes(name))
-    if (origin !== undefined) this.#getters.set(name, () => origin.get(name))
-    return origin?.get(name)
+  providersOf(name: string, visited: Set<Importable>): ValueModule[] {
+    if (visited.has(this) || name === 'default') return []
+    visited.add(this)
+    return this.#stars().flatMap((module) => module.providersOf(name, visited))
+  }
+
+  #failing<T>(work: () => T): T {
+    try {
+      return work()
+    } catch (error) {
+      this.#state = { phase: 'failed', error }
+      throw error
+    }
   }
 
   #visit(dependency: Importable): Promise<void> | undefined {
@@ -168,19 +178,27 @@ export class EsModule implements Importable {
     return this.#ancestor === this ? this : this.#ancestor.#cycleRoot()
   }
 
-  /** @throws SyntaxError */
-  #checkImports(): void {
-    for (const origin of [...this.#compiled.imports.values(), ...this.#compiled.exports.values()]) {
-      if (typeof origin === 'string' || origin.name === null) continue
-      const { specifier, name } = origin
-      if (this.#dependencies.get(specifier)?.mayExport(name, new Set()) === false)
-        throw new SyntaxError(
-          `${this.#url}: The requested module '${specifier}' does not provide an export named '${name}'`,
-        )
-    }
+  #checkImport(imported: ImportedName): void {
+    const resolution = this.#resolveImport(imported, new Map())
+    if (resolution === 'ambiguous')
+      throw this.#importError(imported, 'contains conflicting star exports for name')
+    if (resolution !== null) return
+    const providers = this.#providersOf(imported)
+    if (providers.some(({ isPartial }) => isPartial)) return
+    if (providers.length === 0 || this.#host.onUndetected === null) throw this.#importError(imported)
+    this.#undetected.push(imported)
+  }
+
+  #importError({ specifier, name }: ImportedName, problem = 'does not provide an export named'): SyntaxError {
+    return new SyntaxError(`${this.#url}: The requested module '${specifier}' ${problem} '${name}'`)
   }
 
   #run(): Promise<void> | undefined {
+    for (const imported of this.#undetected) {
+      const error = this.#importError(imported)
+      if (!this.#providersOf(imported).some(({ value }) => String(imported.name) in value)) throw error
+      this.#host.onUndetected?.(error)
+    }
     const step = this.#body.next()
     return 'then' in step ? step.then(() => {}) : undefined
   }
@@ -189,9 +207,33 @@ export class EsModule implements Importable {
     return this.#compiled.stars.flatMap((specifier) => this.#dependencies.get(specifier) ?? [])
   }
 
-  #valueOf({ specifier, name }: ImportedName): unknown {
-    const module = this.#dependencies.get(specifier)
-    if (module === undefined) return undefined
-    return name === null ? moduleNamespaceOf(module) : module.get(name)
+  #resolveImport({ specifier, name }: ImportedName, asked: Asked): Resolution {
+    const owner = this.#dependencies.get(specifier)
+    if (owner === undefined) return null
+    return name === null
+      ? { owner, name, get: () => this.#host.namespaceOf(owner) }
+      : owner.resolve(name, asked)
+  }
+
+  /** A named export of a value's property is checked when this module runs. */
+  #undetectedExport(name: string, origin: ImportedName): Resolution {
+    return this.#providersOf(origin).length === 0
+      ? null
+      : { owner: this, name, get: this.#propertyOf(origin) }
+  }
+
+  #providersOf({ specifier, name }: ImportedName): ValueModule[] {
+    return this.#dependencies.get(specifier)?.providersOf(String(name), new Set()) ?? []
+  }
+
+  #getterOf(imported: ImportedName): Getter {
+    const resolution = this.#resolveImport(imported, new Map())
+    return resolution === null || resolution === 'ambiguous' ? this.#propertyOf(imported) : resolution.get
+  }
+
+  #propertyOf(imported: ImportedName): Getter {
+    const name = String(imported.name)
+    const providers = this.#providersOf(imported)
+    return () => providers.map(({ value }) => value[name]).find((value) => value !== undefined)
   }
 }

@@ -11,7 +11,10 @@ type Variables = Record<PropertyKey, unknown>
 export class Globals {
   readonly testEnvironment = process.env
   readonly #overrides: Overrides
-  readonly #lives = new WeakMap<SimulatedProcess, { variables: Variables; process: NodeJS.Process }>()
+  readonly #lives = new WeakMap<
+    SimulatedProcess,
+    { variables: Variables; process: NodeJS.Process; cwd(): string }
+  >()
   /** The names that programs have assigned, and whether the real global object had them before. */
   readonly #assigned = new Map<PropertyKey, boolean>()
 
@@ -20,6 +23,9 @@ export class Globals {
     // Modules that all lives share, such as lograft's client, read the environment from the test's `process`.
     for (const owner of processObjects) {
       let { env } = owner
+      // `path.resolve` asks the test's `process`, too.
+      const cwd = owner.cwd.bind(owner)
+      overrides.set(owner, 'cwd', () => this.#current()?.cwd() ?? cwd())
       overrides.define(owner, 'env', {
         get: () => this.#current()?.process.env ?? env,
         set: (replacement: NodeJS.ProcessEnv) => {
@@ -54,7 +60,7 @@ export class Globals {
       },
     })
     Object.assign(variables, { global, globalThis: global, process })
-    this.#lives.set(life, { variables, process })
+    this.#lives.set(life, { variables, process, cwd: process.cwd.bind(process) })
     return global
   }
 

@@ -4,10 +4,12 @@
  */
 import {
   type AnyNode,
+  type CallExpression,
   type ExportDefaultDeclaration,
   type ExportNamedDeclaration,
   type Expression,
   type Identifier,
+  type ImportAttribute,
   type Literal,
   type Pattern,
   type Program,
@@ -22,6 +24,10 @@ const defaultName = '_$default'
 /** What precedes the parameters of an anonymous function. */
 const functionHead = /^(?:[\w\s*]|\/\/[^\r\n]*|\/\*.*?\*\/)*/s
 
+/** acorn knows only `with`, which has replaced `assert` in Node 22. */
+const importAssertion = /((?:\bfrom|\bimport)\s*(?:'[^']*'|"[^"]*")[ \t]*)assert(?=\s*\{)/g
+export const acceptsImportAssertions = Number.parseInt(process.versions.node, 10) < 22
+
 /** An export of a different module. */
 export interface ImportedName {
   readonly specifier: string
@@ -29,10 +35,12 @@ export interface ImportedName {
   readonly name: string | null
 }
 
+export type ImportAttributes = Readonly<Record<string, unknown>>
+
 export interface ModuleSyntax {
   readonly body: string
   /** All specifiers of static imports, in their order. */
-  readonly requests: readonly string[]
+  readonly requests: ReadonlyMap<string, ImportAttributes>
   /** By the local name. */
   readonly imports: ReadonlyMap<string, ImportedName>
   /** By the exported name: a local name, or what is exported again. */
@@ -46,13 +54,24 @@ export interface ModuleSyntax {
 
 /** @throws SyntaxError */
 export function rewriteModule(source: string): ModuleSyntax {
-  return new Rewriter(source, 'module').rewrite()
+  try {
+    return new Rewriter(source, 'module').rewrite()
+  } catch (error) {
+    const respelled = source.replace(importAssertion, '$1with  ')
+    if (respelled === source || !acceptsImportAssertions) throw error
+    return new Rewriter(respelled, 'module').rewrite()
+  }
 }
 
 /** Rewrites `import()` in CommonJS. @throws SyntaxError */
 export function rewriteScript(source: string): string {
-  // Types in comments are the most frequent match, and parsing is slow.
-  return /^(?!\s*\/?\*).*\bimport\s*\(/m.test(source) ? new Rewriter(source, 'script').rewrite().body : source
+  return mayImport(source) ? new Rewriter(source, 'script').rewrite().body : source
+}
+
+/** Parsing is slow, so this rules out the most frequent match: a type in a comment that begins a line. */
+export function mayImport(source: string): boolean {
+  const call = /\bimport\s*(\(|\/[*/])/
+  return call.test(source) && call.test(source.replace(/^[ \t]*\/\*\*\s.*?\*\//gms, ''))
 }
 
 const nameOf = (node: Identifier | Literal): string =>
@@ -62,7 +81,7 @@ class Rewriter {
   readonly #source: string
   readonly #program: Program
   readonly #edits: { readonly start: number; readonly end: number; readonly text: string }[] = []
-  readonly #requests = new Set<string>()
+  readonly #requests = new Map<string, ImportAttributes>()
   readonly #imports = new Map<string, ImportedName>()
   readonly #exports = new Map<string, string | ImportedName>()
   readonly #stars: string[] = []
@@ -84,6 +103,8 @@ class Rewriter {
   rewrite(): ModuleSyntax {
     this.#visit(this.#program, true)
     this.#unbindCalls()
+    for (const [exported, local] of this.#exports)
+      if (typeof local === 'string') this.#exports.set(exported, this.#imports.get(local) ?? local)
     let body = ''
     let position = 0
     for (const { start, end, text } of this.#edits.sort((a, b) => a.start - b.start || a.end - b.end)) {
@@ -94,7 +115,7 @@ class Rewriter {
     }
     return {
       body: body + this.#source.slice(position),
-      requests: [...this.#requests],
+      requests: this.#requests,
       imports: this.#imports,
       exports: this.#exports,
       stars: this.#stars,
@@ -111,17 +132,20 @@ class Rewriter {
       (node.type === 'VariableDeclaration' && node.kind === 'await using')
     if (awaits && isTopLevel) this.#hasTopLevelAwait = true
     const staysTopLevel = isTopLevel && !node.type.includes('Function')
-    for (const child of Object.values(node).flat() as (AnyNode | null)[])
-      if (typeof child?.type === 'string') this.#visit(child, staysTopLevel)
+    for (const value of Object.values(node)) {
+      if (typeof value !== 'object') continue
+      for (const child of (Array.isArray(value) ? value : [value]) as (AnyNode | null)[])
+        if (typeof child?.type === 'string') this.#visit(child, staysTopLevel)
+    }
   }
 
   #rewriteNode(node: AnyNode): void {
     if (node.type === 'ImportExpression')
       this.#replace(node.start, node.start + importName.length, importName)
-    else if (node.type === 'MetaProperty' && node.property.name === 'meta')
+    else if (node.type === 'MetaProperty' && node.meta.name === 'import')
       this.#replace(node.start, node.end, metaName)
     else if (node.type === 'ExpressionStatement') this.#statementStarts.add(node.start)
-    else if (node.type === 'CallExpression') this.#noteCallee(node.callee)
+    else if (node.type === 'CallExpression') this.#noteCall(node)
     else if (node.type === 'TaggedTemplateExpression') this.#noteCallee(node.tag)
     else if (node.type === 'ExportDefaultDeclaration') this.#exportDefault(node)
     else if (node.type === 'ExportNamedDeclaration') this.#exportNamed(node)
@@ -137,6 +161,15 @@ class Rewriter {
         this.#imports.set(item.local.name, { specifier, name })
       }
     }
+  }
+
+  /** The code of a direct `eval` sees the module's scope, so it can be rewritten in the same way when it runs. */
+  #noteCall({ callee, arguments: [code] }: CallExpression): void {
+    this.#noteCallee(callee)
+    if (callee.type !== 'Identifier' || callee.name !== 'eval' || code === undefined) return
+    if (!mayImport(this.#source.slice(code.start, code.end))) return
+    this.#replace(code.start, code.start, `${importName}.rewrite(`)
+    this.#replace(code.end, code.end, ')')
   }
 
   #noteCallee(callee: Expression | Super): void {
@@ -187,9 +220,10 @@ class Rewriter {
   }
 
   /** Removes a statement that names a different module, and returns the specifier. */
-  #request({ start, end }: AnyNode, source: Literal): string {
-    this.#replace(start, end, ';')
-    this.#requests.add(nameOf(source))
+  #request(statement: AnyNode & { attributes: ImportAttribute[] }, source: Literal): string {
+    const attributes = statement.attributes.map(({ key, value }) => [nameOf(key), value.value])
+    this.#replace(statement.start, statement.end, ';')
+    this.#requests.set(nameOf(source), Object.fromEntries(attributes))
     return nameOf(source)
   }
 

@@ -1,33 +1,39 @@
 /** The modules of one life of a program: its own files and its packages. Nothing refers to them once the life is garbage. */
 import { createRequire, isBuiltin } from 'node:module'
-import { dirname, isAbsolute, join, relative } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { dirname, extname, join } from 'node:path'
+import type { BuiltIns } from './built-ins.ts'
+import { namedExportsOf } from './commonjs-exports.ts'
 import {
   type Compiled,
   type CompiledModule,
   type CompiledScript,
   compileFile,
+  compileText,
   type DynamicImport,
   functionConstructorFor,
 } from './compile.ts'
-import { EsModule, type Importable, moduleNamespaceOf, ValueModule } from './es-module.ts'
-import { ancestorsOf } from './paths.ts'
-import { type ImportKind, packageAround, readJson, resolveSpecifier } from './resolve.ts'
+import { type Differences, type Leniency, nodeError } from './differences.ts'
+import { EsModule } from './es-module.ts'
+import { type Importable, ValueModule, type ValueSource } from './importable.ts'
+import { acceptsImportAssertions, type ImportAttributes, rewriteScript } from './module-syntax.ts'
+import { createNamespace, type Getter } from './namespace.ts'
+import type { NodeOptions } from './node-options.ts'
+import { ancestorsOf, isTypeScript } from './paths.ts'
+import { packageAround, readJson } from './resolve.ts'
+import { fileTarget, type Target, Targets } from './targets.ts'
 
 export interface ModulesOptions {
-  readonly scope: { readonly process: object; readonly global: object }
+  readonly entry: string
+  readonly nodeOptions: NodeOptions
+  readonly scope: { readonly process: NodeJS.Process; readonly global: object }
   /** By the name of a package or the path of a file. */
   readonly replacements: ReadonlyMap<string, unknown>
-  /** @param name without `node:` */
-  builtIn(name: string): object
+  /** The directories of NODE_PATH. */
+  readonly globalPaths: readonly string[]
+  readonly builtIns: BuiltIns
+  readonly differences: Differences
   /** Runs what happens only once for all lives, so that it cannot change any of them. */
   outside<T>(this: void, work: () => T): T
-}
-
-export interface LoadedEntry {
-  /** Settles when the entry file has run to its end. */
-  readonly evaluation: Promise<void>
-  exports(): unknown
 }
 
 /** Node's `module`. */
@@ -36,50 +42,68 @@ interface ScriptModule {
   readonly filename: string
   readonly path: string
   readonly paths: string[]
-  readonly parent: ScriptModule | null
   readonly children: ScriptModule[]
   exports: unknown
   loaded: boolean
-  require(specifier: string): unknown
 }
 
-/** What a specifier leads to: a file that each life loads, or a value that exists already. */
-type Target =
-  | { readonly kind: 'file'; readonly id: string }
-  | { readonly kind: 'value'; readonly id: string; load(this: void): unknown }
-
-/** lograft has no state that a crash must lose, and reflect-metadata patches `Reflect` for good. */
-const sharedPackages: readonly unknown[] = ['lograft-kafkajs', 'reflect-metadata']
-
-function isShared(file: string): boolean {
-  const owner = packageAround(file)
-  if (file.endsWith('.node') || sharedPackages.includes(owner?.name)) return true
-  return owner?.name === 'lograft' && /^build[\\/](?!test)/.test(relative(owner.directory, file))
-}
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
+/** Node has added these in versions 23.1, and 22.18 and 24.2. */
+const exportsModuleExports = major >= 24 || (major === 23 && minor >= 1)
+const hasMetaMain = major >= 25 || (major === 24 && minor >= 2) || (major === 22 && minor >= 18)
 
 export class Modules {
-  readonly #options: ModulesOptions
   /** `require.cache`. */
-  readonly #scripts: Record<string, ScriptModule | undefined> = Object.create(null)
+  readonly cache: Record<string, ScriptModule | undefined> = Object.create(null)
+  readonly #options: ModulesOptions
+  readonly #targets: Targets
   readonly #importables = new Map<string, Importable>()
-  #entry = ''
+  readonly #namespaces = new Map<Importable, object>()
+  /** What `require` returns for ES modules. */
+  readonly #required = new Map<Importable, unknown>()
+  #entry: Importable | null = null
 
   constructor(options: ModulesOptions) {
+    const { replacements, globalPaths, nodeOptions, differences, outside } = options
     this.#options = options
+    this.#targets = new Targets({
+      replacements,
+      globalPaths,
+      conditions: nodeOptions.conditions,
+      tolerate: (name, error, importer) => this.#tolerate(name, error, importer),
+      loadShared: (request, importer) => {
+        if (request.endsWith('.node'))
+          differences.report('native addon', `${request} is loaded once, so its state survives a crash.`)
+        return outside(() => createRequire(importer)(request))
+      },
+    })
   }
 
-  loadEntry(file: string): LoadedEntry {
-    this.#entry = file
-    let module: Importable | null = null
-    const evaluate = async (): Promise<void> => {
-      module = this.#importable({ kind: 'file', id: file })
-      await linked()
-      await module.evaluate()
-    }
-    return {
-      evaluation: evaluate(),
-      exports: () => (module instanceof EsModule ? moduleNamespaceOf(module) : module?.get('default')),
-    }
+  /** Those of the entry file. */
+  get exports(): unknown {
+    const entry = this.#entry
+    return entry instanceof EsModule ? this.#namespaceOf(entry) : this.cache[this.#options.entry]?.exports
+  }
+
+  /** Resolves when the entry file has run to its end. */
+  async run(): Promise<void> {
+    const { entry, nodeOptions, scope } = this.#options
+    const inDirectory = join(scope.process.cwd(), '[NODE_OPTIONS]')
+    for (const specifier of nodeOptions.requires) this.createRequire(inDirectory)(specifier)
+    for (const specifier of nodeOptions.imports) await this.#import(specifier, inDirectory, {})
+    const module = this.#importable(fileTarget(entry))
+    this.#entry = module
+    if (module instanceof EsModule) return await this.#evaluate(module)
+    // CommonJS does not run in a microtask, so its ticks come before its promises.
+    await new Promise<void>((resolve, reject) =>
+      process.nextTick(() => {
+        try {
+          resolve(module.evaluate())
+        } catch (error) {
+          reject(error)
+        }
+      }),
+    )
   }
 
   createRequire(file: string): (specifier: string) => unknown {
@@ -87,156 +111,318 @@ export class Modules {
     const importer = /[\\/]$/.test(file) ? join(file, 'index.js') : file
     const resolve = (specifier: string, options?: { readonly paths?: readonly string[] }): string => {
       if (isBuiltin(specifier)) return specifier
-      if (options?.paths === undefined) return this.#resolve(specifier, importer, 'require')
+      if (options?.paths === undefined) return this.#targets.resolve(specifier, importer, 'require')
       return createRequire(importer).resolve(specifier, { paths: [...options.paths] })
     }
-    const require = (specifier: string): unknown =>
-      this.#require(this.#find(specifier, importer, 'require'), this.#scripts[importer] ?? null)
+    const paths = (specifier: string): string[] | null => {
+      if (isBuiltin(specifier)) return null
+      return /^\.\.?(\/|$)/.test(specifier) ? [dirname(importer)] : lookupPathsOf(importer)
+    }
+    const require = (specifier: string): unknown => {
+      if (typeof specifier !== 'string')
+        throw nodeError('ERR_INVALID_ARG_TYPE', 'The "id" argument must be of type string', TypeError)
+      if (specifier === '')
+        throw nodeError('ERR_INVALID_ARG_VALUE', "The argument 'id' must not be empty", TypeError)
+      return this.#require(this.#targets.find(specifier, importer, 'require'), this.cache[importer])
+    }
     return Object.assign(require, {
-      resolve: Object.assign(resolve, { paths: () => lookupPathsOf(importer) }),
-      cache: this.#scripts,
-      main: this.#scripts[this.#entry],
-      extensions: { '.js': () => {}, '.json': () => {}, '.node': () => {} },
+      resolve: Object.assign(resolve, { paths }),
+      main: this.cache[this.#options.entry],
+      extensions: this.#options.builtIns.Module._extensions,
+      cache: this.cache,
     })
   }
 
-  #find(specifier: string, importer: string, kind: ImportKind): Target {
-    const { replacements, outside } = this.#options
-    const replaced = (id: string): Target | null =>
-      replacements.has(id) ? { kind: 'value', id, load: () => replacements.get(id) } : null
-    const name = specifier.replace(/^node:/, '')
-    const byName = replaced(name)
-    if (byName !== null) return byName
-    if (isBuiltin(specifier))
-      return { kind: 'value', id: `node:${name}`, load: () => this.#options.builtIn(name) }
-    const file = this.#resolve(specifier, importer, kind)
-    if (!isAbsolute(file)) return this.#find(file, importer, kind)
-    if (!isShared(file)) return replaced(file) ?? { kind: 'file', id: file }
-    // A test runner may have its own copy of a package, which only the name leads to.
-    const request = /^(lograft|kafkajs)(\/|$)/.test(specifier) ? specifier : file
-    return (
-      replaced(file) ?? {
-        kind: 'value',
-        id: file,
-        load: () => outside(() => createRequire(importer)(request)),
-      }
+  /** A TypeScript program runs under a loader or as a compiler's output, so Node's rules do not apply to its sources. */
+  #isCompiled(importer: string): boolean {
+    const { entry, nodeOptions } = this.#options
+    return isTypeScript(importer) || isTypeScript(entry) || nodeOptions.hasTypeScriptLoader
+  }
+
+  #tolerate(name: Leniency, error: Error, importer: string): void {
+    if (!this.#isCompiled(importer)) this.#options.differences.tolerate(name, error)
+  }
+
+  #require(target: Target, parent: ScriptModule | undefined): unknown {
+    if (target.kind === 'value') return target.load()
+    if (target.kind === 'built-in') return this.#options.builtIns.get(target.name)
+    if (target.kind === 'text') return JSON.parse(target.source)
+    const { file } = target
+    const known = this.cache[file]
+    if (known !== undefined) {
+      if (parent?.children.includes(known) === false) parent.children.push(known)
+      return known.exports
+    }
+    const compiled = this.#compile(file)
+    if (compiled?.format !== 'module') return this.#runScript(file, compiled, parent)
+    const module = this.#importable(target) as EsModule
+    if (!this.#required.has(module)) this.#required.set(module, this.#requireModule(module, file))
+    return this.#required.get(module)
+  }
+
+  #requireModule(module: EsModule, file: string): unknown {
+    if (module.isBeingEvaluated)
+      throw nodeError('ERR_REQUIRE_CYCLE_MODULE', `Cannot require() ES Module ${file} in a cycle.`)
+    module.link()
+    if (module.isAsync()) {
+      const message = `require() cannot load ${file}, which waits for a top-level await. Use import().`
+      throw nodeError('ERR_REQUIRE_ASYNC_MODULE', message)
+    }
+    void module.evaluate()
+    const getters = gettersOf(module)
+    if (getters.has('module.exports')) return getters.get('module.exports')?.()
+    if (!getters.has('default') || getters.has('__esModule')) return this.#namespaceOf(module)
+    // Compiled code looks for this property to find the default export.
+    return createNamespace(
+      getters.set('__esModule', () => true),
+      () => undefined,
     )
   }
 
-  #resolve(specifier: string, importer: string, kind: ImportKind): string {
-    const found = resolveSpecifier(specifier, importer, kind)
-    if (found !== null) return found
-    try {
-      // Node also knows NODE_PATH, and the hooks of a package manager.
-      return createRequire(importer).resolve(specifier)
-    } catch (cause) {
-      const code = kind === 'import' ? 'ERR_MODULE_NOT_FOUND' : 'MODULE_NOT_FOUND'
-      const error = new Error(`Cannot find module '${specifier}' imported from ${importer}`, { cause })
-      throw Object.assign(error, { code })
-    }
-  }
-
-  #require(target: Target, parent: ScriptModule | null): unknown {
-    if (target.kind === 'value') return target.load()
-    const file = target.id
-    const known = this.#scripts[file]
-    if (known !== undefined) return known.exports
-    const compiled = this.#compile(file)
-    if (compiled?.format !== 'module') return this.#runScript(file, compiled, parent)
-    const module = this.#importable(target)
-    if (module.evaluate() !== undefined) {
-      const error = new Error(
-        `require() cannot load ${file}, which waits for a top-level await. Use import().`,
-      )
-      throw Object.assign(error, { code: 'ERR_REQUIRE_ASYNC_MODULE' })
-    }
-    const names = module.names(new Set())
-    if (names.includes('module.exports')) return module.get('module.exports')
-    if (!names.includes('default') || names.includes('__esModule')) return moduleNamespaceOf(module)
-    // Compiled code looks for this mark to find the default export.
-    return Object.defineProperty(moduleNamespaceOf(module), '__esModule', { value: true })
-  }
-
   /** @param compiled null for JSON */
-  #runScript(file: string, compiled: CompiledScript | null, parent: ScriptModule | null): unknown {
-    const module: ScriptModule = {
-      id: file === this.#entry ? '.' : file,
-      filename: file,
+  #runScript(file: string, compiled: CompiledScript | null, parent: ScriptModule | undefined): unknown {
+    const { entry, builtIns, scope } = this.#options
+    const module: ScriptModule = Object.create(builtIns.Module.prototype, {
+      parent: { value: file === entry ? null : parent, writable: true, configurable: true },
+    })
+    Object.assign(module, {
+      id: file === entry ? '.' : file,
       path: dirname(file),
-      paths: lookupPathsOf(file),
-      parent,
-      children: [],
       exports: compiled === null ? readJson(file) : {},
+      filename: file,
       loaded: false,
-      require: (specifier) => require(specifier),
-    }
-    this.#scripts[file] = module
+      children: [],
+      paths: lookupPathsOf(file),
+    })
+    this.cache[file] = module
+    if (file === entry) Object.assign(scope.process, { mainModule: module })
+    parent?.children.push(module)
     const require = this.createRequire(file)
     try {
       if (compiled !== null)
         this.#inScope(compiled, file).call(module.exports, module.exports, require, module, file, module.path)
     } catch (error) {
-      delete this.#scripts[file]
+      delete this.cache[file]
+      if (parent?.children.includes(module)) parent.children.splice(parent.children.indexOf(module), 1)
       throw error
     }
     module.loaded = true
     return module.exports
   }
 
+  async #import(specifier: string, importer: string, attributes: ImportAttributes): Promise<Importable> {
+    const module = this.#find(specifier, importer, attributes)
+    await this.#evaluate(module)
+    return module
+  }
+
+  /**
+   * The importer of a dynamic import runs to its end first. And a module with a top-level await needs this pause after
+   * it was linked, or it would begin after the modules that follow it.
+   */
+  async #evaluate(module: Importable): Promise<void> {
+    if (module instanceof EsModule) module.link()
+    await Promise.resolve()
+    await module.evaluate()
+  }
+
+  #find(specifier: string, importer: string, { type, ...others }: ImportAttributes): Importable {
+    const target = this.#targets.find(specifier, importer, 'import')
+    const isJson =
+      target.kind === 'file' ? target.file.endsWith('.json') : target.kind === 'text' && target.isJson
+    const code = acceptsImportAssertions ? 'ERR_IMPORT_ASSERTION_TYPE' : 'ERR_IMPORT_ATTRIBUTE'
+    const subject = `'${specifier}' imported from ${importer}`
+    if (Object.keys(others).length > 0 || (type !== undefined && type !== 'json')) {
+      const unsupported = Object.keys(others).length > 0 ? 'ERR_IMPORT_ATTRIBUTE' : code
+      throw nodeError(
+        `${unsupported}_UNSUPPORTED`,
+        `${subject} has an unsupported import attribute`,
+        TypeError,
+      )
+    }
+    if (type === 'json' && !isJson && target.kind !== 'value') {
+      const suffix = acceptsImportAssertions ? 'FAILED' : 'TYPE_INCOMPATIBLE'
+      throw nodeError(`${code}_${suffix}`, `${subject} is not of type "json"`, TypeError)
+    }
+    if (type === undefined && isJson) {
+      const error = nodeError(
+        `${code}_MISSING`,
+        `${subject} needs an import attribute of type "json"`,
+        TypeError,
+      )
+      this.#tolerate('missing import attribute', error, importer)
+    }
+    if (target.kind === 'file' && !/^(\.[cm]?[jt]s|\.json|\.tsx|)$/.test(extname(target.file))) {
+      const error = nodeError('ERR_UNKNOWN_FILE_EXTENSION', `Unknown file extension of ${subject}`, TypeError)
+      this.#tolerate('module format', error, importer)
+    }
+    return this.#importable(target)
+  }
+
   #importable(target: Target): Importable {
     const { id } = target
     const known = this.#importables.get(id)
     if (known !== undefined) return known
-    const compiled = target.kind === 'file' ? this.#compile(id) : null
-    if (compiled?.format === 'module') return this.#link(id, compiled)
-    const module = new ValueModule(() => this.#require(target, null), target.kind === 'value')
+    if (target.kind === 'text' && !target.isJson)
+      return this.#instantiate(
+        id,
+        null,
+        this.#options.outside(() => compileText(target.source, id)),
+      )
+    const compiled = target.kind === 'file' ? this.#compile(target.file) : null
+    if (target.kind === 'file' && compiled?.format === 'module')
+      return this.#instantiate(id, target.file, compiled)
+    const module = new ValueModule(this.#valueSourceOf(target, compiled !== null))
     this.#importables.set(id, module)
     return module
   }
 
-  #link(file: string, compiled: CompiledModule): EsModule {
-    const meta = {
-      url: pathToFileURL(file).href,
-      filename: file,
-      dirname: dirname(file),
-      main: file === this.#entry,
-      resolve: (specifier: string): string => {
-        if (isBuiltin(specifier)) return specifier.replace(/^(node:)?/, 'node:')
-        if (/^\.{0,2}\//.test(specifier)) return new URL(specifier, pathToFileURL(file)).href
-        return pathToFileURL(this.#resolve(specifier, file, 'import')).href
-      },
+  #valueSourceOf(target: Target, isScript: boolean): ValueSource {
+    const load = (): unknown => this.#require(target, undefined)
+    if (target.kind === 'built-in') {
+      const exported = this.#options.builtIns.exportsOf(target.name)
+      return {
+        load,
+        names: () => Object.keys(exported),
+        exportsOf: (value) => (name) => (name === 'default' ? value : Reflect.get(exported, name)),
+      }
     }
-    const module = new EsModule(compiled, this.#inScope(compiled, file), meta)
-    this.#importables.set(file, module)
-    module.link((specifier) => this.#importable(this.#find(specifier, file, 'import')))
+    if (target.kind === 'value') {
+      return {
+        load,
+        names: () => Object.keys(Object(load())),
+        exportsOf: (value) => (name) =>
+          name === 'default' && !(name in Object(value)) ? value : Reflect.get(Object(value), name),
+        isPartial: true,
+      }
+    }
+    let names: string[] | undefined
+    const namesOf = (): string[] => {
+      names ??= target.kind === 'file' && isScript ? this.#namedExportsOf(target.file) : []
+      return names
+    }
+    return { load, names: namesOf, exportsOf: (value) => snapshotOf(value, namesOf()) }
+  }
+
+  #namedExportsOf(file: string): string[] {
+    const resolve = (specifier: string, importer: string): string | null => {
+      try {
+        const target = this.#targets.find(specifier, importer, 'require')
+        return target.kind === 'file' ? target.file : null
+      } catch {
+        return null
+      }
+    }
+    const names = this.#options.outside(() => namedExportsOf(file, resolve))
+    return exportsModuleExports ? [...names, 'module.exports'] : names
+  }
+
+  /** @param file null for a `data:` URL */
+  #instantiate(url: string, file: string | null, compiled: CompiledModule): EsModule {
+    const importer = file ?? this.#options.entry
+    const isTolerant = this.#isCompiled(importer) || !this.#options.differences.isStrict
+    const module = new EsModule(compiled, this.#inScope(compiled, importer), this.#metaOf(url, file), {
+      find: (specifier, attributes) => this.#find(specifier, importer, attributes),
+      namespaceOf: (other) => this.#namespaceOf(other),
+      onUndetected: isTolerant ? (error) => this.#tolerate('undetected export', error, importer) : null,
+    })
+    this.#importables.set(url, module)
+    module.load()
     return module
   }
 
+  #metaOf(url: string, file: string | null): { readonly url: string } {
+    const { entry, differences } = this.#options
+    const importer = file ?? entry
+    const resolve = (specifier: string): string => {
+      if (isBuiltin(specifier)) return specifier.replace(/^(node:)?/, 'node:')
+      if (/^\.{0,2}\//.test(specifier) || URL.canParse(specifier)) return new URL(specifier, url).href
+      return fileTarget(this.#targets.resolve(specifier, importer, 'import')).id
+    }
+    const main = (): boolean | undefined => {
+      const isMain = url === fileTarget(entry).id
+      if (hasMetaMain || this.#isCompiled(importer)) return isMain
+      if (differences.isStrict || !isMain) return undefined
+      differences.tolerate(
+        'import.meta.main',
+        new Error(`${file} reads it, but Node ${major}.${minor} lacks it`),
+      )
+      return true
+    }
+    const meta = Object.create(null, { main: { get: main, enumerable: hasMetaMain, configurable: true } })
+    return Object.assign(meta, file !== null && { dirname: dirname(file), filename: file }, { resolve, url })
+  }
+
+  #namespaceOf(module: Importable): object {
+    const known = this.#namespaces.get(module)
+    if (known !== undefined) return known
+    const { entry, differences } = this.#options
+    const unlisted = (name: string): unknown => {
+      const provider = module
+        .providersOf(name, new Set())
+        .find(({ value }) => Object.prototype.propertyIsEnumerable.call(value, name))
+      if (provider === undefined || name === 'then' || name === '__esModule') return undefined
+      if (provider.isPartial) return provider.value[name]
+      if (differences.isStrict && !this.#isCompiled(entry)) return undefined
+      const error = new Error(
+        `The program reads '${name}' from the namespace of a module without such an export`,
+      )
+      this.#tolerate('undetected export', error, entry)
+      return provider.value[name]
+    }
+    return createNamespace(gettersOf(module), unlisted, (namespace) =>
+      this.#namespaces.set(module, namespace),
+    )
+  }
+
   #compile(file: string): Compiled | null {
-    return file.endsWith('.json') ? null : compileFile(file, this.#options.outside)
+    if (file.endsWith('.json')) return null
+    const compiled = compileFile(file, this.#options.outside)
+    if (compiled.format === 'module' && file.endsWith('.js') && packageAround(file)?.type === 'commonjs')
+      this.#tolerate('module format', new SyntaxError(`${file} is an ES module in a CommonJS package`), file)
+    return compiled
   }
 
   #inScope<Kind extends Compiled>(compiled: Kind, file: string): ReturnType<Kind['inScope']> {
     const { process, global } = this.#options.scope
-    const dynamicImport: DynamicImport = async (specifier) => {
-      const module = this.#importable(this.#find(String(specifier), file, 'import'))
-      await linked()
-      await module.evaluate()
-      return moduleNamespaceOf(module)
+    const dynamicImport: DynamicImport = async (specifier, options) => {
+      const given = Object(options) as Partial<Record<'with' | 'assert', ImportAttributes>>
+      const attributes = given.with ?? (acceptsImportAssertions ? given.assert : undefined) ?? {}
+      return this.#namespaceOf(await this.#import(String(specifier), file, attributes))
     }
-    const isHidden = compiled.format === 'commonjs' && compiled.importsThroughFunction
-    const functionConstructor = isHidden ? functionConstructorFor(dynamicImport) : Function
+    Object.assign(dynamicImport, { rewrite: rewriteScript })
+    const functionConstructor = compiled.importsThroughFunction
+      ? functionConstructorFor(dynamicImport)
+      : Function
     return compiled.inScope(process, global, global, dynamicImport, functionConstructor) as ReturnType<
       Kind['inScope']
     >
   }
 }
 
-/**
- * The importer of a dynamic import runs to its end first. And a module with a top-level await needs this pause after it
- * was linked, or it would begin after the modules that follow it.
- */
-const linked = (): Promise<void> => Promise.resolve()
+/** An ambiguous name is no member of a namespace. */
+function gettersOf(module: Importable): Map<string, Getter> {
+  const getters = new Map<string, Getter>()
+  for (const name of module.names(new Set())) {
+    const resolution = module.resolve(name, new Map())
+    if (resolution !== null && resolution !== 'ambiguous') getters.set(name, resolution.get)
+  }
+  return getters
+}
+
+/** Node copies the named exports of CommonJS once, when the module has run, and ignores getters that throw. */
+function snapshotOf(value: unknown, names: readonly string[]): (name: string) => unknown {
+  const values = new Map<string, unknown>()
+  for (const name of names) {
+    try {
+      if (Object.hasOwn(Object(value), name)) values.set(name, Reflect.get(Object(value), name))
+    } catch {}
+  }
+  values.set('default', value).set('module.exports', value)
+  return (name) => values.get(name)
+}
 
 const lookupPathsOf = (file: string): string[] =>
-  ancestorsOf(file).map((directory) => join(directory, 'node_modules'))
+  ancestorsOf(file).flatMap((directory) =>
+    directory.endsWith('node_modules') ? [] : join(directory, 'node_modules'),
+  )

@@ -1,13 +1,16 @@
-/** The `process` of one life of a program. It inherits the rest, such as clocks and streams, from the test's. */
+/** The `process` of one life of a program. It has the rest, such as clocks and streams, from the test's. */
 import { EventEmitter } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { readFileSync, realpathSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
 import { constants } from 'node:os'
+import { resolve, sep } from 'node:path'
 import util from 'node:util'
 import { type Check, is } from '../../embedded/check-options.ts'
 
 export interface CommandLine {
   readonly file: string
   readonly args: readonly string[]
+  readonly cwd: string
   readonly env: Readonly<Record<string, string>>
 }
 
@@ -16,6 +19,8 @@ export interface ProcessControl {
   /** The process has sent a signal to itself. */
   signal(signal: string): void
   onExitCode(): void
+  /** @param name without `node:` */
+  builtIn(name: string): object
 }
 
 export const checkSignal: Check = is.oneOf(Object.keys(constants.signals))
@@ -25,28 +30,32 @@ export const isIgnoredByDefault = (signal: string): boolean =>
   /^SIG(CHLD|CONT|PIPE|URG|USR1|WINCH)$/.test(signal)
 
 export function createProcessObject(
-  { file, args, env }: CommandLine,
+  { file, args, env, cwd }: CommandLine,
   control: ProcessControl,
 ): NodeJS.Process {
   let exitCode: number | string | undefined
+  let directory = cwd
   const own = {
+    cwd: () => directory,
+    chdir: (path: string): void => {
+      // The separator makes the call fail for a file.
+      directory = realpathSync.native(resolve(directory, path) + sep)
+    },
+    getBuiltinModule: (id: string) => (isBuiltin(id) ? control.builtIn(id.replace(/^node:/, '')) : undefined),
     env: new Proxy(
       { ...env },
       { set: (variables, key, value) => Reflect.set(variables, key, String(value)) },
     ),
     // Node's own would write to the test's environment.
     loadEnvFile(this: void, path: string | URL | Buffer = '.env'): void {
-      for (const [name, value] of Object.entries(util.parseEnv(readFileSync(path, 'utf8'))))
+      for (const [name, value] of Object.entries(
+        util.parseEnv(readFileSync(typeof path === 'string' ? resolve(directory, path) : path, 'utf8')),
+      ))
         processObject.env[name] ??= value
     },
     argv: [process.execPath, file, ...args],
     execArgv: [],
     title: 'node',
-    // The test runner may have a channel to its parent.
-    send: undefined,
-    disconnect: undefined,
-    connected: undefined,
-    channel: undefined,
     get exitCode() {
       return exitCode
     },
@@ -66,8 +75,16 @@ export function createProcessObject(
   }
   // A test runner may have replaced the emitter's methods on its own `process`.
   const { constructor: _, ...methods } = Object.getOwnPropertyDescriptors(EventEmitter.prototype)
-  const processObject: NodeJS.Process = Object.create(process, {
-    ...methods,
+  const prototype: object = Object.create(process, methods)
+  // The test runner may have a channel to its parent, and a main module.
+  for (const key of ['send', 'disconnect', 'connected', 'channel', 'mainModule'])
+    Object.defineProperty(prototype, key, { value: undefined, writable: true })
+  // Only own properties become named exports, or survive a copy such as that of TypeScript's `import * as`.
+  const inherited = Object.keys(process)
+    .filter((key) => !Object.hasOwn(prototype, key))
+    .map((key) => [key, { ...Object.getOwnPropertyDescriptor(process, key), configurable: true }])
+  const processObject: NodeJS.Process = Object.create(prototype, {
+    ...Object.fromEntries(inherited),
     ...Object.getOwnPropertyDescriptors(new EventEmitter()),
     ...Object.getOwnPropertyDescriptors(own),
   })

@@ -14,14 +14,21 @@ import {
 import type { RealWorkWatch } from '../runtime/real-work.ts'
 import type { ExitStatus, ProgramOptions } from '../simulation.ts'
 import { BuiltIns, type SharedBuiltIns } from './built-ins.ts'
+import { type Differences, describeDifference } from './differences.ts'
 import type { Globals } from './globals.ts'
-import { type LoadedEntry, Modules } from './modules.ts'
+import { Modules } from './modules.ts'
+import type { NodeOptions } from './node-options.ts'
 import { createProcessObject, isIgnoredByDefault } from './process-object.ts'
+import { isInstalled } from './resolve.ts'
 
 export interface Program {
   readonly file: string
   readonly env: Readonly<Record<string, string>>
   readonly args: readonly string[]
+  readonly cwd: string
+  readonly nodeOptions: NodeOptions
+  /** The directories of NODE_PATH. */
+  readonly globalPaths: readonly string[]
   readonly ready: ProgramOptions['ready']
   /** By the name of a package or the path of a file. */
   readonly replacements: ReadonlyMap<string, unknown>
@@ -34,6 +41,8 @@ export interface ProgramRuntime {
   readonly watch: RealWorkWatch
   readonly globals: Globals
   readonly builtIns: SharedBuiltIns
+  readonly differences: Differences
+  readonly timeLimitMs: number
 }
 
 type Phase = 'starting' | 'ready' | 'stopping'
@@ -43,6 +52,15 @@ const gracePeriodMs = 30_000
 /** A program that consumes gets this long to listen, too. */
 const consumingMsMin = 1000
 const idlePollMs = 10
+/** How often a program that is ready is checked for having nothing left to do. */
+const endPollMs = 500
+/** A program that has used the network this recently is likely to be waiting for a response. */
+const quietMs = 100
+/**
+ * The part of the time limit for which `start` waits for work inside packages. That work may be a loop that never ends,
+ * which is less likely if the entry file is itself a package's command.
+ */
+const patience = { ofTool: 1 / 4, ofOwnFile: 1 / 20 }
 /** The keys of Fetch and ShareFetch. */
 const fetchKeys = [1, 78]
 
@@ -52,8 +70,8 @@ export class ProgramLife {
   readonly #runtime: ProgramRuntime
   readonly #life: SimulatedProcess
   readonly #process: NodeJS.Process
-  /** False if the program has shown that it is a service, or the scenario has said so. */
-  readonly #mayBeJob: boolean
+  readonly #builtIns: BuiltIns
+  readonly #modules: Modules
   #phase: Phase = 'starting'
   /** Whatever ends the life without setting this is a crash. */
   #status: ExitStatus = { code: null, signal: 'SIGKILL' }
@@ -71,13 +89,27 @@ export class ProgramLife {
     this.#instance = instance
     this.#runtime = runtime
     this.#life = runtime.network.processes.current
-    this.#mayBeJob = program.ready === undefined && !instance.hasBeenReady
     this.#life.onUncaught = (error, origin) => this.#onUncaught(error, origin)
     this.#process = createProcessObject(program, {
       exit: (code) => this.#exit(code),
       signal: (signal) => this.#signal(signal),
       onExitCode: () => this.#exitWhenIdle(),
+      builtIn: (name) => this.#builtIns.get(name),
     })
+    const { globals, builtIns: shared, watch, differences } = runtime
+    const [life, process] = [this.#life, this.#process]
+    this.#builtIns = new BuiltIns({ shared, life, process, differences, loader: () => this.#modules })
+    this.#modules = new Modules({
+      entry: program.file,
+      nodeOptions: program.nodeOptions,
+      scope: { process, global: globals.create(life, process) },
+      replacements: program.replacements,
+      globalPaths: program.globalPaths,
+      builtIns: this.#builtIns,
+      differences,
+      outside: (work) => watch.ignoring(() => processStorage.exit(work)),
+    })
+    instance.isDormant = () => !life.hasServed && this.#wouldHaveExited
   }
 
   /** Resolves with the exports of the entry file when the program is ready. */
@@ -85,15 +117,23 @@ export class ProgramLife {
     return new Promise((resolve, reject) => {
       this.#failStart = reject
       this.#watchFetches()
-      const entry = this.#load()
-      const rethrow = (error: unknown): void =>
+      const { builtIns, differences } = this.#runtime
+      const [patch] = builtIns.patches
+      if (patch !== undefined)
+        differences.report(
+          'shared built-in',
+          `${patch} has been replaced, and all instances and lives share it.`,
+        )
+      const rethrow = (error: unknown): void => {
+        if (error instanceof ProcessExited) error.isUncaught = true
         this.#life.clock.soon(() => {
           throw error
         })
-      entry.evaluation.then(() => {
+      }
+      this.#modules.run().then(() => {
         this.#isEvaluated = true
       }, rethrow)
-      this.#untilReady().then(() => resolve(entry.exports()), reject)
+      this.#untilReady().then(() => resolve(this.#modules.exports), reject)
     })
   }
 
@@ -109,24 +149,12 @@ export class ProgramLife {
     return this.#status
   }
 
-  #load(): LoadedEntry {
-    const { globals, builtIns: shared, watch } = this.#runtime
-    const process = this.#process
-    const builtIns = new BuiltIns(shared, this.#life, process, (file) => modules.createRequire(file))
-    const modules: Modules = new Modules({
-      scope: { process, global: globals.create(this.#life, process) },
-      replacements: this.#program.replacements,
-      builtIn: (name) => builtIns.get(name),
-      outside: (work) => watch.ignoring(() => processStorage.exit(work)),
-    })
-    return modules.loadEntry(this.#program.file)
-  }
-
   #watchFetches(): void {
     const { requestWatchers } = this.#instance
     const watcher: RequestObserver = (_, apiKey) => {
       if (!fetchKeys.includes(apiKey)) return
       this.#consumesSinceMs = this.#life.clock.monotonic()
+      this.#life.hasServed = true
       requestWatchers.delete(watcher)
     }
     requestWatchers.add(watcher)
@@ -141,15 +169,43 @@ export class ProgramLife {
     for (;;) {
       const pauseMs = Math.min(1000, 1 + Math.floor((clock.monotonic() - startMs) / 10))
       await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve))
-      const awaited = await this.#awaited()
+      const awaited = await this.#awaited(clock.monotonic() - startMs)
       if (awaited === null) break
       this.#instance.awaited = awaited
     }
     if (this.#phase === 'starting') this.#phase = 'ready'
+    const watchForEnd = (): void => {
+      if (this.#hasEnded()) this.#exitWhenIdle()
+      clock.setTimer(endPollMs, watchForEnd)
+    }
+    watchForEnd()
+  }
+
+  /** Node exits when no timer, socket or server is left. But a replacement may hold callbacks without any of these. */
+  get #wouldHaveExited(): boolean {
+    const { replacements, ready } = this.#program
+    const mayWaitForFake = replacements.size > 0 && !isInstalled(this.#program.file)
+    const isHeld = typeof ready === 'function' || mayWaitForFake || this.#instance.hasBeenCalled
+    return !isHeld && this.#isEvaluated && this.#life.handles.isIdle
+  }
+
+  /** Whether nothing can give the program work any more. The scenario may still call what it exports. */
+  #hasEnded(): boolean {
+    const { ready, file } = this.#program
+    if (ready === 'exit') return this.#isEvaluated && this.#life.handles.isIdle
+    if (!this.#wouldHaveExited) return false
+    if (isInstalled(file)) return true
+    const { exports } = this.#modules
+    if (typeof exports === 'function' || Object.keys(Object(exports)).length > 0) return false
+    // The program may have subscribed to a fake that the scenario keeps in a global variable.
+    const { differences } = this.#runtime
+    const detail = `Instance '${this.#instance.name}' has nothing left to do, and stays up. For a job, pass ready: 'exit'.`
+    if (!differences.isStrict && this.#phase !== 'stopping') differences.warn(describeDifference('idle program', detail))
+    return differences.isStrict
   }
 
   /** Says why the program is not ready, or returns null if it is. */
-  async #awaited(): Promise<string | null> {
+  async #awaited(waitedMs: number): Promise<string | null> {
     const { ready } = this.#program
     const life = this.#life
     if (typeof ready === 'function') {
@@ -162,15 +218,36 @@ export class ProgramLife {
       }
     }
     const ports = this.#runtime.network.portsOf(life)
-    if (ready !== undefined) {
+    if (typeof ready === 'number') {
       const others = ports.length === 0 ? '' : `, only on ${ports.join(', ')}`
       return ports.includes(ready) ? null : `It does not listen on port ${ready}${others}.`
     }
-    if (ports.length > 0 || life.clock.monotonic() >= this.#consumesSinceMs + consumingMsMin) return null
+    const serves = ports.length > 0 || life.clock.monotonic() >= this.#consumesSinceMs + consumingMsMin
+    if (serves && ready !== 'exit') return null
     const waits = this.#runtime.awaits.of(life)
-    if (this.#isEvaluated && waits.length === 0 && !this.#isAwaitingIdle) return null
+    if (this.#isEvaluated && waits.length === 0) {
+      if (this.#hasEnded()) this.#exitWhenIdle()
+      const isBusy = ready === 'exit' || this.#isAwaitingIdle || this.#worksInPackages(waitedMs)
+      return isBusy ? 'It has not exited. If that is its normal work, pass the option ready to start.' : null
+    }
     const place = waits.at(-1)?.frame ?? 'in a module that it imports'
     return `It neither listens nor consumes, and waits ${place}. If that is its normal work, pass the option ready to start.`
+  }
+
+  /** Whether packages are doing the work of a job, such as a migration, for which the program's own code does not wait. */
+  #worksInPackages(waitedMs: number): boolean {
+    const { awaits, differences, timeLimitMs } = this.#runtime
+    const life = this.#life
+    if (life.handles.isIdle) return false
+    const isTool = isInstalled(this.#program.file)
+    if (!isTool && life.clock.monotonic() >= life.lastSentMs + quietMs && !awaits.isInPackage(life))
+      return false
+    if (waitedMs < timeLimitMs * (isTool ? patience.ofTool : patience.ofOwnFile)) return true
+    differences.warn(
+      `Instance '${this.#instance.name}' counts as ready, although its packages are still working. ` +
+        "Pass ready: 'exit' for a job, or ready: () => true for a program that only polls.",
+    )
+    return false
   }
 
   /** @source createOnGlobalUncaughtException in lib/internal/process/execution.js of Node */
@@ -206,7 +283,18 @@ export class ProgramLife {
     const exit = new ProcessExited(`process.exit(${code}) was called`)
     const place = framesOf(exit.stack ?? '').find(isApplicationFrame)
     if (place !== undefined) exit.message += ` ${place}`
+    const { scenario, isAlive } = this.#life
     this.#exitWith(code, exit)
+    // Code that continues has no timers, network, files or output, but it can still reach a replacement.
+    if (isAlive && place !== undefined && this.#program.replacements.size > 0) {
+      scenario.clock.setTimer(1, () => {
+        if (!exit.isUncaught)
+          this.#runtime.differences.report(
+            'caught exit',
+            `The program has caught process.exit ${place}, and continued.`,
+          )
+      })
+    }
     throw exit
   }
 
@@ -222,16 +310,17 @@ export class ProgramLife {
     if (!this.#life.isAlive) return
     this.#status = status
     if (this.#handledError !== null) exit.message += `, after the error: ${this.#handledError}`
-    // A job, such as a migration, exits with 0 and never becomes ready. A service is restarted whatever its status.
-    const isFinished =
-      this.#phase === 'starting' && status.code === 0 && this.#mayBeJob && this.#handledError === null
+    // A job, such as a migration, is done when it exits with 0. A service is restarted whatever its status.
+    const { ready } = this.#program
+    const { hasBeenReady, lives } = this.#instance
+    const isService = hasBeenReady && lives.some(({ hasServed }) => hasServed)
+    const isJob = ready === 'exit' || (ready === undefined && !isService)
+    const isFinished = isJob && status.code === 0 && this.#handledError === null
+    if (isFinished) this.#instance.remains = { process: this.#life, app: this.#modules.exports }
     this.#life.terminate(exit, isFinished || this.#phase === 'stopping')
   }
 
-  /**
-   * Node exits when no timer, socket or server is left. A fake in memory has none of these, so an idle program exits
-   * only if it is being stopped or has set an exit code.
-   */
+  /** An idle program that may still get work exits only if it is being stopped or has set an exit code. */
   #exitWhenIdle(): void {
     if (this.#isAwaitingIdle) return
     this.#isAwaitingIdle = true
@@ -239,7 +328,7 @@ export class ProgramLife {
     const poll = (wasIdle: boolean): void => {
       const code = Number(this.#process.exitCode ?? 0)
       const { isIdle } = handles
-      if (code === 0 && this.#phase !== 'stopping') this.#isAwaitingIdle = false
+      if (code === 0 && this.#phase !== 'stopping' && !this.#hasEnded()) this.#isAwaitingIdle = false
       else if (isIdle && wasIdle)
         this.#exitWith(code, new ProcessExited(`its work ended with exit code ${code}`))
       else {

@@ -5,9 +5,11 @@
  *   process-object.ts its `process`
  *   globals.ts        its `globalThis`
  *   built-ins.ts      its view of Node's modules, with files that are read in virtual time (blocking-fs.ts)
- *   modules.ts        its modules, which resolve.ts finds and compile.ts turns into functions once for all lives
+ *   differences.ts    reports where it differs from a process of Node
+ *   modules.ts        its modules, which targets.ts finds and compile.ts turns into functions once for all lives
  */
-import { isAbsolute, resolve } from 'node:path'
+import { realpathSync, statSync } from 'node:fs'
+import { delimiter, isAbsolute, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { checkArguments, is, ofType } from '../../embedded/check-options.ts'
 import { type Instances, type SupervisedInstance, viewOf } from '../instances.ts'
@@ -17,7 +19,9 @@ import type { Overrides } from '../runtime/overrides.ts'
 import type { RealWorkWatch } from '../runtime/real-work.ts'
 import type { ProgramInstance, ProgramOptions } from '../simulation.ts'
 import { SharedBuiltIns } from './built-ins.ts'
+import type { Differences } from './differences.ts'
 import { Globals } from './globals.ts'
+import { parseNodeOptions } from './node-options.ts'
 import { checkSignal } from './process-object.ts'
 import { type Program, ProgramLife, type ProgramRuntime } from './program-life.ts'
 import { findFile } from './resolve.ts'
@@ -29,6 +33,8 @@ export interface ProgramsOptions {
   readonly awaits: PendingAwaits
   readonly watch: RealWorkWatch
   readonly overrides: Overrides
+  readonly differences: Differences
+  readonly timeLimitMs: number
 }
 
 export class Programs {
@@ -53,6 +59,15 @@ export class Programs {
     this.#runtime ??= this.#install()
     const runtime = this.#runtime
     const program = programOf(entry, options, runtime.globals.testEnvironment)
+    const zone = program.env.TZ
+    if (
+      zone !== runtime.globals.testEnvironment.TZ &&
+      zone !== Intl.DateTimeFormat().resolvedOptions().timeZone
+    )
+      runtime.differences.report(
+        'time zone',
+        `Dates ignore TZ=${zone} of instance '${name}'. Set TZ for the test.`,
+      )
     let life: ProgramLife
     const instance: SupervisedInstance = instances.add(name, () => {
       life = new ProgramLife(program, instance, runtime)
@@ -72,12 +87,14 @@ export class Programs {
   }
 
   #install(): ProgramRuntime {
-    const { network, awaits, watch, overrides } = this.#options
+    const { network, awaits, watch, overrides, differences, timeLimitMs } = this.#options
     installSourceMaps(overrides)
     return {
       network,
       awaits,
       watch,
+      differences,
+      timeLimitMs,
       globals: new Globals(overrides),
       builtIns: new SharedBuiltIns(overrides),
     }
@@ -101,15 +118,28 @@ function programOf(entry: string | URL, options: ProgramOptions, inherited: Node
     ready: (ready, name) =>
       typeof ready === 'number'
         ? is.integer(1, 65_535)(ready, name)
-        : ofType('a port or a function', (value) => typeof value === 'function')(ready, name),
+        : ofType("a port, a function or 'exit'", (value) => typeof value === 'function' || value === 'exit')(
+            ready,
+            name,
+          ),
     modules: is.object,
+    cwd: ofType('the path or URL of a directory', isEntry),
   })
-  const { env, args = [], ready, modules = {} } = options
+  const { env, args = [], ready, modules = {}, cwd = '.' } = options
   const variables = Object.entries({ ...inherited, ...env }).filter(([, value]) => value !== undefined)
   const isPath = (key: string): boolean => /^(\.|file:)/.test(key) || isAbsolute(key)
+  const environment = Object.fromEntries(variables.map(([key, value]) => [key, String(value)]))
+  const directory = pathOf(cwd)
+  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true)
+    throw new TypeError(`start: cwd: there is no directory ${directory}`)
   return {
     file: existingFile(entry, 'start: there is no entry file'),
-    env: Object.fromEntries(variables.map(([key, value]) => [key, String(value)])),
+    env: environment,
+    cwd: realpathSync(directory),
+    nodeOptions: parseNodeOptions(environment.NODE_OPTIONS, inherited.NODE_OPTIONS),
+    globalPaths: (environment.NODE_PATH ?? '')
+      .split(delimiter)
+      .flatMap((path) => (path ? resolve(directory, path) : [])),
     args,
     ready,
     replacements: new Map(
@@ -121,9 +151,13 @@ function programOf(entry: string | URL, options: ProgramOptions, inherited: Node
   }
 }
 
-function existingFile(location: string | URL, complaint: string): string {
+function pathOf(location: string | URL): string {
   const text = String(location)
-  const path = text.startsWith('file:') ? fileURLToPath(text) : resolve(text)
+  return text.startsWith('file:') ? fileURLToPath(text) : resolve(text)
+}
+
+function existingFile(location: string | URL, complaint: string): string {
+  const path = pathOf(location)
   const file = findFile(path)
   if (file === null) throw new TypeError(`${complaint} ${path}`)
   return file

@@ -1,12 +1,14 @@
 /**
  * Finds the file that a specifier means. Node can resolve an `import` only for the calling module, so this follows its
- * algorithm, and accepts what TypeScript's loaders add: `paths`, omitted extensions, and `.js` for `.ts`.
+ * algorithm, and can accept what TypeScript's loaders add: `paths`, omitted extensions, and `.js` for `.ts`.
  * @source "Resolution algorithm specification" in Node's documentation of ECMAScript modules
  */
 import { readFileSync, realpathSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { messageOf } from '../../../base/errors.ts'
+import { nodeError } from './differences.ts'
 import { ancestorsOf, isFile, isTypeScript } from './paths.ts'
 import { compilerOptionsOf } from './tsconfig.ts'
 
@@ -21,73 +23,110 @@ export interface Package {
   readonly imports?: unknown
 }
 
-const extensions = ['.js', '.json', '.node', '.ts', '.tsx', '.mjs', '.cjs', '.mts', '.cts']
+/** How a specifier is looked up. */
+export interface Lookup {
+  readonly kind: ImportKind
+  /** Those of `--conditions`. */
+  readonly conditions: readonly string[]
+  /** Whether it finds only what Node finds. */
+  readonly isExact: boolean
+}
+
+const nodeExtensions = ['.js', '.json', '.node']
+const extensions = [...nodeExtensions, '.ts', '.tsx', '.mjs', '.cjs', '.mts', '.cts']
 const packages = new Map<string, Package | null>()
 /** What the files of installed packages have resolved. Those do not change while tests run. */
 const resolved = new Map<string, string>()
 
 export const isInstalled = (file: string): boolean => /[\\/]node_modules[\\/]/.test(file)
 
-/** Returns a path, or the name of a built-in module if `imports` leads to one; null if nothing is found. */
-export function resolveSpecifier(specifier: string, importer: string, kind: ImportKind): string | null {
-  const key = `${kind} ${dirname(importer)} ${specifier}`
-  const found = resolved.get(key) ?? search(specifier, importer, kind)
+/**
+ * Returns a path, or the name of a built-in module if `imports` leads to one; null if nothing is found.
+ * @throws Error with Node's code if a package does not export or define the specifier
+ */
+export function resolveSpecifier(specifier: string, importer: string, lookup: Lookup): string | null {
+  const key = `${lookup.kind} ${lookup.isExact} ${lookup.conditions.join()} ${dirname(importer)} ${specifier}`
+  const found = resolved.get(key) ?? search(specifier, importer, lookup)
   if (found !== null && isInstalled(importer)) resolved.set(key, found)
   return found
 }
 
-function search(specifier: string, importer: string, kind: ImportKind): string | null {
+function search(specifier: string, importer: string, lookup: Lookup): string | null {
   if (/^\.\.?([\\/]|$)/.test(specifier) || specifier.startsWith('file:') || isAbsolute(specifier)) {
-    const isUrl = kind === 'import' && !/^[a-z]:/i.test(specifier)
+    const isUrl = lookup.kind === 'import' && !/^[a-z]:/i.test(specifier)
     const path = isUrl
       ? fileURLToPath(new URL(specifier, pathToFileURL(importer)))
       : resolve(dirname(importer), specifier)
-    return /(^|\/)\.{0,2}$/.test(specifier) ? findInDirectory(path) : findFile(path)
+    return findPath(path, /(^|\/)\.{0,2}$/.test(specifier), lookup)
   }
   // JavaScript may be the compiler's output, whose aliases would lead back to the sources.
   const aliased = isTypeScript(importer) ? findAlias(specifier, importer) : null
   if (aliased !== null) return aliased
   const own = packageAround(importer)
-  if (specifier.startsWith('#')) {
-    const target = own === null ? null : targetIn(own.imports, specifier, kind)
-    if (own === null || target === null) return null
-    return (
-      search(target, join(own.directory, 'package.json'), kind) ?? (target.startsWith('.') ? null : target)
-    )
+  if (specifier.startsWith('#') && (lookup.kind === 'import' || own?.imports != null)) {
+    const target = own === null ? null : targetIn(own.imports, specifier, lookup)
+    if (own === null || target === null) {
+      const message = `Package import specifier "${specifier}" is not defined, imported from ${importer}`
+      throw nodeError('ERR_PACKAGE_IMPORT_NOT_DEFINED', message, TypeError)
+    }
+    return isBuiltin(target) ? target : search(target, join(own.directory, 'package.json'), lookup)
   }
   const [, name = '', rest = ''] = /^((?:@[^/]+\/)?[^/]+)(.*)/.exec(specifier) ?? []
-  if (own?.name === name && own.exports != null) return findExport(own, rest, kind)
+  if (own?.name === name && own.exports != null) return findExport(own, rest, lookup)
   for (const directory of ancestorsOf(importer)) {
     const root = join(directory, 'node_modules', name)
     const installed = packageIn(root)
-    if (installed?.exports != null) return findExport(installed, rest, kind)
-    const file = findFile(root + rest)
+    if (installed?.exports != null) return findExport(installed, rest, lookup)
+    // An import completes the `main` of a package as `require` does.
+    const file = findPath(
+      root + rest,
+      rest.endsWith('/'),
+      rest === '' ? { ...lookup, kind: 'require' } : lookup,
+    )
     if (file !== null) return file
   }
   return null
 }
 
-/** Returns the real path of the file, which may lack its extension or be a directory. */
-export function findFile(path: string): string | null {
-  return findWithExtension(path) ?? findInDirectory(path)
+function findPath(path: string, isDirectory: boolean, { kind, isExact }: Lookup): string | null {
+  if (isExact && kind === 'import') return realFileOf([path])
+  return (isDirectory ? null : findWithExtension(path, isExact)) ?? findInDirectory(path, isExact)
 }
 
-function findWithExtension(path: string): string | null {
-  const sources = [path.replace(/\.([cm]?)js$/, '.$1ts'), path.replace(/\.jsx?$/, '.tsx')]
-  const file = [path, ...sources, ...extensions.map((extension) => path + extension)].find(isFile)
+/** Returns the real path of the file, which may lack its extension or be a directory. */
+export function findFile(path: string): string | null {
+  return findWithExtension(path, false) ?? findInDirectory(path, false)
+}
+
+function findWithExtension(path: string, isExact: boolean): string | null {
+  const sources = isExact ? [] : [path.replace(/\.([cm]?)js$/, '.$1ts'), path.replace(/\.jsx?$/, '.tsx')]
+  const completed = (isExact ? nodeExtensions : extensions).map((extension) => path + extension)
+  return realFileOf([path, ...sources, ...completed])
+}
+
+function realFileOf(candidates: readonly string[]): string | null {
+  const file = candidates.find(isFile)
   return file === undefined ? null : realpathSync(file)
 }
 
-function findInDirectory(directory: string): string | null {
+function findInDirectory(directory: string, isExact: boolean): string | null {
   const main = packageIn(directory)?.main
   const candidates = [...(main ? [main, join(main, 'index')] : []), 'index']
-  return firstOf(candidates, (candidate) => findWithExtension(join(directory, candidate)))
+  return firstOf(candidates, (candidate) => findWithExtension(join(directory, candidate), isExact))
 }
 
-function findExport({ directory, exports }: Package, rest: string, kind: ImportKind): string | null {
+function findExport({ directory, exports }: Package, rest: string, lookup: Lookup): string | null {
   const hasSubpaths = Object.keys(Object(exports)).some((key) => key.startsWith('.'))
-  const target = targetIn(hasSubpaths ? exports : { '.': exports }, `.${rest}`, kind)
-  return target === null ? null : findWithExtension(join(directory, target))
+  const target = targetIn(hasSubpaths ? exports : { '.': exports }, `.${rest}`, lookup)
+  const manifest = join(directory, 'package.json')
+  if (target === null) {
+    const message = `Package subpath '.${rest}' is not defined by "exports" in ${manifest}`
+    throw nodeError('ERR_PACKAGE_PATH_NOT_EXPORTED', message)
+  }
+  if (!target.startsWith('./'))
+    throw nodeError('ERR_INVALID_PACKAGE_TARGET', `Invalid "exports" target "${target}" in ${manifest}`)
+  const path = join(directory, target)
+  return lookup.isExact ? realFileOf([path]) : findWithExtension(path, false)
 }
 
 function findAlias(specifier: string, importer: string): string | null {
@@ -104,14 +143,10 @@ function findAlias(specifier: string, importer: string): string | null {
 }
 
 /** Looks a specifier up in the `exports` or `imports` of a package. */
-function targetIn(map: unknown, specifier: string, kind: ImportKind): string | null {
+function targetIn(map: unknown, specifier: string, { kind, conditions }: Lookup): string | null {
   const [conditional, star = ''] = match(Object(map) as Record<string, unknown>, specifier) ?? []
-  return (
-    select(conditional, [kind, 'node', 'node-addons', 'module-sync', 'default'])?.replaceAll(
-      '*',
-      () => star,
-    ) ?? null
-  )
+  const active = [kind, 'node', 'node-addons', 'module-sync', 'default', ...conditions]
+  return select(conditional, active)?.replaceAll('*', () => star) ?? null
 }
 
 /** Returns null for a target that is excluded, and undefined if no condition applies. */
@@ -120,7 +155,9 @@ function select(target: unknown, conditions: readonly string[]): string | null |
   for (const [condition, nested] of Object.entries(target)) {
     const applies = Array.isArray(target) || conditions.includes(condition)
     const selected = applies ? select(nested, conditions) : undefined
-    if (selected !== undefined) return selected
+    // A list offers fallbacks for targets that an older Node does not understand.
+    const isSkipped = Array.isArray(target) && (selected === null || /^(?!node:)\w+:/.test(selected ?? ''))
+    if (selected !== undefined && !isSkipped) return selected
   }
   return undefined
 }

@@ -53,6 +53,11 @@ const ownDirectories = [
 export const isApplicationFrame = (frame: string): boolean =>
   !isNodeFrame(frame) && !['node_modules', ...ownDirectories].some((directory) => frame.includes(directory))
 
+/** Whether it belongs to an installed package other than lograft and its replacement of kafkajs. */
+export const isPackageFrame = (frame: string): boolean =>
+  !/^(lograft.*|kafkajs)$/.test(packageOf(frame) ?? 'lograft') &&
+  !ownDirectories.some((directory) => frame.includes(directory))
+
 /** The npm package that a file belongs to; null for the application's own files. */
 export function packageOf(file: string): string | null {
   return /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file.replaceAll('\\', '/'))?.[1] ?? null

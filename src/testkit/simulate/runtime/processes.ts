@@ -10,6 +10,7 @@ import type { Clock, Connection, Net } from '../../../io/world.ts'
 import { ProcessClock } from '../../world/process-clock.ts'
 import { pick, type SeededRandom } from '../../world/seeded-random.ts'
 import type { SimNet } from '../../world/sim-net.ts'
+import { CoverageCounter } from '../coverage.ts'
 import { simulatedTransport } from '../simulated-transport.ts'
 import { ActiveHandles, heldClock, heldConnection } from './active-handles.ts'
 import { captureStack, framesOf, isApplicationFrame } from './call-stack.ts'
@@ -18,6 +19,8 @@ import { observed, type RequestObserver } from './observed-connection.ts'
 /** Unwinds the stack of a process that has called `process.exit`. */
 export class ProcessExited extends Error {
   override name = 'ProcessExited'
+  /** Whether it has unwound the whole stack. */
+  isUncaught = false
 }
 
 export type ErrorOrigin = 'uncaughtException' | 'unhandledRejection'
@@ -30,6 +33,8 @@ export interface ProcessWorld {
   readonly brokers: readonly Address[]
   /** Whether the broker with this index accepts clients. */
   isHealthy(index: number): boolean
+  /** See the function of this name. */
+  rerunAfter(prepare: () => unknown): void
 }
 
 export interface ProcessOptions {
@@ -53,8 +58,9 @@ export const processStorage = new AsyncLocalStorage<SimulatedProcess>()
 /** Offers an error that nothing has caught to the process in which it occurred. If this returns false, the seed fails. */
 export function isHandledByProcess(error: unknown, origin: ErrorOrigin): boolean {
   // Node wraps the reason of a signal in an AbortError.
-  const isEndOfLife = [error, (Object(error) as Error).cause].some((one) => one instanceof ProcessExited)
-  return isEndOfLife || processStorage.getStore()?.onUncaught(error, origin) === true
+  const exit = [error, (Object(error) as Error).cause].find((one) => one instanceof ProcessExited)
+  if (exit !== undefined) exit.isUncaught = true
+  return exit !== undefined || processStorage.getStore()?.onUncaught(error, origin) === true
 }
 
 export class Processes {
@@ -62,6 +68,7 @@ export class Processes {
   /** The machines on which a process has run. */
   readonly hosts = new Set<string>()
   readonly scenario: SimulatedProcess
+  readonly coverage = new CoverageCounter()
   readonly #trace = createHash('sha256')
   readonly #alive = new Set<SimulatedProcess>()
 
@@ -108,6 +115,10 @@ export class SimulatedProcess {
   onUncaught: (error: unknown, origin: ErrorOrigin) => boolean = () => false
   /** Where this process has first used a client that an ended one had created; '' if the place is unknown. */
   staleClientAt: string | null = null
+  /** Whether it has listened or consumed. */
+  hasServed = false
+  /** When it last connected or wrote to a connection. */
+  lastSentMs = -Infinity
   readonly #processes: Processes
   readonly #options: ProcessOptions
   readonly #net: Net
@@ -138,6 +149,10 @@ export class SimulatedProcess {
     return this.#options.host
   }
 
+  get world(): ProcessWorld {
+    return this.#processes.world
+  }
+
   get isAlive(): boolean {
     return this.#cleanups !== null
   }
@@ -165,6 +180,7 @@ export class SimulatedProcess {
   }
 
   async connect(to: Address & { readonly timeoutMs: number }): Promise<Connection> {
+    this.lastSentMs = this.clock.monotonic()
     return this.#adopt(await this.#net.connect(to), to.host)
   }
 
@@ -191,6 +207,7 @@ export class SimulatedProcess {
         return inner.pendingBytes
       },
       write: (buffers) => {
+        this.lastSentMs = this.clock.monotonic()
         if (this.isAlive && isTraced) this.#processes.trace(this.#options.host, peer, buffers)
         return inner.write(buffers)
       },
@@ -243,8 +260,8 @@ export class SimulatedProcess {
       handle.close()
       throw error
     })
-    const { onRequest } = this.#options
-    const connection = onRequest === undefined ? inner : observed(inner, onRequest, () => this.isAlive)
+    const { onRequest = () => {} } = this.#options
+    const connection = observed(inner, onRequest, this.#processes.coverage, () => this.isAlive)
     return heldConnection(connection, handle)
   }
 

@@ -65,11 +65,21 @@ export class VirtualClients {
 
   #agentFor(agent: NodeAgent, request: ClientRequest, options: RequestOptions): NodeAgent {
     const address = { host: options.host, port: Number(options.port) }
+    if (!this.#network.isRegistry(address)) this.#count(request, address)
     if (options.socketPath || (mayBeMock(agent) && !this.#network.hasServer(address))) return agent
     this.#noteIfUnserved(address)
     const copy = this.#copies().get(agent) ?? this.#copy(agent, request.protocol === 'https:')
     this.#copies().set(agent, copy)
     return copy
+  }
+
+  #count(request: ClientRequest, { host }: Address): void {
+    const succeed = this.#network.processes.coverage.countRequest(`${request.method} ${host}`)
+    // Node discards the body of a response only if nobody listens for it.
+    request.prependOnceListener('response', (response) => {
+      if ((response.statusCode ?? 0) < 400) succeed()
+      if (request.listenerCount('response') === 0) response.resume()
+    })
   }
 
   #copies(): WeakMap<http.Agent, NodeAgent> {

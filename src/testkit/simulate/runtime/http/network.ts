@@ -13,13 +13,19 @@ const firstEphemeralPort = 49_152
 const connectTimeoutMs = 10_000
 const nowhere: Address = { host: 'nowhere', port: 0 }
 
+/** An address in the `SimNet`. */
+interface Route extends Address {
+  /** Returns the address at which the same server learns that its client has asked for this host name. */
+  named?(servername: string): Address
+}
+
 /** An address at which a server listens, or has listened. */
 interface Endpoint {
   /** The host name that was passed to `listen`, or else the name of the process. */
   readonly host: string
   readonly port: number
   /** Its address in the `SimNet`. It has a port of its own there, so that servers with different names can share one. */
-  readonly target: Address
+  readonly target: Route
   readonly isHttp: boolean
   /** null, or a process that has ended, while nobody listens. */
   owner: SimulatedProcess | null
@@ -79,7 +85,7 @@ export class VirtualNetwork {
   /** Listens for the current process. Returns null if that already listens at the address. */
   bind(
     asked: Address & Pick<Endpoint, 'isHttp'>,
-    accept: (connection: Connection, at: Address) => void,
+    accept: (connection: Connection, at: Address, servername: string) => void,
   ): Binding | null {
     const owner = this.processes.current
     const isNamed = isIP(asked.host) === 0 && !isLoopback(asked.host)
@@ -87,14 +93,26 @@ export class VirtualNetwork {
     const port = asked.port === 0 ? this.#unusedPort() : asked.port
     const key = `${owner.host} ${host} ${port}`
     if (this.#endpoints.get(key)?.owner === owner) return null
-    const target = { host: owner.host, port: ++this.#bindings }
+    const routes = new Map<string, Address>()
+    const stops: (() => void)[] = []
+    const named = (servername: string): Address => {
+      const known = routes.get(servername)
+      if (known !== undefined || !isOpen(endpoint)) return known ?? target
+      const route = { host: owner.host, port: ++this.#bindings }
+      routes.set(servername, route)
+      // A database outlives a run, so its responses have ids, such as those of its tables, that differ in a replay.
+      stops.push(
+        owner.listen(route.port, (connection) => accept(connection, endpoint, servername), asked.isHttp),
+      )
+      return route
+    }
+    const target: Route = { host: owner.host, port: ++this.#bindings, named }
+    owner.hasServed = true
     const endpoint: Endpoint = { host, port, target, isHttp: asked.isHttp, owner }
     this.#endpoints.set(key, endpoint)
-    // A database outlives a run, so its responses have ids, such as those of its tables, that differ in a replay.
-    const stop = owner.listen(target.port, (connection) => accept(connection, endpoint), asked.isHttp)
     const close = (): void => {
       endpoint.owner = null
-      stop()
+      for (const stop of stops) stop()
     }
     return { host, port, close }
   }
@@ -118,7 +136,8 @@ export class VirtualNetwork {
     const { current } = this.processes
     const socket = this.createSocket(encrypted)
     const targets = this.#resolve({ host, port })
-    const target = targets.length === 0 ? nowhere : pick(targets, current.random('http'))
+    const route: Route = targets.length === 0 ? nowhere : pick(targets, current.random('http'))
+    const target = route.named?.(host.toLowerCase()) ?? route
     current.connect({ ...target, timeoutMs: connectTimeoutMs }).then(
       (connection) => {
         socket.attach(connection).remotePort = port

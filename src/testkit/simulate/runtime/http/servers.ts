@@ -51,8 +51,8 @@ function listenAt(network: VirtualNetwork, server: Server, { host, port }: Addre
   if (!owner.isAlive) return
   const address = isIP(host) === 0 ? loopback : host
   const isHttp = server.constructor !== Server
-  const binding = network.bind({ host, port, isHttp }, (connection, at) =>
-    accept(network, server, handle, connection, at),
+  const binding = network.bind({ host, port, isHttp }, (connection, at, servername) =>
+    accept(network, server, handle, connection, at, servername),
   )
   if (binding === null) {
     const detail = `: address already in use ${address}:${port}`
@@ -80,6 +80,7 @@ function accept(
   handle: ServerHandle,
   connection: Connection,
   at: Address,
+  servername: string,
 ): void {
   if (handle.connections >= (server.maxConnections ?? Infinity)) {
     connection.destroy()
@@ -87,7 +88,7 @@ function accept(
   }
   const owner = network.processes.current
   const socket = network.createSocket(server instanceof TlsServer).attach(connection)
-  socket.localPort = at.port
+  Object.assign(socket, { localPort: at.port, servername })
   acceptedBySocket.set(socket, { socket, host: at.host, owner })
   handle.addConnection()
   socket.once('close', () => owner.isAlive && handle.removeConnection())

@@ -1,0 +1,43 @@
+/** What `import * as` gives. @source "Module Namespace Exotic Objects" in the ECMAScript specification */
+
+export type Getter = () => unknown
+
+/**
+ * @param unlisted returns the value for a name that is no export
+ * @param register gets the namespace before any export is read, because a namespace may contain itself
+ */
+export function createNamespace(
+  getters: ReadonlyMap<string, Getter>,
+  unlisted: (name: string) => unknown,
+  register: (namespace: object) => void = () => {},
+): object {
+  const target = Object.create(null, { [Symbol.toStringTag]: { value: 'Module' } })
+  const get = (_: object, key: string | symbol): unknown => {
+    if (typeof key === 'symbol') return target[key]
+    const getter = getters.get(key)
+    return getter === undefined ? unlisted(key) : getter()
+  }
+  const namespace = new Proxy(target, {
+    get,
+    getOwnPropertyDescriptor: (_, key) => {
+      const descriptor = Reflect.getOwnPropertyDescriptor(target, key)
+      return descriptor && { ...descriptor, value: get(target, key) }
+    },
+    set: () => false,
+    defineProperty: () => false,
+  })
+  register(namespace)
+  for (const name of [...getters.keys()].sort())
+    Object.defineProperty(target, name, { value: peek(getters.get(name)), writable: true, enumerable: true })
+  Object.preventExtensions(target)
+  return namespace
+}
+
+/** `util.inspect` bypasses a proxy, so the target has the values too. In a cycle, one may not be initialized yet. */
+function peek(getter: Getter | undefined): unknown {
+  try {
+    return getter?.()
+  } catch {
+    return undefined
+  }
+}

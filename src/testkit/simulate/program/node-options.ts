@@ -1,0 +1,84 @@
+/** Reads the variable NODE_OPTIONS of a program. */
+import { nodeProcess } from '../runtime/node-process.ts'
+import { describeDifference } from './differences.ts'
+
+export interface NodeOptions {
+  /** The specifiers of `--require`, which run before those of `--import`. */
+  readonly requires: readonly string[]
+  readonly imports: readonly string[]
+  readonly conditions: readonly string[]
+  /** Whether it names a loader for TypeScript, whose work `simulate` does itself. */
+  readonly hasTypeScriptLoader: boolean
+}
+
+interface Flag {
+  readonly name: string
+  readonly value: string | undefined
+}
+
+const typeScriptLoader =
+  /^(tsx|ts-node|tsconfig-paths|esbuild-register|@swc-node\/register|@swc\/register|source-map-support)(\/|$)/
+const aliases: Readonly<Record<string, string>> = {
+  '-r': '--require',
+  '-C': '--conditions',
+  '--loader': '--experimental-loader',
+}
+/** These concern memory, diagnostics, TLS or DNS, or ask for what a simulation does anyway. */
+const withoutEffect = new RegExp(
+  '^--(no-)?(max-(old|semi)-space-size|stack-trace-limit|enable-source-maps|inspect|trace-|report-|heap|cpu-prof|' +
+    'diagnostic-dir|perf-|warnings|deprecation|pending-deprecation|disable-warning|redirect-warnings|tls-|' +
+    'use-.*-ca|dns-result-order|network-family|experimental-(strip|transform)-types|experimental-specifier-resolution)' +
+    '|^--(unhandled-rejections=(throw|strict)|experimental-(require|detect)-module|experimental-(json-)?modules)',
+)
+
+/**
+ * @param inherited the test's own NODE_OPTIONS. Node has applied those to the whole process, so they are left out
+ * @throws TypeError for a flag that Node rejects, or that a simulation cannot apply
+ */
+export function parseNodeOptions(text = '', inherited = ''): NodeOptions {
+  const ownFlags = new Set(flagsOf([...wordsOf(inherited), ...nodeProcess.execArgv]).map(spell))
+  const all = flagsOf(wordsOf(text))
+  const isLoader = ({ name, value = '' }: Flag): boolean =>
+    /^--(require|import|experimental-loader)$/.test(name) && typeScriptLoader.test(value)
+  const inheritedFlags = new Set(flagsOf(wordsOf(inherited)).map(spell))
+  const flags = all.filter(
+    (flag) => !isLoader(flag) && (flag.name === '--conditions' || !inheritedFlags.has(spell(flag))),
+  )
+  for (const flag of flags) {
+    if (!nodeProcess.allowedNodeEnvironmentFlags.has(flag.name))
+      throw new TypeError(`start: env: ${flag.name} is not allowed in NODE_OPTIONS`)
+    if (/^--(require|import|conditions)$/.test(flag.name)) {
+      if (!flag.value) throw new TypeError(`start: env: ${flag.name} in NODE_OPTIONS requires an argument`)
+    } else if (!withoutEffect.test(spell(flag)) && !ownFlags.has(spell(flag))) {
+      const detail = `${spell(flag)} cannot apply to one program. Omit it, or start the test with it.`
+      throw new TypeError(`start: ${describeDifference('NODE_OPTIONS', detail)}`)
+    }
+  }
+  const valuesOf = (wanted: string): string[] =>
+    flags.flatMap(({ name, value = '' }) => (name === wanted ? value : []))
+  return {
+    requires: valuesOf('--require'),
+    imports: valuesOf('--import'),
+    conditions: valuesOf('--conditions'),
+    hasTypeScriptLoader: all.some(isLoader),
+  }
+}
+
+const spell = ({ name, value }: Flag): string => (value === undefined ? name : `${name}=${value}`)
+
+/** Only double quotes group words, and a backslash escapes only between them. */
+function wordsOf(text: string): string[] {
+  const unquote = (word: string): string =>
+    word.replace(/"((?:\\.|[^"\\])*)"/g, (_, quoted: string) => quoted.replace(/\\(.)/g, '$1'))
+  return (text.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) ?? []).map(unquote)
+}
+
+function flagsOf(words: readonly string[]): Flag[] {
+  return words.flatMap((word, index) => {
+    if (!word.startsWith('-')) return []
+    const [, written = '', attached] = /^([^=]*)(?:=(.*))?$/s.exec(word) ?? []
+    const next = words[index + 1]
+    const name = written.replaceAll('_', '-')
+    return { name: aliases[name] ?? name, value: attached ?? (next?.startsWith('-') ? undefined : next) }
+  })
+}

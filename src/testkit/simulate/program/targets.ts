@@ -1,0 +1,133 @@
+/** Decides what a specifier of a program leads to. */
+import { createRequire, isBuiltin } from 'node:module'
+import { isAbsolute, join, relative } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { type Leniency, nodeError } from './differences.ts'
+import { isTypeScript } from './paths.ts'
+import { type ImportKind, packageAround, resolveSpecifier } from './resolve.ts'
+
+/** Imports with the same `id` get the same module. */
+export type Target =
+  /** Each life loads it. Its id is its URL, including the query and the fragment. */
+  | { readonly kind: 'file'; readonly id: string; readonly file: string }
+  | { readonly kind: 'text'; readonly id: string; readonly source: string; readonly isJson: boolean }
+  | { readonly kind: 'built-in'; readonly id: string; readonly name: string }
+  /** A replacement, or a module that all lives share. */
+  | { readonly kind: 'value'; readonly id: string; load(this: void): unknown }
+
+export interface TargetsOptions {
+  /** By the name of a package or the path of a file. */
+  readonly replacements: ReadonlyMap<string, unknown>
+  readonly conditions: readonly string[]
+  /** The directories of NODE_PATH. */
+  readonly globalPaths: readonly string[]
+  /** Loads a module with Node's own loader. */
+  loadShared(this: void, request: string, importer: string): unknown
+  tolerate(this: void, name: Leniency, error: Error, importer: string): void
+}
+
+/** lograft has no state that a crash must lose, and reflect-metadata patches `Reflect` for good. */
+const sharedPackages: readonly unknown[] = ['lograft-kafkajs', 'reflect-metadata']
+
+function isShared(file: string): boolean {
+  const owner = packageAround(file)
+  if (file.endsWith('.node') || sharedPackages.includes(owner?.name)) return true
+  return owner?.name === 'lograft' && /^build[\\/](?!test)/.test(relative(owner.directory, file))
+}
+
+export const fileTarget = (file: string, suffix = ''): Target => ({
+  kind: 'file',
+  file,
+  // Most targets of `require` never need their URL.
+  get id() {
+    return suffix === '' ? pathToFileURL(file).href : new URL(suffix, pathToFileURL(file)).href
+  },
+})
+
+export class Targets {
+  readonly #options: TargetsOptions
+
+  constructor(options: TargetsOptions) {
+    this.#options = options
+  }
+
+  /** @throws Error with Node's code */
+  find(specifier: string, importer: string, kind: ImportKind): Target {
+    const name = specifier.replace(/^node:/, '')
+    const byName = this.#replacement(name)
+    if (byName !== null) return byName
+    if (isBuiltin(specifier)) return { kind: 'built-in', id: `node:${name}`, name }
+    if (name !== specifier)
+      throw nodeError('ERR_UNKNOWN_BUILTIN_MODULE', `No such built-in module: ${specifier}`)
+    if (kind === 'import' && /^(?!file:)[a-z][a-z\d+.-]+:/i.test(specifier)) return textTarget(specifier)
+    const suffix = kind === 'import' ? (/(?<=.)[?#].*/s.exec(specifier)?.[0] ?? '') : ''
+    const file = this.resolve(specifier.slice(0, specifier.length - suffix.length), importer, kind)
+    if (!isAbsolute(file)) return this.find(file, importer, kind)
+    if (!isShared(file))
+      return this.#replacement(file) ?? fileTarget(file, suffix.replace(/^\?(?=#|$)|#$/g, ''))
+    // A test runner may have its own copy of a package, which only the name leads to.
+    const request = /^(lograft|kafkajs)(\/|$)/.test(specifier) ? specifier : file
+    const load = (): unknown => this.#options.loadShared(request, importer)
+    return this.#replacement(file) ?? { kind: 'value', id: pathToFileURL(file).href, load }
+  }
+
+  /** Returns a path, or the name of a built-in module. @throws Error with Node's code */
+  resolve(specifier: string, importer: string, kind: ImportKind): string {
+    const { conditions, globalPaths, tolerate } = this.#options
+    const search = (isExact: boolean, wanted = specifier): string | null =>
+      resolveSpecifier(wanted, importer, { kind, conditions, isExact })
+    const isBare = !/^(\.|file:)/.test(specifier) && !isAbsolute(specifier)
+    const searchGlobally = (): string | null =>
+      (isBare ? globalPaths : []).map((path) => search(true, join(path, specifier))).find(Boolean) ??
+      resolveWithNode(specifier, importer)
+    const exact = search(!isTypeScript(importer)) ?? (kind === 'require' && isBare ? searchGlobally() : null)
+    if (exact !== null) return exact
+    const inexact = search(false) ?? searchGlobally()
+    const isDirectory = kind === 'import' && inexact !== null && /[\\/]index\.\w+$/.test(inexact)
+    const error = notFound(specifier, importer, kind, isDirectory && !/index(\.\w+)?$/.test(specifier))
+    if (inexact === null) throw error
+    tolerate('inexact specifier', error, importer)
+    return inexact
+  }
+
+  #replacement(key: string): Target | null {
+    const { replacements } = this.#options
+    if (!replacements.has(key)) return null
+    return {
+      kind: 'value',
+      id: isAbsolute(key) ? pathToFileURL(key).href : key,
+      load: () => replacements.get(key),
+    }
+  }
+}
+
+/** Node also knows the test's NODE_PATH, and the hooks of a package manager. */
+function resolveWithNode(specifier: string, importer: string): string | null {
+  try {
+    return createRequire(importer).resolve(specifier)
+  } catch {
+    return null
+  }
+}
+
+function notFound(specifier: string, importer: string, kind: ImportKind, isDirectory: boolean): Error {
+  const origin = `'${specifier}' imported from ${importer}`
+  if (isDirectory) return nodeError('ERR_UNSUPPORTED_DIR_IMPORT', `Cannot import the directory ${origin}`)
+  if (kind === 'import') return nodeError('ERR_MODULE_NOT_FOUND', `Cannot find module ${origin}`)
+  return Object.assign(nodeError('MODULE_NOT_FOUND', `Cannot find module ${origin}`), {
+    requireStack: [importer],
+  })
+}
+
+function textTarget(url: string): Target {
+  if (!url.startsWith('data:'))
+    throw nodeError(
+      'ERR_UNSUPPORTED_ESM_URL_SCHEME',
+      `Only file:, data: and node: URLs can be imported, not ${url}`,
+    )
+  const [, type = '', base64, body = ''] = /^([^;,]*)[^,]*?(;base64)?,(.*)/s.exec(new URL(url).pathname) ?? []
+  if (!/^\s*((text|application)\/javascript|application\/json)\s*$/i.test(type))
+    throw nodeError('ERR_UNKNOWN_MODULE_FORMAT', `Unknown module format: ${type} for URL ${url}`, RangeError)
+  const source = Buffer.from(decodeURIComponent(body), base64 === undefined ? 'utf8' : 'base64').toString()
+  return { kind: 'text', id: url, source, isJson: type.includes('json') }
+}

@@ -1,0 +1,72 @@
+/** A job, such as a migration, runs once, and `start` waits for it. */
+import t from 'tap'
+import { type ProgramOptions, simulate } from '../../../src/testkit/simulate/testing.ts'
+import { failureOf, quiet } from './failures.ts'
+import { project } from './project.ts'
+
+const work = 'const work = async () => { await new Promise((resolve) => setTimeout(resolve, 2000)) }'
+const path = project(t, {
+  'node_modules/tool/exits.js': `${work}; work().then(() => process.exit(0))`,
+  'node_modules/tool/ends.js': `${work}; exports.version = 1; work()`,
+  'node_modules/tool/callbacks.js': 'setTimeout(() => setTimeout(() => process.exit(), 1000), 1000)',
+  'node_modules/tool/fails.js': `${work}; work().then(() => process.exit(1))`,
+  'node_modules/tool/index.js': `${work}; exports.run = () => void work()
+    exports.poll = async () => { for (;;) await work() }`,
+  'wrapper.cjs': "require('tool').run()",
+  'exporter.cjs': "exports.tool = require('tool'); exports.tool.run()",
+  'own.mjs': `${work}; await work(); globalThis.isDone = true`,
+  'timer.cjs': 'setTimeout(() => process.exit(0), 2000)',
+  'poller.cjs': "require('tool').poll()",
+  'closes.cjs':
+    "const server = require('http').createServer().listen(80); setTimeout(() => server.close(), 6000)",
+})
+
+function outcomeOf(entry: string, options?: ProgramOptions, strict = true) {
+  const faults = [{ kind: 'crash', instance: 'job', atMs: 9000, forMs: 1 }] as const
+  return simulate({ ...quiet, faults, strict, timeLimit: '100s' }, async ({ start, sleep }) => {
+    const startMs = Date.now()
+    const job = await start('job', path(entry), options)
+    const waitedSeconds = Math.floor((Date.now() - startMs) / 1000)
+    await sleep('9s')
+    return { waitedSeconds, starts: job.starts, isRunning: job.isRunning }
+  })
+}
+
+t.test('start waits for a job, and neither its exit nor a later crash repeats it', async (t) => {
+  const done = { waitedSeconds: 2, starts: 1, isRunning: false }
+  const tools = ['exits', 'ends', 'callbacks'].map((name) => `node_modules/tool/${name}.js`)
+  for (const entry of [...tools, 'wrapper.cjs', 'own.mjs'])
+    t.strictSame((await outcomeOf(entry)).value, done, entry)
+  t.strictSame((await outcomeOf('exporter.cjs')).value, { ...done, isRunning: true })
+  t.strictSame((await outcomeOf('wrapper.cjs', {}, false)).value, { ...done, isRunning: true })
+  t.strictSame((await outcomeOf('node_modules/tool/ends.js', {}, false)).value, done)
+  t.strictSame((await outcomeOf('timer.cjs')).value, { ...done, waitedSeconds: 0 })
+  t.strictSame((await outcomeOf('timer.cjs', { ready: 'exit' })).value, done)
+})
+
+t.test('a job that fails fails the seed', async (t) => {
+  const { message } = await failureOf(quiet, ({ start }) => start('job', path('node_modules/tool/fails.js')))
+  t.match(message, "instance 'job' did not start: process.exit(1) was called")
+})
+
+t.test('a loop inside a package becomes ready, with a warning', async (t) => {
+  const { value, warnings } = await outcomeOf('poller.cjs')
+  t.match(value, { waitedSeconds: 5, starts: 2 })
+  t.match(warnings, [/counts as ready, although its packages are still working/])
+})
+
+t.test('in a strict run, a service with nothing left to do exits and is restarted', async (t) => {
+  const { value } = await simulate({ ...quiet, strict: true }, async ({ start, sleep }) => {
+    const service = await start('service', path('closes.cjs'))
+    await sleep('9s')
+    return service.starts
+  })
+  t.equal(value, 2)
+})
+
+t.test('call reaches a job that has ended', async (t) => {
+  const { value } = await simulate(quiet, async ({ start }) =>
+    (await start('job', path('own.mjs'), { ready: 'exit' })).call(() => Reflect.get(globalThis, 'isDone')),
+  )
+  t.equal(value, true)
+})
