@@ -5,37 +5,98 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { PGlite } from '@electric-sql/pglite'
 import { pgcrypto } from '@electric-sql/pglite/contrib/pgcrypto'
 import { uuid_ossp } from '@electric-sql/pglite/contrib/uuid_ossp'
-import { lifeSignal } from 'lograft/testing'
+import { lifeSignal, rerunAfter } from 'lograft/testing'
 
-// PGlite loads its files asynchronously, which cannot complete in a scenario. So all runs share this one.
-const pglite = await PGlite.create({ extensions: { pgcrypto, uuid_ossp } })
+async function createEngine() {
+  const pglite = await PGlite.create({ extensions: { pgcrypto, uuid_ossp } })
 
-// PGlite's own device buffers random bytes from one run to the next, so `gen_random_uuid()` would not replay.
-pglite.Module.FS.unlink('/dev/urandom')
-pglite.Module.FS.createDevice('/dev', 'urandom', () => Math.floor(256 * Math.random()))
+  // PGlite's own device buffers random bytes from one run to the next, so `gen_random_uuid()` would not replay.
+  pglite.Module.FS.unlink('/dev/urandom')
+  pglite.Module.FS.createDevice('/dev', 'urandom', () => Math.floor(256 * Math.random()))
 
-// Virtual time stands still during a statement, so these would spin forever. A built-in function can only be renamed.
-const sleeps = { pg_sleep: 'float8', pg_sleep_for: 'interval', pg_sleep_until: 'timestamptz' }
-for (const [name, type] of Object.entries(sleeps)) {
-  await pglite.exec(`
-    ALTER FUNCTION ${name} RENAME TO real_${name};
-    CREATE FUNCTION pg_catalog.${name}(${type}) RETURNS void LANGUAGE plpgsql AS $$ BEGIN
-      RAISE feature_not_supported USING MESSAGE = '${name} cannot be simulated. Wait in JavaScript instead.';
-    END $$`)
+  // Virtual time stands still during a statement, so these would spin forever. A built-in function can only be renamed.
+  const sleeps = { pg_sleep: 'float8', pg_sleep_for: 'interval', pg_sleep_until: 'timestamptz' }
+  for (const [name, type] of Object.entries(sleeps)) {
+    await pglite.exec(`
+      ALTER FUNCTION ${name} RENAME TO real_${name};
+      CREATE FUNCTION pg_catalog.${name}(${type}) RETURNS void LANGUAGE plpgsql AS $$ BEGIN
+        RAISE feature_not_supported USING MESSAGE = '${name} cannot be simulated. Wait in JavaScript instead.';
+      END $$`)
+  }
+  // PGlite has one session, so transactions take turns. The first connection in the queue has it.
+  return { pglite, queue: [] }
 }
+
+// PGlite loads its files asynchronously, which cannot complete in a scenario. So all runs share these, one for each database.
+const engines = [await createEngine()]
+
+/** The databases and the servers of the current run. */
+let run = null
 
 /**
- * Call this once, at the start of a scenario. It empties the database, and serves it on the port, under any host name
- * and to any user. It returns options for `pg.Pool` or `pg.Client`.
+ * Call this at the start of a scenario. It creates a database with the schema, serves it on the port to any user, and
+ * returns options for `pg.Pool` or `pg.Client`.
+ *
+ * The database has the `name` and `host` that are given, or else those of the first connection. A connection to any other
+ * name or host gets a database of its own, unless `shared` is true.
  */
-export async function createDatabase(schema = '', { port = 5432 } = {}) {
-  const run = lifeSignal()
-  await resetDatabase(schema)
-  createServer((socket) => pipeline(socket, new Connection(run), socket, () => {})).listen(port)
-  return { user: 'postgres', ssl: false, stream: () => new Connection(lifeSignal()) }
+export async function createDatabase(schema = '', options = {}) {
+  const { port = 5432, name, host, shared = false, ...unknown } = options
+  for (const key of Object.keys(unknown)) throw new TypeError(`createDatabase: there is no option '${key}'`)
+  if (run === null || run.life.aborted) run = { life: lifeSignal(), databases: [], ports: new Set() }
+  const { life, databases, ports } = run
+  const isDefault = name === undefined && host === undefined
+  const database = addDatabase(databases, {
+    port,
+    name,
+    host: host?.toLowerCase(),
+    schema,
+    shared,
+    isDefault,
+  })
+  const engine = await database.engine
+  if (!ports.has(port)) {
+    ports.add(port)
+    createServer((socket) => {
+      const open = (name) => databaseAt(databases, { port, name, host: socket.servername }).engine
+      pipeline(socket, new Connection(life, open), socket, () => {})
+    }).listen(port)
+  }
+  return { user: 'postgres', ssl: false, stream: () => new Connection(lifeSignal(), () => engine) }
 }
 
-export async function resetDatabase(schema) {
+function addDatabase(databases, properties) {
+  const index = databases.length
+  const engine =
+    index < engines.length
+      ? resetDatabase(properties.schema, engines[index])
+      : rerunAfter(async () => engines.push(await createEngine()))
+  databases.push({ ...properties, engine })
+  return databases[index]
+}
+
+/** Finds or creates the database that a connection asks for. `localhost` may stand for any host. */
+function databaseAt(databases, { port, name, host: asked }) {
+  const host = /^(localhost|127\.|::1$|0\.0\.0\.0$)/.test(asked) ? undefined : asked
+  const onPort = databases.filter((one) => one.port === port)
+  const onHost = onPort.filter((one) => host === undefined || (one.host ?? host) === host)
+  const found =
+    onHost.find((one) => one.name === name) ??
+    onHost.find((one) => one.name === undefined && host !== undefined && one.host === host) ??
+    onHost.find((one) => one.name === undefined || one.shared) ??
+    addDatabase(databases, {
+      port,
+      schema: onPort.find((one) => one.isDefault)?.schema ?? '',
+      isDefault: true,
+    })
+  if (found.shared) return found
+  found.name ??= name
+  if (found.isDefault) found.host ??= host
+  return found
+}
+
+export async function resetDatabase(schema, engine = engines[0]) {
+  const { pglite } = engine
   // The schema of an earlier run may have failed inside a transaction.
   await pglite.exec('ROLLBACK')
   await pglite.exec('DISCARD ALL')
@@ -43,6 +104,7 @@ export async function resetDatabase(schema) {
     SELECT quote_ident(nspname) AS name FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$)'`)
   for (const { name } of rows) await pglite.exec(`DROP SCHEMA ${name} CASCADE`)
   await pglite.exec(`CREATE SCHEMA public; SELECT setseed(${Math.random()}); ${schema}`)
+  return engine
 }
 
 // Messages of PostgreSQL's protocol: ReadyForQuery outside a transaction, a Query, and an SSLRequest.
@@ -50,15 +112,18 @@ const idle = Buffer.from('Z\0\0\0\x05I')
 const rollback = Buffer.from('Q\0\0\0\x0dROLLBACK\0')
 const sslRequest = Buffer.from('0000000804d2162f', 'hex')
 
-/** PGlite has one session, so transactions take turns. The first connection has it, and the others wait. */
-const queue = []
-
 /** A query takes virtual time in each direction, so that a crash can come before or after its effect. */
 const latency = () => sleep(1 + 4 * Math.random())
 
+/** Those of a StartupMessage. */
+function parametersOf(startup) {
+  const pairs = startup.toString('utf8', 8).matchAll(/([^\0]+)\0([^\0]*)\0/g)
+  return Object.fromEntries([...pairs].map(([, name, value]) => [name, value]))
+}
+
 /** PGlite ignores the parameters of a StartupMessage, so this returns an ErrorResponse for those that would change results. */
-function refusalOf(startup) {
-  for (const [, name, value] of startup.toString('utf8', 8).matchAll(/([^\0]+)\0([^\0]*)\0/g)) {
+function refusalOf(parameters) {
+  for (const [name, value] of Object.entries(parameters)) {
     if (!['options', 'idle_in_transaction_session_timeout', 'replication'].includes(name)) continue
     const text = `PGlite's shared session cannot apply ${name}: '${value}'. Omit it in a simulation.`
     const response = Buffer.from(`E\0\0\0\0SFATAL\0C0A000\0M${text}\0\0`)
@@ -82,12 +147,18 @@ function wholeMessagesIn(bytes) {
 /** The server's side of a connection. pg can also use it directly, instead of a socket. */
 export class Connection extends Duplex {
   #life
+  #open
+  #engine = null
   #onTurn = () => {}
   #received = Buffer.alloc(0)
 
-  /** @param {AbortSignal} life aborts when the process that owns the connection ends */
-  constructor(life) {
+  /**
+   * @param {AbortSignal} life aborts when the process that owns the connection ends
+   * @param open returns the engine of the database with a name
+   */
+  constructor(life, open = () => engines[0]) {
     super()
+    this.#open = open
     this.#life = life
     life.addEventListener('abort', this.#disconnect)
   }
@@ -102,8 +173,16 @@ export class Connection extends Duplex {
     if (this.#isClosed) return
     // The simulated network accepts TLS, and speaks none.
     if (request.equals(sslRequest)) return void this.push('S')
-    const refusal = request[0] === 0 ? refusalOf(request) : null
-    if (refusal !== null) return void this.push(refusal)
+    if (this.#engine === null) {
+      const parameters = parametersOf(request)
+      // A CancelRequest has none, and no statement is running that it could cancel.
+      if (parameters.user === undefined) return void this.push(null)
+      const refusal = refusalOf(parameters)
+      if (refusal !== null) return void this.push(refusal)
+      this.#engine = await this.#open(parameters.database || parameters.user)
+      if (this.#isClosed) return
+    }
+    const { pglite, queue } = this.#engine
     if (!queue.includes(this)) queue.push(this)
     if (queue[0] !== this) await new Promise((resolve) => (this.#onTurn = resolve))
     if (this.#isClosed) return
@@ -114,11 +193,13 @@ export class Connection extends Duplex {
   }
 
   #disconnect = () => {
+    const { pglite, queue = [] } = this.#engine ?? {}
     if (queue[0] === this) pglite.execProtocolRawSync(rollback)
     if (queue.includes(this)) this.#leaveQueue()
   }
 
   #leaveQueue() {
+    const { queue } = this.#engine
     queue.splice(queue.indexOf(this), 1)
     queue[0]?.#onTurn()
   }

@@ -21,7 +21,7 @@ export const exampleFiles: Files = Object.fromEntries(
 
 /** What postgres.mjs exports. */
 export interface Recipe {
-  createDatabase(schema?: string): Promise<object>
+  createDatabase(schema?: string, options?: object): Promise<object>
   resetDatabase(schema: string): Promise<void>
   Connection: new (life: AbortSignal) => Duplex
 }

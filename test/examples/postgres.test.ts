@@ -1,5 +1,6 @@
 // @integration starts PGlite, which takes some seconds
 /** The recipe examples/outbox/postgres.mjs. */
+import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import t from 'tap'
@@ -23,7 +24,7 @@ const { createDatabase, Connection } = skip
   ? ({} as Recipe)
   : await importExample<Recipe>(copy, 'postgres.mjs')
 
-const quiet = { nodes: 1, faults: [], http: false, timeLimit: '1m' } as const
+const quiet = { nodes: 1, faults: [], http: false, timeLimit: '1m', summary: false } as const
 const schema = 'CREATE TABLE entries (id serial PRIMARY KEY, owner text)'
 
 async function insertTwo(pool: Pool, owner: string): Promise<void> {
@@ -181,4 +182,43 @@ t.test('startup options that would change results are refused', { skip }, async 
   for (const [name, value] of Object.entries(refused))
     await t.rejects(rowsOf('SELECT', { [name]: value }), new RegExp(`cannot apply ${name}: '${value}'`))
   t.same(await rowsOf('SELECT 1 AS n', { application_name: 'options', statement_timeout: 50 }), [{ n: 1 }])
+})
+
+/** Each address inserts a row. Returns how many rows each then sees, and last the result of each `createDatabase`. */
+async function rowCountsAt(addresses: readonly string[], calls: readonly object[] = [{}]): Promise<number[]> {
+  const scenario = async (): Promise<number[]> => {
+    const created = []
+    for (const options of calls) created.push(new Pool(await createDatabase(schema, options)))
+    const pools = addresses.map((address) => new Pool({ connectionString: `postgres://${address}` }))
+    for (const pool of pools) await pool.query("INSERT INTO entries (owner) VALUES ('')")
+    return await Promise.all([...pools, ...created].map((pool) => countOf(pool, '')))
+  }
+  const first = await simulate(quiet, scenario)
+  assert.deepEqual(await simulate(quiet, scenario), first)
+  return first.value
+}
+
+t.test('databases with different names or hosts stay apart', { skip }, async (t) => {
+  t.same(await rowCountsAt(['a@db/orders', 'a@db/payments', 'b@db/orders']), [2, 1, 2, 2])
+  t.same(await rowCountsAt(['a@orders-db/app', 'a@payments-db/app', 'a@localhost/app']), [2, 1, 2, 2])
+  t.same(await rowCountsAt(['orders@db', 'payments@db']), [1, 1, 1])
+  t.same(await rowCountsAt(['a@db:5432/app', 'a@db:5433/app'], [{}, { port: 5433 }]), [1, 1, 1, 1])
+})
+
+t.test('the options of a database say which connections reach it', { skip }, async (t) => {
+  t.same(await rowCountsAt(['a@one/orders', 'b@two/payments'], [{ shared: true }]), [2, 2, 2])
+  const named = [{ name: 'payments' }, { name: 'orders' }]
+  t.same(await rowCountsAt(['a@primary/orders', 'a@replica/orders'], named), [2, 2, 0, 2])
+  t.same(await rowCountsAt(['a@two/app'], [{ host: 'one' }, { host: 'two' }]), [1, 0, 1])
+  await t.rejects(rowCountsAt([], [{ database: 'orders' }]), /no option 'database'/)
+})
+
+t.test('an open transaction does not block a different database', { skip }, async (t) => {
+  const { value } = await simulate(quiet, async () => {
+    const orders = await new Pool(await createDatabase(schema, { name: 'orders' })).connect()
+    const payments = new Pool(await createDatabase('', { name: 'payments' }))
+    await orders.query('BEGIN')
+    return (await payments.query("SELECT to_regclass('entries') AS found")).rows
+  })
+  t.same(value, [{ found: null }])
 })

@@ -57,7 +57,7 @@ t.teardown(() => rmSync(project, { recursive: true, force: true }))
 if (!skip) {
   for (const name of ['services', 'outbox'])
     cpSync(join(root, 'examples', name), join(project, name), { recursive: true })
-  appendFileSync(join(project, 'outbox/postgres.mjs'), 'export { pglite }\n')
+  appendFileSync(join(project, 'outbox/postgres.mjs'), 'export const [{ pglite }] = engines\n')
   writeFiles(project, { 'services/program.mjs': program })
   mkdirSync(join(project, 'node_modules'))
   const link = (target: string, name: string): void =>
