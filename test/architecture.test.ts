@@ -193,7 +193,16 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'client',
   ],
   'src/testkit/embedded': ['src', 'client'],
-  'src/testkit/simulate': ['src/base', 'src/io', 'src/testkit/world', 'src/testkit/embedded', 'client'],
+  // It decodes the clients' traffic to count the records that get through.
+  'src/testkit/simulate': [
+    'src/base',
+    'src/io',
+    'src/protocol',
+    'src/records',
+    'src/testkit/world',
+    'src/testkit/embedded',
+    'client',
+  ],
   'src/main.ts': ['src'],
   // One notation drives both ends.
   client: [

@@ -8,7 +8,7 @@ const counted = (count: number, noun: string): string => `${count} ${noun}${coun
 const succeededIn = ({ requests }: Coverage): number => sum(requests.map(({ succeeded }) => succeeded))
 
 /** @param hasFaults whether the options ask for faults */
-export function summarize(reports: readonly SeedResult<unknown>[], hasFaults: boolean): string {
+export function describeCoverage(reports: readonly SeedResult<unknown>[], hasFaults: boolean): string {
   const total = (countOf: (coverage: Coverage) => number): number =>
     sum(reports.map(({ coverage }) => countOf(coverage)))
   const byKind = new Map<string, number>()

@@ -19,7 +19,7 @@
 import { checkSimulateOptions, type SimulateOptions, seedsOf } from './options.ts'
 import type { SeedResult } from './outcome.ts'
 import type { Scenario } from './simulation.ts'
-import { summarize } from './summary.ts'
+import { describeCoverage } from './summary.ts'
 import { checkSeed } from './verdict.ts'
 
 export type { FaultKind, ScheduledFault } from './faults/scheduled-fault.ts'
@@ -67,7 +67,7 @@ export async function simulate<T>(options: SimulateOptions, scenario: Scenario<T
   const { first, count } = seedsOf(options, process.env.LOGRAFT_SEED)
   for (let seed = first; seed < first + count; seed++) results.push(await checkSeed(seed, options, scenario))
   const { summary = true, faults } = options
-  const text = summarize(results, faults?.length !== 0)
+  const text = describeCoverage(results, faults?.length !== 0)
   if (typeof summary === 'function') summary(text)
   else if (summary) process.stderr.write(`${text}\n`)
   return options.seeds === undefined ? results[0] : results

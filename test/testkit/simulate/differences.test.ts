@@ -49,7 +49,12 @@ const path = project(t, {
   'code.txt': '',
   'a.node': '',
   'loader.mjs': "import { hidden } from './lib'; hidden()",
-  ...Object.fromEntries(Object.entries(cases).map(([name, { source }]) => [`${name}.mjs`, name === 'idle program' ? source : `${source}\nexport const app = 1`])),
+  ...Object.fromEntries(
+    Object.entries(cases).map(([name, { source }]) => [
+      `${name}.mjs`,
+      name === 'idle program' ? source : `${source}\nexport const app = 1`,
+    ]),
+  ),
 })
 
 t.test('the table of the reference has a row for each case', (t) => {

@@ -19,7 +19,14 @@ const transfers: Readonly<Record<string, string>> = {
 }
 
 /** The number of leading arguments that are paths, where it is not one. A link's target is relative to the link. */
-const pathCounts: Readonly<Record<string, number>> = { copyFile: 2, cp: 2, link: 2, rename: 2, symlink: 2, glob: 0 }
+const pathCounts: Readonly<Record<string, number>> = {
+  copyFile: 2,
+  cp: 2,
+  link: 2,
+  rename: 2,
+  symlink: 2,
+  glob: 0,
+}
 
 export interface FsContext {
   /** Resolves a path against the program's working directory. It gets file descriptors too. */
@@ -31,7 +38,8 @@ export function createBlockingFs({ pathOf, onWatch }: FsContext): typeof fs {
   const inDirectory =
     (name: string, real: Callable): Callable =>
     (...args) => {
-      const isPath = (index: number): boolean => index < (pathCounts[name] ?? 1) && (name !== 'symlink' || index > 0)
+      const isPath = (index: number): boolean =>
+        index < (pathCounts[name] ?? 1) && (name !== 'symlink' || index > 0)
       return real(...args.map((arg, index) => (isPath(index) ? pathOf(arg) : arg)))
     }
   const promises = { ...fs.promises }

@@ -2,14 +2,14 @@
 import type { Getter } from './namespace.ts'
 
 /** The variable behind an export. Two exports are the same if `owner` and `name` are. */
-export interface Binding {
+export interface ExportBinding {
   readonly owner: Importable
   readonly name: string | null
   readonly get: Getter
 }
 
 /** `ambiguous` if two `export *` provide different variables. */
-export type Resolution = Binding | 'ambiguous' | null
+export type Resolution = ExportBinding | 'ambiguous' | null
 
 /** The names that a resolution has asked each module for. Exports may form a cycle. */
 export type Asked = Map<Importable, Set<string>>

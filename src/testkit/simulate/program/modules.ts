@@ -18,9 +18,9 @@ import { type Importable, ValueModule, type ValueSource } from './importable.ts'
 import { acceptsImportAssertions, type ImportAttributes, rewriteScript } from './module-syntax.ts'
 import { createNamespace, type Getter } from './namespace.ts'
 import type { NodeOptions } from './node-options.ts'
-import { ancestorsOf, isTypeScript } from './paths.ts'
+import { ancestorsOf, byPath, isTypeScript } from './paths.ts'
 import { packageAround, readJson } from './resolve.ts'
-import { fileTarget, type Target, Targets } from './targets.ts'
+import { fileTarget, type ImportTarget, ImportTargets } from './targets.ts'
 
 export interface ModulesOptions {
   readonly entry: string
@@ -56,7 +56,7 @@ export class Modules {
   /** `require.cache`. */
   readonly cache: Record<string, ScriptModule | undefined> = Object.create(null)
   readonly #options: ModulesOptions
-  readonly #targets: Targets
+  readonly #targets: ImportTargets
   readonly #importables = new Map<string, Importable>()
   readonly #namespaces = new Map<Importable, object>()
   /** What `require` returns for ES modules. */
@@ -66,7 +66,7 @@ export class Modules {
   constructor(options: ModulesOptions) {
     const { replacements, globalPaths, nodeOptions, differences, outside } = options
     this.#options = options
-    this.#targets = new Targets({
+    this.#targets = new ImportTargets({
       replacements,
       globalPaths,
       conditions: nodeOptions.conditions,
@@ -116,7 +116,7 @@ export class Modules {
     }
     const paths = (specifier: string): string[] | null => {
       if (isBuiltin(specifier)) return null
-      return /^\.\.?(\/|$)/.test(specifier) ? [dirname(importer)] : lookupPathsOf(importer)
+      return /^\.\.?(\/|$)/.test(specifier) ? [dirname(importer)] : [...lookupPathsOf(importer)]
     }
     const require = (specifier: string): unknown => {
       if (typeof specifier !== 'string')
@@ -143,7 +143,7 @@ export class Modules {
     if (!this.#isCompiled(importer)) this.#options.differences.tolerate(name, error)
   }
 
-  #require(target: Target, parent: ScriptModule | undefined): unknown {
+  #require(target: ImportTarget, parent: ScriptModule | undefined): unknown {
     if (target.kind === 'value') return target.load()
     if (target.kind === 'built-in') return this.#options.builtIns.get(target.name)
     if (target.kind === 'text') return JSON.parse(target.source)
@@ -192,7 +192,7 @@ export class Modules {
       filename: file,
       loaded: false,
       children: [],
-      paths: lookupPathsOf(file),
+      paths: [...lookupPathsOf(file)],
     })
     this.cache[file] = module
     if (file === entry) Object.assign(scope.process, { mainModule: module })
@@ -259,7 +259,7 @@ export class Modules {
     return this.#importable(target)
   }
 
-  #importable(target: Target): Importable {
+  #importable(target: ImportTarget): Importable {
     const { id } = target
     const known = this.#importables.get(id)
     if (known !== undefined) return known
@@ -277,7 +277,7 @@ export class Modules {
     return module
   }
 
-  #valueSourceOf(target: Target, isScript: boolean): ValueSource {
+  #valueSourceOf(target: ImportTarget, isScript: boolean): ValueSource {
     const load = (): unknown => this.#require(target, undefined)
     if (target.kind === 'built-in') {
       const exported = this.#options.builtIns.exportsOf(target.name)
@@ -422,7 +422,8 @@ function snapshotOf(value: unknown, names: readonly string[]): (name: string) =>
   return (name) => values.get(name)
 }
 
-const lookupPathsOf = (file: string): string[] =>
+const lookupPathsOf = byPath((file): readonly string[] =>
   ancestorsOf(file).flatMap((directory) =>
     directory.endsWith('node_modules') ? [] : join(directory, 'node_modules'),
-  )
+  ),
+)

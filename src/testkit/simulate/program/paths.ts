@@ -12,8 +12,17 @@ export function isFile(path: string): boolean {
   }
 }
 
+/** Each life asks the same questions about the same files. A project has a bounded number of them. */
+export function byPath<T>(compute: (path: string) => T): (path: string) => T {
+  const known = new Map<string, T>()
+  return (path) => {
+    if (!known.has(path)) known.set(path, compute(path))
+    return known.get(path) as T
+  }
+}
+
 /** The directories that contain a file, the nearest first. */
-export function ancestorsOf(file: string): string[] {
+export const ancestorsOf = byPath((file): readonly string[] => {
   const parent = dirname(file)
   return parent === file ? [] : [parent, ...ancestorsOf(parent)]
-}
+})

@@ -200,7 +200,8 @@ export class ProgramLife {
     // The program may have subscribed to a fake that the scenario keeps in a global variable.
     const { differences } = this.#runtime
     const detail = `Instance '${this.#instance.name}' has nothing left to do, and stays up. For a job, pass ready: 'exit'.`
-    if (!differences.isStrict && this.#phase !== 'stopping') differences.warn(describeDifference('idle program', detail))
+    if (!differences.isStrict && this.#phase !== 'stopping')
+      differences.warn(describeDifference('idle program', detail))
     return differences.isStrict
   }
 

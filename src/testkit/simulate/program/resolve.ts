@@ -9,7 +9,7 @@ import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { messageOf } from '../../../base/errors.ts'
 import { nodeError } from './differences.ts'
-import { ancestorsOf, isFile, isTypeScript } from './paths.ts'
+import { ancestorsOf, byPath, isFile, isTypeScript } from './paths.ts'
 import { compilerOptionsOf } from './tsconfig.ts'
 
 export type ImportKind = 'import' | 'require'
@@ -177,14 +177,14 @@ function match<T>(map: Readonly<Record<string, T>>, specifier: string): [T | und
 }
 
 /** The package that a file belongs to. */
-export function packageAround(file: string): Package | null {
+export const packageAround = byPath((file): Package | null => {
   for (const directory of ancestorsOf(file)) {
     if (basename(directory) === 'node_modules') break
     const found = packageIn(directory)
     if (found !== null) return found
   }
   return null
-}
+})
 
 function packageIn(directory: string): Package | null {
   const known = packages.get(directory)

@@ -3,11 +3,11 @@ import { createRequire, isBuiltin } from 'node:module'
 import { isAbsolute, join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type Leniency, nodeError } from './differences.ts'
-import { isTypeScript } from './paths.ts'
+import { byPath, isTypeScript } from './paths.ts'
 import { type ImportKind, packageAround, resolveSpecifier } from './resolve.ts'
 
 /** Imports with the same `id` get the same module. */
-export type Target =
+export type ImportTarget =
   /** Each life loads it. Its id is its URL, including the query and the fragment. */
   | { readonly kind: 'file'; readonly id: string; readonly file: string }
   | { readonly kind: 'text'; readonly id: string; readonly source: string; readonly isJson: boolean }
@@ -15,7 +15,7 @@ export type Target =
   /** A replacement, or a module that all lives share. */
   | { readonly kind: 'value'; readonly id: string; load(this: void): unknown }
 
-export interface TargetsOptions {
+export interface ImportTargetsOptions {
   /** By the name of a package or the path of a file. */
   readonly replacements: ReadonlyMap<string, unknown>
   readonly conditions: readonly string[]
@@ -29,30 +29,29 @@ export interface TargetsOptions {
 /** lograft has no state that a crash must lose, and reflect-metadata patches `Reflect` for good. */
 const sharedPackages: readonly unknown[] = ['lograft-kafkajs', 'reflect-metadata']
 
-function isShared(file: string): boolean {
+const isShared = byPath((file) => {
   const owner = packageAround(file)
   if (file.endsWith('.node') || sharedPackages.includes(owner?.name)) return true
   return owner?.name === 'lograft' && /^build[\\/](?!test)/.test(relative(owner.directory, file))
-}
-
-export const fileTarget = (file: string, suffix = ''): Target => ({
-  kind: 'file',
-  file,
-  // Most targets of `require` never need their URL.
-  get id() {
-    return suffix === '' ? pathToFileURL(file).href : new URL(suffix, pathToFileURL(file)).href
-  },
 })
 
-export class Targets {
-  readonly #options: TargetsOptions
+const urlOf = byPath((file) => pathToFileURL(file).href)
 
-  constructor(options: TargetsOptions) {
+export const fileTarget = (file: string, suffix = ''): ImportTarget => ({
+  kind: 'file',
+  id: suffix === '' ? urlOf(file) : new URL(suffix, urlOf(file)).href,
+  file,
+})
+
+export class ImportTargets {
+  readonly #options: ImportTargetsOptions
+
+  constructor(options: ImportTargetsOptions) {
     this.#options = options
   }
 
   /** @throws Error with Node's code */
-  find(specifier: string, importer: string, kind: ImportKind): Target {
+  find(specifier: string, importer: string, kind: ImportKind): ImportTarget {
     const name = specifier.replace(/^node:/, '')
     const byName = this.#replacement(name)
     if (byName !== null) return byName
@@ -90,7 +89,7 @@ export class Targets {
     return inexact
   }
 
-  #replacement(key: string): Target | null {
+  #replacement(key: string): ImportTarget | null {
     const { replacements } = this.#options
     if (!replacements.has(key)) return null
     return {
@@ -119,7 +118,7 @@ function notFound(specifier: string, importer: string, kind: ImportKind, isDirec
   })
 }
 
-function textTarget(url: string): Target {
+function textTarget(url: string): ImportTarget {
   if (!url.startsWith('data:'))
     throw nodeError(
       'ERR_UNSUPPORTED_ESM_URL_SCHEME',
