@@ -76,7 +76,7 @@ export class Candidate<Entries> implements Role<Entries> {
   }
 
   logDurable(): void {}
-  flush(): void {}
+  sendPending(): void {}
 
   #countVote(from: number, granted: boolean, nowMs: number): void {
     this.#votes.set(from, granted)

@@ -43,10 +43,10 @@ export type Event<Entries> =
   /** A leader whose epoch is at most `above` steps down, and campaigns in a higher one. */
   | { readonly type: 'raiseEpoch'; readonly above: number; readonly nowMs: number }
   /**
-   * On a ready leader: asks whether it still leads (a read barrier). `question` numbers the request, and must rise.
-   * `Ready.confirmedQuestion` returns the number as the confirmation, unless the member loses its role first.
+   * On a ready leader: asks whether it still leads (Raft's ReadIndex). `readIndexId` must rise. The notice
+   * `leadershipConfirmed` returns it, unless the member loses its role first.
    */
-  | { readonly type: 'confirmLeadership'; readonly question: number; readonly nowMs: number }
+  | { readonly type: 'confirmLeadership'; readonly readIndexId: number; readonly nowMs: number }
   /**
    * On the leader: transfer leadership to `to` as soon as it has the whole log. Given up after an election
    * timeout.
@@ -56,7 +56,7 @@ export type Event<Entries> =
   | { readonly type: 'resign'; readonly to: number; readonly nowMs: number }
   /**
    * On the leader: make `voters` the voters, once new ones have caught up. Ignored during another change: see
-   * `Raft.voterChange`.
+   * `LeaderView.voterChange`.
    */
   | {
       readonly type: 'changeVoters'
@@ -68,8 +68,8 @@ export type Event<Entries> =
   | { readonly type: 'cancelVoterChange' }
   /** On the leader: replicate the log to these members, too, although they do not vote. */
   | { readonly type: 'observers'; readonly observers: readonly number[]; readonly nowMs: number }
-  /** On the leader: count this voter again at once, although it has lost entries. See `Raft.isCatchingUp`. */
-  | { readonly type: 'countVoter'; readonly peer: number }
+  /** Changes `RaftOptions.mayLoseCommitted`. */
+  | { readonly type: 'configure'; readonly mayLoseCommitted: boolean }
   /** The log is about to be replaced by an image: see ready.ts. */
   | { readonly type: 'installing'; readonly nowMs: number }
   /** The log was replaced: it is empty, durable, and begins at `position`, after an entry of `positionEpoch`. */

@@ -173,7 +173,7 @@ export class Follower<Entries> implements Role<Entries> {
     if (this.#durable() > this.#acknowledged) this.#isReplyDue = true
   }
 
-  flush(): void {
+  sendPending(): void {
     if (!this.#isReplyDue || this.#leaderId === -1) return
     this.#isReplyDue = false
     this.#acknowledged = this.#durable()
@@ -186,6 +186,7 @@ export class Follower<Entries> implements Role<Entries> {
   }
 
   #leaderHeard(from: number, nowMs: number): void {
+    if (from !== this.#leaderId) this.#state.output.statusMayChange = true
     this.#leaderId = from
     this.#state.restores.leaderKnown()
     this.#heardMs = nowMs
@@ -269,7 +270,7 @@ export class Follower<Entries> implements Role<Entries> {
   }
 
   #diverge(position: number, isConflict = true): void {
-    this.#state.divergence = { leaderId: this.#leaderId, position, isConflict }
+    this.#state.diverge({ leaderId: this.#leaderId, position, isConflict })
   }
 
   #refuse(from: number, request: AppendRequest<Entries>): void {
@@ -303,7 +304,7 @@ export class Follower<Entries> implements Role<Entries> {
       this.#diverge(log.start)
     } else {
       this.#hasPiece = true
-      state.receivePiece(request)
+      state.output.notify({ type: 'chunkReceived', request })
     }
   }
 
@@ -341,9 +342,13 @@ export class Follower<Entries> implements Role<Entries> {
    * a crash this member could not serve the rest.
    */
   #maybeCommit(): void {
-    this.#state.maybeCommit(Math.min(this.#leaderHighWatermark, this.#durable()))
-    if (this.#state.isStandIn && this.#hasCaughtUp) this.#state.isStandIn = false
+    const state = this.#state
+    const { isStandIn } = state
+    const { keepsUp } = this.#lag
+    state.maybeCommit(Math.min(this.#leaderHighWatermark, this.#durable()))
+    if (isStandIn && this.#hasCaughtUp) state.isStandIn = false
     if (this.#leaderHighWatermark > 0)
-      this.#lag.update(this.#state.highWatermark, this.#leaderHighWatermark, this.#heardMs)
+      this.#lag.update(state.highWatermark, this.#leaderHighWatermark, this.#heardMs)
+    if (state.isStandIn !== isStandIn || this.#lag.keepsUp !== keepsUp) state.output.statusMayChange = true
   }
 }

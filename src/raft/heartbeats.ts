@@ -7,9 +7,9 @@
  * A follower that has acknowledged an entry which was appended after the last round was in contact since that round. It
  * gets no heartbeat in the next one, unless it has become idle.
  *
- * Read barrier: a leader that was replaced may not know it yet, and would serve reads from old state. So before a read
- * it asks a numbered *question*, whether it still leads. A majority confirms it by replying to a later heartbeat. Each
- * round of heartbeats has a distinct `sentMs`, so a late reply to an earlier round never confirms a later question.
+ * ReadIndex: a leader that was replaced may not know it yet, and would serve reads from old state. So before a read
+ * it has a majority confirm its leadership, by replying to a later heartbeat. Each round of heartbeats has a distinct
+ * `sentMs`, so a late reply to an earlier round never confirms a later request.
  *
  * Quiescence: a follower for which nothing is under way gets the leader's *quiesce promise* with a heartbeat:
  * the leader leads this epoch as long as its broker keeps the current session. The follower replies with its
@@ -37,13 +37,13 @@ export class Heartbeats<Entries> {
   #sentMs: number
   /** The end of the log at the last round of heartbeats; Infinity before the first. */
   #sentEnd = Infinity
-  /** The number of the newest request to confirm leadership (a question); -1: none. */
-  #question = -1
+  /** The id of the newest request to confirm leadership; -1: none. */
+  #readIndexId = -1
   /**
-   * The round of heartbeats that confirms leadership: the newest question that it covers, and when it was sent.
+   * The round of heartbeats that confirms leadership: the newest request that it covers, and when it was sent.
    * `sentMs` is Infinity while no round is open.
    */
-  #round = { question: -1, sentMs: Infinity }
+  #round = { readIndexId: -1, sentMs: Infinity }
   /** Some follower was given a quiesce promise in the current session. */
   #hasQuiescePromise = false
 
@@ -135,19 +135,19 @@ export class Heartbeats<Entries> {
     return this.#reached(nowMs, ({ contactMs, isQuiescent }) => (isQuiescent ? nowMs : contactMs))
   }
 
-  /** Requests a confirmation that this member still leads; see `Ready.confirmedQuestion`. `question` must rise. */
-  confirmLeadership(question: number): void {
-    this.#question = question
+  /** Requests a confirmation that this member still leads; see `Notice`. `readIndexId` must rise. */
+  confirmLeadership(readIndexId: number): void {
+    this.#readIndexId = readIndexId
   }
 
   /**
-   * Ends a round to which a majority has replied, and begins one for newer questions. One round is open at a time
+   * Ends a round to which a majority has replied, and begins one for newer requests. One round is open at a time
    * (R-24).
    */
-  flush(nowMs: number): void {
+  confirmPending(nowMs: number): void {
     this.#maybeConfirm()
-    if (this.#isConfirming || this.#question <= this.#round.question) return
-    this.#round = { question: this.#question, sentMs: this.#sentMs + roundStepMs }
+    if (this.#isConfirming || this.#readIndexId <= this.#round.readIndexId) return
+    this.#round = { readIndexId: this.#readIndexId, sentMs: this.#sentMs + roundStepMs }
     this.send(nowMs)
     this.#maybeConfirm()
   }
@@ -158,12 +158,12 @@ export class Heartbeats<Entries> {
 
   #maybeConfirm(): void {
     if (!this.#isConfirming) return
-    const { question, sentMs } = this.#round
+    const { readIndexId, sentMs } = this.#round
     // Use `repliedMs`, not `contactMs`, which before the first reply is the time at which replication to the follower
     // began.
     if (this.#reached(Infinity, ({ repliedMs }) => repliedMs) < sentMs) return
-    this.#round = { question, sentMs: Infinity }
-    this.#state.confirmLeadership(question)
+    this.#round = { readIndexId, sentMs: Infinity }
+    this.#state.output.notify({ type: 'leadershipConfirmed', readIndexId })
   }
 
   #reached(ownMs: number, of: (follower: Progress) => number): number {

@@ -34,7 +34,25 @@ export interface FollowerStatus {
   readonly contactMs: number
   /** The latest time at which the leader's log held no more than the follower holds now. */
   readonly caughtUpMs: number
+  /** The follower is a voter that has lost durable entries, and counts again when it has caught up (R-32). */
+  readonly isCatchingUp: boolean
 }
+
+/** What only a leader knows. `Leader` documents the members. */
+export type LeaderView = Readonly<
+  Pick<
+    Leader<unknown>,
+    | 'acceptsProposals'
+    | 'needsEpochStart'
+    | 'isIdle'
+    | 'observers'
+    | 'voterChange'
+    | 'durableOf'
+    | 'durableOn'
+    | 'inSyncVoters'
+    | 'followerStatuses'
+  >
+>
 
 export class Leader<Entries> implements Role<Entries> {
   readonly name = 'leader'
@@ -54,7 +72,6 @@ export class Leader<Entries> implements Role<Entries> {
    * recomputation.
    */
   #followersFrom: { readonly position: number; readonly isCommitted: boolean } | null = null
-  /** A single voter without followers or open requests: `flush` has nothing to do. */
   #isIdle = false
   #nowMs: number
 
@@ -80,6 +97,7 @@ export class Leader<Entries> implements Role<Entries> {
   get deadlineMs(): number {
     return Math.min(this.#heartbeats.dueMs, this.#transfer.deadlineMs)
   }
+  /** Whether this is a single voter without followers or open requests, so that a proposal causes no output. */
   get isIdle(): boolean {
     return this.#isIdle
   }
@@ -133,11 +151,8 @@ export class Leader<Entries> implements Role<Entries> {
     return this.#state.membership.voters.filter((voter) => this.#isInSync(voter, nowMs))
   }
 
+  /** The position up to which a voter counts for a majority. */
   readonly durableOf = (voter: number): number => this.#replication.durableOf(voter)
-
-  isAhead(follower: number): boolean {
-    return this.#replication.followers.get(follower)?.isAhead === true
-  }
 
   #isInSync(member: number, nowMs: number): boolean {
     const { id, settings, highWatermark } = this.#state
@@ -156,7 +171,7 @@ export class Leader<Entries> implements Role<Entries> {
       const { matched, durable, isQuiescent } = progress
       const contactMs = isQuiescent ? nowMs : Math.min(nowMs, progress.contactMs)
       const caughtUpMs = isQuiescent ? nowMs : progress.caughtUpMs
-      return { id, matched, durable, contactMs, caughtUpMs }
+      return { id, matched, durable, contactMs, caughtUpMs, isCatchingUp: this.#state.catchingUp.has(id) }
     })
   }
 
@@ -204,10 +219,10 @@ export class Leader<Entries> implements Role<Entries> {
     this.#heartbeats.sessionEnded()
   }
 
-  confirmLeadership(question: number, nowMs: number): void {
+  confirmLeadership(readIndexId: number, nowMs: number): void {
     this.#nowMs = nowMs
     this.#isIdle = false
-    if (this.isReady) this.#heartbeats.confirmLeadership(question)
+    if (this.isReady) this.#heartbeats.confirmLeadership(readIndexId)
   }
 
   receive(from: number, message: Message<Entries>, nowMs: number): void {
@@ -244,16 +259,16 @@ export class Leader<Entries> implements Role<Entries> {
     this.#replication.connectionLost(peer)
   }
 
-  flush(): void {
+  sendPending(): void {
     if (this.#isIdle) return
     const isReplicated = this.#catchUp !== null || this.#observers.length > 0
     if (this.needsEpochStart && isReplicated) this.#epochStart = this.#state.appendEpochStart()
     if (!this.#maybeChangeVoters()) return
     this.#maybeUpdateFollowers()
-    this.#heartbeats.flush(this.#nowMs)
+    this.#heartbeats.confirmPending(this.#nowMs)
     // Send nothing of this epoch before its mark is committed. A single voter wrote no ballot, so if a crash lost the
     // mark, it would begin the same epoch again with other entries.
-    if (this.#isEpochStartCommitted || !this.#isCommittedFromStart) this.#replication.flush(this.#nowMs)
+    if (this.#isEpochStartCommitted || !this.#isCommittedFromStart) this.#replication.sendPending(this.#nowMs)
     this.#isIdle =
       isSingleVoter(this.#state.membership, this.#state.id) &&
       this.#followersFrom?.isCommitted === true &&
@@ -326,8 +341,12 @@ export class Leader<Entries> implements Role<Entries> {
   #conflict(from: number, reply: Conflict, nowMs: number): void {
     if (!this.#replication.conflict(from, reply, nowMs)) return
     // The follower has lost entries that it had reported as durable. Exclude a voter from majorities until it has
-    // caught up (R-32). No commit has relied on an observer.
-    if (isVoter(this.#state.membership, from)) this.#state.catchingUp.set(from, this.#state.log.end)
+    // caught up (R-32), unless the configuration allows such a loss. No commit has relied on an observer.
+    const { membership, catchingUp, output, log, mayLoseCommitted } = this.#state
+    if (isVoter(membership, from)) {
+      if (!catchingUp.has(from)) output.notify({ type: 'voterLostEntries', peer: from })
+      if (!mayLoseCommitted) catchingUp.set(from, log.end)
+    }
     this.#replication.restart(from, nowMs)
   }
 

@@ -28,6 +28,7 @@ export class LeadershipTransfer<Entries> {
   begin(to: number, nowMs: number): void {
     if (!this.#replication.followers.has(to) || !this.#state.membership.voters.includes(to)) return
     this.#to = to
+    this.#state.output.statusMayChange = true
     this.#deadlineMs = nowMs + this.#state.settings.electionTimeoutMs
     this.advanced(to)
   }
@@ -43,6 +44,7 @@ export class LeadershipTransfer<Entries> {
   tick(nowMs: number): void {
     if (nowMs < this.#deadlineMs) return
     this.#to = -1
+    this.#state.output.statusMayChange = true
     this.#deadlineMs = Infinity
   }
 }

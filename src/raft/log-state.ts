@@ -59,6 +59,10 @@ export class LogState {
   get lastEpoch(): number {
     return this.#epochs.at(-1)?.epoch ?? this.#startEpoch
   }
+  /** The position at which the last epoch begins; -1 if that lies below the start of the log. */
+  get lastEpochStart(): number {
+    return this.#epochs.at(-1)?.from ?? -1
+  }
   /**
    * How often the log was truncated. A sync that began before a truncation says nothing about later entries
    * (R-11).

@@ -19,10 +19,10 @@ export interface RaftOptions<Entries> {
   readonly settings: RaftSettings
   /**
    * Whether a crash may take durable entries from a member, because its disk is not synced (flush.messages
-   * above 1). Then committed entries may be lost, too, and are truncated where a leader lacks them. Absent:
-   * never.
+   * above 1). Then committed entries may be lost, too, and are truncated where a leader lacks them. The event
+   * `configure` changes it. Default: false.
    */
-  readonly mayLoseCommitted?: () => boolean
+  readonly mayLoseCommitted?: boolean
   /**
    * This member votes under the id of one whose log is lost or has diverged. The memberships that it copies may be
    * outdated, so it does not campaign until it has caught up with a leader.

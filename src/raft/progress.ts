@@ -37,7 +37,7 @@ export class Progress {
   #durableBefore = 0
   /** How much the follower has of the image that it is sent. `position` -1: it has not replied yet. */
   #install = { position: -1, received: 0, isDue: false, sentMs: -Infinity }
-  /** See `Raft.isAhead`. */
+  /** The follower claims entries that the leader's log lacks; see `Replication.checkClaim`. */
   isAhead = false
   /** The driver is reading the log for this follower. */
   isReading = false

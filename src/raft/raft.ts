@@ -12,7 +12,7 @@
  *   state.ts               what outlives a role        log-state.ts   the log's ends and epochs
  *   follower.ts, candidate.ts, leader.ts               the roles
  *   replication.ts         the log's way to followers  progress.ts    one follower, as the leader knows it
- *   heartbeats.ts          heartbeats, check-quorum, read barrier, quiescence
+ *   heartbeats.ts          heartbeats, check-quorum, ReadIndex, quiescence
  *   membership.ts          who votes                   catch-up.ts    new voters before they count
  *   quorum.ts              majorities                  leadership-transfer.ts
  *   restores.ts            disks that have gone back   epochs.ts      when an epoch comes from the clock
@@ -41,13 +41,12 @@ import { Candidate } from './candidate.ts'
 import type { Event } from './event.ts'
 import { Follower } from './follower.ts'
 import type { FollowerSync } from './follower-lag.ts'
-import { type FollowerStatus, Leader } from './leader.ts'
+import { Leader, type LeaderView } from './leader.ts'
 import type { PlacedMembership } from './membership.ts'
 import type { AppendRequest, InstallRequest, Message, VoteRequest } from './message.ts'
 import type { RaftOptions } from './options.ts'
-import type { Ready } from './ready.ts'
-import type { Divergence } from './restores.ts'
-import type { Campaign, Role, Transitions } from './role.ts'
+import type { Ready, Status } from './ready.ts'
+import type { Campaign, Role, RoleName, Transitions } from './role.ts'
 import { State } from './state.ts'
 import { isWellFormedMessage } from './well-formed.ts'
 
@@ -57,8 +56,13 @@ interface Replacement {
   readonly epoch: number
 }
 
-export class Raft<Entries> implements Transitions {
+export class Raft<Entries> {
   readonly #state: State<Entries>
+  readonly #transitions: Transitions = {
+    follow: (epoch, leaderId, nowMs) => this.#follow(epoch, leaderId, nowMs),
+    campaign: (kind, nowMs) => this.#campaign(kind, nowMs),
+    lead: (nowMs) => this.#lead(nowMs),
+  }
   #role: Role<Entries>
   /** The last epoch that this member has led since it was opened. */
   #ledEpoch = -1
@@ -71,14 +75,14 @@ export class Raft<Entries> implements Transitions {
     // no vote against one (R-04).
     const heardMs = state.epoch > 0 && state.settings.votesAtStart !== true ? nowMs : -Infinity
     const deadlineMs = nowMs + state.electionDelayMs()
-    this.#role = new Follower(state, this, { leaderId: -1, heardMs, deadlineMs })
-    if (state.isSingleVoter) this.campaign('vote', nowMs)
+    this.#role = new Follower(state, this.#transitions, { leaderId: -1, heardMs, deadlineMs })
+    if (state.isSingleVoter) this.#campaign('vote', nowMs)
   }
 
   get id(): number {
     return this.#state.id
   }
-  get role(): Role<Entries>['name'] {
+  get role(): RoleName {
     return this.#role.name
   }
   get epoch(): number {
@@ -88,107 +92,57 @@ export class Raft<Entries> implements Transitions {
   get leaderId(): number {
     return this.#role.leaderId
   }
+  /** Null unless this member leads. The view is valid until the next event. */
+  get leader(): LeaderView | null {
+    return this.#role instanceof Leader ? this.#role : null
+  }
+  /** Whether this member leads and may serve; see leader.ts. */
+  get isReady(): boolean {
+    return this.#role instanceof Leader && this.#role.isReady
+  }
+  get followerSync(): FollowerSync {
+    return this.#role instanceof Follower ? this.#role.sync : 'out-of-sync'
+  }
   /** The membership in force: the newest in the log, committed or not. */
   get membership(): PlacedMembership {
     return this.#state.membership
   }
-  get isSingleVoter(): boolean {
-    return this.#state.isSingleVoter
+  /** Whether the newest membership is committed. Until then a truncation may restore the previous one. */
+  get isMembershipCommitted(): boolean {
+    return this.membership.position < this.highWatermark
   }
   /** See `RaftOptions.isStandIn`. False once this member has caught up. */
   get isStandIn(): boolean {
     return this.#state.isStandIn
+  }
+  /** Computes the present status. `Ready.status` announces its changes. */
+  get status(): Status {
+    const { role, epoch, leaderId, isReady, membership, isMembershipCommitted, isStandIn } = this
+    const hasCommittedInEpoch = this.#state.log.epochBefore(this.highWatermark) === epoch
+    return {
+      role,
+      epoch,
+      leaderId,
+      isReady,
+      acceptsProposals: this.leader?.acceptsProposals === true,
+      isInSync: this.followerSync !== 'out-of-sync',
+      isVerified: isReady || (leaderId !== -1 && hasCommittedInEpoch),
+      membership,
+      isMembershipCommitted,
+      isStandIn,
+      divergence: this.#state.divergence,
+    }
   }
   /** The leader and the followers with which this member exchanges messages in its role. */
   get peers(): readonly number[] {
     if (this.#role instanceof Leader) return this.#role.followers
     return this.leaderId === -1 ? [] : [this.leaderId]
   }
-  /** The membership in force for the entry at `position`. */
-  membershipAt(position: number): PlacedMembership {
-    return this.#state.memberships.at(position)
-  }
-  /** Whether the newest membership is committed. Until then a truncation may restore the previous one. */
-  get isMembershipCommitted(): boolean {
-    return this.membership.position < this.highWatermark
-  }
-  /** The phase of a change of voters (see `Leader.voterChange`); 'none' unless this member leads. */
-  get voterChange(): 'none' | 'waiting' | 'joint' {
-    return this.#role instanceof Leader ? this.#role.voterChange : 'none'
-  }
-  /** On the leader: the members that receive the log and do not vote. */
-  get observers(): readonly number[] {
-    return this.#role instanceof Leader ? this.#role.observers : []
-  }
-  /** On the leader: the voter has lost entries that it had reported, and counts again when it has caught up (R-32). */
-  isCatchingUp(peer: number): boolean {
-    return this.#state.catchingUp.has(peer)
-  }
-  /** Whether this member leads, or is in contact with a leader. An observer's `leaderId` outlasts that contact. */
-  hasLeader(nowMs: number): boolean {
-    return this.leaderId !== -1 && this.#role.hasLeader(nowMs)
-  }
-  /** On the leader: the follower claims entries that this log lacks, and does not count until it has been emptied. */
-  isAhead(peer: number): boolean {
-    return this.#role instanceof Leader && this.#role.isAhead(peer)
-  }
-  /** Set once the leader has contradicted committed entries. The member then ignores all events, and must be rebuilt. */
-  get divergence(): Divergence | null {
-    return this.#state.divergence
-  }
-  /** On the leader: the position below which `count` voters hold the log durably; else the high watermark. */
-  durableOn(count: number): number {
-    return this.#role instanceof Leader ? this.#role.durableOn(count) : this.highWatermark
-  }
-  /** On the leader: the position up to which a voter counts for a majority. */
-  durableOf(voter: number): number {
-    return this.#role instanceof Leader ? this.#role.durableOf(voter) : 0
-  }
-  /** On the leader: the voters that keep up with it, itself included. */
-  inSyncVoters(nowMs: number): readonly number[] {
-    return this.#role instanceof Leader ? this.#role.inSyncVoters(nowMs) : []
-  }
-  get followerSync(): FollowerSync {
-    return this.#role instanceof Follower ? this.#role.sync : 'out-of-sync'
-  }
-  /** On the leader: the state of each follower. */
-  followerStatuses(nowMs: number): readonly FollowerStatus[] {
-    return this.#role instanceof Leader ? this.#role.followerStatuses(nowMs) : []
-  }
   /** This member has given a quiesce promise in the current session. When it closes, the session has to end. */
   get hasQuiescePromise(): boolean {
     return this.#quiescentRole?.hasQuiescePromise === true
   }
-  get votedFor(): number {
-    return this.#state.votedFor
-  }
-  /** Whether this member leads and may serve; see `Leader` in leader.ts. */
-  get isReady(): boolean {
-    return this.#role instanceof Leader && this.#role.isReady
-  }
-  /** Whether the committed entries are known to be those of a leader that this member follows or is. */
-  get isVerified(): boolean {
-    return (
-      this.isReady || (this.leaderId !== -1 && this.#state.log.epochBefore(this.highWatermark) === this.epoch)
-    )
-  }
-  /** Leads an epoch whose mark is not in the log yet: the driver has to propose the mark before anything else. */
-  get needsEpochStart(): boolean {
-    return this.#role instanceof Leader && this.#role.needsEpochStart
-  }
-  /** Leads without followers or open requests, so that a proposal causes no output. */
-  get leadsAlone(): boolean {
-    return this.#role instanceof Leader && this.#role.isIdle
-  }
-  /** Leads, and is not transferring leadership. */
-  get acceptsProposals(): boolean {
-    return this.#role instanceof Leader && this.#role.acceptsProposals
-  }
-  /** How often committed entries were truncated, see `RaftOptions.mayLoseCommitted`. */
-  get committedTruncations(): number {
-    return this.#state.committedTruncations
-  }
-  /** The position at which the committed entries end. It falls only when `committedTruncations` rises. */
+  /** The position at which the committed entries end. */
   get highWatermark(): number {
     return this.#state.highWatermark
   }
@@ -211,11 +165,21 @@ export class Raft<Entries> implements Transitions {
     return this.#role.deadlineMs
   }
 
+  /** The membership in force for the entry at `position`. */
+  membershipAt(position: number): PlacedMembership {
+    return this.#state.memberships.at(position)
+  }
+
+  /** Whether this member leads, or is in contact with a leader. An observer's `leaderId` outlasts that contact. */
+  hasLeader(nowMs: number): boolean {
+    return this.leaderId !== -1 && this.#role.hasLeader(nowMs)
+  }
+
   /**
    * The position from which `request` would discard entries that a restored majority may have committed; else -1. A
    * follower learns of commits late, so it cannot tell them from the tail of a leader that has crashed.
    */
-  doubtfulTail(request: AppendRequest<Entries> | InstallRequest): number {
+  possiblyCommittedTail(request: AppendRequest<Entries> | InstallRequest): number {
     const { log, isInstalling, restores, highWatermark } = this.#state
     if (request.epoch < this.epoch || isInstalling) return -1
     const replaced = request.type === 'appendRequest' ? this.#truncatedBy(request) : this.#replacedBy(request)
@@ -242,7 +206,7 @@ export class Raft<Entries> implements Transitions {
   }
 
   step(event: Event<Entries>): void {
-    if (this.divergence !== null) return
+    if (this.#state.divergence !== null) return
     const role = this.#role
     switch (event.type) {
       case 'tick':
@@ -265,15 +229,15 @@ export class Raft<Entries> implements Transitions {
         if (role instanceof Leader) role.read(event)
         break
       case 'confirmLeadership':
-        if (role instanceof Leader) role.confirmLeadership(event.question, event.nowMs)
+        if (role instanceof Leader) role.confirmLeadership(event.readIndexId, event.nowMs)
         break
       case 'campaign':
-        if (this.#state.mayCampaign && !(role instanceof Leader)) this.campaign('preVote', event.nowMs)
+        if (this.#state.mayCampaign && !(role instanceof Leader)) this.#campaign('preVote', event.nowMs)
         break
       case 'raiseEpoch':
         if (!(role instanceof Leader) || this.epoch > event.above || !this.#state.mayCampaign) break
-        this.follow(event.above + 1, -1, event.nowMs)
-        this.campaign('transfer', event.nowMs)
+        this.#follow(event.above + 1, -1, event.nowMs)
+        this.#campaign('transfer', event.nowMs)
         break
       case 'changeVoters':
         if (role instanceof Leader) role.changeVoters(event.voters, event.revision, event.nowMs)
@@ -284,14 +248,15 @@ export class Raft<Entries> implements Transitions {
       case 'observers':
         if (role instanceof Leader) role.setObservers(event.observers, event.nowMs)
         break
-      case 'countVoter':
-        this.#state.catchingUp.delete(event.peer)
+      case 'configure':
+        this.#state.mayLoseCommitted = event.mayLoseCommitted
         break
       case 'installing':
         assert(!(role instanceof Leader), 'a leader never installs an image')
         // End a candidacy, because its vote requests describe the log that is being replaced.
-        if (role instanceof Candidate) this.follow(this.epoch, -1, event.nowMs)
+        if (role instanceof Candidate) this.#follow(this.epoch, -1, event.nowMs)
         this.#state.isInstalling = true
+        this.#state.output.statusMayChange = true
         break
       case 'reset':
         this.#reset(event)
@@ -328,14 +293,17 @@ export class Raft<Entries> implements Transitions {
 
   /** The outputs of all events since the last call. */
   ready(): Ready<Entries> {
-    if (this.divergence === null) this.#role.flush()
-    return this.#state.takeReady()
+    const { output, divergence } = this.#state
+    if (divergence === null) this.#role.sendPending()
+    if (output.statusMayChange) output.setStatus(this.status)
+    return output.take()
   }
 
   #reset(event: Extract<Event<Entries>, { type: 'reset' }>): void {
     const { position, positionEpoch, membership } = event
     assert(this.#state.isInstalling, 'a reset follows `installing`')
     this.#state.isInstalling = false
+    this.#state.output.statusMayChange = true
     this.#state.reset(position, positionEpoch, membership)
     if (this.#role instanceof Follower) this.#role.reset()
   }
@@ -361,8 +329,8 @@ export class Raft<Entries> implements Transitions {
       if (isFromLeader) this.#state.sendAfterBallot(from, { type: 'fenced', epoch: this.epoch })
       return
     }
-    if (message.epoch > this.epoch) this.follow(message.epoch, isFromLeader ? from : -1, nowMs)
-    else if (isFromLeader && this.#role.name === 'candidate') this.follow(message.epoch, from, nowMs)
+    if (message.epoch > this.epoch) this.#follow(message.epoch, isFromLeader ? from : -1, nowMs)
+    else if (isFromLeader && this.#role.name === 'candidate') this.#follow(message.epoch, from, nowMs)
     if (!isFromLeader || this.#acceptLeader(from, nowMs)) this.#role.receive(from, message, nowMs)
   }
 
@@ -376,7 +344,7 @@ export class Raft<Entries> implements Transitions {
     if (state.epochLeaderId === from) return true
     if (this.leaderId !== state.epochLeaderId || !this.#role.hasLeader(nowMs)) {
       const position = Math.max(state.log.start, state.log.lastAtMost(state.epoch - 1, state.log.end))
-      state.divergence = { leaderId: from, position, isConflict: true }
+      state.diverge({ leaderId: from, position, isConflict: true })
     }
     return false
   }
@@ -390,7 +358,7 @@ export class Raft<Entries> implements Transitions {
     const mayReplaceLeader = request.transfer || !this.#role.hasLeader(nowMs)
     // This member enters the candidate's epoch only if it may vote in it. Otherwise a candidate that cannot
     // hear the leader would depose it again and again (R-04, R-06).
-    if (!preVote && mayReplaceLeader && request.epoch > this.epoch) this.follow(request.epoch, -1, nowMs)
+    if (!preVote && mayReplaceLeader && request.epoch > this.epoch) this.#follow(request.epoch, -1, nowMs)
     const isLogNewEnough =
       request.lastEpoch > state.log.lastEpoch ||
       (request.lastEpoch === state.log.lastEpoch && request.endPosition >= state.log.end)
@@ -409,15 +377,14 @@ export class Raft<Entries> implements Transitions {
     else state.sendAfterBallot(from, reply)
   }
 
-  /** Becomes a follower. The roles call it through `Transitions`, as they do `campaign` and `lead`. */
-  follow(epoch: number, leaderId: number, nowMs: number): void {
+  #follow(epoch: number, leaderId: number, nowMs: number): void {
     const state = this.#state
     const before = this.#role
     if (epoch > state.epoch) state.enterEpoch(epoch)
     // Keep the election deadline: a newer epoch without a leader does not restart the timeout.
     const keepsDeadline = before instanceof Follower && leaderId === -1
     this.#become(
-      new Follower(state, this, {
+      new Follower(state, this.#transitions, {
         leaderId,
         heardMs: leaderId === -1 ? -Infinity : nowMs,
         deadlineMs: keepsDeadline ? before.electionDueMs(nowMs) : nowMs + state.electionDelayMs(),
@@ -425,27 +392,27 @@ export class Raft<Entries> implements Transitions {
     )
   }
 
-  campaign(kind: Campaign, nowMs: number): void {
+  #campaign(kind: Campaign, nowMs: number): void {
     const state = this.#state
     assert(state.mayCampaign, 'only a voter campaigns')
     if (state.isSingleVoter) {
       state.enterEpochAsSingleVoter()
-      this.lead(nowMs)
+      this.#lead(nowMs)
       return
     }
     if (kind !== 'preVote') {
       state.enterEpoch(state.nextEpoch())
       state.vote(state.id)
     }
-    this.#become(new Candidate(state, this, kind, nowMs))
+    this.#become(new Candidate(state, this.#transitions, kind, nowMs))
   }
 
-  lead(nowMs: number): void {
+  #lead(nowMs: number): void {
     this.#state.isStandIn = false
     this.#state.epochLeaderId = this.id
     this.#ledEpoch = this.epoch
     this.#state.restores.leaderKnown()
-    this.#become(new Leader(this.#state, this, nowMs))
+    this.#become(new Leader(this.#state, this.#transitions, nowMs))
   }
 
   /** The current role, unless it is a candidate, which gives no quiesce promise. */
@@ -455,10 +422,12 @@ export class Raft<Entries> implements Transitions {
   }
 
   #become(role: Role<Entries>): void {
+    const { output, catchingUp } = this.#state
     // A quiesce promise holds for one role in one epoch, so a change of either ends the session.
-    if (this.hasQuiescePromise) this.#state.endSession()
-    this.#state.catchingUp.clear()
-    this.#state.dropPieces()
+    if (this.hasQuiescePromise) output.notify({ type: 'promiseBroken' })
+    catchingUp.clear()
+    output.dropChunks()
+    output.statusMayChange = true
     this.#role = role
   }
 }

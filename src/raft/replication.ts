@@ -57,7 +57,8 @@ export class Replication<Entries> {
     const { log, epoch } = this.#state
     if (matched <= log.end && !progress.isAhead) return true
     // The follower may have trimmed entries that this member has lost in a power failure.
-    if (this.#state.mayLoseCommitted() && !progress.isAhead) return false
+    if (this.#state.mayLoseCommitted && !progress.isAhead) return false
+    if (!progress.isAhead) this.#state.output.notify({ type: 'followerAhead', peer: from })
     progress.isAhead = matched > 0
     if (!progress.isAhead) return true
     this.#state.send(from, { type: 'aheadOfLeader', epoch, matched })
@@ -154,19 +155,19 @@ export class Replication<Entries> {
    * Asks for one read per follower, however many proposals there were, and sends a new high watermark that no
    * append carries. While more entries await their commit, that can be left to the next append, commit or heartbeat.
    */
-  flush(nowMs: number): void {
+  sendPending(nowMs: number): void {
     const { log, settings, epoch, highWatermark, announcesEachCommit } = this.#state
     const announces = announcesEachCommit || highWatermark === log.end
     for (const [to, progress] of this.#followers) {
       if (!progress.isIdle(log.end, highWatermark)) progress.unquiesce(this.#state.liveness.contactMs(to))
       if (progress.next < log.start) progress.install()
       const piece = progress.takeDuePiece(nowMs)
-      if (piece !== null) this.#state.requestImagePiece({ to, ...piece, epoch })
+      if (piece !== null) this.#state.output.notify({ type: 'chunkDue', to, ...piece, epoch })
       if (progress.phase !== 'replicate' || progress.isReading) continue
       if (progress.next < log.end) {
         if (!progress.hasCapacity(settings)) continue
         progress.isReading = true
-        this.#state.requestRead({ to, from: progress.next, bytesMax: settings.appendBytesMax, epoch })
+        this.#state.output.read({ to, from: progress.next, bytesMax: settings.appendBytesMax, epoch })
       } else if (progress.sentHighWatermark < highWatermark && announces) {
         progress.sentHighWatermark = highWatermark
         this.#state.send(to, { type: 'advance', epoch, highWatermark })

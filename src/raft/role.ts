@@ -1,8 +1,10 @@
 import type { Message } from './message.ts'
 
+export type RoleName = 'follower' | 'candidate' | 'leader'
+
 /** What a follower, a candidate and a leader have in common. A change of role creates a new instance. */
 export interface Role<Entries> {
-  readonly name: 'follower' | 'candidate' | 'leader'
+  readonly name: RoleName
   /** -1 when unknown. */
   readonly leaderId: number
   /** When the next tick has an effect; Infinity: never. */
@@ -18,7 +20,7 @@ export interface Role<Entries> {
   /** Called when the durable position of the log has risen. */
   logDurable(): void
   /** Sends the messages that the events since the last call have made due, so that they are batched. */
-  flush(): void
+  sendPending(): void
 }
 
 /** How a role asks for another one. */

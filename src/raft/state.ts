@@ -1,29 +1,14 @@
 import { assert } from '../base/assert.ts'
-import { withItem } from '../base/short-list.ts'
 import { LogState } from './log-state.ts'
 import { isSingleVoter, isVoter, MembershipHistory, type PlacedMembership } from './membership.ts'
-import type { Envelope, EpochRange, InstallRequest, Message } from './message.ts'
+import type { EpochRange, Message } from './message.ts'
 import { noLiveness, type PeerLiveness, type RaftOptions, type RaftSettings } from './options.ts'
-import type { ImagePieceRequest, LogRead, Operation, Ready } from './ready.ts'
+import { ReadyBuilder } from './ready-builder.ts'
 import { type Divergence, RestoreGuard } from './restores.ts'
-
-/** Shared by all outputs that are empty. */
-const nothing: never[] = []
-const nothingReady: Ready<never> = {
-  operations: nothing,
-  ballot: null,
-  messages: nothing,
-  messagesAfterBallot: nothing,
-  reads: nothing,
-  imagePieceRequests: nothing,
-  receivedPieces: nothing,
-  confirmedQuestion: -1,
-  mustEndSession: false,
-}
 
 const putOffMax = 6
 
-/** The state of a member that outlives its role, and the outputs that `takeReady` collects. */
+/** The state of a member that outlives its role. Its methods record each change in `output`. */
 export class State<Entries> {
   readonly id: number
   readonly memberships: MembershipHistory
@@ -31,10 +16,12 @@ export class State<Entries> {
   readonly log: LogState
   readonly random: () => number
   readonly liveness: PeerLiveness
-  readonly mayLoseCommitted: () => boolean
+  readonly output = new ReadyBuilder<Entries>()
   readonly membershipsIn: (entries: Entries) => readonly PlacedMembership[]
   readonly restores: RestoreGuard
-  /** See `Raft.divergence`. */
+  /** See `RaftOptions.mayLoseCommitted`. */
+  mayLoseCommitted: boolean
+  /** See `Status.divergence`. */
   divergence: Divergence | null = null
   /** The leader of this epoch, even if contact with it was lost; -1: none was heard. */
   epochLeaderId = -1
@@ -55,16 +42,6 @@ export class State<Entries> {
   #epoch: number
   #votedFor: number
   #highWatermark: number
-  #committedTruncations = 0
-  #isBallotDue = false
-  #operations: Operation<Entries>[] = nothing
-  #messages: Envelope<Entries>[] = nothing
-  #messagesAfterBallot: Envelope<Entries>[] = nothing
-  #reads: LogRead[] = nothing
-  #imagePieceRequests: ImagePieceRequest[] = nothing
-  #receivedPieces: InstallRequest[] = nothing
-  #confirmedQuestion = -1
-  #mustEndSession = false
   #timesPutOff = 0
 
   constructor(options: RaftOptions<Entries>) {
@@ -78,7 +55,7 @@ export class State<Entries> {
     this.log = log
     this.random = options.random
     this.liveness = options.liveness ?? noLiveness
-    this.mayLoseCommitted = options.mayLoseCommitted ?? (() => false)
+    this.mayLoseCommitted = options.mayLoseCommitted ?? false
     this.announcesEachCommit = options.announcesEachCommit ?? false
     this.isStandIn = options.isStandIn ?? false
     this.divergedEpoch = options.divergedEpoch ?? 0
@@ -106,14 +83,7 @@ export class State<Entries> {
    * @source Raft 5.4
    */
   get truncationFloor(): number {
-    return this.mayLoseCommitted() ? this.log.start : this.#highWatermark
-  }
-  /**
-   * How often committed entries were truncated because other members had lost them: see
-   * `RaftOptions.mayLoseCommitted`.
-   */
-  get committedTruncations(): number {
-    return this.#committedTruncations
+    return this.mayLoseCommitted ? this.log.start : this.#highWatermark
   }
   /** Exclusive end of the committed entries. */
   get highWatermark(): number {
@@ -178,50 +148,54 @@ export class State<Entries> {
     this.#epoch = epoch
     this.#votedFor = -1
     this.epochLeaderId = -1
-    this.#isBallotDue = true
+    this.output.storeBallot({ epoch: this.#epoch, votedFor: this.#votedFor })
   }
 
   vote(candidate: number): void {
     assert(this.#votedFor === -1 || this.#votedFor === candidate, 'a member votes once in an epoch')
     if (this.#votedFor === candidate) return
     this.#votedFor = candidate
-    this.#isBallotDue = true
+    this.output.storeBallot({ epoch: this.#epoch, votedFor: this.#votedFor })
   }
 
   /** Returns whether the high watermark has risen. */
   maybeCommit(position: number): boolean {
     if (position <= this.#highWatermark) return false
     assert(position <= this.log.end, 'only what the log holds is committed')
-    this.#highWatermark = position
+    // Only the commit of an epoch start or of a membership can change the status.
+    if (this.#highWatermark <= Math.max(this.log.lastEpochStart, this.membership.position))
+      this.output.statusMayChange = true
+    this.#setHighWatermark(position)
     return true
   }
 
   truncate(position: number): void {
     // A leader may truncate committed entries only where the configuration lets a majority lose them (R-19).
     assert(position >= this.truncationFloor, 'nothing committed is ever truncated')
-    if (position < this.#highWatermark) this.#truncateCommitted(position)
+    if (position < this.#highWatermark) this.#setHighWatermark(position)
     this.log.truncate(position)
     this.memberships.truncate(position)
-    this.#operations = withItem(this.#operations, { type: 'truncate', position })
+    this.output.statusMayChange = true
+    this.output.apply({ type: 'truncate', position })
   }
 
   append(from: number, epochRanges: readonly EpochRange[], entries: Entries): void {
     assert(from === this.log.end, 'an append continues the log')
-    this.dropPieces()
+    this.output.dropChunks()
     for (const { epoch, until } of epochRanges) {
       if (until > this.log.end) this.log.append(epoch, until - this.log.end)
     }
     for (const membership of this.membershipsIn(entries)) {
-      if (membership.position >= from) this.memberships.append(membership)
+      if (membership.position >= from) this.#appendMembership(membership)
     }
-    this.#operations = withItem(this.#operations, { type: 'append', from, epochRanges, entries })
+    this.output.apply({ type: 'append', from, epochRanges, entries })
   }
 
   /** Appends the mark that begins this epoch. Returns its position. */
   appendEpochStart(): number {
     const position = this.log.end
     this.log.append(this.#epoch, 1)
-    this.#operations = withItem(this.#operations, {
+    this.output.apply({
       type: 'epochStart',
       epoch: this.#epoch,
       leaderId: this.id,
@@ -233,26 +207,25 @@ export class State<Entries> {
   appendVoters(voters: readonly number[], outgoing: readonly number[], revision: number): void {
     const position = this.log.end
     this.log.append(this.#epoch, 1)
-    this.memberships.append({ voters, outgoing, revision, position })
-    this.#operations = withItem(this.#operations, { type: 'voters', voters, outgoing, revision })
+    this.#appendMembership({ voters, outgoing, revision, position })
+    this.output.apply({ type: 'voters', voters, outgoing, revision })
   }
 
   /** The log was durably replaced by one that begins at `position`, below which everything is committed. */
   reset(position: number, epoch: number, membership: PlacedMembership): void {
     this.log.reset(position, epoch)
     this.memberships.reset(membership)
-    if (position < this.#highWatermark) this.#truncateCommitted(position)
-    else this.maybeCommit(position)
+    this.#setHighWatermark(position)
   }
 
-  #truncateCommitted(position: number): void {
-    this.#highWatermark = position
-    this.#committedTruncations++
+  diverge(divergence: Divergence): void {
+    this.divergence = divergence
+    this.output.statusMayChange = true
   }
 
   /** Sends a message that may leave before the ballot is durable. */
   send(to: number, message: Message<Entries>): void {
-    this.#messages = withItem(this.#messages, { to, message })
+    this.output.send({ to, message })
   }
 
   /**
@@ -260,66 +233,16 @@ export class State<Entries> {
    * it.
    */
   sendAfterBallot(to: number, message: Message<Entries>): void {
-    this.#messagesAfterBallot = withItem(this.#messagesAfterBallot, { to, message })
+    this.output.sendAfterBallot({ to, message })
   }
 
-  requestRead(read: LogRead): void {
-    this.#reads = withItem(this.#reads, read)
+  #appendMembership(membership: PlacedMembership): void {
+    this.memberships.append(membership)
+    this.output.statusMayChange = true
   }
 
-  requestImagePiece(request: ImagePieceRequest): void {
-    this.#imagePieceRequests = withItem(this.#imagePieceRequests, request)
-  }
-
-  receivePiece(piece: InstallRequest): void {
-    this.#receivedPieces = withItem(this.#receivedPieces, piece)
-  }
-
-  /** Drops the pieces of this turn, because the role or the log for which they were accepted has changed. */
-  dropPieces(): void {
-    this.#receivedPieces = nothing
-  }
-
-  confirmLeadership(question: number): void {
-    this.#confirmedQuestion = question
-  }
-
-  endSession(): void {
-    this.#mustEndSession = true
-  }
-
-  takeReady(): Ready<Entries> {
-    const outputs =
-      this.#operations.length +
-      this.#messages.length +
-      this.#messagesAfterBallot.length +
-      this.#reads.length +
-      this.#imagePieceRequests.length +
-      this.#receivedPieces.length
-    if (outputs === 0 && !this.#isBallotDue && this.#confirmedQuestion < 0 && !this.#mustEndSession) {
-      return nothingReady
-    }
-    const ballot = this.#isBallotDue ? { epoch: this.#epoch, votedFor: this.#votedFor } : null
-    const ready: Ready<Entries> = {
-      operations: this.#operations,
-      ballot,
-      messages: this.#messages,
-      messagesAfterBallot: this.#messagesAfterBallot,
-      reads: this.#reads,
-      imagePieceRequests: this.#imagePieceRequests,
-      receivedPieces: this.#receivedPieces,
-      confirmedQuestion: this.#confirmedQuestion,
-      mustEndSession: this.#mustEndSession,
-    }
-    this.#operations = nothing
-    this.#messages = nothing
-    this.#messagesAfterBallot = nothing
-    this.#reads = nothing
-    this.#imagePieceRequests = nothing
-    this.#receivedPieces = nothing
-    this.#confirmedQuestion = -1
-    this.#mustEndSession = false
-    this.#isBallotDue = false
-    return ready
+  #setHighWatermark(position: number): void {
+    this.#highWatermark = position
+    this.output.setHighWatermark(position)
   }
 }

@@ -4,7 +4,6 @@ import type { Refused } from '../base/errors.ts'
 import type { Log } from '../log/log.ts'
 import { majority } from '../raft/quorum.ts'
 import type { Raft } from '../raft/raft.ts'
-import type { HighWatermark } from './high-watermark.ts'
 import type { LogEntries } from './log-entries.ts'
 import { type OnSettled, Waiters } from './waiters.ts'
 
@@ -13,7 +12,6 @@ export type AckLevel = 'written' | 'committed'
 export class Acknowledgements {
   readonly #log: Log
   readonly #raft: Raft<LogEntries>
-  readonly #highWatermark: Pick<HighWatermark, 'offset'>
   readonly #untilWritten = new Waiters()
   readonly #untilCommitted = new Waiters()
   /** The epoch in which the waiting callers' batches were appended. */
@@ -21,22 +19,21 @@ export class Acknowledgements {
   /** The voters that must hold a batch durably before it is acknowledged. A majority must in any case. */
   minInsyncReplicas = 1
 
-  constructor(log: Log, raft: Raft<LogEntries>, highWatermark: Pick<HighWatermark, 'offset'>) {
+  constructor(log: Log, raft: Raft<LogEntries>) {
     this.#log = log
     this.#raft = raft
-    this.#highWatermark = highWatermark
   }
 
   /** Everything below this offset has reached `level`. */
-  endOf(level: AckLevel): number {
+  endOf(level: AckLevel, highWatermark: number): number {
     // The log may hold batches that are not in a file yet.
     if (level === 'written') return this.#log.offsetAt(this.#log.writtenPosition)
-    const highWatermark = this.#highWatermark.offset
     const { minInsyncReplicas } = this
     if (minInsyncReplicas <= 1 || minInsyncReplicas <= majority(this.#raft.membership.voters.length)) {
       return highWatermark
     }
-    return Math.min(highWatermark, this.#log.offsetAt(this.#raft.durableOn(minInsyncReplicas)))
+    const position = this.#raft.leader?.durableOn(minInsyncReplicas) ?? this.#raft.highWatermark
+    return Math.min(highWatermark, this.#log.offsetAt(position))
   }
 
   get isEmpty(): boolean {
@@ -54,13 +51,13 @@ export class Acknowledgements {
   }
 
   /** Calls back, at the end of a turn, for everything that has reached its level. */
-  release(): void {
+  release(highWatermark: number): void {
     if (this.isEmpty) return
     // In a later epoch the same offsets may hold another leader's records.
     const stillLeads = this.#raft.role === 'leader' && this.#raft.epoch === this.#epoch
     assert(stillLeads, 'a batch is acknowledged by the leader of its epoch')
-    if (this.#untilWritten.size > 0) this.#untilWritten.release(this.endOf('written'))
-    if (this.#untilCommitted.size > 0) this.#untilCommitted.release(this.endOf('committed'))
+    if (this.#untilWritten.size > 0) this.#untilWritten.release(this.endOf('written', highWatermark))
+    if (this.#untilCommitted.size > 0) this.#untilCommitted.release(this.endOf('committed', highWatermark))
   }
 
   rejectAll(refused: Refused): void {

@@ -7,22 +7,17 @@ import type { Envelope } from '../raft/message.ts'
 import type { Ballot } from '../raft/ready.ts'
 import type { BallotFile } from './ballot-file.ts'
 import type { LogEntries } from './log-entries.ts'
-import type { SyncContext, SyncTask } from './sync-queue.ts'
+import type { MemberContext } from './member-context.ts'
+import type { SyncTask } from './sync-queue.ts'
 
 /** The delay before a ballot is stored again after the disk was full. */
 const shortageRetryMs = 500
 /** On a full disk, each heartbeat adds a waiting reply. Only the newest are kept: Raft tolerates lost messages. */
 const waitingMessagesMax = 256
 
-export interface BallotListener {
-  readonly onDurable: (ballot: Ballot) => void
-  readonly send: (messages: readonly Envelope<LogEntries>[]) => void
-}
-
 export class BallotWriter implements SyncTask {
   readonly #file: BallotFile
-  readonly #context: SyncContext
-  readonly #listener: BallotListener
+  readonly #context: MemberContext
   #isRequired: boolean
   /** The newest ballot that is not stored yet. */
   #ballot: Ballot | null = null
@@ -30,10 +25,9 @@ export class BallotWriter implements SyncTask {
   #isWaitingForSpace = false
   #messages: Envelope<LogEntries>[] = []
 
-  constructor(file: BallotFile, context: SyncContext, listener: BallotListener) {
+  constructor(context: MemberContext, file: BallotFile) {
     this.#file = file
     this.#context = context
-    this.#listener = listener
     this.#isRequired = context.requiredFiles.has('vote')
   }
 
@@ -41,14 +35,13 @@ export class BallotWriter implements SyncTask {
     this.#ballot = ballot
     if (this.#isStoring) return
     this.#isStoring = true
-    this.#context.queue.request(this)
+    this.#context.host.syncs.request(this)
   }
 
   /** Sends the messages when every earlier ballot is durable, which is usually at once. */
   sendAfterBallot(messages: readonly Envelope<LogEntries>[]): void {
-    if (messages.length === 0) return
     if (this.#isStoring) this.#messages = [...this.#messages, ...messages].slice(-waitingMessagesMax)
-    else this.#listener.send(messages)
+    else this.#context.send(messages)
   }
 
   /** Drops the ballot and the messages that are still waiting. */
@@ -61,7 +54,7 @@ export class BallotWriter implements SyncTask {
   retry(): void {
     if (!this.#isWaitingForSpace) return
     this.#isWaitingForSpace = false
-    this.#context.queue.request(this)
+    this.#context.host.syncs.request(this)
   }
 
   /** Called by the sync queue. */
@@ -85,7 +78,7 @@ export class BallotWriter implements SyncTask {
         this.#context.background.spawn(() => this.#require(ballot))
         return
       }
-      this.#listener.onDurable(ballot)
+      this.#onDurable(ballot)
     }
     this.#sendWaiting()
   }
@@ -99,19 +92,23 @@ export class BallotWriter implements SyncTask {
       return
     }
     this.#isRequired = true
-    this.#listener.onDurable(ballot)
+    this.#onDurable(ballot)
     if (this.#ballot === null) this.#sendWaiting()
-    else this.#context.queue.request(this)
+    else this.#context.host.syncs.request(this)
+  }
+
+  #onDurable({ epoch }: Ballot): void {
+    this.#context.step({ type: 'ballotDurable', epoch, nowMs: this.#context.host.nowMs() })
   }
 
   #failed(ballot: Ballot, error: unknown): void {
     if (error instanceof OutOfResources) {
       this.#ballot ??= ballot
       this.#isWaitingForSpace = true
-      this.#context.scheduleFlush(shortageRetryMs)
+      this.#context.scheduleSync(shortageRetryMs)
     } else {
       // Never send the waiting messages, because a restart could forget the ballot that they promise.
-      this.#context.onFault(error)
+      this.#context.fail(error)
     }
   }
 
@@ -119,6 +116,6 @@ export class BallotWriter implements SyncTask {
     this.#isStoring = false
     const messages = this.#messages
     this.#messages = []
-    this.#listener.send(messages)
+    this.#context.send(messages)
   }
 }

@@ -1,4 +1,7 @@
 import { Faulted } from '../base/errors.ts'
+import { brokerOf } from '../base/member.ts'
+import type { Divergence } from '../raft/restores.ts'
+import type { MemberResources } from './member-context.ts'
 
 export interface DivergedLog {
   /** The broker that leads, and its epoch. */
@@ -21,4 +24,15 @@ export class Diverged extends Faulted {
     const relation = log.isConflict ? 'disagrees with' : 'has missed the removal of tombstones from'
     super('bytes', `its log ${relation} that of its leader, broker ${log.leaderId}`)
   }
+}
+
+export function divergedFault({ log, raft }: MemberResources, divergence: Divergence): Diverged {
+  return new Diverged({
+    leaderId: brokerOf(divergence.leaderId),
+    epoch: raft.epoch,
+    offset: Math.max(log.start, log.offsetAt(divergence.position)),
+    endOffset: log.end,
+    sizeBytes: log.sizeBytes,
+    isConflict: divergence.isConflict,
+  })
 }

@@ -5,21 +5,12 @@
 import { retainAll } from '../base/buffer-pool.ts'
 import { OutOfResources, Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
-import type { Log } from '../log/log.ts'
 import { majority } from '../raft/quorum.ts'
-import type { Raft } from '../raft/raft.ts'
 import type { LogRead } from '../raft/ready.ts'
-import { type LogEntries, type ReadEntries, readLogEntries } from './log-entries.ts'
-import type { FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
+import { type ReadEntries, readLogEntries } from './log-entries.ts'
+import type { MemberContext } from './member-context.ts'
+import type { FollowerThrottle } from './member-host.ts'
 import type { ReplicaSpace } from './replica-space.ts'
-import type { SyncContext } from './sync-queue.ts'
-
-interface Leader extends HostedMember {
-  readonly log: Log
-  readonly isOpen: boolean
-  readonly hasMachine: boolean
-  readonly space: Pick<ReplicaSpace, 'isPaused'>
-}
 
 interface StartedRead {
   readonly request: LogRead
@@ -36,21 +27,17 @@ interface StartedRead {
 const shortageRetryMs = 100
 
 export class FollowerReads {
-  readonly #member: Leader
-  readonly #raft: Raft<LogEntries>
-  readonly #host: MemberHost
-  readonly #context: SyncContext
+  readonly #context: MemberContext
+  readonly #space: ReplicaSpace
   /**
    * The reads that wait for the next turn, for the log to be written, for their throttle, for disk space on the
    * follower, or for a file descriptor.
    */
   readonly #waiting: LogRead[] = []
 
-  constructor(member: Leader, raft: Raft<LogEntries>, host: MemberHost, context: SyncContext) {
-    this.#member = member
-    this.#raft = raft
-    this.#host = host
+  constructor(context: MemberContext, space: ReplicaSpace) {
     this.#context = context
+    this.#space = space
   }
 
   /** Starts these reads and the waiting ones, as far as possible. Returns whether the core has received any result. */
@@ -75,13 +62,13 @@ export class FollowerReads {
   postpone(requests: readonly LogRead[]): void {
     if (requests.length === 0) return
     this.#waiting.push(...requests)
-    this.#host.markDirty(this.#member)
+    this.#context.markDirty()
   }
 
   /** Returns null if the read is outdated, or has to wait. */
   #maybeStart(request: LogRead, previous: StartedRead | null): StartedRead | null {
     if (!this.#isCurrent(request)) return null
-    const { log, name } = this.#member
+    const { log, name } = this.#context
     const { from, to } = request
     const broker = brokerOf(to)
     const boundPosition = this.#boundFor(request)
@@ -92,7 +79,7 @@ export class FollowerReads {
       // Replace an earlier read for this follower: a pause may outlast many probes, each of which asks for a new one.
       const at = this.#waiting.findIndex((earlier) => earlier.to === to)
       this.#waiting[at < 0 ? this.#waiting.length : at] = request
-      if (delayMs > 0) this.#host.scheduleReady(this.#member, delayMs)
+      if (delayMs > 0) this.#context.scheduleReady(delayMs)
       return null
     }
     const bytesMax = Math.min(request.bytesMax, throttle?.readBytesMax(name, broker) ?? request.bytesMax)
@@ -110,21 +97,22 @@ export class FollowerReads {
 
   /** The end of what may be sent. A paused follower gets the marks before its next record, so an idle one stays in sync. */
   #boundFor({ to, from }: LogRead): number {
-    const { log, space } = this.#member
-    if (!space.isPaused(to) || from < log.base.position) return log.readablePosition
+    const { log } = this.#context
+    if (!this.#space.isPaused(to) || from < log.base.position) return log.readablePosition
     return Math.min(log.readablePosition, log.positionOf(log.offsetAt(from)))
   }
 
   #isCurrent({ epoch }: LogRead): boolean {
-    return this.#member.isOpen && this.#raft.epoch === epoch && this.#raft.role === 'leader'
+    const { isOpen, raft } = this.#context
+    return isOpen && raft.epoch === epoch && raft.role === 'leader'
   }
 
   /** The throttle for `follower`; null if it is in sync, or if it is a voter and no majority is in sync. */
   #throttleOf(follower: number): FollowerThrottle | null {
-    const { throttle } = this.#host
-    if (throttle?.appliesTo(this.#member.name, brokerOf(follower)) !== true) return null
-    const { voters } = this.#raft.membership
-    const inSync = this.#raft.inSyncVoters(this.#host.nowMs())
+    const { throttle } = this.#context.host
+    if (throttle?.appliesTo(this.#context.name, brokerOf(follower)) !== true) return null
+    const { voters } = this.#context.raft.membership
+    const inSync = this.#context.raft.leader?.inSyncVoters(this.#context.host.nowMs()) ?? []
     const isNeeded = voters.includes(follower) && inSync.length < majority(voters.length)
     return isNeeded || inSync.includes(follower) ? null : throttle
   }
@@ -132,36 +120,36 @@ export class FollowerReads {
   /** @param read null if the entries are gone, or the read is outdated */
   #complete({ request, throttle, bytesMax, isShared }: StartedRead, read: ReadEntries | null): void {
     const { to, from, epoch } = request
-    throttle?.sent(this.#member.name, brokerOf(to), (read?.bytes ?? 0) - bytesMax)
+    throttle?.sent(this.#context.name, brokerOf(to), (read?.bytes ?? 0) - bytesMax)
     if (!this.#isCurrent(request)) return
     // This makes the core probe the follower again.
-    if (read === null) this.#raft.step({ type: 'connectionLost', peer: to })
+    if (read === null) this.#context.raft.step({ type: 'connectionLost', peer: to })
     else {
       // Each follower's connection releases the batches when it has sent them.
       if (isShared) retainAll(read.entries.batches)
       const { entries, until, bytes } = read
-      this.#raft.step({ type: 'read', to, from, epoch, entries, until, bytes })
+      this.#context.raft.step({ type: 'read', to, from, epoch, entries, until, bytes })
     }
   }
 
   async #completeLater(started: StartedRead): Promise<void> {
-    const member = this.#member
+    const context = this.#context
     const { request, throttle, bytesMax, result } = started
     try {
       this.#complete(started, await result)
     } catch (error) {
       // The log was trimmed past `from` during the read.
       if (error instanceof Refused) this.#complete(started, null)
-      else if (error instanceof OutOfResources && member.hasMachine) {
+      else if (error instanceof OutOfResources && context.hasMachine) {
         // Retry the read instead of going offline, which would stop the machine: nothing reopens the metadata log
         // before a restart.
-        throttle?.sent(member.name, brokerOf(request.to), -bytesMax)
+        throttle?.sent(context.name, brokerOf(request.to), -bytesMax)
         if (!this.#isCurrent(request)) return
         this.#waiting.unshift(request)
-        this.#host.scheduleReady(member, shortageRetryMs)
+        context.scheduleReady(shortageRetryMs)
         return
-      } else this.#context.onFault(error)
+      } else context.fail(error)
     }
-    if (member.isOpen) this.#host.markDirty(member)
+    if (context.isOpen) context.markDirty()
   }
 }

@@ -3,91 +3,90 @@
  * Such a leader still sends heartbeats, so no election would replace it.
  */
 import { brokerOf } from '../base/member.ts'
-import type { Log } from '../log/log.ts'
-import type { Event } from '../raft/event.ts'
+import type { LeaderView } from '../raft/leader.ts'
 import { majority } from '../raft/quorum.ts'
-import type { Raft } from '../raft/raft.ts'
-import type { LogEntries } from './log-entries.ts'
-import type { HostedMember, MemberHost } from './member-host.ts'
+import type { MemberContext, TurnWatcher } from './member-context.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 import { SlowLeader, type SlowLeaderSettings } from './slow-leader.ts'
-
-interface Leader extends HostedMember {
-  readonly log: Log
-  readonly hasMachine: boolean
-  readonly space: ReplicaSpace
-  step(event: Event<LogEntries>): void
-  transferLeadership(broker: number): void
-  cancelVoterChange(): void
-}
+import type { VoterChanges } from './voter-changes.ts'
 
 /** The pause after a transfer that has timed out. Nothing can be proposed during one, not even a deletion. */
 const retryMs = 1000
 
-export class HandOver {
-  readonly #member: Leader
-  readonly #raft: Raft<LogEntries>
-  readonly #host: MemberHost
+export class HandOver implements TurnWatcher {
+  readonly #context: MemberContext
+  readonly #space: ReplicaSpace
+  readonly #voterChanges: VoterChanges
   readonly #slowLeader: SlowLeader | null
   /** The last transfer for lack of space: its epoch, and until when it was under way. */
   #attempt = { epoch: -1, untilMs: 0 }
 
-  constructor(member: Leader, raft: Raft<LogEntries>, host: MemberHost, slow: SlowLeaderSettings | null) {
-    this.#member = member
-    this.#raft = raft
-    this.#host = host
-    this.#slowLeader = slow && new SlowLeader(slow, raft, host)
+  constructor(
+    context: MemberContext,
+    space: ReplicaSpace,
+    changes: VoterChanges,
+    slow: SlowLeaderSettings | null,
+  ) {
+    this.#context = context
+    this.#space = space
+    this.#voterChanges = changes
+    this.#slowLeader = slow && new SlowLeader(slow, context.raft, context.host)
   }
 
-  /** Called at the end of each turn. */
-  endTurn(): void {
-    if (this.#raft.role !== 'leader') return
-    const { state } = this.#member.space
-    if (state === 'available') this.#leaveSlowDisk()
-    else if (state === 'low') this.#transfer()
-    else this.#resign()
+  transferTo(to: number): void {
+    this.#context.step({ type: 'transferLeadership', to, nowMs: this.#context.host.nowMs() })
   }
 
-  #leaveSlowDisk(): void {
-    const member = this.#member
-    const successor = this.#slowLeader?.endTurn() ?? null
-    if (successor === null || this.#host.outOfSpace.has(successor.id)) return
-    const { name: replica } = member
-    const { epoch } = this.#raft
-    this.#host.report({
-      level: 'warn',
-      event: 'replica.leader.slow',
-      message: successor.reason,
-      replica,
-      epoch,
-    })
-    member.transferLeadership(successor.id)
+  /** Makes a leader watch its disk, until it has found that the disk has space and is fast. */
+  checkDisk(): void {
+    if (this.#context.raft.role === 'leader') this.#context.watchTurns(this)
   }
 
-  #transfer(): void {
-    const member = this.#member
-    const { epoch, acceptsProposals, voterChange } = this.#raft
-    const nowMs = this.#host.nowMs()
-    if (!acceptsProposals) this.#attempt = { epoch, untilMs: nowMs }
+  endTurn(): boolean {
+    const { leader } = this.#context.raft
+    if (leader === null) return false
+    const { state } = this.#space
+    if (state === 'available') return this.#leaveSlowDisk()
+    if (state === 'low') this.#transfer(leader)
+    else this.#resign(leader)
+    return true
+  }
+
+  /** Returns whether the speed of the disk is still in doubt. */
+  #leaveSlowDisk(): boolean {
+    const verdict = this.#slowLeader?.endTurn() ?? 'fast'
+    if (typeof verdict === 'string') return verdict === 'undecided'
+    if (this.#space.hasSpace(verdict.voter)) {
+      const reason = `${verdict.times} on broker ${brokerOf(verdict.voter)}, to which leadership is transferred`
+      this.#context.report('warn', 'replica.leader.slow', reason)
+      this.transferTo(verdict.voter)
+    }
+    return true
+  }
+
+  #transfer(leader: LeaderView): void {
+    const { epoch } = this.#context.raft
+    const nowMs = this.#context.host.nowMs()
+    if (!leader.acceptsProposals) this.#attempt = { epoch, untilMs: nowMs }
     const waitMs = this.#attempt.epoch === epoch ? this.#attempt.untilMs + retryMs - nowMs : 0
     if (waitMs > 0) {
-      this.#host.scheduleReady(member, waitMs)
+      this.#context.scheduleReady(waitMs)
       return
     }
-    const successor = this.#successor(false)
-    if (successor === undefined || voterChange === 'joint') return
+    const successor = this.#successor(leader, false)
+    if (successor === undefined || leader.voterChange === 'joint') return
     this.#attempt = { epoch, untilMs: nowMs }
     // Do not wait for a new voter's copy, which may take hours. The next leader continues the change.
-    member.cancelVoterChange()
-    member.transferLeadership(brokerOf(successor))
+    this.#voterChanges.cancel()
+    this.transferTo(successor)
   }
 
   /** A transfer would wait for the entries that this log cannot write, and therefore cannot send. None is acknowledged. */
-  #resign(): void {
-    const member = this.#member
-    const to = this.#successor(member.hasMachine)
-    if (to === undefined || this.#raft.durableOf(to) < member.log.readablePosition) return
-    member.step({ type: 'resign', to, nowMs: this.#host.nowMs() })
+  #resign(leader: LeaderView): void {
+    const { log, host, hasMachine } = this.#context
+    const to = this.#successor(leader, hasMachine)
+    if (to === undefined || leader.durableOf(to) < log.readablePosition) return
+    this.#context.step({ type: 'resign', to, nowMs: host.nowMs() })
   }
 
   /**
@@ -95,12 +94,12 @@ export class HandOver {
    * one keeps leading, because it can still serve consumers and delete records.
    * @param mayUseReserve whether voters that are out of space can help to commit
    */
-  #successor(mayUseReserve: boolean): number | undefined {
-    const raft = this.#raft
-    const others = raft.inSyncVoters(this.#host.nowMs()).filter((voter) => voter !== raft.id)
-    const withSpace = others.filter((voter) => this.#member.space.hasSpace(voter))
+  #successor(leader: LeaderView, mayUseReserve: boolean): number | undefined {
+    const { raft, host } = this.#context
+    const others = leader.inSyncVoters(host.nowMs()).filter((voter) => voter !== raft.id)
+    const withSpace = others.filter((voter) => this.#space.hasSpace(voter))
     if ((mayUseReserve ? others : withSpace).length < majority(raft.membership.voters.length))
       return undefined
-    return withSpace.sort((a, b) => raft.durableOf(b) - raft.durableOf(a))[0]
+    return withSpace.sort((a, b) => leader.durableOf(b) - leader.durableOf(a))[0]
   }
 }

@@ -14,7 +14,7 @@ import type { Log } from '../log/log.ts'
 import { decodeManifestState, encodeManifestState } from '../log/state/manifest-format.ts'
 import type { PlacedMembership } from '../raft/membership.ts'
 import type { InstallRequest } from '../raft/message.ts'
-import type { ImagePieceRequest } from '../raft/ready.ts'
+import type { ChunkRequest } from '../raft/ready.ts'
 import { membershipsIn } from './log-summary.ts'
 
 /** An image, and where a log that follows it begins. */
@@ -37,7 +37,7 @@ export class ImageSender {
    * Returns the piece that `request` asks for, or the first piece of a newer image when the requested one is
    * gone. null when this member has no image that reaches its own log start. @throws Faulted
    */
-  piece(request: ImagePieceRequest, bytesMax: number, hasMachine: boolean): InstallRequest | null {
+  piece(request: ChunkRequest, bytesMax: number, hasMachine: boolean): InstallRequest | null {
     if (request.position === -1 || this.#loaded?.position !== request.position) {
       this.#loaded = this.#load(hasMachine)
     }

@@ -13,21 +13,15 @@
  * write stall, a sync twice a second finds out whether there is disk space again.
  */
 import type { Log } from '../log/log.ts'
-import type { Raft } from '../raft/raft.ts'
-import type { LogEntries } from './log-entries.ts'
+import type { MemberContext } from './member-context.ts'
 import type { ReplicaSettings } from './replica.ts'
-import type { SyncContext, SyncTask } from './sync-queue.ts'
+import type { SyncTask } from './sync-queue.ts'
 
-/** Called when a sync has finished. `truncations` counts those that the log had carried out when it began. */
-type OnDurable = (position: number, truncations: number) => void
-
-const shortageRetryMs = 500
+const stallRetryMs = 500
 
 export class LogSync implements SyncTask {
   readonly #log: Log
-  readonly #raft: Raft<LogEntries>
-  readonly #context: SyncContext
-  readonly #onDurable: OnDurable
+  readonly #context: MemberContext
   #isRequired: boolean
   #settings: ReplicaSettings
   #state: 'idle' | 'queued' | 'running' | 'closed' = 'idle'
@@ -37,21 +31,14 @@ export class LogSync implements SyncTask {
   #syncedEnd: number
   /** `Raft.truncations`, as far as the log has carried them out. The core is ahead of it until the end of a turn. */
   #truncations: number
-  #isFlushScheduled = false
-  #isFlushDue = false
+  #isSyncScheduled = false
+  #isSyncDue = false
   #isRetryScheduled = false
 
-  constructor(
-    log: Log,
-    raft: Raft<LogEntries>,
-    settings: ReplicaSettings,
-    context: SyncContext,
-    onDurable: OnDurable,
-  ) {
+  constructor(context: MemberContext, settings: ReplicaSettings) {
+    const { log, raft } = context
     this.#log = log
-    this.#raft = raft
     this.#context = context
-    this.#onDurable = onDurable
     this.#isRequired = context.requiredFiles.has('barrier')
     this.#settings = settings
     this.#syncedEnd = log.offsetAt(log.durablePosition)
@@ -62,16 +49,20 @@ export class LogSync implements SyncTask {
     this.#settings = settings
   }
 
+  /** With `flush.messages` above 1, what is written counts as durable. */
   get isWrittenDurable(): boolean {
     return this.#settings.flushMessages > 1
   }
 
-  /** Everything below this position counts as durable. */
-  get durablePosition(): number {
+  /** Tells the core what counts as durable without a sync of this log. Returns whether there was anything new. */
+  reportDurable(): boolean {
     const log = this.#log
-    if (!this.#isRequired) return 0
-    const writtenCounts = this.#settings.flushMessages > 1 && log.durablePosition >= this.#markEnd
-    return writtenCounts ? log.writtenPosition : log.durablePosition
+    const { raft } = this.#context
+    const writtenCounts = this.isWrittenDurable && log.durablePosition >= this.#markEnd
+    const position = writtenCounts ? log.writtenPosition : log.durablePosition
+    if (position <= raft.durablePosition || !this.#isRequired || raft.isInstalling) return false
+    raft.step({ type: 'logDurable', position, truncations: raft.truncations })
+    return true
   }
 
   /** A mark was appended; `end` is the position after it. */
@@ -81,7 +72,7 @@ export class LogSync implements SyncTask {
 
   /** Both the core and the log were truncated or reset to `position`. */
   truncated(position: number): void {
-    this.#truncations = this.#raft.truncations
+    this.#truncations = this.#context.raft.truncations
     this.#markEnd = Math.min(this.#markEnd, position)
     this.#syncedEnd = Math.min(this.#syncedEnd, this.#log.end)
   }
@@ -93,8 +84,8 @@ export class LogSync implements SyncTask {
   maybeRequest(): void {
     const log = this.#log
     if (this.#state !== 'idle') return
-    if (log.writeStall !== null && !this.#isFlushDue) {
-      if (!this.#isRetryScheduled) this.#context.scheduleFlush(shortageRetryMs)
+    if (log.writeStall !== null && !this.#isSyncDue) {
+      if (!this.#isRetryScheduled) this.#context.scheduleSync(stallRetryMs)
       this.#isRetryScheduled = true
       return
     }
@@ -103,17 +94,17 @@ export class LogSync implements SyncTask {
     if (log.writeStall === null && !log.needsSync && !isUnrecorded) return
     if (isUnrecorded || this.#isDue()) {
       this.#state = 'queued'
-      this.#context.queue.request(this)
-    } else if (!this.#isFlushScheduled && this.#settings.flushMs < Infinity) {
-      this.#isFlushScheduled = true
-      this.#context.scheduleFlush(this.#settings.flushMs)
+      this.#context.host.syncs.request(this)
+    } else if (!this.#isSyncScheduled && this.#settings.flushMs < Infinity) {
+      this.#isSyncScheduled = true
+      this.#context.scheduleSync(this.#settings.flushMs)
     }
   }
 
-  flushDue(): void {
-    this.#isFlushScheduled = false
+  syncDue(): void {
+    this.#isSyncScheduled = false
     this.#isRetryScheduled = false
-    this.#isFlushDue = true
+    this.#isSyncDue = true
     this.maybeRequest()
   }
 
@@ -141,7 +132,7 @@ export class LogSync implements SyncTask {
   #isDue(): boolean {
     const log = this.#log
     const { flushMessages } = this.#settings
-    const isForced = flushMessages === 1 || this.#isFlushDue || log.durablePosition < this.#markEnd
+    const isForced = flushMessages === 1 || this.#isSyncDue || log.durablePosition < this.#markEnd
     if (isForced || log.end - this.#syncedEnd >= flushMessages) return true
     return (log.segmentSummaries.at(-1)?.baseOffset ?? 0) > this.#syncedEnd
   }
@@ -149,7 +140,7 @@ export class LogSync implements SyncTask {
   async #run(): Promise<void> {
     const log = this.#log
     const truncations = this.#truncations
-    this.#isFlushDue = false
+    this.#isSyncDue = false
     try {
       const position = await log.sync()
       this.#syncedEnd = log.offsetAt(position)
@@ -158,7 +149,7 @@ export class LogSync implements SyncTask {
     } catch (error) {
       // A failed sync is never repeated: the kernel may have dropped the pages (R-15).
       // The state stays 'running'.
-      this.#context.onFault(error)
+      this.#context.fail(error)
     }
   }
 
@@ -167,7 +158,7 @@ export class LogSync implements SyncTask {
     try {
       await this.#context.requiredFiles.add('barrier')
     } catch (error) {
-      this.#context.onFault(error)
+      this.#context.fail(error)
       return
     }
     this.#isRequired = true
@@ -176,6 +167,7 @@ export class LogSync implements SyncTask {
 
   #synced(position: number, truncations: number): void {
     if (this.#state === 'running') this.#state = 'idle'
-    this.#onDurable(position, truncations)
+    // Ignore the sync during an installation, when `position` may belong to the old log or to the new one.
+    if (!this.#context.raft.isInstalling) this.#context.step({ type: 'logDurable', position, truncations })
   }
 }

@@ -1,6 +1,5 @@
 /** The contract between the quorum members of a broker and the host that schedules them. */
 import type { Clock } from '../io/world.ts'
-import type { Event } from '../raft/event.ts'
 import type { Message } from '../raft/message.ts'
 import type { LogEntries } from './log-entries.ts'
 import type { ReplicaEvent } from './replica-event.ts'
@@ -33,12 +32,12 @@ export interface MemberHost {
   isConnected(broker: number): boolean
   /** Something has happened to the member: `processReady` is called at the end of this turn. */
   markDirty(member: HostedMember): void
-  /** The member has appended a batch in memory: `writeProposals` is called at the end of this turn. */
+  /** The member has appended a batch in memory: `stageProposals` is called at the end of this turn. */
   markProposed(member: HostedMember): void
   /** Like `markDirty`, but after `delayMs` or a little later. */
   scheduleReady(member: HostedMember, delayMs: number): void
-  /** `flushDue` is called after `delayMs`, or a little later. */
-  scheduleFlush(member: HostedMember, delayMs: number): void
+  /** `syncDue` is called after `delayMs`, or a little later. */
+  scheduleSync(member: HostedMember, delayMs: number): void
   /** The message is sent at the end of this turn, to the broker of member `to`. */
   post(from: HostedMember, to: number, message: Message<LogEntries>): void
   /** Tells the host that the member's `deadlineMs` may have changed. */
@@ -50,8 +49,8 @@ export interface MemberHost {
   report(event: ReplicaEvent): void
 }
 
-/** The call that a member needs at the end of this turn. `processReady` includes the work of `writeProposals`. */
-export type DueWork = 'nothing' | 'writeProposals' | 'processReady'
+/** The call that a member needs at the end of this turn. `processReady` includes the work of `stageProposals`. */
+export type DueWork = 'nothing' | 'stageProposals' | 'processReady'
 
 /** What a host needs of a member. `QuorumMember` implements it. */
 export interface HostedMember {
@@ -61,18 +60,15 @@ export interface HostedMember {
   due: DueWork
   /** When the member needs its next tick, in monotonic ms; Infinity for never. */
   readonly deadlineMs: number
-  step(event: HostEvent): void
-  /** Writes a leader's new batches. The member marks itself as dirty if more is to be done before their sync. */
-  writeProposals(): void
+  tick(nowMs: number): void
+  /** Stages a leader's new batches. The member marks itself as dirty if more is to be done before their sync. */
+  stageProposals(): void
   /** Whether a caller waits until its batch is written (`acks=1`). */
   readonly awaitsWrite: boolean
   /** See `Log.flush`. */
   flushLog(): void
   /** Writes, syncs and sends what the consensus core asks for, and notifies the callers that wait for the result. */
-  processReady(): void
-  /** Called when the delay of `scheduleFlush` has passed: `flush.ms`, or the pause after a full disk. */
-  flushDue(): void
+  processReady(nowMs: number): void
+  /** Called when the delay of `scheduleSync` has passed: `flush.ms`, or the pause after a full disk. */
+  syncDue(): void
 }
-
-/** What the host's timer tells its members. */
-export type HostEvent = Extract<Event<LogEntries>, { type: 'tick' }>

@@ -31,10 +31,11 @@ import {
 } from './log-summary.ts'
 import type { FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
 import type { BrokerHeartbeat, Outbox, PeerMessage } from './outbox.ts'
-import { type KeepTail, QuorumMember } from './quorum-member.ts'
+import { QuorumMember } from './quorum-member.ts'
 import type { ReplicaSettings } from './replica.ts'
 import type { ReplicaEvent } from './replica-event.ts'
 import { type RequiredFiles, untracked } from './required-files.ts'
+import type { KeepTail } from './restores.ts'
 import type { SlowLeaderSettings } from './slow-leader.ts'
 import { SyncQueue } from './sync-queue.ts'
 import { Ticker } from './ticker.ts'
@@ -108,7 +109,7 @@ export interface OpenOptions {
   /** See `RestoreGuardOptions` for these two. */
   readonly isRestarted?: boolean
   readonly epochFloor?: number | undefined
-  /** Saves records before they are truncated; see `Raft.doubtfulTail`. */
+  /** Saves records before they are truncated; see `Raft.possiblyCommittedTail`. */
   readonly keepTail?: KeepTail
   readonly settings: ReplicaSettings
 }
@@ -149,7 +150,7 @@ export class ReplicaHost implements MemberHost {
   readonly #outgoing = new Map<number, PeerMessage[]>()
   /** Members that have a deadline, or have had one since the last tick. */
   readonly #ticking = new Set<HostedMember>()
-  readonly #flushes: Deadlines<HostedMember>
+  readonly #delayedSyncs: Deadlines<HostedMember>
   readonly #delayedReads: Deadlines<HostedMember>
   readonly #ticker: Ticker
   /** The result of `neighbors`, until a member has been processed or removed. */
@@ -176,10 +177,10 @@ export class ReplicaHost implements MemberHost {
       replicasMax: settings.earlyVotesMax ?? 10_000,
       keepMs: settings.electionTimeoutMs,
     })
-    this.#flushes = new Deadlines({
+    this.#delayedSyncs = new Deadlines({
       clock: world.clock,
       grainMs: settings.tickMs,
-      onDue: (member) => member.flushDue(),
+      onDue: (member) => member.syncDue(),
     })
     this.#delayedReads = new Deadlines({
       clock: world.clock,
@@ -225,7 +226,7 @@ export class ReplicaHost implements MemberHost {
         settings.flushMessages > 1 ? 0 : Math.max(watermarkFile.read(), committedPositionOf(log, hasMachine)),
       settings: this.#raftSettings,
       random: () => world.random.float(),
-      mayLoseCommitted: () => opened?.isWrittenDurable ?? settings.flushMessages > 1,
+      mayLoseCommitted: settings.flushMessages > 1,
       isStandIn: options.isStandIn ?? false,
       announcesEachCommit: hasMachine,
       divergedEpoch: options.divergedEpoch ?? 0,
@@ -255,7 +256,7 @@ export class ReplicaHost implements MemberHost {
       diskOf: options.diskOf,
       keepTail: options.keepTail,
       images: {
-        pieceBytes: this.#raftSettings.appendBytesMax,
+        chunkBytes: this.#raftSettings.appendBytesMax,
         bytesMax: this.#options.settings.imageBytesMax ?? 1_073_741_824,
       },
       hasMachine,
@@ -282,7 +283,7 @@ export class ReplicaHost implements MemberHost {
       return false
     }
     if (incarnationOf(member.member) !== toIncarnation) return false
-    // Retain the batches until `QuorumMember.#applyOperation` appends and releases them at the end of the turn.
+    // Retain the batches until `RaftDriver.#applyOperation` appends and releases them at the end of the turn.
     if (message.type === 'appendRequest' && message.entries !== null) retainAll(message.entries.batches)
     member.receive(memberOf(from, fromIncarnation), this.#withValidSession(from, message))
     return true
@@ -320,7 +321,7 @@ export class ReplicaHost implements MemberHost {
     if (this.outOfSpace.has(broker) === isOutOfSpace) return
     if (isOutOfSpace) this.outOfSpace.add(broker)
     else this.outOfSpace.delete(broker)
-    for (const member of this.#members.values()) if (member.role === 'leader') this.markDirty(member)
+    for (const member of this.#members.values()) member.spaceChanged()
   }
 
   isConnected(broker: number): boolean {
@@ -352,7 +353,7 @@ export class ReplicaHost implements MemberHost {
     this.#isClosed = true
     await Promise.all([...this.#members.values()].map((member) => member.close()))
     this.#ticker.cancel()
-    this.#flushes.close()
+    this.#delayedSyncs.close()
     this.#delayedReads.close()
   }
 
@@ -368,7 +369,7 @@ export class ReplicaHost implements MemberHost {
 
   markProposed(member: HostedMember): void {
     if (member.due !== 'nothing') return
-    member.due = 'writeProposals'
+    member.due = 'stageProposals'
     this.#dirty.push(member)
     if (this.#dirty.length === 1) this.clock.soon(() => this.#processDirty())
   }
@@ -377,8 +378,8 @@ export class ReplicaHost implements MemberHost {
     this.#delayedReads.set(member, delayMs)
   }
 
-  scheduleFlush(member: HostedMember, delayMs: number): void {
-    this.#flushes.set(member, delayMs)
+  scheduleSync(member: HostedMember, delayMs: number): void {
+    this.#delayedSyncs.set(member, delayMs)
   }
 
   post(from: HostedMember, member: number, message: Message<LogEntries>): void {
@@ -417,7 +418,7 @@ export class ReplicaHost implements MemberHost {
     this.#members.delete(member.name)
     this.#neighbors = null
     this.#ticking.delete(member)
-    this.#flushes.delete(member)
+    this.#delayedSyncs.delete(member)
     this.#delayedReads.delete(member)
   }
 
@@ -430,19 +431,20 @@ export class ReplicaHost implements MemberHost {
     const dirty = this.#dirty
     this.#dirty = []
     this.#isProcessing = true
+    const nowMs = this.nowMs()
     try {
       for (const member of dirty) {
-        if (member.due !== 'writeProposals') continue
-        member.writeProposals()
+        if (member.due !== 'stageProposals') continue
+        member.stageProposals()
         // The member may have marked itself as dirty.
-        if (member.due === 'writeProposals') member.due = 'nothing'
+        if (member.due === 'stageProposals') member.due = 'nothing'
       }
       const awaitingWrite = dirty.filter((member) => member.awaitsWrite)
       if (awaitingWrite.length <= flushesPerTurnMax) for (const member of awaitingWrite) member.flushLog()
       for (const member of dirty) {
         if (member.due !== 'processReady') continue
         member.due = 'nothing'
-        member.processReady()
+        member.processReady(nowMs)
       }
     } catch (error) {
       // A callback has thrown. The remaining members are processed in the next turn.
@@ -478,7 +480,7 @@ export class ReplicaHost implements MemberHost {
     for (const member of this.#ticking) {
       const { deadlineMs } = member
       if (deadlineMs === Infinity) this.#ticking.delete(member)
-      else if (deadlineMs <= nowMs) member.step({ type: 'tick', nowMs })
+      else if (deadlineMs <= nowMs) member.tick(nowMs)
     }
     this.#ticker.endTick()
     this.#maybeStartTimer()

@@ -8,7 +8,7 @@ import type { ReplicaStatus } from './replica.ts'
 
 /** The status of all members on the leader, itself first; [] on other members. */
 export function replicationStatus(raft: Raft<LogEntries>, log: Log, nowMs: number): readonly ReplicaStatus[] {
-  if (raft.role !== 'leader') return []
+  if (raft.leader === null) return []
   const voters = members(raft.membership)
   // The log can only translate the positions that it still holds.
   const offsetAt = (position: number): number => (position < log.base.position ? 0 : log.offsetAt(position))
@@ -20,13 +20,15 @@ export function replicationStatus(raft: Raft<LogEntries>, log: Log, nowMs: numbe
     contactMs: nowMs,
     caughtUpMs: nowMs,
   }
-  const others = raft.followerStatuses(nowMs).map(({ id, matched, durable, contactMs, caughtUpMs }) => ({
-    id: brokerOf(id),
-    isVoter: voters.includes(id),
-    endOffset: offsetAt(matched),
-    durableOffset: offsetAt(durable),
-    contactMs,
-    caughtUpMs,
-  }))
+  const others = raft.leader
+    .followerStatuses(nowMs)
+    .map(({ id, matched, durable, contactMs, caughtUpMs }) => ({
+      id: brokerOf(id),
+      isVoter: voters.includes(id),
+      endOffset: offsetAt(matched),
+      durableOffset: offsetAt(durable),
+      contactMs,
+      caughtUpMs,
+    }))
   return [own, ...others]
 }

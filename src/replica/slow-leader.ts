@@ -6,8 +6,8 @@
  * It samples one position of the log at a time: how long until the position is durable here, and how long
  * until the first other voter has reported it as durable? The second time includes a round trip. A process
  * that was paused finds both times long, and so does a cluster in which all disks are slow.
+ * A leader takes one sample for each heartbeat, and samples continuously only after a slow one.
  */
-import { brokerOf } from '../base/member.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { LogEntries } from './log-entries.ts'
 import type { MemberHost } from './member-host.ts'
@@ -20,10 +20,10 @@ export interface SlowLeaderSettings {
   readonly windows: number
 }
 
-/** A voter that should lead instead, and the reason. */
+/** A voter that should lead instead, and a comparison of the sync times for the operator. */
 export interface Successor {
-  readonly id: number
-  readonly reason: string
+  readonly voter: number
+  readonly times: string
 }
 
 /** The disk of another voter is far faster when that of the leader takes this many times as long. */
@@ -57,17 +57,17 @@ export class SlowLeader {
     this.#host = host
   }
 
-  /** Called at the end of each turn. Returns the voter to which this leader should hand over, or null. */
-  endTurn(): Successor | null {
+  /** Called at the end of each turn, until the result is 'fast'. */
+  endTurn(): Successor | 'fast' | 'undecided' {
     const raft = this.#raft
-    if (!raft.isReady || raft.membership.voters.length === 1) return null
+    if (!raft.isReady || raft.membership.voters.length === 1) return 'fast'
     if (raft.epoch !== this.#epoch) this.#startEpoch(raft.epoch)
     const sample = this.#sample
-    if (sample === null && raft.durablePosition === raft.endPosition) return null
+    if (sample === null && raft.durablePosition === raft.endPosition) return 'undecided'
     const nowMs = this.#host.nowMs()
     if (sample === null) this.#sample = { position: raft.endPosition, sinceMs: nowMs, first: null }
-    else this.#updateSample(sample, nowMs)
-    return nowMs >= this.#windowEndsMs ? this.#endWindow(nowMs) : null
+    else if (this.#updateSample(sample, nowMs) === 'fast') return 'fast'
+    return (nowMs >= this.#windowEndsMs ? this.#endWindow(nowMs) : null) ?? 'undecided'
   }
 
   #startEpoch(epoch: number): void {
@@ -78,18 +78,20 @@ export class SlowLeader {
     this.#resetSums()
   }
 
-  #updateSample(sample: Sample, nowMs: number): void {
+  #updateSample(sample: Sample, nowMs: number): 'fast' | 'undecided' {
     const raft = this.#raft
     const afterMs = nowMs - sample.sinceMs
     if (sample.first === null) {
       const voter = raft.membership.voters.find(
-        (id) => id !== raft.id && raft.durableOf(id) >= sample.position,
+        (id) => id !== raft.id && (raft.leader?.durableOf(id) ?? 0) >= sample.position,
       )
       if (voter !== undefined) sample.first = { voter, afterMs }
     }
-    if (raft.durablePosition < sample.position) return
-    this.#addSample(afterMs, sample.first)
+    if (raft.durablePosition < sample.position) return 'undecided'
     this.#sample = null
+    if (this.#samples + this.#slowWindows === 0 && afterMs < this.#settings.slowMs) return 'fast'
+    this.#addSample(afterMs, sample.first)
+    return 'undecided'
   }
 
   /** `first` is null when no other voter was faster. */
@@ -115,9 +117,10 @@ export class SlowLeader {
     this.#slowWindows = isSlow ? this.#slowWindows + 1 : 0
     if (this.#slowWindows < settings.windows || this.#fastest === -1) return null
     this.#slowWindows = 0
-    const id = brokerOf(this.#fastest)
-    const disks = `a sync takes ${Math.round(ownMs)} ms here and ${Math.round(otherMs)} ms on broker ${id}`
-    return { id, reason: `${disks}, to which leadership is transferred` }
+    return {
+      voter: this.#fastest,
+      times: `a sync takes ${Math.round(ownMs)} ms here and ${Math.round(otherMs)} ms`,
+    }
   }
 
   #resetSums(): void {

@@ -4,25 +4,11 @@
  * which reads need too (R-42).
  */
 import { Deque } from '../base/deque.ts'
-import type { TaskScope } from '../io/task-scope.ts'
 import type { Clock } from '../io/world.ts'
-import type { RequiredFiles } from './required-files.ts'
 
 export interface SyncTask {
   /** Runs one sync. It handles its own faults: a rejection is a bug and ends the process. */
   sync(): Promise<void>
-}
-
-/** What the parts of a member that use the disk share. */
-export interface SyncContext {
-  readonly queue: SyncQueue
-  /** Never cancelled: closing the member waits until its tasks have ended. */
-  readonly background: TaskScope
-  readonly requiredFiles: RequiredFiles
-  /** Tells `LogSync` and `BallotWriter` after `delayMs`, or a little later, that a flush is due. */
-  readonly scheduleFlush: (delayMs: number) => void
-  /** Called when a read, a write or a sync has failed permanently. */
-  readonly onFault: (error: unknown) => void
 }
 
 interface Request {

@@ -1,10 +1,8 @@
-/** The caller that waits for a change of the voters of one quorum. */
-
+/** Changes the voters of one quorum for one caller at a time. */
 import { Refused } from '../base/errors.ts'
 import { brokerOf, formatMember } from '../base/member.ts'
 import { isInForce, isJoint, type Membership } from '../raft/membership.ts'
-import type { Raft } from '../raft/raft.ts'
-import type { LogEntries } from './log-entries.ts'
+import type { MemberContext, TurnWatcher } from './member-context.ts'
 import { leadershipLost } from './refusals.ts'
 
 interface PendingChange {
@@ -22,57 +20,52 @@ export function describeVoters(membership: Membership): string {
   return `${isJoint(membership) ? `${format(membership.outgoing)} to ` : ''}${format(membership.voters)}`
 }
 
-export class VoterChanges {
-  readonly #raft: Raft<LogEntries>
+export class VoterChanges implements TurnWatcher {
+  readonly #context: MemberContext
   #pending: PendingChange | null = null
 
-  constructor(raft: Raft<LogEntries>) {
-    this.#raft = raft
+  constructor(context: MemberContext) {
+    this.#context = context
   }
 
-  /**
-   * Registers a change that the caller then starts in the core. Returns its outcome, or null if nothing has to change.
-   * @throws Refused; see Replica.changeVoters
-   */
-  begin(replica: string, voters: readonly number[], revision: number): Promise<void> | null {
-    const raft = this.#raft
+  /** See `Replica.changeVoters`. Returns null if nothing has to change. @throws Refused */
+  begin(voters: readonly number[], revision: number): Promise<void> | null {
+    const context = this.#context
+    const { name, raft } = context
     if (voters.length === 0 || new Set(voters.map(brokerOf)).size < voters.length) {
-      throw new Refused(
-        'INVALID_REPLICA_ASSIGNMENT',
-        `the voters must be one or more different brokers, not [${format(voters)}]`,
-      )
+      const reason = `the voters must be one or more different brokers, not [${format(voters)}]`
+      throw new Refused('INVALID_REPLICA_ASSIGNMENT', reason)
     }
-    if (this.#pending !== null || raft.voterChange !== 'none') {
-      throw new Refused('REASSIGNMENT_IN_PROGRESS', `the voters of '${replica}' are being changed`)
-    }
+    if (this.#pending !== null || raft.leader?.voterChange !== 'none')
+      throw new Refused('REASSIGNMENT_IN_PROGRESS', `the voters of '${name}' are being changed`)
     if (revision < raft.membership.revision)
-      throw new Refused(
-        'INVALID_REQUEST',
-        `the voters of '${replica}' have a newer revision than ${revision}`,
-      )
+      throw new Refused('INVALID_REQUEST', `the voters of '${name}' have a newer revision than ${revision}`)
     if (isInForce(raft.membership, voters, revision)) return null
+    context.step({ type: 'changeVoters', voters, revision, nowMs: context.host.nowMs() })
+    context.watchTurns(this)
     return new Promise<void>((resolve, reject) => {
       this.#pending = { voters, revision, resolve, reject }
     })
   }
 
-  /** Rejects the pending change, which the core has dropped. It does so at once, so another can begin in this turn. */
+  /** Cancels a change that is not in the log yet. Its caller is rejected at once, so another can begin in this turn. */
   cancel(): void {
-    this.rejectAll(cancelled())
+    const wasWaiting = this.#context.raft.leader?.voterChange === 'waiting'
+    this.#context.step({ type: 'cancelVoterChange' })
+    if (wasWaiting) this.rejectAll(cancelled())
   }
 
   /** Settles the pending change if this turn has committed or dropped it, or has ended the leadership. */
-  endTurn(isReady: boolean): void {
+  endTurn(): boolean {
     const pending = this.#pending
-    if (pending === null) return
-    const raft = this.#raft
-    const { membership, isMembershipCommitted } = raft
+    if (pending === null) return false
+    const { membership, isMembershipCommitted, isReady, leader } = this.#context.raft
     const isDone = isMembershipCommitted && isInForce(membership, pending.voters, pending.revision)
-    if (!isDone && isReady && raft.voterChange !== 'none') return
+    if (!isDone && isReady && leader?.voterChange !== 'none') return true
     this.#pending = null
     if (isDone) pending.resolve()
-    else if (!isReady) pending.reject(leadershipLost())
-    else pending.reject(cancelled())
+    else pending.reject(isReady ? cancelled() : leadershipLost())
+    return false
   }
 
   rejectAll(refused: Refused): void {

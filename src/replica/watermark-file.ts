@@ -46,11 +46,11 @@ export class WatermarkFile {
     return this.#stored
   }
 
-  /** Stores the position, at most once every `everyMs`. @throws Faulted */
-  maybeStore(position: number, nowMs: number): void {
-    if (nowMs - this.#storedMs < everyMs) return
+  /** Returns true at most once every `everyMs`, when the position should be stored. */
+  takeDue(nowMs: number): boolean {
+    if (nowMs - this.#storedMs < everyMs) return false
     this.#storedMs = nowMs
-    this.store(position)
+    return true
   }
 
   /** Stores nothing when the disk is full or no descriptor is left. @throws Faulted */

@@ -9,6 +9,7 @@ import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { isLongRun } from '../support/long-run.ts'
 import { arbitraryMembership, arbitraryMessage } from './arbitrary-messages.ts'
 import { emptyMember } from './empty-member.ts'
+import { receivedChunks } from './received-chunks.ts'
 
 type Entries = readonly PlacedMembership[]
 
@@ -69,7 +70,7 @@ function run(random: SeededRandom, seen: Set<string>): void {
       ballot: ballots[random.below(ballots.length)] ?? emptyMember.ballot,
       log: { start, startEpoch: epochBefore(start), end, durable: end, epochs },
       highWatermark: random.below(end + 3),
-      mayLoseCommitted: () => mayLoseCommitted,
+      mayLoseCommitted,
       nowMs,
     })
   }
@@ -84,7 +85,8 @@ function run(random: SeededRandom, seen: Set<string>): void {
         entriesFor: (from) =>
           random.below(4) === 0 ? [arbitraryMembership(random, from + random.below(4) - 1)] : [],
       })
-      if (message.type === 'appendRequest' && raft.doubtfulTail(message) >= 0) seen.add('doubtful tail')
+      if (message.type === 'appendRequest' && raft.possiblyCommittedTail(message) >= 0)
+        seen.add('doubtful tail')
       raft.step({ type: 'receive', from: random.below(8) === 0 ? 3 : 2, message, nowMs })
     }
     nowMs += random.below(50)
@@ -95,8 +97,8 @@ function run(random: SeededRandom, seen: Set<string>): void {
     assert.equal(raft.endPosition, log.epochs.length)
     assert.ok(mayLoseCommitted || raft.highWatermark >= highWatermark)
     assert.ok(raft.highWatermark <= raft.endPosition && raft.epoch < 2 ** 31)
-    seen.add(raft.divergence === null ? raft.role : 'diverged')
-    if (raft.divergence !== null || random.below(60) === 0) {
+    seen.add(raft.status.divergence === null ? raft.role : 'diverged')
+    if (raft.status.divergence !== null || random.below(60) === 0) {
       raft = restore()
       continue
     }
@@ -111,7 +113,7 @@ function run(random: SeededRandom, seen: Set<string>): void {
       }
       seen.add('installed')
     }
-    installing = ready.receivedPieces[0]
+    installing = receivedChunks(ready)[0]
     if (installing !== undefined) raft.step({ type: 'installing', nowMs })
     else if (random.below(10) === 0) {
       log = { ...log, start: raft.highWatermark }

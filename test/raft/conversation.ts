@@ -20,7 +20,7 @@
  *     > refused 1: 2               the connection from 1 to 2 was refused
  *     > transfer 1->2              the leader transfers leadership to 2
  *     > resign 1->2                the leader steps down, and tells 2 to campaign
- *     > confirm 1: 7               the leader is asked, as question 7, whether it still leads
+ *     > confirm 1: 7               the leader is asked, as readIndexId 7, whether it still leads
  *     > sessions 1 2 3             these brokers exchange heartbeats; the session of 2 is 20, then 21, ...
  *     > session up 1: 2            1 receives broker heartbeats of 2
  *     > session down 1: 2 heard 300  1 receives no broker heartbeats of 2 any more, and last did at 300
@@ -180,7 +180,7 @@ export class Conversation {
         this.#member(first).raft.step({ type: 'connectionRefused', peer: second, nowMs: this.#nowMs })
         break
       case 'confirm':
-        this.#member(first).raft.step({ type: 'confirmLeadership', question: second, nowMs: this.#nowMs })
+        this.#member(first).raft.step({ type: 'confirmLeadership', readIndexId: second, nowMs: this.#nowMs })
         break
       case 'abandon':
         this.#member(first).raft.step({ type: 'cancelVoterChange' })
@@ -196,6 +196,8 @@ export class Conversation {
         break
       case 'unsynced':
         this.#isUnsynced = true
+        for (const { raft } of this.#members.values())
+          raft.step({ type: 'configure', mayLoseCommitted: true })
         break
       case 'wiped':
         this.#disks.set(first, { entries: [], ballot: { epoch: 0, votedFor: -1 } })
@@ -318,7 +320,7 @@ export class Conversation {
           contactMs: () => this.#nowMs,
           isUnreachable: () => false,
         },
-        mayLoseCommitted: () => this.#isUnsynced,
+        mayLoseCommitted: this.#isUnsynced,
         appendEntriesMax: this.#appendEntriesMax,
         onLine: (line: string) => this.#print(line),
       }

@@ -103,7 +103,8 @@ class SmallWorld {
     for (let bits = 1; bits < 2 ** ids.length; bits++) {
       const reachable = ids.filter((_, index) => (bits >> index) % 2 === 1)
       for (const who of reachable) {
-        const { role, epoch, isReady, voterChange } = this.#member(who).raft
+        const { role, epoch, isReady, leader } = this.#member(who).raft
+        const voterChange = leader?.voterChange ?? 'none'
         const add = (what: number | null): void => {
           steps.push({ reachable, who, what, isCutShort: false })
           if (reachable.length > 1) steps.push({ reachable, who, what, isCutShort: true })
@@ -144,15 +145,15 @@ class SmallWorld {
     }
     this.#run(reachable, isCutShort ? 1 : 40)
     // A new voter that cannot be reached is not waited for.
-    if (raft.voterChange === 'waiting') raft.step({ type: 'cancelVoterChange' })
+    if (raft.leader?.voterChange === 'waiting') raft.step({ type: 'cancelVoterChange' })
     this.#run([], 1)
   }
 
   /** Equal for two histories after which all members behave alike. */
   describe(): string {
     return [...this.#members.values()]
-      .map(({ id, raft, entries }) => {
-        const { role, epoch, votedFor, highWatermark, isReady } = raft
+      .map(({ id, raft, entries, votedFor }) => {
+        const { role, epoch, highWatermark, isReady } = raft
         const log = entries.map(
           (entry) =>
             `${describeEntries([entry])}${entry.membership === undefined ? '' : describeMembership(entry.membership)}`,

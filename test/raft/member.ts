@@ -8,7 +8,7 @@ import type { PlacedMembership } from '../../src/raft/membership.ts'
 import type { Envelope, InstallRequest, Message } from '../../src/raft/message.ts'
 import type { PeerLiveness, RaftSettings } from '../../src/raft/options.ts'
 import { Raft } from '../../src/raft/raft.ts'
-import type { Ballot, ImagePieceRequest, Operation } from '../../src/raft/ready.ts'
+import type { Ballot, ChunkRequest, Operation, Ready } from '../../src/raft/ready.ts'
 import { describeMembership } from './describe.ts'
 
 /** A mark or a batch. */
@@ -44,7 +44,7 @@ export interface MemberOptions {
   /** Small numbers let random schedules divide a log at every position. */
   readonly appendEntriesMax: number
   readonly liveness?: PeerLiveness
-  readonly mayLoseCommitted?: () => boolean
+  readonly mayLoseCommitted?: boolean
   /** The member cannot keep its quiesce promise. */
   readonly endSession?: () => void
   /** Gets a line for everything that happens. */
@@ -73,6 +73,9 @@ export class Member {
   readonly raft: Raft<readonly Entry[]>
   entries: Entry[]
   base: Base
+  /** The vote of the newest ballot, durable or not. */
+  votedFor: number
+  #announced: Pick<Ready<unknown>, 'status' | 'highWatermark'>
   /** The image that is being received. */
   #image = { position: -1, received: 0 }
   /** The last piece of an image that is complete, and not installed yet. */
@@ -110,6 +113,8 @@ export class Member {
       ...(options.mayLoseCommitted === undefined ? {} : { mayLoseCommitted: options.mayLoseCommitted }),
       nowMs,
     })
+    this.votedFor = disk.ballot.votedFor
+    this.#announced = { status: null, highWatermark: start }
   }
 
   get end(): number {
@@ -156,7 +161,7 @@ export class Member {
 
   /** On the leader: appends a batch of `records` records. */
   propose(label: string, records: number): void {
-    if (this.raft.needsEpochStart) {
+    if (this.raft.leader?.needsEpochStart) {
       this.#apply({ type: 'epochStart', epoch: this.raft.epoch, leaderId: this.id })
       this.raft.step({ type: 'proposed', count: 1 })
     }
@@ -169,21 +174,24 @@ export class Member {
     const leaving: Envelope<readonly Entry[]>[] = []
     for (;;) {
       const ready = this.raft.ready()
+      this.#checkAnnounced(ready)
       for (const operation of ready.operations) this.#apply(operation)
       this.#printRole()
       if (ready.ballot !== null) {
         this.#ballot = ready.ballot
+        this.votedFor = ready.ballot.votedFor
         this.#print(`ballot: epoch ${ready.ballot.epoch} for ${ready.ballot.votedFor}`)
       }
       leaving.push(...ready.messages)
-      if (ready.mustEndSession) {
-        this.#options.endSession?.()
-        this.#print('must end its session')
-      }
-      if (ready.confirmedQuestion >= 0) this.#print(`confirmed ${ready.confirmedQuestion}`)
       this.#messagesAfterBallot.push(...ready.messagesAfterBallot)
-      for (const request of ready.imagePieceRequests) leaving.push(this.#pieceFor(request))
-      for (const piece of ready.receivedPieces) this.#take(piece, leaving)
+      for (const notice of ready.notices) {
+        if (notice.type === 'promiseBroken') {
+          this.#options.endSession?.()
+          this.#print('must end its session')
+        } else if (notice.type === 'leadershipConfirmed') this.#print(`confirmed ${notice.readIndexId}`)
+        else if (notice.type === 'chunkDue') leaving.push(this.#pieceFor(notice))
+        else if (notice.type === 'chunkReceived') this.#take(notice.request, leaving)
+      }
       for (const { to, from, epoch } of ready.reads) {
         const first = this.entries.findIndex(({ at }) => at === from)
         assert.ok(first >= 0, 'a read begins at an entry')
@@ -232,13 +240,23 @@ export class Member {
     return this.#takeMessagesAfterBallot()
   }
 
+  /** A driver that reads nothing but `Ready` knows the status and the high watermark of the core. */
+  #checkAnnounced({ status, highWatermark }: Ready<unknown>): void {
+    const before = this.#announced
+    this.#announced = {
+      status: status ?? before.status,
+      highWatermark: highWatermark < 0 ? before.highWatermark : highWatermark,
+    }
+    assert.deepEqual(this.#announced, { status: this.raft.status, highWatermark: this.raft.highWatermark })
+  }
+
   #takeMessagesAfterBallot(): Envelope<readonly Entry[]>[] {
     const messages = this.#messagesAfterBallot
     this.#messagesAfterBallot = []
     return messages
   }
 
-  #pieceFor({ to, position, received, epoch }: ImagePieceRequest): Envelope<readonly Entry[]> {
+  #pieceFor({ to, position, received, epoch }: ChunkRequest): Envelope<readonly Entry[]> {
     const { base } = this
     const at = position === base.start ? received : 0
     const initial = { voters: this.#options.voters, outgoing: [], revision: 0, position: -1 }

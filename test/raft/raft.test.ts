@@ -4,6 +4,7 @@ import type { EpochStart } from '../../src/raft/log-state.ts'
 import type { Membership } from '../../src/raft/membership.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import { type Entry, Member } from './member.ts'
+import { receivedChunks } from './received-chunks.ts'
 
 const settings = {
   electionTimeoutMs: 1000,
@@ -75,8 +76,9 @@ t.test('R-07, R-13: a candidate that has lost has still voted in its epoch', asy
   }
   t.equal(raft.role, 'follower')
   raft.step({ type: 'receive', from: 2, nowMs: 0, message: { type: 'voteRequest', epoch: 1, ...vote } })
-  t.match(raft.ready().messagesAfterBallot.at(-1)?.message, { type: 'voteReply', granted: false })
-  t.equal(raft.votedFor, 1)
+  const { messagesAfterBallot, ballot } = raft.ready()
+  t.match(messagesAfterBallot.at(-1)?.message, { type: 'voteReply', granted: false })
+  t.equal(ballot, null)
 })
 
 t.test('R-13: a reply from a newer epoch, or from a member that does not vote, is no vote', async (t) => {
@@ -117,12 +119,13 @@ t.test('a single voter needs no tick, and writes nothing before its first propos
   t.equal(raft.role, 'leader')
   t.equal(raft.epoch, 1)
   t.equal(raft.isReady, true)
+  t.match(raft.ready(), { status: { role: 'leader', isReady: true }, operations: { length: 0 } })
   t.equal(raft.ready(), raft.ready(), 'without outputs the same object is returned')
   t.equal(raft.ready().operations.length, 0)
-  t.equal(raft.needsEpochStart, true)
+  t.equal(raft.leader?.needsEpochStart, true)
   raft.step({ type: 'proposed', count: 1 })
   raft.step({ type: 'proposed', count: 3 })
-  t.equal(raft.needsEpochStart, false)
+  t.equal(raft.leader?.needsEpochStart, false)
   t.equal(raft.highWatermark, 0)
   raft.step({ type: 'logDurable', position: 4, truncations: 0 })
   t.equal(raft.highWatermark, 4)
@@ -222,7 +225,7 @@ t.test('R-27: a log that is being replaced does not change until it begins anew'
     piece: Buffer.alloc(0),
   } as const
   raft.step({ ...from, message: install })
-  t.equal(raft.ready().receivedPieces.length, 1)
+  t.equal(receivedChunks(raft.ready()).length, 1)
   raft.step({ type: 'installing', nowMs: 0 })
   const epochRanges = [{ epoch: 2, until: 5 }]
   const append = {
@@ -238,7 +241,7 @@ t.test('R-27: a log that is being replaced does not change until it begins anew'
   raft.step({ type: 'campaign', nowMs: 0 })
   raft.step({ ...from, message: { type: 'timeoutNow', epoch: 2 } })
   const ready = raft.ready()
-  t.same([ready.operations, ready.receivedPieces, raft.role, raft.endPosition], [[], [], 'follower', 3])
+  t.same([ready.operations, receivedChunks(ready), raft.role, raft.endPosition], [[], [], 'follower', 3])
   // A sync that began before the reset ends after it.
   const { truncations } = raft
   raft.step({ type: 'reset', position: 10, positionEpoch: 2, membership })
@@ -256,7 +259,7 @@ t.test('R-27: a log that is being replaced does not change until it begins anew'
   t.equal(raft.endPosition, 12)
   // The image arrives again.
   raft.step({ ...from, message: install })
-  t.same([raft.ready().receivedPieces, raft.endPosition], [[], 12])
+  t.same([receivedChunks(raft.ready()), raft.endPosition], [[], 12])
 })
 
 t.test('R-26: logs that differ in a million entries are reconciled in a few round trips', async (t) => {

@@ -132,7 +132,7 @@ export class RandomQuorum {
         this.#liveness.get(id)?.tick(this.#others(id), this.#nowMs)
       }
       if (random.chance(0.3)) member.raft.step({ type: 'tick', nowMs: this.#nowMs })
-      if (member.raft.isReady && member.raft.acceptsProposals && random.chance(this.#proposes)) {
+      if (member.raft.isReady && member.raft.leader?.acceptsProposals && random.chance(this.#proposes)) {
         member.propose(`p${this.#proposals++}`, 1 + random.below(3))
       }
       if (member.raft.role === 'leader' && random.chance(0.002)) {

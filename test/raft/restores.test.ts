@@ -4,6 +4,7 @@ import type { Message } from '../../src/raft/message.ts'
 import type { RaftOptions } from '../../src/raft/options.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import { emptyMember } from './empty-member.ts'
+import { receivedChunks } from './received-chunks.ts'
 
 /** The epoch of the clock. */
 const skipped = 1000
@@ -91,7 +92,7 @@ void t.test(
 void t.test('a stored watermark is no proof that the logs agree', async (t) => {
   const raft = member()
   t.match(receive(raft, 2, heartbeat(5)), [{ matched: 0 }])
-  t.equal(raft.isVerified, false)
+  t.equal(raft.status.isVerified, false)
   const append = {
     type: 'appendRequest',
     epoch: 5,
@@ -101,7 +102,7 @@ void t.test('a stored watermark is no proof that the logs agree', async (t) => {
     attempt: 0,
   } as const
   t.strictSame(receive(raft, 2, { ...append, epochRanges: [{ epoch: 5, until: 5 }], entries: 'mark' }), [])
-  t.strictSame(raft.divergence, { leaderId: 2, position: 4, isConflict: true })
+  t.strictSame(raft.status.divergence, { leaderId: 2, position: 4, isConflict: true })
   t.equal(raft.endPosition, 10)
   t.strictSame(receive(raft, 2, heartbeat(5)), [], 'it takes no further part')
 })
@@ -110,9 +111,9 @@ void t.test('a second leader of an epoch is ignored while the first is heard', a
   const raft = member()
   receive(raft, 2, heartbeat(1))
   t.strictSame(receive(raft, 3, heartbeat(1)), [])
-  t.equal(raft.divergence, null)
+  t.equal(raft.status.divergence, null)
   receive(raft, 3, heartbeat(1), 400)
-  t.match(raft.divergence, { leaderId: 3 })
+  t.match(raft.status.divergence, { leaderId: 3 })
 })
 
 void t.test(
@@ -168,9 +169,9 @@ void t.test(
     ] as const) {
       const raft = member(restores(true))
       const install = { type: 'installRequest', epoch, positionEpoch: epoch, ...place, ...image } as const
-      t.equal(raft.doubtfulTail(install), doubtful)
+      t.equal(raft.possiblyCommittedTail(install), doubtful)
       raft.step({ type: 'receive', from: 2, message: install, nowMs: 200 })
-      t.strictSame([raft.divergence, raft.ready().receivedPieces], [null, [install]])
+      t.strictSame([raft.status.divergence, receivedChunks(raft.ready())], [null, [install]])
     }
   },
 )
@@ -190,7 +191,7 @@ void t.test('a leader that is still running has no doubt about its own tail', as
     highWatermark: 9,
     attempt: 1,
   } as const
-  t.equal(raft.doubtfulTail({ ...append, epochRanges: [{ epoch, until: 12 }], entries: 'mark' }), -1)
+  t.equal(raft.possiblyCommittedTail({ ...append, epochRanges: [{ epoch, until: 12 }], entries: 'mark' }), -1)
 })
 
 void t.test('a tail that the next epoch replaces is in doubt if that epoch is near the clock', async (t) => {
@@ -200,7 +201,11 @@ void t.test('a tail that the next epoch replaces is in doubt if that epoch is ne
   for (const isNear of [true, false]) {
     const guard = { ...restores(true).restores, wallMs: () => timeOf(epoch + (isNear ? 0 : 100)) }
     const raft = member({ log, highWatermark: 5, restores: guard })
-    const position = raft.doubtfulTail({ ...append, epochRanges: [{ epoch, until: 9 }], entries: 'mark' })
+    const position = raft.possiblyCommittedTail({
+      ...append,
+      epochRanges: [{ epoch, until: 9 }],
+      entries: 'mark',
+    })
     t.equal(position, isNear ? 8 : -1)
   }
 })

@@ -113,6 +113,7 @@ t.test('a follower behind the start of a log begins anew there (R-22, R-27)', as
 
 t.test('a machine is installed: its image, piece by piece, and the log from there on (R-27)', async (t) => {
   const cluster = new Cluster(3, { appendBytesMax: 16 })
+  cluster.hasMachine = true
   await cluster.open()
   const openExecutor = (id: number) => openCounters(cluster, id)
   const leader = await cluster.leader()

@@ -31,10 +31,10 @@ export function attachHooks(hooks: Hooks): () => void {
   const rafts = new WeakMap<QuorumMember, Raft<LogEntries>>()
   const deletedTopics = new Set<string>()
   let current: QuorumMember | null = null
-  QuorumMember.prototype.processReady = function checked(this: QuorumMember): void {
+  QuorumMember.prototype.processReady = function checked(this: QuorumMember, nowMs?: number): void {
     current = this
     try {
-      processReady.call(this)
+      processReady.call(this, nowMs)
     } finally {
       current = null
     }

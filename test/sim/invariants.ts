@@ -92,7 +92,7 @@ export function* lostAtRestart(
 ): Generator<string> {
   if (quorum.isUnsynced || log.endPosition >= before.durable) return
   // A log that an installation would replace anyway may be set aside first.
-  if (before.raft.divergence?.isConflict === false) return
+  if (before.raft.status.divergence?.isConflict === false) return
   // A new log promises nothing until the inventory lists it, so the loss of its files may go unnoticed (R-50).
   if (before.raft.durablePosition === 0) return
   yield `${before.durable} were durable, and after a restart the log ends at ${log.endPosition}`
@@ -162,9 +162,9 @@ export function* overestimatedVoters(
   quorum: QuorumState,
   { raft, member: { log }, epoch }: MemberState,
 ): Generator<string> {
-  for (const { id, durable } of raft.followerStatuses(0)) {
+  for (const { id, durable, isCatchingUp } of raft.leader?.followerStatuses(0) ?? []) {
     const voter = quorum.members.get(id)
-    const isCounted = isVoter(raft.membership, id) && !raft.isCatchingUp(id)
+    const isCounted = isVoter(raft.membership, id) && !isCatchingUp
     // A voter in a later epoch may have truncated its log since, and this leader will not commit any more.
     if (voter === undefined || voter.epoch > epoch || !isCounted) continue
     if (durable > log.endPosition)

@@ -373,7 +373,7 @@ export class StateChecker {
     // A leader of a later epoch may have committed more already; then this one is a stale leader.
     const commit = quorum.commits.findLast((other) => other.epoch < epoch)
     // The log ends with the mark of the new epoch, except on a single voter, which writes it later.
-    const held = member.log.endPosition - (raft.needsEpochStart ? 0 : 1)
+    const held = member.log.endPosition - (raft.leader?.needsEpochStart ? 0 : 1)
     if (commit === undefined || held >= commit.position) return
     violate(`leads epoch ${epoch} with ${held}, where ${commit.position} were committed`)
   }

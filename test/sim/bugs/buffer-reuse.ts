@@ -21,7 +21,7 @@ export const bufferReuseBugs: readonly Bug[] = [
     seed: 0,
     edits: [
       edit('replica/replica-host', 'retainAll(message.entries.batches);', 'void 0;'),
-      edit('replica/quorum-member', 'releaseAll(operation.entries.batches);', ''),
+      edit('replica/raft-driver', 'releaseAll(entries.batches);', ''),
     ],
   },
   {

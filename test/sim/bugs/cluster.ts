@@ -213,7 +213,7 @@ export const clusterBugs: readonly Bug[] = [
     seed: 0,
     scenario: threeBrokers(...attackLeaders('isolate')),
     edits: [
-      edit('replica/quorum-member', 'if (hasLostLeadership)', 'if (false)'),
+      edit('replica/quorum-member', "if (before.role === 'leader' && !isSameRole)", 'if (false)'),
       edit('replica/acknowledgements', 'assert(stillLeads', 'assert(true'),
     ],
   },
@@ -236,7 +236,9 @@ export const clusterBugs: readonly Bug[] = [
     caughtBy: /the newest in its log are others/,
     seed: 0,
     scenario: frequentImages,
-    edits: [edit('replica/quorum-member', 'voters: mark,', 'voters: { ...mark, voters: [] },')],
+    edits: [
+      edit('replica/installer', "kind: 'voters', ...members", "kind: 'voters', ...members, voters: []"),
+    ],
   },
   {
     name: 'an installed log lacks its image',
@@ -264,9 +266,9 @@ export const clusterBugs: readonly Bug[] = [
     ),
     edits: [
       edit(
-        'raft/raft',
-        'return this.#state.isSingleVoter',
-        'return String(this.membership.voters) === String(this.#state.id)',
+        'replica/quorum-member',
+        'return isSingleVoter(this.membership, this.member) && !this.isStandIn',
+        'return String(this.membership.voters) === String(this.member)',
       ),
     ],
   },

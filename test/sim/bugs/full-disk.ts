@@ -60,14 +60,14 @@ export const fullDiskBugs: readonly Bug[] = [
     caughtBy: /^full disks on a minority stop /,
     seed: 0,
     scenario: fullMinority(200_000_000),
-    edits: [edit('replica/hand-over', 'member.transferLeadership(brokerOf(successor));', '')],
+    edits: [edit('replica/hand-over', 'this.transferTo(successor);', '')],
   },
   {
     name: 'a leader whose writes find no space keeps its partitions',
     caughtBy: /^full disks on a minority stop /,
     seed: 0,
     scenario: fullMinority('refusing'),
-    edits: [edit('replica/hand-over', 'this.#resign();', 'void 0;')],
+    edits: [edit('replica/hand-over', 'this.#resign(leader);', 'void 0;')],
   },
   {
     name: 'a full disk is taken for a broken one',
@@ -81,7 +81,7 @@ export const fullDiskBugs: readonly Bug[] = [
     caughtBy: /in the core .*: KAFKA_STORAGE_ERROR/,
     seed: 0,
     scenario: fullDisks,
-    edits: [edit('replica/log-sync', 'this.#context.scheduleFlush(shortageRetryMs)', 'void 0')],
+    edits: [edit('replica/log-sync', 'this.#context.scheduleSync(stallRetryMs)', 'void 0')],
   },
   {
     name: 'the reserve does not count records that are accepted and not written yet',

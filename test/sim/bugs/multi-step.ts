@@ -113,7 +113,7 @@ export const multiStepBugs: readonly Bug[] = [
     edits: [
       edit('raft/log-state', 'truncations !== this.#truncations ||', ''),
       edit('raft/log-state', 'assert(position <= this.#end', 'assert(true'),
-      edit('replica/quorum-member', 'assert(isWritten', 'assert(true'),
+      edit('replica/raft-driver', 'assert(isWritten', 'assert(true'),
       // The log has the same check, so both are removed.
       edit('log/durability', 'if (end.position < this.#syncEnd.position)', 'if (false)'),
       edit('log/positions', 'assertOrder() {', 'assertOrder() { return;'),

@@ -1,0 +1,85 @@
+import { noItems, withItem } from '../base/short-list.ts'
+import type { Envelope } from './message.ts'
+import type { Ballot, LogRead, Notice, Operation, Ready, Status } from './ready.ts'
+
+class PendingReady<Entries> implements Ready<Entries> {
+  operations: Operation<Entries>[] = noItems
+  ballot: Ballot | null = null
+  messages: Envelope<Entries>[] = noItems
+  messagesAfterBallot: Envelope<Entries>[] = noItems
+  reads: LogRead[] = noItems
+  highWatermark = -1
+  status: Status | null = null
+  notices: Notice[] = noItems
+}
+
+const emptyReady: Ready<never> = new PendingReady()
+
+/** Collects the outputs of the core for the next `Ready`. Events without output allocate nothing. */
+export class ReadyBuilder<Entries> {
+  /** Code that changes an input of `Status` sets this, so that the steady state never computes the status. */
+  statusMayChange = true
+  #pending: PendingReady<Entries> | null = null
+  #status: Status | null = null
+
+  get #ready(): PendingReady<Entries> {
+    this.#pending ??= new PendingReady()
+    return this.#pending
+  }
+
+  apply(operation: Operation<Entries>): void {
+    const ready = this.#ready
+    ready.operations = withItem(ready.operations, operation)
+  }
+
+  storeBallot(ballot: Ballot): void {
+    this.#ready.ballot = ballot
+  }
+
+  send(envelope: Envelope<Entries>): void {
+    const ready = this.#ready
+    ready.messages = withItem(ready.messages, envelope)
+  }
+
+  sendAfterBallot(envelope: Envelope<Entries>): void {
+    const ready = this.#ready
+    ready.messagesAfterBallot = withItem(ready.messagesAfterBallot, envelope)
+  }
+
+  read(read: LogRead): void {
+    const ready = this.#ready
+    ready.reads = withItem(ready.reads, read)
+  }
+
+  setHighWatermark(position: number): void {
+    this.#ready.highWatermark = position
+  }
+
+  /** Adds the status, unless it equals the last one. */
+  setStatus(status: Status): void {
+    this.statusMayChange = false
+    const last = this.#status
+    const fields = Object.keys(status) as (keyof Status)[]
+    if (last !== null && fields.every((field) => status[field] === last[field])) return
+    this.#status = status
+    this.#ready.status = status
+  }
+
+  notify(notice: Notice): void {
+    const ready = this.#ready
+    ready.notices = withItem(ready.notices, notice)
+  }
+
+  /** Drops the received chunks, because the role or the log for which they were accepted has changed. */
+  dropChunks(): void {
+    const ready = this.#pending
+    if (ready === null || ready.notices.length === 0) return
+    ready.notices = ready.notices.filter(({ type }) => type !== 'chunkReceived')
+  }
+
+  take(): Ready<Entries> {
+    const ready = this.#pending ?? emptyReady
+    this.#pending = null
+    return ready
+  }
+}

@@ -1,0 +1,130 @@
+/** What the parts of one quorum member share. They tell each other of rare events through notices. */
+import { Faulted, type Refused } from '../base/errors.ts'
+import { noItems, withItem } from '../base/short-list.ts'
+import { TaskScope } from '../io/task-scope.ts'
+import type { Log } from '../log/log.ts'
+import type { Event } from '../raft/event.ts'
+import type { Envelope } from '../raft/message.ts'
+import type { Raft } from '../raft/raft.ts'
+import type { Notice, Status } from '../raft/ready.ts'
+import type { LogEntries } from './log-entries.ts'
+import type { HostedMember, MemberHost } from './member-host.ts'
+import { isOffline } from './refusals.ts'
+import type { ReplicaEvent } from './replica-event.ts'
+import type { RequiredFiles } from './required-files.ts'
+
+/** The notices of the core, and those of the member's parts. */
+export type MemberNotice =
+  | Notice
+  | { readonly type: 'statusChanged'; readonly before: Status; readonly status: Status }
+  | { readonly type: 'controlEntryAppended' | 'logReplaced' | 'writeStalled' }
+  | { readonly type: 'truncated'; readonly position: number }
+  | { readonly type: 'deletionAccepted'; readonly start: number }
+  | { readonly type: 'failed'; readonly fault: Faulted }
+
+/** A 'closing' member syncs its log and responds to waiting callers, but accepts nothing new. 'failed' is final. */
+export type MemberState = 'running' | 'closing' | 'closed' | 'failed'
+
+/** A part of a member with work that spans several turns. */
+export interface TurnWatcher {
+  /** Returns whether the watcher has to be called at the end of the next turn too. */
+  endTurn(): boolean
+}
+
+export interface MemberResources {
+  readonly name: string
+  /** The state of a machine is built from the log, so a follower without its beginning needs an image. */
+  readonly hasMachine: boolean
+  readonly host: MemberHost
+  readonly log: Log
+  readonly raft: Raft<LogEntries>
+  readonly requiredFiles: RequiredFiles
+}
+
+export class MemberContext implements MemberResources {
+  readonly name: string
+  readonly hasMachine: boolean
+  readonly host: MemberHost
+  readonly log: Log
+  readonly raft: Raft<LogEntries>
+  readonly requiredFiles: RequiredFiles
+  /** This scope is never cancelled: closing the member waits until its tasks have ended. */
+  readonly background: TaskScope
+  readonly notify: (notice: MemberNotice) => void
+  state: MemberState = 'running'
+  fault: Faulted | null = null
+  /** Whether this turn has changed something that `Replica.onChange` announces. */
+  hasChanged = false
+  /** The key by which the host schedules this member. */
+  readonly #key: HostedMember
+  #watchers: TurnWatcher[] = noItems
+
+  constructor(resources: MemberResources, key: HostedMember, onNotice: (notice: MemberNotice) => void) {
+    this.name = resources.name
+    this.hasMachine = resources.hasMachine
+    this.host = resources.host
+    this.log = resources.log
+    this.raft = resources.raft
+    this.requiredFiles = resources.requiredFiles
+    this.background = new TaskScope(resources.host.clock)
+    this.notify = onNotice
+    this.#key = key
+  }
+
+  get isOpen(): boolean {
+    return this.state === 'running' || this.state === 'closing'
+  }
+
+  /** Passes an event to the core, whose `Ready` is processed at the end of this turn. */
+  step(event: Event<LogEntries>): void {
+    if (!this.isOpen) return
+    this.raft.step(event)
+    this.markDirty()
+  }
+
+  markDirty(): void {
+    this.host.markDirty(this.#key)
+  }
+
+  scheduleReady(delayMs: number): void {
+    this.host.scheduleReady(this.#key, delayMs)
+  }
+
+  scheduleSync(delayMs: number): void {
+    this.host.scheduleSync(this.#key, delayMs)
+  }
+
+  send(envelopes: readonly Envelope<LogEntries>[]): void {
+    if (this.isOpen) for (const { to, message } of envelopes) this.host.post(this.#key, to, message)
+  }
+
+  /** Calls `watcher` at the end of each of this member's turns, until it is done. */
+  watchTurns(watcher: TurnWatcher): void {
+    if (!this.#watchers.includes(watcher)) this.#watchers = withItem(this.#watchers, watcher)
+  }
+
+  endTurn(): void {
+    const watchers = this.#watchers
+    if (watchers.length === 0) return
+    this.#watchers = noItems
+    for (const watcher of watchers) if (watcher.endTurn()) this.watchTurns(watcher)
+  }
+
+  /**
+   * Takes the member offline after a fault of the disk. Returns the refusal for callers.
+   * @throws `error` when it is not a fault of the disk
+   */
+  fail(error: unknown): Refused {
+    if (!(error instanceof Faulted)) throw error
+    if (this.fault === null) {
+      this.state = 'failed'
+      this.fault = error
+      this.notify({ type: 'failed', fault: error })
+    }
+    return isOffline(this.name, this.fault)
+  }
+
+  report(level: ReplicaEvent['level'], event: ReplicaEvent['event'], message: string): void {
+    this.host.report({ level, event, message, replica: this.name, epoch: this.raft.epoch })
+  }
+}

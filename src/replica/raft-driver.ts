@@ -1,0 +1,270 @@
+/**
+ * The path of a replicated write. The driver does what the core's `Ready` asks, in the order that raft/ready.ts states:
+ * it appends, sends, and acts on the high watermark. Everything else is passed on as a notice.
+ *
+ *     propose        appends to the log in memory, and steps 'proposed'
+ *     end of turn    processReady stages the log, requests a sync and sends appends. The sync later steps 'logDurable'
+ *     a later turn   Ready has a new high watermark: processReady acknowledges the batches below it
+ *
+ * No decision spans an await. The result of an await is a new event, and the core checks whether it still applies
+ * (R-10, R-11).
+ */
+import { assert } from '../base/assert.ts'
+import { releaseAll } from '../base/buffer-pool.ts'
+import { brokerOf } from '../base/member.ts'
+import type { Log, Mark } from '../log/log.ts'
+import { isJoint } from '../raft/membership.ts'
+import type { Raft } from '../raft/raft.ts'
+import type { LogRead, Operation, Status } from '../raft/ready.ts'
+import { stamp } from '../records/batch.ts'
+import { Acknowledgements } from './acknowledgements.ts'
+import type { BallotFile } from './ballot-file.ts'
+import { BallotWriter } from './ballot-writer.ts'
+import { divergedFault } from './diverged.ts'
+import { FollowerReads } from './follower-reads.ts'
+import { appendLogEntries, type LogEntries } from './log-entries.ts'
+import { LogSync } from './log-sync.ts'
+import type { MemberContext } from './member-context.ts'
+import type { Proposed, ReplicaSettings } from './replica.ts'
+import type { ReplicaSpace } from './replica-space.ts'
+import { UncommittedBytes } from './uncommitted.ts'
+import type { WatermarkFile } from './watermark-file.ts'
+
+export interface DriverOptions {
+  readonly ballotFile: BallotFile
+  readonly watermarkFile: WatermarkFile
+  /** See `OpenOptions`. */
+  readonly diskOf: ((broker: number) => string) | undefined
+  readonly settings: ReplicaSettings
+}
+
+export class RaftDriver {
+  readonly sync: LogSync
+  readonly ballots: BallotWriter
+  readonly acknowledgements: Acknowledgements
+  readonly uncommitted = new UncommittedBytes()
+  readonly #context: MemberContext
+  readonly #log: Log
+  readonly #raft: Raft<LogEntries>
+  readonly #options: DriverOptions
+  readonly #followerReads: FollowerReads
+  #highWatermark: number
+  #status: Status
+  /** What the `Ready` values of this turn have changed; -1 and null for nothing. */
+  #newHighWatermark = -1
+  #newStatus: Status | null = null
+
+  constructor(context: MemberContext, space: ReplicaSpace, options: DriverOptions) {
+    const { log, raft } = context
+    this.#context = context
+    this.#log = log
+    this.#raft = raft
+    this.#options = options
+    this.sync = new LogSync(context, options.settings)
+    this.ballots = new BallotWriter(context, options.ballotFile)
+    this.acknowledgements = new Acknowledgements(log, raft)
+    this.#followerReads = new FollowerReads(context, space)
+    this.#highWatermark = log.offsetAt(raft.highWatermark)
+    // No real epoch equals -1, so the first turn announces a change of role.
+    this.#status = { ...raft.status, role: 'follower', epoch: -1, isReady: false }
+  }
+
+  /**
+   * The high watermark at the end of the last turn, as an offset. It falls only when a majority has lost committed
+   * records in a power failure, which `flush.messages` above 1 allows.
+   */
+  get highWatermark(): number {
+    return this.#highWatermark
+  }
+  /** The status at the end of the last turn, to which `highWatermark` belongs. */
+  get status(): Status {
+    return this.#status
+  }
+
+  /** See `Replica.propose`. The caller has checked that this member may propose the batch. */
+  propose(batch: Buffer): Proposed {
+    const log = this.#log
+    const { epoch } = this.#raft
+    const baseOffset = log.end
+    stamp(batch, 0, { baseOffset, leaderEpoch: epoch })
+    try {
+      this.#maybeStartEpoch()
+      log.append(batch)
+    } catch (error) {
+      throw this.#context.fail(error)
+    }
+    assert(log.lastEpoch === epoch, 'a batch is stored in the epoch in which it is acknowledged')
+    this.#raft.step({ type: 'proposed', count: log.end - baseOffset })
+    this.uncommitted.add(batch.length)
+    return { baseOffset, endOffset: log.end, epoch }
+  }
+
+  /** Returns the position of the entry. @throws Refused */
+  proposeMark(mark: Mark): number {
+    try {
+      this.#maybeStartEpoch()
+      const position = this.#appendMark(mark, this.#raft.epoch)
+      this.#context.step({ type: 'proposed', count: 1 })
+      return position
+    } catch (error) {
+      throw this.#context.fail(error)
+    }
+  }
+
+  /** Stages a leader's new batches. A single voter then only has to wait for their sync, and needs no `Ready`. */
+  stageProposals(): void {
+    const { leader } = this.#raft
+    if (leader === null || !this.#context.isOpen) return
+    try {
+      this.#stage()
+    } catch (error) {
+      this.#context.fail(error)
+      return
+    }
+    if (leader.isIdle && !this.sync.isWrittenDurable && !this.acknowledgements.awaitsWrite) {
+      this.uncommitted.endTurn(this.#log.end)
+      this.sync.maybeRequest()
+    } else this.#context.markDirty()
+  }
+
+  /** Does everything that the core has asked for in this turn. Returns false if the member has failed. */
+  processReady(nowMs: number): boolean {
+    try {
+      this.#drainReady()
+      if (this.#options.watermarkFile.takeDue(nowMs)) this.storeHighWatermark()
+    } catch (error) {
+      this.#context.fail(error)
+      return false
+    }
+    this.uncommitted.endTurn(this.#log.end)
+    if (this.#newHighWatermark >= 0) this.#updateHighWatermark()
+    // The status comes first, because a member that has lost its leadership must acknowledge nothing.
+    if (this.#newStatus !== null) this.#updateStatus(this.#newStatus)
+    this.acknowledgements.release(this.#highWatermark)
+    if (this.#log.writeStall !== null) this.#context.notify({ type: 'writeStalled' })
+    return true
+  }
+
+  /** A single voter stores no high watermark, and neither does a member with `flush.messages` above 1. @throws Faulted */
+  storeHighWatermark(): void {
+    const { membership, highWatermark } = this.#raft
+    if ((membership.voters.length > 1 || isJoint(membership)) && !this.sync.isWrittenDurable)
+      this.#options.watermarkFile.store(highWatermark)
+  }
+
+  /** @throws Faulted */
+  #drainReady(): void {
+    // A leader's batches are in the log already. Stage them first, so that the same `Ready` can send and commit them.
+    if (this.#raft.role === 'leader' && this.#stage()) this.sync.reportDurable()
+    const hasRead = this.#followerReads.start(this.#applyReady())
+    // Entries that were read from memory, and writes that count as durable, are events with a `Ready` of their own.
+    if (this.sync.reportDurable() || hasRead) {
+      do this.#followerReads.postpone(this.#applyReady())
+      while (this.sync.reportDurable())
+    }
+  }
+
+  /** Takes the core's `Ready`, and does all of it except the reads, which it returns. */
+  #applyReady(): readonly LogRead[] {
+    const context = this.#context
+    const log = this.#log
+    const raft = this.#raft
+    const ready = raft.ready()
+    for (const operation of ready.operations) this.#applyOperation(operation)
+    if (ready.status?.divergence) throw divergedFault(context, ready.status.divergence)
+    if (!raft.isInstalling) {
+      assert(log.endPosition === raft.endPosition, 'core and log end at the same position')
+      const { durablePosition } = raft
+      const isWritten = durablePosition <= log.durablePosition || durablePosition <= log.writtenPosition
+      assert(isWritten, 'only written entries count for a majority')
+      this.#stage()
+      this.sync.maybeRequest()
+    }
+    if (ready.ballot !== null) this.ballots.store(ready.ballot)
+    if (ready.messages.length > 0) context.send(ready.messages)
+    if (ready.messagesAfterBallot.length > 0) this.ballots.sendAfterBallot(ready.messagesAfterBallot)
+    if (ready.highWatermark >= 0) this.#newHighWatermark = ready.highWatermark
+    if (ready.status !== null) this.#newStatus = ready.status
+    for (const notice of ready.notices) context.notify(notice)
+    return ready.reads
+  }
+
+  /** Returns whether there was anything to stage. @throws Faulted */
+  #stage(): boolean {
+    const hasEntries = this.#log.readablePosition < this.#log.endPosition
+    if (hasEntries) this.#log.stage()
+    return hasEntries
+  }
+
+  #applyOperation(operation: Operation<LogEntries>): void {
+    const log = this.#log
+    switch (operation.type) {
+      case 'append': {
+        const { entries, epochRanges, from } = operation
+        const last = epochRanges.at(-1)
+        const isAppended = appendLogEntries(log, entries)
+        releaseAll(entries.batches)
+        if (!isAppended || log.endPosition !== last?.until || log.lastEpoch !== last.epoch)
+          throw divergedFault(this.#context, { leaderId: this.#raft.leaderId, position: 0, isConflict: true })
+        for (const { position } of entries.marks) if (position >= from) this.#markAppended(position)
+        break
+      }
+      case 'truncate':
+        log.truncate(operation.position)
+        this.sync.truncated(operation.position)
+        this.#context.notify({ type: 'truncated', position: operation.position })
+        break
+      case 'epochStart':
+        this.#appendMark({ kind: 'epochStart', leaderId: brokerOf(operation.leaderId) }, operation.epoch)
+        break
+      case 'voters': {
+        const { voters, outgoing, revision } = operation
+        const { diskOf } = this.#options
+        const disks = diskOf && { disks: [...voters, ...outgoing].map(brokerOf).map(diskOf) }
+        this.#appendMark({ kind: 'voters', voters, outgoing, revision, ...disks }, this.#raft.epoch)
+      }
+    }
+  }
+
+  /** Appends the epoch start if it is missing: a single voter defers it until its first proposal. */
+  #maybeStartEpoch(): void {
+    const { leader, id, epoch } = this.#raft
+    if (leader?.needsEpochStart !== true) return
+    this.#appendMark({ kind: 'epochStart', leaderId: brokerOf(id) }, epoch)
+    this.#context.step({ type: 'proposed', count: 1 })
+  }
+
+  #appendMark(mark: Mark, epoch: number): number {
+    const position = this.#log.appendMark(mark, epoch)
+    this.#markAppended(position)
+    return position
+  }
+
+  #markAppended(position: number): void {
+    this.sync.markAppended(position + 1)
+    this.#context.notify({ type: 'controlEntryAppended' })
+  }
+
+  #updateHighWatermark(): void {
+    const before = this.#highWatermark
+    const offset = this.#log.offsetAt(this.#newHighWatermark)
+    this.#newHighWatermark = -1
+    // While the log is being replaced, the position belongs to the old log and may give a lower offset.
+    if (offset === before || (offset < before && this.#raft.isInstalling)) return
+    this.#highWatermark = offset
+    this.#context.hasChanged = true
+    this.uncommitted.commit(offset)
+    if (offset > before) return
+    const cause = 'a majority lost them in a power failure, which flush.messages above 1 allows'
+    const message = `acknowledged records from offset ${offset} on are lost: ${cause}`
+    this.#context.report('warn', 'replica.cut.below.commit', message)
+  }
+
+  #updateStatus(status: Status): void {
+    const before = this.#status
+    this.#status = status
+    this.#newStatus = null
+    this.#context.hasChanged = true
+    this.#context.notify({ type: 'statusChanged', before, status })
+  }
+}
