@@ -45,7 +45,7 @@ t.test('a queue is listed, described and deleted as a whole', async (t) => {
   )
   t.match(
     (await run('queue', 'describe', 'mails')).stdout,
-    /attempts +3\n +backoff +1m\n.*dlq\.mails.*READY.*\n +1 /s,
+    /attempts +3\n +backoff +1 min\n.*dlq\.mails.*READY.*\n +1 /s,
   )
   t.match(await json('queue', 'describe', 'mails'), [{ queue: 'mails', attempts: 3, jobs: { ready: 1 } }])
   t.match(await run('group', 'delete', 'mails'), {
