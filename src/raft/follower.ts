@@ -13,6 +13,8 @@ export class Follower<Entries> implements Role<Entries> {
   #leaderId: number
   #heardMs: number
   #deadlineMs: number
+  /** The randomized election timeout, which is drawn once for each leader; 0 until a leader is heard. */
+  #electionDelayMs = 0
   /** Below this position the log is known to equal the leader's. */
   #matched: number
   /** The durable position that the leader was last told, outside of heartbeat replies. */
@@ -190,7 +192,8 @@ export class Follower<Entries> implements Role<Entries> {
     this.#leaderId = from
     this.#state.restores.leaderKnown()
     this.#heardMs = nowMs
-    this.#deadlineMs = nowMs + this.#state.electionDelayMs()
+    this.#electionDelayMs ||= this.#state.electionDelayMs()
+    this.#deadlineMs = nowMs + this.#electionDelayMs
   }
 
   /** Records the heartbeat's quiesce promise, or its absence, unless a newer heartbeat has already arrived. */

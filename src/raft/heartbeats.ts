@@ -60,9 +60,9 @@ export class Heartbeats<Entries> {
 
   /** When the next heartbeats are due; Infinity: all followers are quiescent. */
   get dueMs(): number {
-    if (this.#isConfirming && this.#replication.followers.size > 0) return this.#dueMs
+    if (this.#isConfirming && this.#replication.followers.length > 0) return this.#dueMs
     let dueMs = Infinity
-    for (const { isQuiescent, nextHeartbeatMs } of this.#replication.followers.values()) {
+    for (const { isQuiescent, nextHeartbeatMs } of this.#replication.followers) {
       if (!isQuiescent) dueMs = Math.min(dueMs, Math.max(this.#dueMs, nextHeartbeatMs))
     }
     return dueMs
@@ -82,9 +82,11 @@ export class Heartbeats<Entries> {
     this.#sentMs = Math.max(nowMs, this.#sentMs + roundStepMs)
     this.#sentEnd = log.end
     const sentMs = this.#sentMs
-    for (const [peer, progress] of this.#replication.followers) {
+    for (const progress of this.#replication.followers) {
+      const peer = progress.id
+      progress.wasNotified = false
       if (!this.#isConfirming && (progress.isQuiescent || nowMs < progress.nextHeartbeatMs)) continue
-      progress.markEnd(log.end, nowMs)
+      progress.sampleEnd(log.end, nowMs)
       const isIdle = progress.isIdle(log.end, highWatermark)
       if (maySkip && !isIdle && progress.matched > lastRound.end) {
         progress.wasInContact(lastRound.sentMs)
@@ -104,30 +106,29 @@ export class Heartbeats<Entries> {
   /** Records the follower's contact and quiesce promise. `Replication` has already handled its log position. */
   onReply(from: number, { sentMs, session }: HeartbeatReply): void {
     const { log, highWatermark } = this.#state
-    const progress = this.#replication.followers.get(from)
+    const progress = this.#replication.progressOf(from)
     progress?.onHeartbeatReply(sentMs)
     if (session !== 0 && progress?.isIdle(log.end, highWatermark) === true) progress.quiesce(sentMs)
   }
 
   peerSessionUp(peer: number): void {
-    const progress = this.#replication.followers.get(peer)
+    const progress = this.#replication.progressOf(peer)
     if (progress !== undefined) progress.nextHeartbeatMs = -Infinity
   }
 
   peerSessionDown(peer: number, contactMs: number): void {
-    this.#replication.followers.get(peer)?.unquiesce(contactMs)
+    this.#replication.progressOf(peer)?.unquiesce(contactMs)
   }
 
   /** Resumes heartbeats to all followers, because the quiesce promises have ended with this broker's session. */
   sessionEnded(): void {
     this.#hasQuiescePromise = false
-    for (const [peer, progress] of this.#replication.followers) {
-      progress.unquiesce(this.#state.liveness.contactMs(peer))
-    }
+    for (const progress of this.#replication.followers)
+      progress.unquiesce(this.#state.liveness.contactMs(progress.id))
   }
 
   tick(nowMs: number): void {
-    for (const progress of this.#replication.followers.values()) progress.tick(nowMs)
+    for (const progress of this.#replication.followers) progress.tick(nowMs)
   }
 
   /** The send time of the newest heartbeat that a majority has replied to. */
@@ -170,7 +171,7 @@ export class Heartbeats<Entries> {
     const { id, membership } = this.#state
     return reachedByMajority(membership, (voter) => {
       if (voter === id) return ownMs
-      const progress = this.#replication.followers.get(voter)
+      const progress = this.#replication.progressOf(voter)
       return progress === undefined || this.#state.catchingUp.has(voter) ? -Infinity : of(progress)
     })
   }

@@ -121,7 +121,7 @@ export class Leader<Entries> implements Role<Entries> {
 
   /** The members that receive the log. */
   get followers(): readonly number[] {
-    return [...this.#replication.followers.keys()]
+    return this.#replication.followers.map(({ id }) => id)
   }
 
   /** The members that receive the log and do not vote. */
@@ -156,7 +156,7 @@ export class Leader<Entries> implements Role<Entries> {
 
   #isInSync(member: number, nowMs: number): boolean {
     const { id, settings, highWatermark } = this.#state
-    const progress = this.#replication.followers.get(member)
+    const progress = this.#replication.progressOf(member)
     if (progress === undefined) return member === id
     if (this.#state.catchingUp.has(member)) return false
     if (progress.isQuiescent) return true
@@ -167,8 +167,8 @@ export class Leader<Entries> implements Role<Entries> {
   }
 
   followerStatuses(nowMs: number): readonly FollowerStatus[] {
-    return [...this.#replication.followers].map(([id, progress]) => {
-      const { matched, durable, isQuiescent } = progress
+    return this.#replication.followers.map((progress) => {
+      const { id, matched, durable, isQuiescent } = progress
       const contactMs = isQuiescent ? nowMs : Math.min(nowMs, progress.contactMs)
       const caughtUpMs = isQuiescent ? nowMs : progress.caughtUpMs
       return { id, matched, durable, contactMs, caughtUpMs, isCatchingUp: this.#state.catchingUp.has(id) }
@@ -226,7 +226,7 @@ export class Leader<Entries> implements Role<Entries> {
   }
 
   receive(from: number, message: Message<Entries>, nowMs: number): void {
-    const progress = this.#replication.followers.get(from)
+    const progress = this.#replication.progressOf(from)
     this.#nowMs = nowMs
     if (progress === undefined) return
     switch (message.type) {
@@ -273,7 +273,7 @@ export class Leader<Entries> implements Role<Entries> {
       isSingleVoter(this.#state.membership, this.#state.id) &&
       this.#followersFrom?.isCommitted === true &&
       this.#catchUp === null &&
-      this.#replication.followers.size === 0
+      this.#replication.followers.length === 0
   }
 
   setObservers(observers: readonly number[], nowMs: number): void {
@@ -301,7 +301,7 @@ export class Leader<Entries> implements Role<Entries> {
       roundMsMax: settings.electionTimeoutMs,
     })
     // Count the progress so far, because an observer that has caught up already may not send another reply.
-    for (const [follower, { durable }] of this.#replication.followers) {
+    for (const { id: follower, durable } of this.#replication.followers) {
       this.#catchUp.advanced(follower, durable, end, nowMs)
     }
     this.#followersFrom = null
@@ -320,7 +320,7 @@ export class Leader<Entries> implements Role<Entries> {
   /** Steps down, and tells `successor` to campaign at once. */
   resign(successor: number | undefined, nowMs: number): void {
     const { epoch, highWatermark } = this.#state
-    for (const to of this.#replication.followers.keys()) {
+    for (const { id: to } of this.#replication.followers) {
       this.#state.send(to, { type: 'advance', epoch, highWatermark })
     }
     if (successor !== undefined) this.#state.send(successor, { type: 'timeoutNow', epoch })
@@ -333,7 +333,8 @@ export class Leader<Entries> implements Role<Entries> {
     // advance to.
     this.#catchUp?.advanced(from, reply.durable, this.#state.log.end, nowMs)
     if (!hasAdvanced) return
-    if (reply.durable >= (this.#state.catchingUp.get(from) ?? Infinity)) this.#state.catchingUp.delete(from)
+    const { catchingUp } = this.#state
+    if (catchingUp.size > 0 && reply.durable >= (catchingUp.get(from) ?? Infinity)) catchingUp.delete(from)
     this.#maybeCommit()
     this.#transfer.advanced(from)
   }
@@ -389,11 +390,15 @@ export class Leader<Entries> implements Role<Entries> {
       )
       this.#catchUp = null
     } else if (!state.isVoter) {
-      const hasWholeLog = (voter: number) => this.#replication.followers.get(voter)?.durable === state.log.end
-      this.resign(membership.voters.find(hasWholeLog), this.#nowMs)
+      this.resign(this.#voterWithWholeLog(), this.#nowMs)
       return false
     }
     return true
+  }
+
+  #voterWithWholeLog(): number | undefined {
+    const { membership, log } = this.#state
+    return membership.voters.find((voter) => this.#replication.progressOf(voter)?.durable === log.end)
   }
 
   /**
@@ -422,11 +427,11 @@ export class Leader<Entries> implements Role<Entries> {
     const wanted = new Set([...members(membership), ...this.#observers, ...(this.#catchUp?.voters ?? [])])
     this.#replication.add([...wanted], this.#nowMs)
     if (!isCommitted) return
-    for (const [to, progress] of this.#replication.followers) {
+    for (const { id: to, phase } of this.#replication.followers) {
       if (wanted.has(to)) continue
       this.#replication.remove(to)
       // Tells the member that the mark that removes it is committed.
-      if (progress.phase === 'replicate') this.#state.send(to, { type: 'advance', epoch, highWatermark })
+      if (phase === 'replicate') this.#state.send(to, { type: 'advance', epoch, highWatermark })
     }
   }
 }

@@ -26,7 +26,7 @@ export class LeadershipTransfer<Entries> {
   }
 
   begin(to: number, nowMs: number): void {
-    if (!this.#replication.followers.has(to) || !this.#state.membership.voters.includes(to)) return
+    if (this.#replication.progressOf(to) === undefined || !this.#state.membership.voters.includes(to)) return
     this.#to = to
     this.#state.output.statusMayChange = true
     this.#deadlineMs = nowMs + this.#state.settings.electionTimeoutMs
@@ -37,7 +37,7 @@ export class LeadershipTransfer<Entries> {
   advanced(follower: number): void {
     if (follower !== this.#to) return
     const { log, epoch } = this.#state
-    if (this.#replication.followers.get(follower)?.durable !== log.end) return
+    if (this.#replication.progressOf(follower)?.durable !== log.end) return
     this.#state.send(follower, { type: 'timeoutNow', epoch })
   }
 

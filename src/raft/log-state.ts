@@ -7,7 +7,7 @@
  * epochBefore(3) = 1, epochBefore(4) = 2, epochBefore(0) = 0. The driver changes its log in step with it.
  */
 import { assert } from '../base/assert.ts'
-import { withItem } from '../base/short-list.ts'
+import { noItems, withItem } from '../base/short-list.ts'
 import type { EpochRange } from './message.ts'
 
 export interface EpochStart {
@@ -147,7 +147,7 @@ export class LogState {
   /** The epochs of the entries [from, until). */
   epochRanges(from: number, until: number): EpochRange[] {
     assert(from >= this.#start && until <= this.#end, 'the range lies inside the log')
-    let ranges: EpochRange[] = []
+    let ranges: EpochRange[] = noItems
     for (let at = from; at < until; ) {
       const end = Math.min(until, this.#endOfEpochAt(at))
       ranges = withItem(ranges, { epoch: this.epochBefore(at + 1), until: end })

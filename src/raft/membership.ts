@@ -86,8 +86,12 @@ export class MembershipHistory {
    * @source thesis 4.2.2
    */
   mayCampaign(id: number, highWatermark: number): boolean {
-    const deciding = this.#list.findLast((one) => isVoter(one, id) || one.position < highWatermark)
-    return deciding !== undefined && isVoter(deciding, id)
+    for (let i = this.#list.length - 1; i >= 0; i--) {
+      const membership = this.#list[i] as PlacedMembership
+      if (isVoter(membership, id)) return true
+      if (membership.position < highWatermark) break
+    }
+    return false
   }
 
   append(membership: PlacedMembership): void {

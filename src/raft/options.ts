@@ -76,6 +76,11 @@ export interface RaftSettings {
   readonly heartbeatMs: number
   /** Lets this member vote at once after a start, without waiting an election timeout. Set if no leader can exist. */
   readonly votesAtStart?: boolean
+  /**
+   * Sends a follower at most one commit notification in a heartbeat interval, which saves a busy partition a message for
+   * each batch. Set if consumers do not read from followers. `announcesEachCommit` overrides it.
+   */
+  readonly limitsCommitNotifications?: boolean
   /** The approximate size of one append. */
   readonly appendBytesMax: number
   /**

@@ -1,3 +1,4 @@
+import { Deque } from '../base/deque.ts'
 import type { RaftSettings } from './options.ts'
 
 /**
@@ -12,12 +13,12 @@ import type { RaftSettings } from './options.ts'
  * @source thesis 10.2.2
  */
 export class Progress {
+  readonly id: number
   #phase: 'probe' | 'replicate' | 'install' = 'probe'
   #durable = 0
   #next: number
   /** The end and the size of each append in flight, oldest first. */
-  readonly #ends: number[] = []
-  readonly #sizes: number[] = []
+  readonly #inflight = new Deque<{ readonly until: number; readonly bytes: number }>()
   #inflightBytes = 0
   #contactMs = Infinity
   #repliedMs = -Infinity
@@ -29,7 +30,7 @@ export class Progress {
   /** The latest time at which the leader's log held no more than the follower now holds durably; -Infinity: never. */
   caughtUpMs = -Infinity
   /** A sample of the leader's log end and its time, which becomes `caughtUpMs` when the follower reaches that end. */
-  #endMark: { readonly end: number; readonly atMs: number } | null = null
+  #endSample: { readonly end: number; readonly atMs: number } | null = null
   /** The send time of the probe that awaits a reply; -Infinity if there is none. */
   probeSentMs = -Infinity
   #matched = 0
@@ -43,10 +44,13 @@ export class Progress {
   isReading = false
   /** The newest high watermark that the follower was sent. */
   sentHighWatermark = -1
+  /** Whether the follower was sent a commit notification since the last round of heartbeats. */
+  wasNotified = false
   /** While the follower's broker is unreachable: when the next heartbeat is due. Else -Infinity. */
   nextHeartbeatMs = -Infinity
 
-  constructor(next: number) {
+  constructor(id: number, next: number) {
+    this.id = id
     this.#next = next
   }
 
@@ -138,13 +142,14 @@ export class Progress {
   }
 
   hasCapacity(settings: RaftSettings): boolean {
-    return this.#ends.length < settings.inflightAppendsMax && this.#inflightBytes < settings.inflightBytesMax
+    return (
+      this.#inflight.size < settings.inflightAppendsMax && this.#inflightBytes < settings.inflightBytesMax
+    )
   }
 
   appendSent(until: number, bytes: number): void {
     this.#next = until
-    this.#ends.push(until)
-    this.#sizes.push(bytes)
+    this.#inflight.push({ until, bytes })
     this.#inflightBytes += bytes
   }
 
@@ -155,13 +160,12 @@ export class Progress {
   maybeAdvance(matched: number, durable: number, nowMs: number): boolean {
     // A follower that repeats its position while nothing is in flight lacks nothing. One that reports a lower
     // position has to be probed again, which happens when `advancedMs` is too old.
-    const hasNothingToReceive = this.#ends.length === 0 && matched === this.#matched
+    const hasNothingToReceive = this.#inflight.size === 0 && matched === this.#matched
     if (matched > this.#matched || hasNothingToReceive) this.advancedMs = nowMs
     this.#matched = Math.max(this.#matched, matched)
-    while ((this.#ends[0] ?? Infinity) <= durable) {
-      this.#ends.shift()
-      this.#inflightBytes -= this.#sizes.shift() ?? 0
-    }
+    const inflight = this.#inflight
+    for (; inflight.first !== undefined && inflight.first.until <= durable; inflight.shift())
+      this.#inflightBytes -= inflight.first.bytes
     if (this.#phase === 'probe' && matched >= this.#next) {
       this.#phase = 'replicate'
       this.#next = matched
@@ -173,17 +177,17 @@ export class Progress {
   }
 
   /** Remembers where the leader's log ends now, unless the follower has yet to reach an earlier end. */
-  markEnd(end: number, nowMs: number): void {
-    this.#endMark ??= { end, atMs: nowMs }
+  sampleEnd(end: number, nowMs: number): void {
+    this.#endSample ??= { end, atMs: nowMs }
   }
 
   /** Updates `caughtUpMs` after the follower has reported its position. `end` is the end of the leader's log. */
   updateCaughtUp(end: number, nowMs: number): void {
     if (this.#durable >= end) this.caughtUpMs = nowMs
-    else if (this.#endMark !== null && this.#durable >= this.#endMark.end)
-      this.caughtUpMs = this.#endMark.atMs
+    else if (this.#endSample !== null && this.#durable >= this.#endSample.end)
+      this.caughtUpMs = this.#endSample.atMs
     else return
-    this.#endMark = null
+    this.#endSample = null
   }
 
   /**
@@ -195,8 +199,7 @@ export class Progress {
     this.#attempt++
     this.#durableBefore = this.#durable
     this.#next = Math.max(next, this.#durable)
-    this.#ends.length = 0
-    this.#sizes.length = 0
+    this.#inflight.clear()
     this.#inflightBytes = 0
     this.#matched = this.#durable
     this.probeSentMs = -Infinity

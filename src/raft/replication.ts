@@ -12,41 +12,47 @@ import type { State } from './state.ts'
 export class Replication<Entries> {
   readonly #state: State<Entries>
   /** All members that receive the log, whether they vote or not. The leader is not among them. */
-  readonly #followers = new Map<number, Progress>()
+  #followers: readonly Progress[] = []
 
   constructor(state: State<Entries>) {
     this.#state = state
   }
 
-  get followers(): ReadonlyMap<number, Progress> {
+  get followers(): readonly Progress[] {
     return this.#followers
+  }
+
+  progressOf(peer: number): Progress | undefined {
+    for (const progress of this.#followers) if (progress.id === peer) return progress
+    return undefined
   }
 
   /** Begins to replicate to those peers that are not followers yet. */
   add(peers: readonly number[], nowMs: number): void {
     const { id, log } = this.#state
     for (const peer of peers) {
-      if (peer === id || this.#followers.has(peer)) continue
-      const progress = new Progress(log.end)
-      this.#followers.set(peer, progress)
+      if (peer === id || this.progressOf(peer) !== undefined) continue
+      const progress = new Progress(peer, log.end)
+      this.#followers = [...this.#followers, progress]
       this.#probe(peer, progress, nowMs)
     }
   }
 
   remove(peer: number): void {
-    this.#followers.delete(peer)
+    this.#followers = this.#followers.filter(({ id }) => id !== peer)
   }
 
   /** Probes the follower from scratch, because it has lost entries that it had reported. */
   restart(peer: number, nowMs: number): void {
-    if (this.#followers.delete(peer)) this.add([peer], nowMs)
+    this.remove(peer)
+    this.add([peer], nowMs)
   }
 
   /** The position below which the voter holds the log durably, as far as the leader knows. */
   durableOf(voter: number): number {
     const { id, log } = this.#state
     if (voter === id) return log.durable
-    return this.#state.catchingUp.has(voter) ? 0 : (this.#followers.get(voter)?.durable ?? 0)
+    return this.#state.catchingUp.has(voter) ? 0 : (this.progressOf(voter)?.durable ?? 0)
   }
 
   /**
@@ -67,7 +73,7 @@ export class Replication<Entries> {
 
   /** Records the follower's positions. Returns whether its durable position has risen. */
   onAppendReply(from: number, reply: AppendReply | HeartbeatReply, nowMs: number): boolean {
-    const progress = this.#followers.get(from)
+    const progress = this.progressOf(from)
     const { log } = this.#state
     if (progress === undefined) return false
     if (progress.phase === 'install' && reply.matched >= log.start) progress.probe(reply.matched)
@@ -81,7 +87,7 @@ export class Replication<Entries> {
    * it had reported as durable (R-32).
    */
   conflict(from: number, reply: Conflict, nowMs: number): boolean {
-    const progress = this.#followers.get(from)
+    const progress = this.progressOf(from)
     // After one lost append a follower refuses all that follow: only the first refusal of an attempt counts.
     if (progress === undefined || reply.attempt !== progress.attempt || progress.phase === 'install')
       return false
@@ -101,7 +107,7 @@ export class Replication<Entries> {
    * reply, because nothing else would reveal the loss.
    */
   resendLost(to: number, { matched, durable }: HeartbeatReply, nowMs: number): void {
-    const progress = this.#followers.get(to)
+    const progress = this.progressOf(to)
     if (progress === undefined) return
     const { electionTimeoutMs, heartbeatMs } = this.#state.settings
     if (progress.isPieceLost(nowMs, electionTimeoutMs)) progress.restartInstall()
@@ -119,7 +125,7 @@ export class Replication<Entries> {
   /** Sends the entries that the driver has read for a follower. */
   read(read: Extract<Event<Entries>, { type: 'read' }>): void {
     const { log, epoch, highWatermark } = this.#state
-    const progress = this.#followers.get(read.to)
+    const progress = this.progressOf(read.to)
     // Drop an outdated read: since it began, the follower may have been probed again, or this member may have begun to
     // lead another epoch.
     if (epoch !== read.epoch || progress?.phase !== 'replicate' || progress.next !== read.from) return
@@ -145,7 +151,7 @@ export class Replication<Entries> {
   }
 
   connectionLost(peer: number): void {
-    const progress = this.#followers.get(peer)
+    const progress = this.progressOf(peer)
     if (progress?.phase === 'replicate') progress.probe(progress.durable)
     else if (progress?.phase === 'install') progress.restartInstall()
     else if (progress !== undefined) progress.probeSentMs = -Infinity
@@ -154,12 +160,16 @@ export class Replication<Entries> {
   /**
    * Asks for one read per follower, however many proposals there were, and sends a new high watermark that no
    * append carries. While more entries await their commit, that can be left to the next append, commit or heartbeat.
+   * So can all but one notification in each heartbeat interval, unless the followers serve consumers.
    */
   sendPending(nowMs: number): void {
     const { log, settings, epoch, highWatermark, announcesEachCommit } = this.#state
     const announces = announcesEachCommit || highWatermark === log.end
-    for (const [to, progress] of this.#followers) {
-      if (!progress.isIdle(log.end, highWatermark)) progress.unquiesce(this.#state.liveness.contactMs(to))
+    const limitsNotifications = !announcesEachCommit && settings.limitsCommitNotifications === true
+    for (const progress of this.#followers) {
+      const to = progress.id
+      if (!progress.isIdle(log.end, highWatermark))
+        progress.unquiesce(progress.isQuiescent ? this.#state.liveness.contactMs(to) : -Infinity)
       if (progress.next < log.start) progress.install()
       const piece = progress.takeDuePiece(nowMs)
       if (piece !== null) this.#state.output.notify({ type: 'chunkDue', to, ...piece, epoch })
@@ -169,6 +179,8 @@ export class Replication<Entries> {
         progress.isReading = true
         this.#state.output.read({ to, from: progress.next, bytesMax: settings.appendBytesMax, epoch })
       } else if (progress.sentHighWatermark < highWatermark && announces) {
+        if (limitsNotifications && progress.wasNotified) continue
+        progress.wasNotified = true
         progress.sentHighWatermark = highWatermark
         this.#state.send(to, { type: 'advance', epoch, highWatermark })
       }

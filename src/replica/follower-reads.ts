@@ -7,18 +7,15 @@ import { OutOfResources, Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
 import { majority } from '../raft/quorum.ts'
 import type { LogRead } from '../raft/ready.ts'
-import { type ReadEntries, readLogEntries } from './log-entries.ts'
+import { type EntriesToRead, type ReadEntries, readLogEntries } from './log-entries.ts'
 import type { MemberContext } from './member-context.ts'
 import type { FollowerThrottle } from './member-host.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
-interface StartedRead {
-  readonly request: LogRead
+/** `bytesMax` may be below that of the request, if there is a throttle. */
+interface StartedRead extends LogRead, EntriesToRead {
   readonly throttle: FollowerThrottle | null
-  /** At most that of the request, if there is a throttle. */
-  readonly bytesMax: number
-  readonly boundPosition: number
-  readonly result: ReturnType<typeof readLogEntries>
+  result: ReturnType<typeof readLogEntries>
   /** Whether the result is that of another follower. Followers that keep up need the same entries. */
   readonly isShared: boolean
 }
@@ -48,8 +45,7 @@ export class FollowerReads {
       const started = this.#maybeStart(request, previous)
       if (started === null) continue
       previous = started
-      if (started.result instanceof Promise)
-        this.#context.background.spawn(() => this.#completeLater(started))
+      if (started.result instanceof Promise) this.#spawn(started)
       else {
         this.#complete(started, started.result)
         hasResult = true
@@ -76,9 +72,7 @@ export class FollowerReads {
     const throttle = isHeld ? null : this.#throttleOf(to)
     const delayMs = throttle?.delayMs(name, broker) ?? 0
     if (isHeld || delayMs > 0) {
-      // Replace an earlier read for this follower: a pause may outlast many probes, each of which asks for a new one.
-      const at = this.#waiting.findIndex((earlier) => earlier.to === to)
-      this.#waiting[at < 0 ? this.#waiting.length : at] = request
+      this.#hold(request)
       if (delayMs > 0) this.#context.scheduleReady(delayMs)
       return null
     }
@@ -86,13 +80,29 @@ export class FollowerReads {
     // Charge the throttle in advance, or the reads of all partitions would pass it before the first has completed.
     throttle?.sent(name, broker, bytesMax)
     const isShared =
-      previous?.request.from === from &&
-      previous.bytesMax === bytesMax &&
-      previous.boundPosition === boundPosition
-    const result = isShared
-      ? previous.result
-      : readLogEntries(log, { from, boundPosition, bytesMax }, () => this.#isCurrent(request))
-    return { request, throttle, bytesMax, boundPosition, result, isShared }
+      previous?.from === from && previous.bytesMax === bytesMax && previous.boundPosition === boundPosition
+    const started: StartedRead = {
+      to,
+      from,
+      epoch: request.epoch,
+      bytesMax,
+      boundPosition,
+      throttle,
+      isShared,
+      result: null,
+    }
+    started.result = isShared ? previous.result : readLogEntries(log, started, this.#isCurrent)
+    return started
+  }
+
+  /** Replaces an earlier read for this follower: a pause may outlast many probes, each of which asks for a new one. */
+  #hold(request: LogRead): void {
+    const at = this.#waiting.findIndex((earlier) => earlier.to === request.to)
+    this.#waiting[at < 0 ? this.#waiting.length : at] = request
+  }
+
+  #spawn(started: StartedRead): void {
+    this.#context.background.spawn(() => this.#completeLater(started))
   }
 
   /** The end of what may be sent. A paused follower gets the marks before its next record, so an idle one stays in sync. */
@@ -102,7 +112,7 @@ export class FollowerReads {
     return Math.min(log.readablePosition, log.positionOf(log.offsetAt(from)))
   }
 
-  #isCurrent({ epoch }: LogRead): boolean {
+  readonly #isCurrent = ({ epoch }: LogRead): boolean => {
     const { isOpen, raft } = this.#context
     return isOpen && raft.epoch === epoch && raft.role === 'leader'
   }
@@ -118,8 +128,8 @@ export class FollowerReads {
   }
 
   /** @param read null if the entries are gone, or the read is outdated */
-  #complete({ request, throttle, bytesMax, isShared }: StartedRead, read: ReadEntries | null): void {
-    const { to, from, epoch } = request
+  #complete(request: StartedRead, read: ReadEntries | null): void {
+    const { to, from, epoch, throttle, bytesMax, isShared } = request
     throttle?.sent(this.#context.name, brokerOf(to), (read?.bytes ?? 0) - bytesMax)
     if (!this.#isCurrent(request)) return
     // This makes the core probe the follower again.
@@ -134,7 +144,7 @@ export class FollowerReads {
 
   async #completeLater(started: StartedRead): Promise<void> {
     const context = this.#context
-    const { request, throttle, bytesMax, result } = started
+    const { to, throttle, bytesMax, result } = started
     try {
       this.#complete(started, await result)
     } catch (error) {
@@ -143,9 +153,9 @@ export class FollowerReads {
       else if (error instanceof OutOfResources && context.hasMachine) {
         // Retry the read instead of going offline, which would stop the machine: nothing reopens the metadata log
         // before a restart.
-        throttle?.sent(context.name, brokerOf(request.to), -bytesMax)
-        if (!this.#isCurrent(request)) return
-        this.#waiting.unshift(request)
+        throttle?.sent(context.name, brokerOf(to), -bytesMax)
+        if (!this.#isCurrent(started)) return
+        this.#waiting.unshift(started)
         context.scheduleReady(shortageRetryMs)
         return
       } else context.fail(error)

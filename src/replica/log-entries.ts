@@ -2,10 +2,11 @@
  * The entries between two positions of a log: read on the leader, sent as the payload of an
  * append, appended on a follower.
  */
+import { noItems } from '../base/short-list.ts'
 import type { AppendTime, Log, PlacedMark, ReadBatches } from '../log/log.ts'
 import { baseOffset, batchSize, leaderEpoch, nextOffset, producerId, recordCount } from '../records/batch.ts'
 import { emptyBatch } from '../records/empty-batch.ts'
-import { batchPositions, checkBatch } from '../records/scan.ts'
+import { checkBatch } from '../records/scan.ts'
 
 export interface LogEntries {
   readonly marks: readonly PlacedMark[]
@@ -16,6 +17,12 @@ export interface LogEntries {
    * the first release does not send them.
    */
   readonly appendTimes?: readonly AppendTime[]
+}
+
+export interface EntriesToRead {
+  readonly from: number
+  readonly boundPosition: number
+  readonly bytesMax: number
 }
 
 export interface ReadEntries {
@@ -35,10 +42,10 @@ const marksMax = 64
  * the log may have changed. Like `Log.read`, returns no promise when the batches are in memory.
  * @throws Refused OFFSET_OUT_OF_RANGE when the log was trimmed during the read; Faulted. Both by rejecting
  */
-export function readLogEntries(
+export function readLogEntries<Read extends EntriesToRead>(
   log: Log,
-  read: { from: number; boundPosition: number; bytesMax: number },
-  isCurrent: () => boolean,
+  read: Read,
+  isCurrent: (read: Read) => boolean,
 ): ReadEntries | null | Promise<ReadEntries | null> {
   const { from } = read
   const boundPosition = log.marksBetween(from, read.boundPosition)[marksMax]?.position ?? read.boundPosition
@@ -49,15 +56,19 @@ export function readLogEntries(
     const marks = log.marksBetween(from, boundPosition)
     return { entries: { marks, batches: [] }, until: boundPosition, bytes: 0 }
   }
-  const withMarks = ({ batches, bytes, nextOffset: next }: ReadBatches): ReadEntries => {
-    const until = next === boundOffset ? boundPosition : log.positionOf(next)
-    const marks = log.marksBetween(from, until)
-    return { entries: { marks, batches, appendTimes: log.appendTimes(offset, next) }, until, bytes }
-  }
   const found = log.read(Math.max(offset, log.start), { boundOffset, maxBytes: read.bytesMax, minOne: true })
-  if (!(found instanceof Promise)) return withMarks(found)
+  if (!(found instanceof Promise)) return withMarks(log, from, boundPosition, found)
   // Check again: the log may have been changed or trimmed during the read, and the marks are still to be read.
-  return found.then((batches) => (isCurrent() && from >= log.base.position ? withMarks(batches) : null))
+  return found.then((batches) =>
+    isCurrent(read) && from >= log.base.position ? withMarks(log, from, boundPosition, batches) : null,
+  )
+}
+
+function withMarks(log: Log, from: number, boundPosition: number, found: ReadBatches): ReadEntries {
+  const { batches, bytes, nextOffset: next } = found
+  const until = Math.min(boundPosition, log.positionOf(next))
+  const appendTimes = log.appendTimes(log.offsetAt(from), next)
+  return { entries: { marks: log.marksBetween(from, until), batches, appendTimes }, until, bytes }
 }
 
 /**
@@ -65,25 +76,39 @@ export function readLogEntries(
  * logs then differ although their epochs agree.
  */
 export function appendLogEntries(log: Log, entries: LogEntries): boolean {
-  const batches = batchesOf(entries)
+  const { marks } = entries
   let next = 0
-  const appendBatchesBelow = (position: number): boolean => {
-    for (; next < batches.length && log.endPosition < position; next++) {
-      const batch = batches[next] as Buffer
-      if (nextOffset(batch, 0) <= log.end) continue
-      const rest = restOf(batch, log.end)
-      if (rest === null || leaderEpoch(rest, 0) !== log.lastEpoch) return false
-      const time = entries.appendTimes?.find(({ endOffset }) => log.end < endOffset)
-      log.append(rest, time?.appendedMs)
+  for (const run of entries.batches) {
+    for (let at = 0; at < run.length; at += batchSize(run, at)) {
+      if (nextOffset(run, at) <= log.end) continue
+      next = appendMarks(log, marks, next)
+      const size = batchSize(run, at)
+      const rest = restOf(size === run.length ? run : run.subarray(at, at + size), log.end)
+      if (next < 0 || rest === null || leaderEpoch(rest, 0) !== log.lastEpoch) return false
+      log.append(rest, appendTimeOf(entries, log.end))
+      // A mark that lies inside the batch cannot be appended.
+      if (next < marks.length && (marks[next] as PlacedMark).position < log.endPosition) return false
     }
-    return true
   }
-  for (const placed of entries.marks) {
+  return appendMarks(log, marks, next) === marks.length
+}
+
+/** Appends the marks from index `from` on that lie at the end of the log. Returns the next index, or -1 on a mismatch. */
+function appendMarks(log: Log, marks: readonly PlacedMark[], from: number): number {
+  let next = from
+  for (; next < marks.length; next++) {
+    const placed = marks[next] as PlacedMark
+    if (placed.position > log.endPosition) break
     if (placed.position < log.endPosition) continue
-    if (!appendBatchesBelow(placed.position) || !continues(log, placed)) return false
+    if (!continues(log, placed)) return -1
     log.appendMark(placed.mark, placed.epoch)
   }
-  return appendBatchesBelow(Infinity)
+  return next
+}
+
+function appendTimeOf({ appendTimes = noItems }: LogEntries, offset: number): number | undefined {
+  for (const { endOffset, appendedMs } of appendTimes) if (offset < endOffset) return appendedMs
+  return undefined
 }
 
 function continues(log: Log, { mark, position, offset, epoch }: PlacedMark): boolean {
@@ -113,12 +138,4 @@ export function areBatchesIntact(entries: LogEntries): boolean {
     }
   }
   return true
-}
-
-/** Each batch in a buffer of its own. `areBatchesIntact` has checked their sizes. */
-function batchesOf({ batches }: LogEntries): readonly Buffer[] {
-  if (batches.every((run) => batchSize(run, 0) === run.length)) return batches
-  return batches.flatMap((run) =>
-    Array.from(batchPositions(run), (at) => run.subarray(at, at + batchSize(run, at))),
-  )
 }

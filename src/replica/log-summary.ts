@@ -1,12 +1,14 @@
 /**
  * What the consensus core has to know of a log: its configurations, its epochs, and how far it is durable.
  */
+import { noItems } from '../base/short-list.ts'
 import type { Log, PlacedMark } from '../log/log.ts'
 import type { EpochStart, LogStateAtOpen } from '../raft/log-state.ts'
 import type { Membership, PlacedMembership } from '../raft/membership.ts'
 
 /** The configurations in `marks`, in order. */
 export function membershipsIn(marks: readonly PlacedMark[]): PlacedMembership[] {
+  if (marks.length === 0) return noItems
   const memberships: PlacedMembership[] = []
   for (const { mark, position } of marks) {
     if (mark.kind !== 'voters') continue

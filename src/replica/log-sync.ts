@@ -61,8 +61,8 @@ export class LogSync implements SyncTask {
     const writtenCounts = this.isWrittenDurable && log.durablePosition >= this.#markEnd
     const position = writtenCounts ? log.writtenPosition : log.durablePosition
     if (position <= raft.durablePosition || !this.#isRequired || raft.isInstalling) return false
-    raft.step({ type: 'logDurable', position, truncations: raft.truncations })
-    return true
+    raft.step({ type: 'logDurable', position, truncations: this.#truncations })
+    return raft.durablePosition === position
   }
 
   /** A mark was appended; `end` is the position after it. */

@@ -155,7 +155,8 @@ export class RaftDriver {
   /** @throws Faulted */
   #drainReady(): void {
     // A leader's batches are in the log already. Stage them first, so that the same `Ready` can send and commit them.
-    if (this.#raft.role === 'leader' && this.#stage()) this.sync.reportDurable()
+    if (this.#raft.role === 'leader') this.#stage()
+    this.sync.reportDurable()
     const hasRead = this.#followerReads.start(this.#applyReady())
     // Entries that were read from memory, and writes that count as durable, are events with a `Ready` of their own.
     if (this.sync.reportDurable() || hasRead) {
@@ -189,11 +190,9 @@ export class RaftDriver {
     return ready.reads
   }
 
-  /** Returns whether there was anything to stage. @throws Faulted */
-  #stage(): boolean {
-    const hasEntries = this.#log.readablePosition < this.#log.endPosition
-    if (hasEntries) this.#log.stage()
-    return hasEntries
+  /** @throws Faulted */
+  #stage(): void {
+    if (this.#log.readablePosition < this.#log.endPosition) this.#log.stage()
   }
 
   #applyOperation(operation: Operation<LogEntries>): void {

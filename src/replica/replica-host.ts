@@ -46,7 +46,9 @@ export interface HostSettings {
   readonly tickMs: number
   readonly electionTimeoutMs: number
   readonly heartbeatMs: number
+  /** See `RaftSettings` for these two. */
   readonly votesAtStart?: boolean
+  readonly limitsCommitNotifications?: boolean
   /** The limit for logs and ballots that are synced at the same time. */
   readonly syncsInFlightMax: number
   /** The size of one append to a follower, approximately. Default: 1 MiB. */
@@ -146,6 +148,8 @@ export class ReplicaHost implements MemberHost {
   /** Members to which something has happened in this turn. */
   #dirty: HostedMember[] = []
   #isProcessing = false
+  /** The time of the messages of this turn; -1 before the first. */
+  #receivedMs = -1
   /** The messages of this turn, by peer. */
   readonly #outgoing = new Map<number, PeerMessage[]>()
   /** Members that have a deadline, or have had one since the last tick. */
@@ -168,6 +172,7 @@ export class ReplicaHost implements MemberHost {
       electionTimeoutMs: settings.electionTimeoutMs,
       heartbeatMs: settings.heartbeatMs,
       votesAtStart: settings.votesAtStart === true,
+      limitsCommitNotifications: settings.limitsCommitNotifications === true,
       appendBytesMax: settings.appendBytesMax ?? 1_048_576,
       inflightBytesMax: settings.inflightBytesMax ?? 8_388_608,
       inflightAppendsMax: settings.inflightAppendsMax ?? 64,
@@ -285,7 +290,9 @@ export class ReplicaHost implements MemberHost {
     if (incarnationOf(member.member) !== toIncarnation) return false
     // Retain the batches until `RaftDriver.#applyOperation` appends and releases them at the end of the turn.
     if (message.type === 'appendRequest' && message.entries !== null) retainAll(message.entries.batches)
-    member.receive(memberOf(from, fromIncarnation), this.#withValidSession(from, message))
+    // The messages of one turn share one reading of the clock. That turn has begun once a member is dirty.
+    if (this.#dirty.length === 0 || this.#receivedMs < 0) this.#receivedMs = this.nowMs()
+    member.receive(memberOf(from, fromIncarnation), this.#withValidSession(from, message), this.#receivedMs)
     return true
   }
 
@@ -371,7 +378,7 @@ export class ReplicaHost implements MemberHost {
     if (member.due !== 'nothing') return
     member.due = 'stageProposals'
     this.#dirty.push(member)
-    if (this.#dirty.length === 1) this.clock.soon(() => this.#processDirty())
+    if (this.#dirty.length === 1) this.clock.soon(this.#processDirty)
   }
 
   scheduleReady(member: HostedMember, delayMs: number): void {
@@ -397,7 +404,7 @@ export class ReplicaHost implements MemberHost {
     else {
       // Messages that waited for a ballot are posted outside of #processDirty, and leave at
       // the end of their turn, too.
-      if (this.#outgoing.size === 0 && !this.#isProcessing) this.clock.soon(() => this.#sendAll())
+      if (this.#outgoing.size === 0 && !this.#isProcessing) this.clock.soon(this.#sendAll)
       this.#outgoing.set(to, [sent])
       this.#brokerHeartbeats.meet(to)
       this.#maybeStartTimer()
@@ -427,9 +434,10 @@ export class ReplicaHost implements MemberHost {
   }
 
   /** Each stage runs for all members before the next begins, so that its code stays in the processor's caches. */
-  #processDirty(): void {
+  readonly #processDirty = (): void => {
     const dirty = this.#dirty
     this.#dirty = []
+    this.#receivedMs = -1
     this.#isProcessing = true
     const nowMs = this.nowMs()
     try {
@@ -460,7 +468,7 @@ export class ReplicaHost implements MemberHost {
     }
   }
 
-  #sendAll(): void {
+  readonly #sendAll = (): void => {
     if (this.#outgoing.size === 0) return
     const outgoing = [...this.#outgoing]
     this.#outgoing.clear()

@@ -5,6 +5,7 @@
  */
 import { Deque } from '../base/deque.ts'
 import type { Refused } from '../base/errors.ts'
+import { noItems } from '../base/short-list.ts'
 
 export type OnSettled = (refused: Refused | null) => void
 
@@ -22,10 +23,16 @@ export class Waiters {
 
   add(endOffset: number, callback: OnSettled): void {
     const waiting = this.#waiting
-    const later: Waiter[] = []
-    while ((waiting.last?.endOffset ?? -1) > endOffset) later.push(waiting.pop() as Waiter)
+    const later =
+      waiting.last !== undefined && waiting.last.endOffset > endOffset ? this.#popAbove(endOffset) : noItems
     waiting.push({ endOffset, callback })
-    while (later.length > 0) waiting.push(later.pop() as Waiter)
+    for (const waiter of later) waiting.push(waiter)
+  }
+
+  #popAbove(endOffset: number): Waiter[] {
+    const later: Waiter[] = []
+    while ((this.#waiting.last?.endOffset ?? -1) > endOffset) later.push(this.#waiting.pop() as Waiter)
+    return later.reverse()
   }
 
   /** Calls, with null, the callbacks that wait for an offset up to `end`. */

@@ -84,6 +84,7 @@ export function hostSettings(settings: Settings): HostSettings {
     ...(slowMs === 0 ? {} : { slowLeader: { slowMs, windowMs: slowWindowMs, windows: slowWindows } }),
     tickMs,
     votesAtStart: settings.knobs.votesAtStart === 1,
+    limitsCommitNotifications: settings.get('replica.selector.class') === '',
     electionTimeoutMs: settings.get('lograft.election.timeout.ms'),
     heartbeatMs: settings.get('lograft.heartbeat.ms'),
     appendBytesMax,

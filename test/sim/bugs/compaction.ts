@@ -17,7 +17,7 @@ export const compactionBugs: readonly Bug[] = [
     caughtBy: /must hold: a batch begins at the end of the log/,
     seed: 2,
     scenario: missedTombstones,
-    edits: [edit('replica/log-entries', 'restOf(batch, log.end)', 'batch')],
+    edits: [edit('replica/log-entries', 'if (baseOffset(bytes, 0) === offset)', 'if (true)')],
   },
   {
     name: 'compaction removes tombstones that an offline replica lacks',
