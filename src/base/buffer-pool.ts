@@ -96,6 +96,7 @@ export class BufferPool {
   /** Frees pooled memory for `bytes` more, because sizes that were needed once may never be needed again. */
   #shrink(bytes: number): void {
     const most = this.#options.bytesMax - bytes
+    if (this.#freeBytes <= most) return
     for (const [size, free] of this.#free) {
       if (this.#freeBytes <= most) return
       while (free.length > 0 && this.#freeBytes > most) {

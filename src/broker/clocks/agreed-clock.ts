@@ -11,6 +11,7 @@ import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { World } from '../../io/world.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { clockCall } from '../../protocol/peer/clock-call.ts'
+import { haveSameMembers } from '../../raft/membership.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import { readSavedTime, saveTime } from './clock-file.ts'
 import { clockToleranceMs, type Jump, SteadyClock } from './steady-clock.ts'
@@ -37,6 +38,13 @@ interface Reading {
   readonly skewMs: number
 }
 
+/** The latest time by the clocks of `voters`, when this broker's wall clock showed `wallMs`. */
+interface ComputedTime {
+  readonly voters: readonly number[]
+  readonly wallMs: number
+  readonly latestMs: number
+}
+
 const readingIntervalMs = 2000
 /** An older reading has no vote: its broker is gone, and may have had a wrong clock. */
 const readingAgeMsMax = 10_000
@@ -57,8 +65,8 @@ export class AgreedClock extends BackgroundLoop {
   /** Each clock minus the monotonic time, as of the last call of `onChanged`. */
   #offsets: readonly number[] = []
   #reportedJump: Jump | null = null
-  /** By the voters of a partition: its last computed append time, and the wall clock then. Each round and reading clears it. */
-  readonly #appendTimes = new Map<readonly number[], { readonly wallMs: number; readonly latestMs: number }>()
+  /** Keyed by the sum of the voters, so that partitions with the same ones share an entry. Each reading clears it. */
+  readonly #appendTimes = new Map<number, ComputedTime>()
   #saved = { atMs: -Infinity, offsetMs: 0 }
 
   constructor(options: AgreedClockOptions) {
@@ -96,11 +104,13 @@ export class AgreedClock extends BackgroundLoop {
   /** The time of an append to a partition with these voters. A computed time is briefly continued on the wall clock. */
   appendTime(voters: readonly number[]): number {
     const wallMs = this.#options.world.clock.now()
-    const last = this.#appendTimes.get(voters)
-    if (last !== undefined && wallMs >= last.wallMs && wallMs < last.wallMs + movedMsMin)
-      return last.latestMs + wallMs - last.wallMs
+    let key = 0
+    for (const voter of voters) key += voter
+    const last = this.#appendTimes.get(key)
+    const isRecent = last !== undefined && wallMs >= last.wallMs && wallMs < last.wallMs + movedMsMin
+    if (isRecent && haveSameMembers(voters, last.voters)) return last.latestMs + wallMs - last.wallMs
     const { latestMs } = this.rangeOf(voters)
-    this.#appendTimes.set(voters, { wallMs, latestMs })
+    this.#appendTimes.set(key, { voters, wallMs, latestMs })
     return latestMs
   }
 

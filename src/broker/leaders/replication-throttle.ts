@@ -113,6 +113,7 @@ export class ReplicationThrottle implements FollowerThrottle {
   #listedThrottles(replica: string, follower: number): readonly Throttle[] {
     const { image, nodeId, settings } = this.#options
     const leaderRate = settings.get('leader.replication.throttled.rate')
+    if (leaderRate >= unlimited && image.brokerConfigs.size === 0) return none
     const followerRate = this.#followerRate(follower)
     if (leaderRate >= unlimited && followerRate >= unlimited) return none
     const at = replica.lastIndexOf('-')
@@ -149,7 +150,6 @@ export class ReplicationThrottle implements FollowerThrottle {
 
   #followerRate(follower: number): number {
     const { brokerConfigs } = this.#options.image
-    if (brokerConfigs.size === 0) return unlimited
     const name = 'follower.replication.throttled.rate'
     const value = brokerConfigs.get(String(follower))?.get(name) ?? brokerConfigs.get('')?.get(name)
     return Number(value ?? unlimited)

@@ -23,6 +23,7 @@ import { ProducedBatch } from './produced-batch.ts'
 type Request = RequestOf<typeof Produce>
 
 const nothing = Buffer.alloc(0)
+const noRecordErrors: readonly never[] = []
 /** The first version that names the new leader (KIP-951). */
 const leaderHintsSince = 10
 const topicIdsSince = 13
@@ -98,7 +99,7 @@ function partitionResponse(batch: ProducedBatch, hints: LeaderHints | null) {
     index,
     errorCode: refusal === null ? 0 : errorCode(refusal.code),
     errorMessage: refusal === null || refusal.detail === '' ? null : refusal.detail,
-    recordErrors: batch.recordErrors ?? [],
+    recordErrors: batch.recordErrors ?? noRecordErrors,
     baseOffset: refusal === null ? batch.baseOffset : -1,
     logAppendTimeMs: refusal === null ? batch.logAppendTimeMs : -1,
     logStartOffset: batch.logStartOffset,

@@ -11,6 +11,7 @@
 import { assert } from '../../base/assert.ts'
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
+import type { ProduceCircumstances } from '../../broker/partitions/component-settings.ts'
 import { isClosedToClients } from '../../broker/partitions/internal-topics.ts'
 import type { AppendResult, Partition } from '../../broker/partitions/partition.ts'
 import { type OrderedBatch, producerSequence, type RetryOrder } from '../../broker/partitions/retry-order.ts'
@@ -91,31 +92,34 @@ export class ProducedBatch implements OrderedBatch {
    * any is appended, so that the code and the tables of each stage stay in the processor's caches.
    */
   static start(batches: readonly ProducedBatch[]): void {
+    const [first] = batches
+    if (first === undefined) return
+    const { broker, version, arrivedMs, producerClockLagMs } = first.#terms.context
+    const allowsDelays = isEnabled(broker.image, 'jobQueues')
+    const request = { version, nowMs: arrivedMs, allowsDelays, producerClockLagMs }
     let validated: { batch: ProducedBatch; admission: BatchAdmission }[] | null = []
     const onValidated = (batch: ProducedBatch, admission: BatchAdmission): void => {
       if (validated === null) batch.#admit(admission)
       else validated.push({ batch, admission })
     }
-    for (const batch of batches) batch.#validate(onValidated)
+    for (const batch of batches) batch.#validate(request, onValidated)
     for (const { batch, admission } of validated) batch.#admit(admission)
     // Any further verdict arrives in a later task.
     validated = null
   }
 
-  #validate(onValidated: (batch: ProducedBatch, admission: BatchAdmission) => void): void {
+  #validate(
+    request: ProduceCircumstances,
+    onValidated: (batch: ProducedBatch, admission: BatchAdmission) => void,
+  ): void {
     const partition = this.#findPartition()
     if ('code' in partition) {
       this.#refuse(partition)
       return
     }
-    const { broker, version, arrivedMs, producerClockLagMs } = this.#terms.context
     this.logStartOffset = partition.start
-    const allowsDelays = isEnabled(broker.image, 'jobQueues')
-    broker.validator.validate(
-      partition,
-      this.#records,
-      { version, nowMs: arrivedMs, allowsDelays, producerClockLagMs },
-      (verdict) => onValidated(this, new BatchAdmission(partition, verdict, this.#terms)),
+    this.#terms.context.broker.validator.validate(partition, this.#records, request, (verdict) =>
+      onValidated(this, new BatchAdmission(partition, verdict, this.#terms)),
     )
   }
 
