@@ -37,7 +37,7 @@ class Quorum {
           id,
           memberships: [membership],
           membershipsIn: () => [],
-          ballot: { epoch: 0, votedFor: -1 },
+          hardState: { epoch: 0, votedFor: -1 },
           log: { start: 0, startEpoch: 0, end: 0, durable: 0, epochs: [] },
           settings,
           random: () => 0.5,
@@ -76,20 +76,20 @@ class Quorum {
 function drain(member: Raft<Units>): Envelope<Units>[] {
   const leaving: Envelope<Units>[] = []
   for (;;) {
-    const { ballot, messages, messagesAfterBallot, reads, operations } = member.ready()
-    if (ballot !== null) member.step({ type: 'ballotDurable', epoch: ballot.epoch, nowMs: 0 })
+    const { hardState, messages, messagesAfterHardState, reads, operations } = member.ready()
+    if (hardState !== null) member.step({ type: 'hardStateDurable', epoch: hardState.epoch, nowMs: 0 })
     if (operations.length > 0 || member.durablePosition < member.endPosition)
       member.step({ type: 'logDurable', position: member.endPosition, truncations: member.truncations })
-    leaving.push(...messages, ...messagesAfterBallot)
+    leaving.push(...messages, ...messagesAfterHardState)
     for (const { to, from, epoch } of reads) {
       const until = member.endPosition
       member.step({ type: 'read', to, from, until, bytes: 1, entries: until - from, epoch })
     }
     if (
-      ballot === null &&
+      hardState === null &&
       operations.length === 0 &&
       reads.length === 0 &&
-      messages.length + messagesAfterBallot.length === 0
+      messages.length + messagesAfterHardState.length === 0
     )
       return leaving
   }

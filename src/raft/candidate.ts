@@ -41,9 +41,9 @@ export class Candidate<Entries> implements Role<Entries> {
     for (const voter of members(state.membership)) {
       if (voter === state.id) continue
       if (this.#preVote) state.send(voter, request)
-      else state.sendAfterBallot(voter, request)
+      else state.sendAfterHardState(voter, request)
     }
-    // A real vote counts when it is durable, also the candidate's own (R-07): see `ballotDurable`. The vote
+    // A real vote counts when it is durable, also the candidate's own (R-07): see `hardStateDurable`. The vote
     // of a member that is not in the newest configuration is recorded here, but not counted.
     if (this.#preVote) this.#votes.set(state.id, true)
   }
@@ -70,8 +70,8 @@ export class Candidate<Entries> implements Role<Entries> {
     this.#countVote(from, message.granted, nowMs)
   }
 
-  /** Counts this member's vote for itself, now that its ballot is durable. */
-  ballotDurable(nowMs: number): void {
+  /** Counts this member's vote for itself, now that its hard state is durable. */
+  hardStateDurable(nowMs: number): void {
     if (!this.#preVote) this.#countVote(this.#state.id, true, nowMs)
   }
 

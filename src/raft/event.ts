@@ -23,8 +23,8 @@ export type Event<Entries> =
    * ignored (R-11).
    */
   | { readonly type: 'logDurable'; readonly position: number; readonly truncations: number }
-  /** `Ready.ballot` of this epoch is durable. */
-  | { readonly type: 'ballotDurable'; readonly epoch: number; readonly nowMs: number }
+  /** `Ready.hardState` of this epoch is durable. */
+  | { readonly type: 'hardStateDurable'; readonly epoch: number; readonly nowMs: number }
   /**
    * The result of a `LogRead`: the entries [from, until), of `bytes` bytes. Ignored when the follower no
    * longer needs it.

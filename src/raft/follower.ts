@@ -110,7 +110,7 @@ export class Follower<Entries> implements Role<Entries> {
         this.#leaderHeard(from, nowMs)
         this.#advanceHighWatermark(message.highWatermark)
         this.#receivePromise(message)
-        this.#state.sendAfterBallot(from, {
+        this.#state.sendAfterHardState(from, {
           type: 'heartbeatReply',
           epoch: message.epoch,
           sentMs: message.sentMs,
@@ -179,7 +179,7 @@ export class Follower<Entries> implements Role<Entries> {
     if (!this.#isReplyDue || this.#leaderId === -1) return
     this.#isReplyDue = false
     this.#acknowledged = this.#durable()
-    this.#state.sendAfterBallot(this.#leaderId, {
+    this.#state.sendAfterHardState(this.#leaderId, {
       type: 'appendReply',
       epoch: this.#state.epoch,
       matched: this.#matched,
@@ -280,7 +280,7 @@ export class Follower<Entries> implements Role<Entries> {
     const { log } = this.#state
     const bound = Math.min(request.from, log.end)
     const position = log.lastAtMost(request.fromEpoch, bound)
-    this.#state.sendAfterBallot(from, {
+    this.#state.sendAfterHardState(from, {
       type: 'conflict',
       epoch: request.epoch,
       from: request.from,

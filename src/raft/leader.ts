@@ -266,7 +266,7 @@ export class Leader<Entries> implements Role<Entries> {
     if (!this.#maybeChangeVoters()) return
     this.#maybeUpdateFollowers()
     this.#heartbeats.confirmPending(this.#nowMs)
-    // Send nothing of this epoch before its mark is committed. A single voter wrote no ballot, so if a crash lost the
+    // Send nothing of this epoch before its mark is committed. A single voter wrote no hard state, so if a crash lost the
     // mark, it would begin the same epoch again with other entries.
     if (this.#isEpochStartCommitted || !this.#isCommittedFromStart) this.#replication.sendPending(this.#nowMs)
     this.#isIdle =

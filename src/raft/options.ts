@@ -1,6 +1,6 @@
 import type { LogStateAtOpen } from './log-state.ts'
 import type { PlacedMembership } from './membership.ts'
-import type { Ballot } from './ready.ts'
+import type { HardState } from './ready.ts'
 
 export interface RaftOptions<Entries> {
   readonly id: number
@@ -12,7 +12,7 @@ export interface RaftOptions<Entries> {
   /** Finds the memberships in entries that are appended: the core never reads entries. */
   readonly membershipsIn: (entries: Entries) => readonly PlacedMembership[]
   /** The stored epoch and vote; { epoch: 0, votedFor: -1 } if none was ever written. */
-  readonly ballot: Ballot
+  readonly hardState: HardState
   readonly log: LogStateAtOpen
   /** The position below which the log was known to be committed before the restart. Default: its start. */
   readonly highWatermark?: number
@@ -38,7 +38,7 @@ export interface RaftOptions<Entries> {
   /** Lets a stand-in campaign while its log is empty, because the operator has also given up the quorum's log. */
   readonly mayStartOver?: boolean
   /**
-   * Whether to postpone an election that is due: ballots wait long for the disk, as when many quorums elect leaders at
+   * Whether to postpone an election that is due: hard states wait long for the disk, as when many quorums elect leaders at
    * once, or another member would be a better leader. Default: never.
    */
   readonly shouldPutOffElection?: () => boolean

@@ -22,7 +22,7 @@
  * other (R-01 to R-06); pipelined appends; leadership transfer; acknowledgement of durable entries only;
  * quiescence.
  *
- * A single voter elects itself and writes no ballot: no other member can win the epoch, and the mark that
+ * A single voter elects itself and writes no hard state: no other member can win the epoch, and the mark that
  * begins the epoch proves it. The mark is appended with the first proposal, and no other member learns of
  * either before they are durable. So a restart writes nothing for an unused partition.
  *
@@ -222,8 +222,8 @@ export class Raft<Entries> {
       case 'logDurable':
         if (this.#state.log.maybeDurable(event.position, event.truncations)) role.logDurable()
         break
-      case 'ballotDurable':
-        if (role instanceof Candidate && event.epoch === this.epoch) role.ballotDurable(event.nowMs)
+      case 'hardStateDurable':
+        if (role instanceof Candidate && event.epoch === this.epoch) role.hardStateDurable(event.nowMs)
         break
       case 'read':
         if (role instanceof Leader) role.read(event)
@@ -326,7 +326,7 @@ export class Raft<Entries> {
       message.type === 'advance' ||
       message.type === 'installRequest'
     if (message.epoch < this.epoch) {
-      if (isFromLeader) this.#state.sendAfterBallot(from, { type: 'fenced', epoch: this.epoch })
+      if (isFromLeader) this.#state.sendAfterHardState(from, { type: 'fenced', epoch: this.epoch })
       return
     }
     if (message.epoch > this.epoch) this.#follow(message.epoch, isFromLeader ? from : -1, nowMs)
@@ -374,7 +374,7 @@ export class Raft<Entries> {
     const epoch = granted ? request.epoch : this.epoch
     const reply = { type: 'voteReply', epoch, preVote, granted } as const
     if (preVote) state.send(from, reply)
-    else state.sendAfterBallot(from, reply)
+    else state.sendAfterHardState(from, reply)
   }
 
   #follow(epoch: number, leaderId: number, nowMs: number): void {

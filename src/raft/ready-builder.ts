@@ -1,12 +1,12 @@
 import { noItems, withItem } from '../base/short-list.ts'
 import type { Envelope } from './message.ts'
-import type { Ballot, LogRead, Notice, Operation, Ready, Status } from './ready.ts'
+import type { HardState, LogRead, Notice, Operation, Ready, Status } from './ready.ts'
 
 class PendingReady<Entries> implements Ready<Entries> {
   operations: Operation<Entries>[] = noItems
-  ballot: Ballot | null = null
+  hardState: HardState | null = null
   messages: Envelope<Entries>[] = noItems
-  messagesAfterBallot: Envelope<Entries>[] = noItems
+  messagesAfterHardState: Envelope<Entries>[] = noItems
   reads: LogRead[] = noItems
   highWatermark = -1
   status: Status | null = null
@@ -32,8 +32,8 @@ export class ReadyBuilder<Entries> {
     ready.operations = withItem(ready.operations, operation)
   }
 
-  storeBallot(ballot: Ballot): void {
-    this.#ready.ballot = ballot
+  storeHardState(hardState: HardState): void {
+    this.#ready.hardState = hardState
   }
 
   send(envelope: Envelope<Entries>): void {
@@ -41,9 +41,9 @@ export class ReadyBuilder<Entries> {
     ready.messages = withItem(ready.messages, envelope)
   }
 
-  sendAfterBallot(envelope: Envelope<Entries>): void {
+  sendAfterHardState(envelope: Envelope<Entries>): void {
     const ready = this.#ready
-    ready.messagesAfterBallot = withItem(ready.messagesAfterBallot, envelope)
+    ready.messagesAfterHardState = withItem(ready.messagesAfterHardState, envelope)
   }
 
   read(read: LogRead): void {

@@ -3,13 +3,13 @@
  * returns only what has changed since the last call, so the driver never has to compare states. The driver
  *
  *   1. applies `operations` to the log at once, in order; writing and syncing may follow later;
- *   2. makes `ballot` durable, if there is one, and then steps `ballotDurable`;
+ *   2. makes `hardState` durable, if there is one, and then steps `hardStateDurable`;
  *   3. sends `messages` at any time, also while the disk is at work;
- *   4. sends `messagesAfterBallot` when the ballots of this and of every earlier Ready are durable;
+ *   4. sends `messagesAfterHardState` when the hard states of this and of every earlier Ready are durable;
  *   5. reads the log for each of `reads`, and steps `read`;
  *   6. acts on `highWatermark`, `status` and `notices`.
  *
- * While a leader replicates to followers that keep up, `ballot` and `status` are null and there are no notices.
+ * While a leader replicates to followers that keep up, `hardState` and `status` are null and there are no notices.
  *
  * Messages that need a durable log are not in a Ready before the driver has stepped `logDurable`: a
  * follower's acknowledgement, and the leader's own share in a commit. etcd/raft separates the same two kinds
@@ -22,9 +22,9 @@ import type { RoleName } from './role.ts'
 
 export interface Ready<Entries> {
   readonly operations: readonly Operation<Entries>[]
-  readonly ballot: Ballot | null
+  readonly hardState: HardState | null
   readonly messages: readonly Envelope<Entries>[]
-  readonly messagesAfterBallot: readonly Envelope<Entries>[]
+  readonly messagesAfterHardState: readonly Envelope<Entries>[]
   readonly reads: readonly LogRead[]
   /** The new end of the committed entries; -1 if it has not changed. See also `RaftOptions.mayLoseCommitted`. */
   readonly highWatermark: number
@@ -78,7 +78,7 @@ export type Notice =
   | { readonly type: 'followerAhead'; readonly peer: number }
 
 /** The state that a member must never lose: the newest epoch that it has seen, and its vote in it (-1: none). */
-export interface Ballot {
+export interface HardState {
   readonly epoch: number
   readonly votedFor: number
 }

@@ -45,7 +45,7 @@ export class State<Entries> {
   #timesPutOff = 0
 
   constructor(options: RaftOptions<Entries>) {
-    const { ballot } = options
+    const { hardState } = options
     const log = new LogState(options.log)
     this.id = options.id
     this.memberships = new MembershipHistory(options.memberships)
@@ -61,13 +61,13 @@ export class State<Entries> {
     this.divergedEpoch = options.divergedEpoch ?? 0
     this.#mayStartOver = options.mayStartOver ?? false
     this.#shouldPutOffElection = options.shouldPutOffElection ?? (() => false)
-    // The log has a newer epoch than the ballot when this member was a single voter, which writes no ballot
+    // The log has a newer epoch than the hard state when this member was a single voter, which writes no hard state
     // (see raft.ts), or received entries of a new leader just before a crash. That epoch has its leader, so
     // this member has no vote left in it. The same holds for the epoch in which it has diverged.
     const ledEpoch = Math.max(log.lastEpoch, this.divergedEpoch)
-    const isBallotOld = ledEpoch > ballot.epoch
-    this.#epoch = isBallotOld ? ledEpoch : ballot.epoch
-    this.#votedFor = isBallotOld ? this.id : ballot.votedFor
+    const isHardStateOld = ledEpoch > hardState.epoch
+    this.#epoch = isHardStateOld ? ledEpoch : hardState.epoch
+    this.#votedFor = isHardStateOld ? this.id : hardState.votedFor
     this.#highWatermark = Math.max(log.start, Math.min(options.highWatermark ?? 0, log.durable))
   }
 
@@ -117,7 +117,7 @@ export class State<Entries> {
   }
 
   /**
-   * How long this member postpones an election that is due; 0: it does not. While ballots are delayed, the votes of
+   * How long this member postpones an election that is due; 0: it does not. While hard states are delayed, the votes of
    * the elections under way are late, and one more would only delay them further. After `putOffMax` times in a row
    * the member campaigns anyway, because the disks may all be that slow.
    */
@@ -135,9 +135,9 @@ export class State<Entries> {
     return this.restores.nextEpoch(this.#epoch, this.log.end === 0, this.random)
   }
 
-  /** Enters the next epoch without a ballot to write; see raft.ts. */
+  /** Enters the next epoch without a hard state to write; see raft.ts. */
   enterEpochAsSingleVoter(): void {
-    assert(this.isSingleVoter, 'only a single voter leads without a ballot')
+    assert(this.isSingleVoter, 'only a single voter leads without a hard state')
     this.#epoch = this.nextEpoch()
     this.#votedFor = this.id
   }
@@ -148,14 +148,14 @@ export class State<Entries> {
     this.#epoch = epoch
     this.#votedFor = -1
     this.epochLeaderId = -1
-    this.output.storeBallot({ epoch: this.#epoch, votedFor: this.#votedFor })
+    this.output.storeHardState({ epoch: this.#epoch, votedFor: this.#votedFor })
   }
 
   vote(candidate: number): void {
     assert(this.#votedFor === -1 || this.#votedFor === candidate, 'a member votes once in an epoch')
     if (this.#votedFor === candidate) return
     this.#votedFor = candidate
-    this.output.storeBallot({ epoch: this.#epoch, votedFor: this.#votedFor })
+    this.output.storeHardState({ epoch: this.#epoch, votedFor: this.#votedFor })
   }
 
   /** Returns whether the high watermark has risen. */
@@ -223,17 +223,17 @@ export class State<Entries> {
     this.output.statusMayChange = true
   }
 
-  /** Sends a message that may leave before the ballot is durable. */
+  /** Sends a message that may leave before the hard state is durable. */
   send(to: number, message: Message<Entries>): void {
     this.output.send({ to, message })
   }
 
   /**
-   * Sends a message when the ballot is durable: it tells that this member has entered the epoch, or voted in
+   * Sends a message when the hard state is durable: it tells that this member has entered the epoch, or voted in
    * it.
    */
-  sendAfterBallot(to: number, message: Message<Entries>): void {
-    this.output.sendAfterBallot({ to, message })
+  sendAfterHardState(to: number, message: Message<Entries>): void {
+    this.output.sendAfterHardState({ to, message })
   }
 
   #appendMembership(membership: PlacedMembership): void {

@@ -19,7 +19,7 @@ import type { Raft } from '../raft/raft.ts'
 import type { Status } from '../raft/ready.ts'
 import { batchSize } from '../records/batch.ts'
 import type { AckLevel } from './acknowledgements.ts'
-import type { BallotFile } from './ballot-file.ts'
+import type { HardStateFile } from './hard-state-file.ts'
 import type { LivenessEvent } from './broker-heartbeats.ts'
 import { Diverged } from './diverged.ts'
 import { HandOver } from './hand-over.ts'
@@ -54,7 +54,7 @@ export class QuorumMember implements Replica, HostedMember {
   due: DueWork = 'nothing'
   readonly #context: MemberContext
   readonly #raft: Raft<LogEntries>
-  readonly #ballotFile: BallotFile
+  readonly #hardStateFile: HardStateFile
   readonly #driver: RaftDriver
   readonly #trimmer: LogTrimmer
   readonly #installer: Installer
@@ -78,7 +78,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.space = new ReplicaSpace(context)
     this.#context = context
     this.#raft = options.raft
-    this.#ballotFile = options.ballotFile
+    this.#hardStateFile = options.hardStateFile
     this.#driver = new RaftDriver(context, this.space, options)
     this.#trimmer = new LogTrimmer(context, this.#driver, this.space)
     this.#installer = new Installer(context, this.space, options.images)
@@ -347,7 +347,7 @@ export class QuorumMember implements Replica, HostedMember {
 
   syncDue(): void {
     if (!this.isOpen) return
-    this.#driver.ballots.retry()
+    this.#driver.hardStates.retry()
     this.#driver.sync.syncDue()
   }
 
@@ -484,7 +484,7 @@ export class QuorumMember implements Replica, HostedMember {
   #halt(refused: Refused): void {
     if (this.#raft.hasQuiescePromise) this.#context.host.endSession()
     this.#driver.sync.stop()
-    this.#driver.ballots.stop()
+    this.#driver.hardStates.stop()
     this.#untilReady.rejectAll(refused)
     this.#untilVerified.rejectAll(this.fault ?? refused)
     this.#notifyListeners()
@@ -520,7 +520,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#rejectAll(leadershipLost(), notLeader())
     this.#halt(isClosed(this.name))
     await context.background.idle()
-    this.#ballotFile.close()
+    this.#hardStateFile.close()
     assert(this.#driver.acknowledgements.isEmpty, 'no caller waits for a closed member')
     await closeLog()
   }

@@ -18,8 +18,8 @@ import type { Raft } from '../raft/raft.ts'
 import type { LogRead, Operation, Status } from '../raft/ready.ts'
 import { stamp } from '../records/batch.ts'
 import { Acknowledgements } from './acknowledgements.ts'
-import type { BallotFile } from './ballot-file.ts'
-import { BallotWriter } from './ballot-writer.ts'
+import type { HardStateFile } from './hard-state-file.ts'
+import { HardStateWriter } from './hard-state-writer.ts'
 import { divergedFault } from './diverged.ts'
 import { FollowerReads } from './follower-reads.ts'
 import { appendLogEntries, type LogEntries } from './log-entries.ts'
@@ -31,7 +31,7 @@ import { UncommittedBytes } from './uncommitted.ts'
 import type { WatermarkFile } from './watermark-file.ts'
 
 export interface DriverOptions {
-  readonly ballotFile: BallotFile
+  readonly hardStateFile: HardStateFile
   readonly watermarkFile: WatermarkFile
   /** See `OpenOptions`. */
   readonly diskOf: ((broker: number) => string) | undefined
@@ -40,7 +40,7 @@ export interface DriverOptions {
 
 export class RaftDriver {
   readonly sync: LogSync
-  readonly ballots: BallotWriter
+  readonly hardStates: HardStateWriter
   readonly acknowledgements: Acknowledgements
   readonly uncommitted = new UncommittedBytes()
   readonly #context: MemberContext
@@ -61,7 +61,7 @@ export class RaftDriver {
     this.#raft = raft
     this.#options = options
     this.sync = new LogSync(context, options.settings)
-    this.ballots = new BallotWriter(context, options.ballotFile)
+    this.hardStates = new HardStateWriter(context, options.hardStateFile)
     this.acknowledgements = new Acknowledgements(log, raft)
     this.#followerReads = new FollowerReads(context, space)
     this.#highWatermark = log.offsetAt(raft.highWatermark)
@@ -181,9 +181,9 @@ export class RaftDriver {
       this.#stage()
       this.sync.maybeRequest()
     }
-    if (ready.ballot !== null) this.ballots.store(ready.ballot)
+    if (ready.hardState !== null) this.hardStates.store(ready.hardState)
     if (ready.messages.length > 0) context.send(ready.messages)
-    if (ready.messagesAfterBallot.length > 0) this.ballots.sendAfterBallot(ready.messagesAfterBallot)
+    if (ready.messagesAfterHardState.length > 0) this.hardStates.sendAfterHardState(ready.messagesAfterHardState)
     if (ready.highWatermark >= 0) this.#newHighWatermark = ready.highWatermark
     if (ready.status !== null) this.#newStatus = ready.status
     for (const notice of ready.notices) context.notify(notice)

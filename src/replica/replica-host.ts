@@ -17,7 +17,7 @@ import type { Log } from '../log/log.ts'
 import type { Message } from '../raft/message.ts'
 import type { PeerLiveness, RaftSettings } from '../raft/options.ts'
 import { Raft } from '../raft/raft.ts'
-import { BallotFile } from './ballot-file.ts'
+import { HardStateFile } from './hard-state-file.ts'
 import { BrokerHeartbeats, type LivenessEvent } from './broker-heartbeats.ts'
 import { Deadlines } from './deadlines.ts'
 import { EarlyVotes } from './early-votes.ts'
@@ -49,7 +49,7 @@ export interface HostSettings {
   /** See `RaftSettings` for these two. */
   readonly votesAtStart?: boolean
   readonly limitsCommitNotifications?: boolean
-  /** The limit for logs and ballots that are synced at the same time. */
+  /** The limit for logs and hard states that are synced at the same time. */
   readonly syncsInFlightMax: number
   /** The size of one append to a follower, approximately. Default: 1 MiB. */
   readonly appendBytesMax?: number
@@ -84,7 +84,7 @@ export interface OpenOptions {
   readonly name: string
   /** Default: 0. */
   readonly incarnation?: number
-  /** The directory of the log, which also holds the ballot. */
+  /** The directory of the log, which also holds the hard state. */
   readonly directory: string
   /** The open log. The replica owns it from now on, and closes it. */
   readonly log: Log
@@ -116,8 +116,8 @@ export interface OpenOptions {
   readonly settings: ReplicaSettings
 }
 
-/** Ballots are only written at elections, so a few file descriptors are enough for all quorums. */
-const ballotFilesOpenMax = 8
+/** Hard states are only written at elections, so a few file descriptors are enough for all quorums. */
+const hardStateFilesOpenMax = 8
 
 /**
  * `acks=1` waits for whichever file has a batch first. Writing a few segments is faster than a commit round of the
@@ -177,7 +177,7 @@ export class ReplicaHost implements MemberHost {
       inflightBytesMax: settings.inflightBytesMax ?? 8_388_608,
       inflightAppendsMax: settings.inflightAppendsMax ?? 64,
     }
-    this.#files = new FilePool({ disk: world.disk, openMax: ballotFilesOpenMax })
+    this.#files = new FilePool({ disk: world.disk, openMax: hardStateFilesOpenMax })
     this.#earlyVotes = new EarlyVotes({
       replicasMax: settings.earlyVotesMax ?? 10_000,
       keepMs: settings.electionTimeoutMs,
@@ -203,7 +203,7 @@ export class ReplicaHost implements MemberHost {
 
   /**
    * Opens a member. A single voter leads when this resolves, and is ready a turn later (`whenReady`).
-   * @throws Faulted when the ballot cannot be read
+   * @throws Faulted when the hard state cannot be read
    */
   open(options: OpenOptions): Promise<QuorumMember> {
     // The Promise constructor turns a thrown fault into a rejection.
@@ -215,7 +215,7 @@ export class ReplicaHost implements MemberHost {
     assert(!this.#isClosed, 'members are opened before their host closes')
     assert(!this.#members.has(name), `'${name}' is opened once`)
     const { world, nodeId } = this.#options
-    const ballotFile = new BallotFile({ disk: world.disk, files: this.#files, directory })
+    const hardStateFile = new HardStateFile({ disk: world.disk, files: this.#files, directory })
     const watermarkFile = new WatermarkFile({ disk: world.disk, files: this.#files, directory })
     // Read the file now, so that no fault of the disk reaches the core.
     removalPositionOf(log)
@@ -224,7 +224,7 @@ export class ReplicaHost implements MemberHost {
       id: memberOf(nodeId, incarnation),
       memberships: membershipsOf(log, { voters, outgoing: [], revision: 0 }),
       membershipsIn: ({ marks }) => membershipsIn(marks),
-      ballot: ballotFile.read(),
+      hardState: hardStateFile.read(),
       log: logStateOf(log),
       // Ignore the stored high watermark with flush.messages above 1: a power failure may have lost committed entries.
       highWatermark:
@@ -255,7 +255,7 @@ export class ReplicaHost implements MemberHost {
       host: this,
       log,
       raft,
-      ballotFile,
+      hardStateFile,
       watermarkFile,
       requiredFiles: options.requiredFiles ?? untracked,
       diskOf: options.diskOf,
@@ -402,7 +402,7 @@ export class ReplicaHost implements MemberHost {
     const messages = this.#outgoing.get(to)
     if (messages !== undefined) messages.push(sent)
     else {
-      // Messages that waited for a ballot are posted outside of #processDirty, and leave at
+      // Messages that waited for a hard state are posted outside of #processDirty, and leave at
       // the end of their turn, too.
       if (this.#outgoing.size === 0 && !this.#isProcessing) this.clock.soon(this.#sendAll)
       this.#outgoing.set(to, [sent])

@@ -1,5 +1,5 @@
 /**
- * One member of one quorum: the consensus core (src/raft), its log (src/log) and its ballot. A quorum of one
+ * One member of one quorum: the consensus core (src/raft), its log (src/log) and its hard state. A quorum of one
  * takes exactly the same code path.
  *
  * All members of a broker share one `ReplicaHost`. `propose`, messages and finished I/O mark a member

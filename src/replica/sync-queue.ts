@@ -1,5 +1,5 @@
 /**
- * Runs the syncs of all logs and ballots of a broker in the order of the requests, a limited
+ * Runs the syncs of all logs and hard states of a broker in the order of the requests, a limited
  * number at the same time. More would not make the disk faster, and would fill the thread pool,
  * which reads need too (R-42).
  */

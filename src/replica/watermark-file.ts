@@ -5,7 +5,7 @@
  *     slot: uint32 crc32c of the position, int64 position
  *
  * The file is a hint (R-36). An old position is still true, because what is committed stays committed; and
- * when the file is torn or lost the member learns its high watermark from the leader. It is separate from the ballot's
+ * when the file is torn or lost the member learns its high watermark from the leader. It is separate from the hard state's
  * file, where every write must be synced.
  */
 import { int64At, putInt64 } from '../base/big-endian.ts'

@@ -1,10 +1,10 @@
-/** A member gets arbitrary messages, and restarts from any mixture of its earlier logs, ballots and watermarks. */
+/** A member gets arbitrary messages, and restarts from any mixture of its earlier logs, hard states and watermarks. */
 import assert from 'node:assert/strict'
 import t from 'tap'
 import type { PlacedMembership } from '../../src/raft/membership.ts'
 import type { InstallRequest } from '../../src/raft/message.ts'
 import { Raft } from '../../src/raft/raft.ts'
-import type { Ballot, Operation } from '../../src/raft/ready.ts'
+import type { HardState, Operation } from '../../src/raft/ready.ts'
 import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { isLongRun } from '../support/long-run.ts'
 import { arbitraryMembership, arbitraryMessage } from './arbitrary-messages.ts'
@@ -50,7 +50,7 @@ function run(random: SeededRandom, seen: Set<string>): void {
   const mayLoseCommitted = random.below(4) === 0
   let log: StoredLog = { start: 0, epochs: [], memberships: [founders] }
   const logs = [log]
-  const ballots: Ballot[] = [emptyMember.ballot]
+  const hardStates: HardState[] = [emptyMember.hardState]
   let nowMs = 0
   let installing: InstallRequest | undefined
   const epochBefore = (position: number) => log.epochs[Math.min(position, log.epochs.length) - 1] ?? 0
@@ -67,7 +67,7 @@ function run(random: SeededRandom, seen: Set<string>): void {
       id: 1,
       memberships,
       membershipsIn: (entries) => entries,
-      ballot: ballots[random.below(ballots.length)] ?? emptyMember.ballot,
+      hardState: hardStates[random.below(hardStates.length)] ?? emptyMember.hardState,
       log: { start, startEpoch: epochBefore(start), end, durable: end, epochs },
       highWatermark: random.below(end + 3),
       mayLoseCommitted,
@@ -123,9 +123,9 @@ function run(random: SeededRandom, seen: Set<string>): void {
       raft.step({ type: 'read', to, from, until: from + 1, bytes: 1, entries: [], epoch })
     if (random.below(2) === 0)
       raft.step({ type: 'logDurable', position: raft.endPosition, truncations: raft.truncations })
-    if (ready.ballot === null) continue
-    ballots.push(ready.ballot)
-    raft.step({ type: 'ballotDurable', epoch: ready.ballot.epoch, nowMs })
+    if (ready.hardState === null) continue
+    hardStates.push(ready.hardState)
+    raft.step({ type: 'hardStateDurable', epoch: ready.hardState.epoch, nowMs })
   }
 }
 

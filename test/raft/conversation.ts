@@ -1,6 +1,6 @@
 /**
  * A conversation is a text. Lines that begin with `> ` are commands to a quorum, the lines below each are
- * what it led to, and `#` begins a comment. Nothing happens by itself: syncs end, ballots become durable and
+ * what it led to, and `#` begins a comment. Nothing happens by itself: syncs end, hard states become durable and
  * messages arrive by commands.
  *
  *     > members 1 2 3              a new quorum with empty logs in epoch 0
@@ -11,7 +11,7 @@
  *     > propose 1: a b*3           the leader appends a batch of one record, and one of 3
  *     > tick 150                   150 ms pass for all members; `tick 150: 2` for one of them
  *     > sync 1                     the log of 1 becomes durable; in two steps: `sync begin 1`, `sync end 1`
- *     > ballot 1                   the ballot of 1 becomes durable
+ *     > hard state 1                   the hard state of 1 becomes durable
  *     > deliver 1->2               the oldest message on this link arrives; `deliver 1->2 all`: all of them
  *     > repeat 1->2                the oldest message on this link arrives again, after the others
  *     > drop 1->2                  all messages on this link are lost
@@ -93,7 +93,7 @@ export class Conversation {
         this.#sessions.clear()
         this.#members.clear()
         for (const id of this.#ids) {
-          this.#disks.set(id, { entries: [], ballot: { epoch: Number(epoch), votedFor: -1 } })
+          this.#disks.set(id, { entries: [], hardState: { epoch: Number(epoch), votedFor: -1 } })
         }
         this.#start(this.#ids)
         break
@@ -105,8 +105,8 @@ export class Conversation {
           epoch,
           label: epoch === numbers[at] && at > 0 ? `${epoch}` : 'E',
         }))
-        const ballot = this.#disks.get(first)?.ballot ?? { epoch: 0, votedFor: -1 }
-        this.#disks.set(first, { entries, ballot })
+        const hardState = this.#disks.get(first)?.hardState ?? { epoch: 0, votedFor: -1 }
+        this.#disks.set(first, { entries, hardState })
         this.#start([first])
         break
       }
@@ -129,8 +129,8 @@ export class Conversation {
         if (!rest.startsWith('end')) this.#member(first).beginSync()
         if (!rest.startsWith('begin')) this.#member(first).endSync()
         break
-      case 'ballot':
-        this.#post(first, this.#member(first).endBallot(this.#nowMs))
+      case 'hardState':
+        this.#post(first, this.#member(first).endHardState(this.#nowMs))
         break
       case 'deliver':
         do this.#deliver(first, second)
@@ -200,7 +200,7 @@ export class Conversation {
           raft.step({ type: 'configure', mayLoseCommitted: true })
         break
       case 'wiped':
-        this.#disks.set(first, { entries: [], ballot: { epoch: 0, votedFor: -1 } })
+        this.#disks.set(first, { entries: [], hardState: { epoch: 0, votedFor: -1 } })
         this.#start([first])
         break
       case 'chunk':
@@ -251,9 +251,9 @@ export class Conversation {
       let hasWorked = false
       for (const [id, member] of this.#members) {
         if (!disks.includes(id)) continue
-        if (member.wantsBallot) {
+        if (member.wantsHardState) {
           hasWorked = true
-          this.#post(id, member.endBallot(this.#nowMs))
+          this.#post(id, member.endHardState(this.#nowMs))
         }
         if (member.wantsInstall) {
           hasWorked = true

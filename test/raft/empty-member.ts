@@ -1,9 +1,9 @@
 import type { RaftOptions } from '../../src/raft/options.ts'
 
-/** The options of a member that starts with an empty log and no ballot. */
+/** The options of a member that starts with an empty log and no hard state. */
 export const emptyMember = {
   membershipsIn: () => [],
-  ballot: { epoch: 0, votedFor: -1 },
+  hardState: { epoch: 0, votedFor: -1 },
   log: { start: 0, startEpoch: 0, end: 0, durable: 0, epochs: [] },
   settings: {
     electionTimeoutMs: 100,

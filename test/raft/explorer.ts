@@ -81,7 +81,7 @@ class SmallWorld {
   constructor(scope: Scope) {
     this.#scope = scope
     for (const id of [...scope.voters, ...scope.others]) {
-      const disk: Disk = { entries: [], ballot: { epoch: 0, votedFor: -1 } }
+      const disk: Disk = { entries: [], hardState: { epoch: 0, votedFor: -1 } }
       const options = { id, voters: scope.voters, settings, random: () => 0, appendEntriesMax: 100 }
       this.#members.set(id, new Member(options, disk, 0))
     }
@@ -175,9 +175,9 @@ class SmallWorld {
       for (const [from, member] of this.#members) {
         for (let worked = true; worked; ) {
           for (const envelope of member.turn()) posted.push({ from, ...envelope })
-          worked = member.wantsBallot || member.wantsSync
-          if (member.wantsBallot)
-            for (const envelope of member.endBallot(this.#nowMs)) posted.push({ from, ...envelope })
+          worked = member.wantsHardState || member.wantsSync
+          if (member.wantsHardState)
+            for (const envelope of member.endHardState(this.#nowMs)) posted.push({ from, ...envelope })
           if (member.wantsSync) member.endSync()
         }
         this.#check(member)

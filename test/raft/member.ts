@@ -8,7 +8,7 @@ import type { PlacedMembership } from '../../src/raft/membership.ts'
 import type { Envelope, InstallRequest, Message } from '../../src/raft/message.ts'
 import type { PeerLiveness, RaftSettings } from '../../src/raft/options.ts'
 import { Raft } from '../../src/raft/raft.ts'
-import type { Ballot, ChunkRequest, Operation, Ready } from '../../src/raft/ready.ts'
+import type { HardState, ChunkRequest, Operation, Ready } from '../../src/raft/ready.ts'
 import { describeMembership } from './describe.ts'
 
 /** A mark or a batch. */
@@ -33,7 +33,7 @@ export interface Base {
 export interface Disk {
   base?: Base
   entries: readonly Entry[]
-  ballot: Ballot
+  hardState: HardState
 }
 
 export interface MemberOptions {
@@ -73,7 +73,7 @@ export class Member {
   readonly raft: Raft<readonly Entry[]>
   entries: Entry[]
   base: Base
-  /** The vote of the newest ballot, durable or not. */
+  /** The vote of the newest hard state, durable or not. */
   votedFor: number
   #announced: Pick<Ready<unknown>, 'status' | 'highWatermark'>
   /** The image that is being received. */
@@ -82,8 +82,8 @@ export class Member {
   #install: InstallRequest | null = null
   readonly #options: MemberOptions
   #sync: Sync | null = null
-  #ballot: Ballot | null = null
-  #messagesAfterBallot: Envelope<readonly Entry[]>[] = []
+  #hardState: HardState | null = null
+  #messagesAfterHardState: Envelope<readonly Entry[]>[] = []
   #lastRole = ''
   #nowMs: number
 
@@ -105,7 +105,7 @@ export class Member {
       id: options.id,
       memberships: [membership ?? initial, ...membershipsIn(this.entries)],
       membershipsIn,
-      ballot: disk.ballot,
+      hardState: disk.hardState,
       log: { start, startEpoch, end: this.end, durable: this.end, epochs },
       settings: options.settings,
       random: options.random,
@@ -113,7 +113,7 @@ export class Member {
       ...(options.mayLoseCommitted === undefined ? {} : { mayLoseCommitted: options.mayLoseCommitted }),
       nowMs,
     })
-    this.votedFor = disk.ballot.votedFor
+    this.votedFor = disk.hardState.votedFor
     this.#announced = { status: null, highWatermark: start }
   }
 
@@ -155,8 +155,8 @@ export class Member {
     if (this.#install !== null) return false
     return this.#sync !== null || this.entries.length !== this.disk.entries.length || !this.#isDiskCurrent()
   }
-  get wantsBallot(): boolean {
-    return this.#ballot !== null
+  get wantsHardState(): boolean {
+    return this.#hardState !== null
   }
 
   /** On the leader: appends a batch of `records` records. */
@@ -177,13 +177,13 @@ export class Member {
       this.#checkAnnounced(ready)
       for (const operation of ready.operations) this.#apply(operation)
       this.#printRole()
-      if (ready.ballot !== null) {
-        this.#ballot = ready.ballot
-        this.votedFor = ready.ballot.votedFor
-        this.#print(`ballot: epoch ${ready.ballot.epoch} for ${ready.ballot.votedFor}`)
+      if (ready.hardState !== null) {
+        this.#hardState = ready.hardState
+        this.votedFor = ready.hardState.votedFor
+        this.#print(`hardState: epoch ${ready.hardState.epoch} for ${ready.hardState.votedFor}`)
       }
       leaving.push(...ready.messages)
-      this.#messagesAfterBallot.push(...ready.messagesAfterBallot)
+      this.#messagesAfterHardState.push(...ready.messagesAfterHardState)
       for (const notice of ready.notices) {
         if (notice.type === 'promiseBroken') {
           this.#options.endSession?.()
@@ -202,8 +202,8 @@ export class Member {
       if (ready.reads.length === 0) break
     }
     assert.equal(this.end, this.raft.endPosition, 'the core and the log end at the same position')
-    if (this.#ballot !== null) return leaving
-    return leaving.concat(this.#takeMessagesAfterBallot())
+    if (this.#hardState !== null) return leaving
+    return leaving.concat(this.#takeMessagesAfterHardState())
   }
 
   receive(from: number, message: Message<readonly Entry[]>, nowMs: number): void {
@@ -230,14 +230,14 @@ export class Member {
     this.raft.step({ type: 'logDurable', position, truncations })
   }
 
-  /** The ballot becomes durable. Returns the messages that waited for it. */
-  endBallot(nowMs: number): Envelope<readonly Entry[]>[] {
-    if (this.#ballot === null) return []
-    const { epoch } = this.#ballot
-    this.disk.ballot = this.#ballot
-    this.#ballot = null
-    this.raft.step({ type: 'ballotDurable', epoch, nowMs })
-    return this.#takeMessagesAfterBallot()
+  /** The hard state becomes durable. Returns the messages that waited for it. */
+  endHardState(nowMs: number): Envelope<readonly Entry[]>[] {
+    if (this.#hardState === null) return []
+    const { epoch } = this.#hardState
+    this.disk.hardState = this.#hardState
+    this.#hardState = null
+    this.raft.step({ type: 'hardStateDurable', epoch, nowMs })
+    return this.#takeMessagesAfterHardState()
   }
 
   /** A driver that reads nothing but `Ready` knows the status and the high watermark of the core. */
@@ -250,9 +250,9 @@ export class Member {
     assert.deepEqual(this.#announced, { status: this.raft.status, highWatermark: this.raft.highWatermark })
   }
 
-  #takeMessagesAfterBallot(): Envelope<readonly Entry[]>[] {
-    const messages = this.#messagesAfterBallot
-    this.#messagesAfterBallot = []
+  #takeMessagesAfterHardState(): Envelope<readonly Entry[]>[] {
+    const messages = this.#messagesAfterHardState
+    this.#messagesAfterHardState = []
     return messages
   }
 

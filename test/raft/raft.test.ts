@@ -31,7 +31,7 @@ function member(options: {
     id: 1,
     memberships: [{ ...membershipOf(options.voters), position: -1 }],
     membershipsIn: () => [],
-    ballot: { epoch: options.epoch ?? 0, votedFor: -1 },
+    hardState: { epoch: options.epoch ?? 0, votedFor: -1 },
     log: {
       start: 0,
       startEpoch: 0,
@@ -65,7 +65,7 @@ t.test('R-07, R-13: a candidate that has lost has still voted in its epoch', asy
     nowMs: 0,
     message: { type: 'voteReply', epoch: 1, preVote: true, granted: true },
   })
-  t.same(raft.ready().ballot, { epoch: 1, votedFor: 1 })
+  t.same(raft.ready().hardState, { epoch: 1, votedFor: 1 })
   for (const from of [2, 3]) {
     raft.step({
       type: 'receive',
@@ -76,9 +76,9 @@ t.test('R-07, R-13: a candidate that has lost has still voted in its epoch', asy
   }
   t.equal(raft.role, 'follower')
   raft.step({ type: 'receive', from: 2, nowMs: 0, message: { type: 'voteRequest', epoch: 1, ...vote } })
-  const { messagesAfterBallot, ballot } = raft.ready()
-  t.match(messagesAfterBallot.at(-1)?.message, { type: 'voteReply', granted: false })
-  t.equal(ballot, null)
+  const { messagesAfterHardState, hardState } = raft.ready()
+  t.match(messagesAfterHardState.at(-1)?.message, { type: 'voteReply', granted: false })
+  t.equal(hardState, null)
 })
 
 t.test('R-13: a reply from a newer epoch, or from a member that does not vote, is no vote', async (t) => {
@@ -86,7 +86,7 @@ t.test('R-13: a reply from a newer epoch, or from a member that does not vote, i
   const reply = { type: 'voteReply', preVote: false, granted: true } as const
   raft.step({ type: 'campaign', nowMs: 0 })
   raft.step({ type: 'receive', from: 2, nowMs: 0, message: { ...reply, epoch: 1, preVote: true } })
-  raft.step({ type: 'ballotDurable', epoch: 1, nowMs: 0 })
+  raft.step({ type: 'hardStateDurable', epoch: 1, nowMs: 0 })
   raft.step({ type: 'receive', from: 9, nowMs: 0, message: { ...reply, epoch: 1 } })
   t.equal(raft.role, 'candidate', 'member 9 is no voter')
   raft.step({ type: 'receive', from: 2, nowMs: 0, message: { ...reply, epoch: 4 } })
@@ -110,7 +110,7 @@ t.test('a member has no vote in an epoch that only its log knows', async (t) => 
       endPosition: 9,
     },
   })
-  t.match(raft.ready().messagesAfterBallot.at(-1)?.message, { granted: false })
+  t.match(raft.ready().messagesAfterHardState.at(-1)?.message, { granted: false })
 })
 
 t.test('a single voter needs no tick, and writes nothing before its first proposal', async (t) => {
@@ -193,7 +193,7 @@ t.test('a read that ends after the log was trimmed is ignored', async (t) => {
   const from = { type: 'receive', from: 2, nowMs: 2000 } as const
   raft.step({ type: 'campaign', nowMs: 2000 })
   raft.step({ ...from, message: { type: 'voteReply', epoch: 2, preVote: true, granted: true } })
-  raft.step({ type: 'ballotDurable', epoch: 2, nowMs: 2000 })
+  raft.step({ type: 'hardStateDurable', epoch: 2, nowMs: 2000 })
   raft.step({ ...from, message: { type: 'voteReply', epoch: 2, preVote: false, granted: true } })
   // The follower holds five entries of nine.
   raft.step({
@@ -247,7 +247,7 @@ t.test('R-27: a log that is being replaced does not change until it begins anew'
   raft.step({ type: 'reset', position: 10, positionEpoch: 2, membership })
   raft.step({ type: 'logDurable', position: 12, truncations })
   t.same([raft.endPosition, raft.durablePosition, raft.highWatermark], [10, 10, 10])
-  t.match(raft.ready().messagesAfterBallot.at(-1)?.message, {
+  t.match(raft.ready().messagesAfterHardState.at(-1)?.message, {
     type: 'appendReply',
     matched: 10,
     durable: 10,
@@ -275,7 +275,7 @@ t.test('R-26: logs that differ in a million entries are reconciled in a few roun
   }
   const make = (id: number, first: number): Member => {
     const entries = logOf(first)
-    const disk = { entries, ballot: { epoch: entries.at(-1)?.epoch ?? 0, votedFor: id } }
+    const disk = { entries, hardState: { epoch: entries.at(-1)?.epoch ?? 0, votedFor: id } }
     const options = {
       id,
       voters: [1, 2],
@@ -293,7 +293,7 @@ t.test('R-26: logs that differ in a million entries are reconciled in a few roun
       [two, one],
       [one, two],
     ] as const) {
-      const leaving = [...member.turn(), ...member.endBallot(10_000)]
+      const leaving = [...member.turn(), ...member.endHardState(10_000)]
       if (member.wantsSync) member.endSync()
       leaving.push(...member.turn())
       for (const { message } of leaving) {

@@ -93,7 +93,7 @@ export class RandomQuorum {
     }
     this.#appendEntriesMax = pick(random, [1, 2, 16])
     for (const id of this.#ids) {
-      this.#disks.set(id, { entries: [], ballot: { epoch: 0, votedFor: -1 } })
+      this.#disks.set(id, { entries: [], hardState: { epoch: 0, votedFor: -1 } })
       this.#start(id)
     }
   }
@@ -191,8 +191,8 @@ export class RandomQuorum {
     }
     if (member.wantsSync && random.chance(0.5)) member.beginSync()
     if (member.wantsSync && !random.chance(this.#faults.slowDisk)) member.endSync()
-    if (member.wantsBallot && !random.chance(this.#faults.slowDisk)) {
-      this.#post(id, member.endBallot(this.#nowMs))
+    if (member.wantsHardState && !random.chance(this.#faults.slowDisk)) {
+      this.#post(id, member.endHardState(this.#nowMs))
     }
     this.#post(id, member.turn())
   }

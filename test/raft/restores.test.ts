@@ -26,8 +26,8 @@ const restores = (isRestarted: boolean, isConnected = true) => ({
 
 function receive(raft: Raft<string>, from: number, message: Message<string>, nowMs = 200): Message<string>[] {
   raft.step({ type: 'receive', from, message, nowMs })
-  const { messages, messagesAfterBallot } = raft.ready()
-  return [...messages, ...messagesAfterBallot].filter(({ to }) => to === from).map((sent) => sent.message)
+  const { messages, messagesAfterHardState } = raft.ready()
+  return [...messages, ...messagesAfterHardState].filter(({ to }) => to === from).map((sent) => sent.message)
 }
 
 /** Returns the member's epoch after a pre-vote that `voters` grant. */
@@ -80,7 +80,7 @@ void t.test(
     for (const epochFloor of [0, 77]) {
       const raft = member({
         log: emptyMember.log,
-        ballot: { epoch: 1, votedFor: 1 },
+        hardState: { epoch: 1, votedFor: 1 },
         restores: { ...restores(false).restores, epochFloor },
       })
       raft.step({ type: 'connectionLost', peer: 2 })
@@ -121,7 +121,7 @@ void t.test(
   async (t) => {
     const raft = member()
     preVote(raft, [2])
-    raft.step({ type: 'ballotDurable', epoch: 2, nowMs: 200 })
+    raft.step({ type: 'hardStateDurable', epoch: 2, nowMs: 200 })
     receive(raft, 2, { type: 'voteReply', epoch: 2, preVote: false, granted: true })
     const claim = (matched: number) =>
       receive(raft, 3, { type: 'appendReply', epoch: 2, matched, durable: matched })
@@ -179,7 +179,7 @@ void t.test(
 void t.test('a leader that is still running has no doubt about its own tail', async (t) => {
   const raft = member()
   preVote(raft, [2])
-  raft.step({ type: 'ballotDurable', epoch: 2, nowMs: 200 })
+  raft.step({ type: 'hardStateDurable', epoch: 2, nowMs: 200 })
   receive(raft, 2, { type: 'voteReply', epoch: 2, preVote: false, granted: true })
   raft.step({ type: 'proposed', count: 3 })
   const epoch = 200_000_000

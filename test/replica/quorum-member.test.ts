@@ -16,7 +16,7 @@ t.test('a single voter serves at once, and writes nothing as long as it is given
   t.equal(replica.epoch, 1)
   t.equal(replica.leaderId, 1)
   t.equal(broker.clock.pendingTimers, 0, 'a single voter sets no timer')
-  t.equal(broker.disk.mount().stat('/data/t-0/vote'), null, 'and writes no ballot')
+  t.equal(broker.disk.mount().stat('/data/t-0/vote'), null, 'and writes no hard state')
 })
 
 t.test('offsets are dense from 0, over restarts and new epochs', async (t) => {

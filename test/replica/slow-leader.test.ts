@@ -54,7 +54,7 @@ t.test('a disk that is 500 ms late moves the leadership within three windows, on
     await load(cluster, 2000)
     slow(cluster, id, lateMs)
     const other = 1 + (id % 3)
-    // Another voter is as slow, and is not chosen. (With a majority of such disks no ballot is stored
+    // Another voter is as slow, and is not chosen. (With a majority of such disks no hard state is stored
     // in time for an election.)
     if (lateMs < 1000) slow(cluster, other, lateMs)
     let movedMs = 0

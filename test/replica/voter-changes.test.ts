@@ -129,7 +129,7 @@ t.test('a single voter becomes one of three, and one of three the only one', asy
   cluster.brokers[0]?.losePower(1)
   const second = await cluster.leader([1])
   t.same(await valuesOf(second), ['alone', 'together'])
-  t.ok(second.epoch > first.epoch, 'although it never wrote a ballot as long as it was alone')
+  t.ok(second.epoch > first.epoch, 'although it never wrote a hard state as long as it was alone')
   await cluster.start(1)
   await cluster.clock.advance(300)
   const shrunk = second.changeVoters([cluster.idOf(second)], 0)

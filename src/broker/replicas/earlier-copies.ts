@@ -7,7 +7,7 @@ import { Faulted } from '../../base/errors.ts'
 import type { Disk } from '../../io/world.ts'
 import type { FilePool } from '../../log/files/file-pool.ts'
 import type { Log } from '../../log/log.ts'
-import { BallotFile } from '../../replica/ballot-file.ts'
+import { HardStateFile } from '../../replica/hard-state-file.ts'
 
 export class UnfinishedCopy extends Faulted {
   constructor(directory: string) {
@@ -18,14 +18,14 @@ export class UnfinishedCopy extends Faulted {
 /** Whether a replica of incarnation 0 that joined its quorum empty has yet to finish copying. @throws Faulted */
 export function isUnfinishedCopy(log: Log, disk: Disk, files: FilePool): boolean {
   if (log.endPosition === 0) return true
-  const ballots = new BallotFile({ disk, files, directory: log.directory })
+  const hardStates = new HardStateFile({ disk, files, directory: log.directory })
   try {
-    const target = ballots.read().copyTarget
+    const target = hardStates.read().copyTarget
     if (target === undefined) return false
     return (
       log.lastEpoch < target.epoch || (log.lastEpoch === target.epoch && log.endPosition < target.position)
     )
   } finally {
-    ballots.close()
+    hardStates.close()
   }
 }

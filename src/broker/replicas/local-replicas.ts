@@ -22,7 +22,7 @@ import type { WalMetrics } from '../../log/wal/wal-metrics.ts'
 import { WriteAheadLog } from '../../log/wal/write-ahead-log.ts'
 import { featureLevels } from '../../machines/cluster/features.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
-import { BallotFile } from '../../replica/ballot-file.ts'
+import { HardStateFile } from '../../replica/hard-state-file.ts'
 import type { Diverged } from '../../replica/diverged.ts'
 import { type ForcedVoters, forceVoters } from '../../replica/force-voters.ts'
 import { membershipsIn } from '../../replica/log-summary.ts'
@@ -351,11 +351,11 @@ export class LocalReplicas {
    */
   async #skipEpochs(directory: string): Promise<void> {
     const { world, files } = this.#options
-    const ballots = new BallotFile({ disk: world.disk, files, directory })
+    const hardStates = new HardStateFile({ disk: world.disk, files, directory })
     try {
-      await ballots.store({ epoch: epochAfterRepair(0, world.clock.now()), votedFor: -1 })
+      await hardStates.store({ epoch: epochAfterRepair(0, world.clock.now()), votedFor: -1 })
     } finally {
-      ballots.close()
+      hardStates.close()
     }
   }
 

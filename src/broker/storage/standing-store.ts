@@ -159,7 +159,7 @@ export class StandingStore {
   /**
    * Checks that a replica has its required files, except for the barrier: recovery checks that, and can sometimes do
    * without it.
-   * @throws Faulted 'bytes' when the replica is outdated, or its directory or its ballot is missing
+   * @throws Faulted 'bytes' when the replica is outdated, or its directory or its hard state is missing
    */
   check(name: string): void {
     const { kind, required } = this.of(name)

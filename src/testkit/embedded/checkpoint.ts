@@ -9,7 +9,7 @@ import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
 import { nextTurn } from '../../io/waiting.ts'
 import { FilePool } from '../../log/files/file-pool.ts'
 import { historyOf } from '../../machines/cluster/state.ts'
-import { BallotFile } from '../../replica/ballot-file.ts'
+import { HardStateFile } from '../../replica/hard-state-file.ts'
 import { checkArguments } from './check-options.ts'
 import { loadingCoordinators } from './cluster-clock.ts'
 import type { ClusterNode } from './cluster-node.ts'
@@ -148,12 +148,12 @@ export class SavedCluster {
     for (const name of this.#directories) {
       const directory = `${dataDir}/partitions/${name}`
       if (disk.stat(directory) === null) continue
-      const ballot = new BallotFile({ disk, files, directory })
+      const hardState = new HardStateFile({ disk, files, directory })
       try {
         const epoch = this.#lifecycle.issued.leaderEpoch
-        if (ballot.read().epoch < epoch) await ballot.store({ epoch, votedFor: -1 })
+        if (hardState.read().epoch < epoch) await hardState.store({ epoch, votedFor: -1 })
       } finally {
-        ballot.close()
+        hardState.close()
       }
     }
   }

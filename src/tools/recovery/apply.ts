@@ -125,8 +125,8 @@ export async function forceLog(
   log: Log,
   voter: Omit<ForcedVoters, 'epoch'>,
 ): Promise<void> {
-  // Take the ballot into account: a replica that is still copying its log may have seen later epochs than the log has.
-  const knownEpoch = Math.max(log.lastEpoch, broker.ballotOf(log.directory)?.epoch ?? 0)
+  // Take the hard state into account: a replica that is still copying its log may have seen later epochs than the log has.
+  const knownEpoch = Math.max(log.lastEpoch, broker.hardStateOf(log.directory)?.epoch ?? 0)
   const epoch = epochAfterRecovery(knownEpoch, broker.world.clock.now())
   await forceVoters(log, { ...voter, epoch })
   disownObjects(log)

@@ -101,7 +101,7 @@ function describe(broker: StoppedBroker, name: string, log: Log): InspectedRepli
   return { lastEpoch, endPosition, endOffset: log.end, membership, isPartial }
 }
 
-/** Whether the log is an unfinished copy. A damaged ballot gives false, because the log next to it is still usable. */
+/** Whether the log is an unfinished copy. A damaged hard state gives false, because the log next to it is still usable. */
 function isUnfinished({ world, files }: StoppedBroker, log: Log): boolean {
   try {
     return isUnfinishedCopy(log, world.disk, files)

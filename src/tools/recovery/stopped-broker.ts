@@ -17,8 +17,8 @@ import { openLog } from '../../log/segmented-log.ts'
 import { WalFiles } from '../../log/wal/wal-files.ts'
 import { cluster } from '../../machines/cluster/cluster.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
-import type { Ballot } from '../../raft/ready.ts'
-import { BallotFile } from '../../replica/ballot-file.ts'
+import type { HardState } from '../../raft/ready.ts'
+import { HardStateFile } from '../../replica/hard-state-file.ts'
 import { isSupersededBy } from '../../replica/force-voters.ts'
 
 export { DataFolderRefused }
@@ -118,10 +118,10 @@ export class StoppedBroker {
   }
 
   /** Returns null when the file is damaged, which is no reason to give up the log next to it. @throws Faulted */
-  ballotOf(directory: string): Ballot | null {
-    let file: BallotFile | undefined
+  hardStateOf(directory: string): HardState | null {
+    let file: HardStateFile | undefined
     try {
-      file = new BallotFile({ disk: this.world.disk, files: this.files, directory })
+      file = new HardStateFile({ disk: this.world.disk, files: this.files, directory })
       return file.read()
     } catch (error) {
       if (error instanceof Faulted && error.source === 'bytes') return null

@@ -28,7 +28,7 @@ export const clusterBugs: readonly Bug[] = [
     scenario: threeBrokers(...votersCrash),
     edits: [
       edit(
-        'replica/ballot-file',
+        'replica/hard-state-file',
         'await this.#slots.store(value)',
         'if (this.#slots.value === null) await this.#slots.store(value)',
       ),
@@ -44,7 +44,7 @@ export const clusterBugs: readonly Bug[] = [
     }),
     edits: [
       edit(
-        'replica/ballot-file',
+        'replica/hard-state-file',
         'await this.#slots.store(value)',
         'void this.#slots.store(value).catch(() => {})',
       ),

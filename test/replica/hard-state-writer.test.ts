@@ -1,4 +1,4 @@
-/** Votes and candidacies leave only after their ballot is durable (R-07). */
+/** Votes and candidacies leave only after their hard state is durable (R-07). */
 import t from 'tap'
 import { diskFault } from '../../src/base/errors.ts'
 import { Cluster } from './cluster.ts'
@@ -8,8 +8,8 @@ t.test('a vote is on disk before it leaves: a crash in between elects nobody twi
   const cluster = new Cluster()
   await cluster.open()
   const leader = await cluster.leader()
-  const ballots = cluster.brokers.map(({ disk }) => disk.mount().stat('/data/t-0/vote')?.size)
-  t.same(ballots, [1024, 1024, 1024])
+  const hardStates = cluster.brokers.map(({ disk }) => disk.mount().stat('/data/t-0/vote')?.size)
+  t.same(hardStates, [1024, 1024, 1024])
   for (const broker of cluster.brokers) {
     broker.losePower(7)
     await cluster.start(broker.id)
@@ -17,7 +17,7 @@ t.test('a vote is on disk before it leaves: a crash in between elects nobody twi
   }
 })
 
-t.test('no candidacy and no vote leaves before its ballot is on disk (R-07)', async (t) => {
+t.test('no candidacy and no vote leaves before its hard state is on disk (R-07)', async (t) => {
   const cluster = new Cluster()
   const held: (() => void)[] = []
   for (const broker of cluster.brokers) {
@@ -36,7 +36,7 @@ t.test('no candidacy and no vote leaves before its ballot is on disk (R-07)', as
   t.ok((await cluster.leader()).epoch > 0)
 })
 
-/** Makes every store of a ballot fail with the code that `codeOf` returns, if any. */
+/** Makes every store of a hard state fail with the code that `codeOf` returns, if any. */
 const failures: Record<string, (broker: Broker, codeOf: () => string | null) => void> = {
   written(broker, codeOf) {
     broker.fault = ({ kind, path }) => {
@@ -56,7 +56,7 @@ const failures: Record<string, (broker: Broker, codeOf: () => string | null) => 
 }
 
 for (const [step, fail] of Object.entries(failures)) {
-  t.test(`a ballot that cannot be ${step} is retried on a full disk, and never after EIO`, async (t) => {
+  t.test(`a hard state that cannot be ${step} is retried on a full disk, and never after EIO`, async (t) => {
     for (const code of ['ENOSPC', 'EIO']) {
       const cluster = new Cluster(2)
       let isFailing = true
@@ -72,7 +72,7 @@ for (const [step, fail] of Object.entries(failures)) {
   })
 }
 
-t.test('a bounded number of replies wait for a ballot, and the follower then catches up', async (t) => {
+t.test('a bounded number of replies wait for a hard state, and the follower then catches up', async (t) => {
   const cluster = new Cluster()
   for (const id of [1, 2]) await cluster.start(id)
   const leader = await cluster.leader()

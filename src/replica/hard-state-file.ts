@@ -1,5 +1,5 @@
 /**
- * Stores the ballot of one quorum member in `vote` in its partition's directory.
+ * Stores the hard state of one quorum member in `vote` in its partition's directory.
  *
  *     uint8 version, int32 epoch, int32 id of the candidate (-1: no vote)
  *     version 3 has an int64 for the candidate, and is written for one whose incarnation is not 0
@@ -14,7 +14,7 @@ import { incarnationOf } from '../base/member.ts'
 import type { Disk } from '../io/world.ts'
 import type { FilePool } from '../log/files/file-pool.ts'
 import { TwoSlotFile } from '../log/files/two-slot-file.ts'
-import type { Ballot } from '../raft/ready.ts'
+import type { HardState } from '../raft/ready.ts'
 
 /** The size of the value, by version. */
 const sizes: readonly number[] = [0, 9, 21, 13]
@@ -25,17 +25,17 @@ export interface CopyTarget {
   readonly position: number
 }
 
-export interface BallotFileOptions {
+export interface HardStateFileOptions {
   readonly disk: Disk
   readonly files: FilePool
   readonly directory: string
 }
 
-export class BallotFile {
+export class HardStateFile {
   readonly #slots: TwoSlotFile
 
-  /** @throws Faulted when the file is damaged: without the ballot this member could vote twice in an epoch */
-  constructor(options: BallotFileOptions) {
+  /** @throws Faulted when the file is damaged: without the hard state this member could vote twice in an epoch */
+  constructor(options: HardStateFileOptions) {
     this.#slots = new TwoSlotFile({
       disk: options.disk,
       files: options.files,
@@ -43,22 +43,22 @@ export class BallotFile {
     })
   }
 
-  /** Returns the newest ballot, with epoch 0 when none was ever stored. */
-  read(): Ballot & { readonly copyTarget?: CopyTarget } {
+  /** Returns the newest hard state, with epoch 0 when none was ever stored. */
+  read(): HardState & { readonly copyTarget?: CopyTarget } {
     const value = this.#slots.value
     if (value === null) return { epoch: 0, votedFor: -1 }
     const [version = 0] = value
-    if (version >= sizes.length) throw new UpgradeRequired(`a ballot of version ${version}`)
+    if (version >= sizes.length) throw new UpgradeRequired(`a hard state of version ${version}`)
     if (version === 0 || value.length !== sizes[version])
-      throw new Faulted('bytes', `read a ballot of ${value.length} bytes and version ${version}`)
+      throw new Faulted('bytes', `read a hard state of ${value.length} bytes and version ${version}`)
     const epoch = value.readInt32BE(1)
     const votedFor = version === 3 ? int64At(value, 5) : value.readInt32BE(5)
     if (version !== 2) return { epoch, votedFor }
     return { epoch, votedFor, copyTarget: { epoch: value.readInt32BE(9), position: int64At(value, 13) } }
   }
 
-  /** Resolves when the ballot is durable. */
-  async store({ epoch, votedFor }: Ballot): Promise<void> {
+  /** Resolves when the hard state is durable. */
+  async store({ epoch, votedFor }: HardState): Promise<void> {
     const version = incarnationOf(votedFor) === 0 ? 1 : 3
     const value = Buffer.alloc(sizes[version] ?? 0)
     value[0] = version

@@ -1,56 +1,56 @@
 /**
- * Makes ballots durable, and holds back the messages that depend on them: votes, candidacies and
+ * Makes hard states durable, and holds back the messages that depend on them: votes, candidacies and
  * acknowledgements are sent only when a crash can no longer undo the epoch that they name (R-07).
  */
 import { OutOfResources } from '../base/errors.ts'
 import type { Envelope } from '../raft/message.ts'
-import type { Ballot } from '../raft/ready.ts'
-import type { BallotFile } from './ballot-file.ts'
+import type { HardState } from '../raft/ready.ts'
+import type { HardStateFile } from './hard-state-file.ts'
 import type { LogEntries } from './log-entries.ts'
 import type { MemberContext } from './member-context.ts'
 import type { SyncTask } from './sync-queue.ts'
 
-/** The delay before a ballot is stored again after the disk was full. */
+/** The delay before a hard state is stored again after the disk was full. */
 const shortageRetryMs = 500
 /** On a full disk, each heartbeat adds a waiting reply. Only the newest are kept: Raft tolerates lost messages. */
 const waitingMessagesMax = 256
 
-export class BallotWriter implements SyncTask {
-  readonly #file: BallotFile
+export class HardStateWriter implements SyncTask {
+  readonly #file: HardStateFile
   readonly #context: MemberContext
   #isRequired: boolean
-  /** The newest ballot that is not stored yet. */
-  #ballot: Ballot | null = null
+  /** The newest hard state that is not stored yet. */
+  #hardState: HardState | null = null
   #isStoring = false
   #isWaitingForSpace = false
   #messages: Envelope<LogEntries>[] = []
 
-  constructor(context: MemberContext, file: BallotFile) {
+  constructor(context: MemberContext, file: HardStateFile) {
     this.#file = file
     this.#context = context
     this.#isRequired = context.requiredFiles.has('vote')
   }
 
-  store(ballot: Ballot): void {
-    this.#ballot = ballot
+  store(hardState: HardState): void {
+    this.#hardState = hardState
     if (this.#isStoring) return
     this.#isStoring = true
     this.#context.host.syncs.request(this)
   }
 
-  /** Sends the messages when every earlier ballot is durable, which is usually at once. */
-  sendAfterBallot(messages: readonly Envelope<LogEntries>[]): void {
+  /** Sends the messages when every earlier hard state is durable, which is usually at once. */
+  sendAfterHardState(messages: readonly Envelope<LogEntries>[]): void {
     if (this.#isStoring) this.#messages = [...this.#messages, ...messages].slice(-waitingMessagesMax)
     else this.#context.send(messages)
   }
 
-  /** Drops the ballot and the messages that are still waiting. */
+  /** Drops the hard state and the messages that are still waiting. */
   stop(): void {
-    this.#ballot = null
+    this.#hardState = null
     this.#messages = []
   }
 
-  /** Stores the ballot again, if the disk was full. */
+  /** Stores the hard state again, if the disk was full. */
   retry(): void {
     if (!this.#isWaitingForSpace) return
     this.#isWaitingForSpace = false
@@ -65,49 +65,49 @@ export class BallotWriter implements SyncTask {
   }
 
   async #run(): Promise<void> {
-    while (this.#ballot !== null) {
-      const ballot = this.#ballot
-      this.#ballot = null
+    while (this.#hardState !== null) {
+      const hardState = this.#hardState
+      this.#hardState = null
       try {
-        await this.#file.store(ballot)
+        await this.#file.store(hardState)
       } catch (error) {
-        this.#failed(ballot, error)
+        this.#failed(hardState, error)
         return
       }
       if (!this.#isRequired) {
-        this.#context.background.spawn(() => this.#require(ballot))
+        this.#context.background.spawn(() => this.#require(hardState))
         return
       }
-      this.#onDurable(ballot)
+      this.#onDurable(hardState)
     }
     this.#sendWaiting()
   }
 
   /** Records `vote` as a required file (R-50). It runs outside the sync queue, so that many members share one sync. */
-  async #require(ballot: Ballot): Promise<void> {
+  async #require(hardState: HardState): Promise<void> {
     try {
       await this.#context.requiredFiles.add('vote')
     } catch (error) {
-      this.#failed(ballot, error)
+      this.#failed(hardState, error)
       return
     }
     this.#isRequired = true
-    this.#onDurable(ballot)
-    if (this.#ballot === null) this.#sendWaiting()
+    this.#onDurable(hardState)
+    if (this.#hardState === null) this.#sendWaiting()
     else this.#context.host.syncs.request(this)
   }
 
-  #onDurable({ epoch }: Ballot): void {
-    this.#context.step({ type: 'ballotDurable', epoch, nowMs: this.#context.host.nowMs() })
+  #onDurable({ epoch }: HardState): void {
+    this.#context.step({ type: 'hardStateDurable', epoch, nowMs: this.#context.host.nowMs() })
   }
 
-  #failed(ballot: Ballot, error: unknown): void {
+  #failed(hardState: HardState, error: unknown): void {
     if (error instanceof OutOfResources) {
-      this.#ballot ??= ballot
+      this.#hardState ??= hardState
       this.#isWaitingForSpace = true
       this.#context.scheduleSync(shortageRetryMs)
     } else {
-      // Never send the waiting messages, because a restart could forget the ballot that they promise.
+      // Never send the waiting messages, because a restart could forget the hard state that they promise.
       this.#context.fail(error)
     }
   }
