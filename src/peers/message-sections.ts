@@ -119,11 +119,11 @@ export const sections: { readonly [T in QuorumMessage['type']]: Section<SharingK
         ...fields,
         membership: { position: membership.position, ...membershipFields(membership) },
       })),
-    ({ membership, manifest, piece, ...fields }): InstallRequest => ({
+    ({ membership, manifest, chunk, ...fields }): InstallRequest => ({
       type: 'installRequest',
       ...fields,
       // The receiver keeps these bytes for longer than the frame is valid.
-      piece: Buffer.from(piece),
+      chunk: Buffer.from(chunk),
       ...(manifest.length > 0 && { manifest: checkManifest(Buffer.from(manifest)) }),
       membership: { position: membership.position, ...membershipOf(membership) },
     }),
@@ -140,11 +140,11 @@ type AppendIn = ValueInput<typeof wire.appendRequests>['messages'][number]
 type AppendOut = ValueOf<typeof wire.appendRequests>['messages'][number]
 
 /**
- * The size of what can make a message large: the batches of an append, or a piece of an image. 0 for all
+ * The size of what can make a message large: the batches of an append, or a chunk of an image. 0 for all
  * other messages.
  */
 export function bulkBytes(message: QuorumMessage): number {
-  if (message.type === 'installRequest') return message.piece.length
+  if (message.type === 'installRequest') return message.chunk.length
   return message.type === 'appendRequest' ? batchesBytes(message) : 0
 }
 

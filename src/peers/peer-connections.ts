@@ -2,7 +2,7 @@
  * The two connections from this broker to one peer. Nothing large ever delays a heartbeat (R-28):
  *
  *     control   votes, broker heartbeats, heartbeats, replies, probes, small requests
- *     data      appends with their batches, in order; pieces of images; large requests
+ *     data      appends with their batches, in order; chunks of images; large requests
  *
  * Messages are dropped while a connection is closed or its queue is full. The replicas are told when it makes
  * sense to send them again: when the connections have opened, when the queue has emptied, and when a

@@ -20,8 +20,8 @@ export class Follower<Entries> implements Role<Entries> {
   /** The durable position that the leader was last told, outside of heartbeat replies. */
   #acknowledged: number
   #isReplyDue = false
-  /** This leader has sent a piece of an image, so an image that is installed now is its own. */
-  #hasPiece = false
+  /** This leader has sent a chunk of an image, so an image that is installed now is its own. */
+  #hasChunk = false
   /** Below this position the leader may have removed tombstones. It tells only a follower that is so far behind. */
   #removalPosition = 0
   #leaderHighWatermark = 0
@@ -291,8 +291,8 @@ export class Follower<Entries> implements Role<Entries> {
   }
 
   /**
-   * Accepts a piece of an image only if the log does not match up to the image's position yet, so that late and
-   * repeated pieces change nothing (R-27).
+   * Accepts a chunk of an image only if the log does not match up to the image's position yet, so that late and
+   * repeated chunks change nothing (R-27).
    */
   #install(request: InstallRequest): void {
     const state = this.#state
@@ -306,14 +306,14 @@ export class Follower<Entries> implements Role<Entries> {
     } else if (position <= this.#settled || positionEpoch < log.epochBefore(this.#settled)) {
       this.#diverge(log.start)
     } else {
-      this.#hasPiece = true
+      this.#hasChunk = true
       state.output.notify({ type: 'chunkReceived', request })
     }
   }
 
   /** Acknowledges the new log after an image has replaced the old one. Everything below its start is committed. */
   reset(): void {
-    this.#matched = this.#hasPiece ? this.#state.highWatermark : 0
+    this.#matched = this.#hasChunk ? this.#state.highWatermark : 0
     this.#isReplyDue = true
   }
 

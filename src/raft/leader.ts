@@ -244,7 +244,7 @@ export class Leader<Entries> implements Role<Entries> {
         this.#replication.resendLost(from, message, nowMs)
         break
       case 'installReply':
-        progress.pieceReceived(message.position, message.received, nowMs)
+        progress.chunkReceived(message.position, message.received, nowMs)
         break
       default:
       // Other messages are late replies to this member's candidacy, and are ignored.

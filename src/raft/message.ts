@@ -148,7 +148,7 @@ export interface Fenced {
 
 /**
  * Replaces the log of a follower that needs entries which the leader has trimmed. The new log begins at
- * `position`, with the image of the state below it. The image is sent in pieces, each when the one before was
+ * `position`, with the image of the state below it. The image is sent in chunks, each when the one before was
  * acknowledged. A log without a machine has no image (`size` 0), and takes one request.
  * @source Raft 7; R-27
  */
@@ -172,9 +172,9 @@ export interface InstallRequest {
   /** Bytes of the whole image, and their crc32c. */
   readonly size: number
   readonly crc: number
-  /** Where in the image `piece` lies. */
+  /** Where in the image `chunk` lies. */
   readonly at: number
-  readonly piece: Buffer
+  readonly chunk: Buffer
 }
 
 /**

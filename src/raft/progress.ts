@@ -212,30 +212,30 @@ export class Progress {
     this.isReading = false
   }
 
-  /** Starts the transfer of the image over. The follower's reply to the first piece tells how much it still has. */
+  /** Starts the transfer of the image over. The follower's reply to the first chunk tells how much it still has. */
   restartInstall(): void {
     this.#install = { position: -1, received: 0, isDue: true, sentMs: -Infinity }
   }
 
   /**
-   * Records that the follower has stored a piece, which makes the next one due. Repeated replies are ignored, so that
-   * only one piece is in flight (R-24).
+   * Records that the follower has stored a chunk, which makes the next one due. Repeated replies are ignored, so that
+   * only one chunk is in flight (R-24).
    */
-  pieceReceived(position: number, received: number, nowMs: number): void {
+  chunkReceived(position: number, received: number, nowMs: number): void {
     const { position: before, received: receivedBefore } = this.#install
     if (this.#phase !== 'install' || (position === before && received <= receivedBefore)) return
     this.#install = { position, received, isDue: true, sentMs: nowMs }
   }
 
-  /** If the next piece is due, marks it as sent and returns how much of the image the follower has; else null. */
-  takeDuePiece(nowMs: number): { position: number; received: number } | null {
+  /** If the next chunk is due, marks it as sent and returns how much of the image the follower has; else null. */
+  takeDueChunk(nowMs: number): { position: number; received: number } | null {
     const install = this.#install
     if (this.#phase !== 'install' || !install.isDue) return null
     this.#install = { ...install, isDue: false, sentMs: nowMs }
     return { position: install.position, received: install.received }
   }
 
-  isPieceLost(nowMs: number, timeoutMs: number): boolean {
+  isChunkLost(nowMs: number, timeoutMs: number): boolean {
     return this.#phase === 'install' && !this.#install.isDue && nowMs - this.#install.sentMs >= timeoutMs
   }
 }

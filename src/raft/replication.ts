@@ -103,14 +103,14 @@ export class Replication<Entries> {
   }
 
   /**
-   * Resends probes, appends and pieces of an image that have had no reply for too long. It is called for each heartbeat
+   * Resends probes, appends and chunks of an image that have had no reply for too long. It is called for each heartbeat
    * reply, because nothing else would reveal the loss.
    */
   resendLost(to: number, { matched, durable }: HeartbeatReply, nowMs: number): void {
     const progress = this.progressOf(to)
     if (progress === undefined) return
     const { electionTimeoutMs, heartbeatMs } = this.#state.settings
-    if (progress.isPieceLost(nowMs, electionTimeoutMs)) progress.restartInstall()
+    if (progress.isChunkLost(nowMs, electionTimeoutMs)) progress.restartInstall()
     // A follower that has yet to write what it has received is waiting for its disk. A new window would only fill its
     // memory, but an image would replace those entries.
     const isWriting = durable < matched && matched >= this.#state.log.start
@@ -171,8 +171,8 @@ export class Replication<Entries> {
       if (!progress.isIdle(log.end, highWatermark))
         progress.unquiesce(progress.isQuiescent ? this.#state.liveness.contactMs(to) : -Infinity)
       if (progress.next < log.start) progress.install()
-      const piece = progress.takeDuePiece(nowMs)
-      if (piece !== null) this.#state.output.notify({ type: 'chunkDue', to, ...piece, epoch })
+      const chunk = progress.takeDueChunk(nowMs)
+      if (chunk !== null) this.#state.output.notify({ type: 'chunkDue', to, ...chunk, epoch })
       if (progress.phase !== 'replicate' || progress.isReading) continue
       if (progress.next < log.end) {
         if (!progress.hasCapacity(settings)) continue

@@ -4,7 +4,7 @@
  * image of the machine. Any other log begins where the leader's does, and the image holds the producer
  * states of the batches below. The manifest of a tiered partition is sent with it.
  *
- * ImageSender, on the leader, cuts the image into pieces. ImageReceiver, on the follower, puts them together.
+ * ImageSender, on the leader, cuts the image into chunks. ImageReceiver, on the follower, puts them together.
  * Each holds one image at a time.
  */
 import { Reader } from '../base/bytes.ts'
@@ -18,7 +18,7 @@ import type { ChunkRequest } from '../raft/ready.ts'
 import { membershipsIn } from './log-summary.ts'
 
 /** An image, and where a log that follows it begins. */
-type LoadedImage = Omit<InstallRequest, 'type' | 'epoch' | 'at' | 'piece'> & { readonly image: Buffer }
+type LoadedImage = Omit<InstallRequest, 'type' | 'epoch' | 'at' | 'chunk'> & { readonly image: Buffer }
 
 const noBytes = Buffer.alloc(0)
 
@@ -34,20 +34,20 @@ export class ImageSender {
   }
 
   /**
-   * Returns the piece that `request` asks for, or the first piece of a newer image when the requested one is
+   * Returns the chunk that `request` asks for, or the first chunk of a newer image when the requested one is
    * gone. null when this member has no image that reaches its own log start. @throws Faulted
    */
-  piece(request: ChunkRequest, bytesMax: number, hasMachine: boolean): InstallRequest | null {
+  chunk(request: ChunkRequest, bytesMax: number, hasMachine: boolean): InstallRequest | null {
     if (request.position === -1 || this.#loaded?.position !== request.position) {
       this.#loaded = this.#load(hasMachine)
     }
     if (this.#loaded === null) return null
     const { image, ...loaded } = this.#loaded
     const at = loaded.position === request.position ? Math.min(request.received, image.length) : 0
-    const piece = image.subarray(at, at + bytesMax)
-    // Release the image with its last piece. If that piece is lost, the image is loaded again.
-    if (at + piece.length === image.length) this.#loaded = null
-    return { type: 'installRequest', epoch: request.epoch, ...loaded, at, piece }
+    const chunk = image.subarray(at, at + bytesMax)
+    // Release the image with its last chunk. If that chunk is lost, the image is loaded again.
+    if (at + chunk.length === image.length) this.#loaded = null
+    return { type: 'installRequest', epoch: request.epoch, ...loaded, at, chunk }
   }
 
   /**
@@ -94,7 +94,7 @@ function positionBefore(log: Log, offset: number): number {
 
 export class ImageReceiver {
   readonly #bytesMax: number
-  /** The most recently received piece, which identifies the image in transfer. */
+  /** The most recently received chunk, which identifies the image in transfer. */
   #last: InstallRequest | null = null
   #image = noBytes
   #received = 0
@@ -104,11 +104,11 @@ export class ImageReceiver {
   }
 
   /**
-   * Adds a piece. Repeated pieces, and those that arrive out of order, change nothing. A
+   * Adds a chunk. Repeated chunks, and those that arrive out of order, change nothing. A
    * damaged image starts over.
    */
   receive(install: InstallRequest): 'incomplete' | 'complete' | 'damaged' | 'too large' {
-    const { position, size, crc, at, piece } = install
+    const { position, size, crc, at, chunk } = install
     if (size > this.#bytesMax) return 'too large'
     const last = this.#last
     if (last === null || last.position !== position || last.size !== size || last.crc !== crc) {
@@ -116,9 +116,9 @@ export class ImageReceiver {
       this.#received = 0
     }
     this.#last = install
-    if (at === this.#received && at + piece.length <= size) {
-      piece.copy(this.#image, at)
-      this.#received += piece.length
+    if (at === this.#received && at + chunk.length <= size) {
+      chunk.copy(this.#image, at)
+      this.#received += chunk.length
     }
     if (this.#received < size) return 'incomplete'
     if (crc32c(this.#image) === crc) return 'complete'

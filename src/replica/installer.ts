@@ -33,7 +33,7 @@ export class Installer {
   /** @throws Faulted */
   sendChunk(request: ChunkRequest): void {
     const { to } = request
-    const message = this.#sender.piece(request, this.#chunkBytes, this.#context.hasMachine)
+    const message = this.#sender.chunk(request, this.#chunkBytes, this.#context.hasMachine)
     if (message !== null) this.#context.send([{ to, message }])
     else this.#warn(`replica ${formatMember(to)} needs an image to start from, and there is none here`)
   }

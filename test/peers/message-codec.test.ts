@@ -126,7 +126,7 @@ const message: fc.Arbitrary<QuorumMessage> = fc.oneof(
     size: long,
     crc: fc.nat(2 ** 32 - 1),
     at: long,
-    piece: fc.uint8Array({ maxLength: 500 }).map((bytes) => Buffer.from(bytes)),
+    chunk: fc.uint8Array({ maxLength: 500 }).map((bytes) => Buffer.from(bytes)),
   }),
   record({ type: type('installReply'), epoch: int, position: long, received: long }),
 )

@@ -66,7 +66,7 @@ export function arbitraryMessage<Entries>(
       return { type: 'installReply', epoch, position, received: near(0) }
     case 13: {
       const membership = arbitraryMembership(random, near(position - 1))
-      const image = { size: near(0), crc: 0, at: near(0), piece: Buffer.alloc(0) }
+      const image = { size: near(0), crc: 0, at: near(0), chunk: Buffer.alloc(0) }
       return {
         type: 'installRequest',
         epoch,

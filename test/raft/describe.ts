@@ -31,8 +31,8 @@ export function describeMessage(message: Message<readonly Entry[]>): string {
     case 'timeoutNow':
       return `campaign now! epoch ${epoch}`
     case 'installRequest': {
-      const { position, positionEpoch, membership, at, piece, size } = message
-      const image = size > 0 ? `, image ${at} to ${at + piece.length} of ${size}` : ''
+      const { position, positionEpoch, membership, at, chunk, size } = message
+      const image = size > 0 ? `, image ${at} to ${at + chunk.length} of ${size}` : ''
       return `install epoch ${epoch}, at ${position}@${positionEpoch}, ${describeMembership(membership)}${image}`
     }
     case 'installReply':

@@ -55,7 +55,7 @@ export interface MemberOptions {
 type Sync = { entries: readonly Entry[]; base: Base; truncations: number }
 
 const everything: Base = { start: 0, epoch: 0, membership: null }
-const pieceBytes = 4
+const chunkBytes = 4
 const imageBytes = 6
 
 function membershipsIn(entries: readonly Entry[]): PlacedMembership[] {
@@ -78,7 +78,7 @@ export class Member {
   #announced: Pick<Ready<unknown>, 'status' | 'highWatermark'>
   /** The image that is being received. */
   #image = { position: -1, received: 0 }
-  /** The last piece of an image that is complete, and not installed yet. */
+  /** The last chunk of an image that is complete, and not installed yet. */
   #install: InstallRequest | null = null
   readonly #options: MemberOptions
   #sync: Sync | null = null
@@ -189,7 +189,7 @@ export class Member {
           this.#options.endSession?.()
           this.#print('must end its session')
         } else if (notice.type === 'leadershipConfirmed') this.#print(`confirmed ${notice.readIndexId}`)
-        else if (notice.type === 'chunkDue') leaving.push(this.#pieceFor(notice))
+        else if (notice.type === 'chunkDue') leaving.push(this.#chunkFor(notice))
         else if (notice.type === 'chunkReceived') this.#take(notice.request, leaving)
       }
       for (const { to, from, epoch } of ready.reads) {
@@ -256,7 +256,7 @@ export class Member {
     return messages
   }
 
-  #pieceFor({ to, position, received, epoch }: ChunkRequest): Envelope<readonly Entry[]> {
+  #chunkFor({ to, position, received, epoch }: ChunkRequest): Envelope<readonly Entry[]> {
     const { base } = this
     const at = position === base.start ? received : 0
     const initial = { voters: this.#options.voters, outgoing: [], revision: 0, position: -1 }
@@ -273,23 +273,23 @@ export class Member {
         size: imageBytes,
         crc: 0,
         at,
-        piece: Buffer.alloc(Math.min(pieceBytes, imageBytes - at)),
+        chunk: Buffer.alloc(Math.min(chunkBytes, imageBytes - at)),
       },
     }
   }
 
-  #take(piece: InstallRequest, leaving: Envelope<readonly Entry[]>[]): void {
-    if (this.#image.position !== piece.position) this.#image = { position: piece.position, received: 0 }
+  #take(chunk: InstallRequest, leaving: Envelope<readonly Entry[]>[]): void {
+    if (this.#image.position !== chunk.position) this.#image = { position: chunk.position, received: 0 }
     const image = this.#image
-    if (piece.at === image.received) image.received += piece.piece.length
+    if (chunk.at === image.received) image.received += chunk.chunk.length
     const { position, received } = image
     const { leaderId, epoch } = this.raft
-    if (received < piece.size) {
+    if (received < chunk.size) {
       leaving.push({ to: leaderId, message: { type: 'installReply', epoch, position, received } })
       return
     }
     this.#image = { position: -1, received: 0 }
-    this.#install = piece
+    this.#install = chunk
     this.#print(`image at ${position} is whole`)
     this.raft.step({ type: 'installing', nowMs: this.#nowMs })
   }

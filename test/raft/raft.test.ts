@@ -222,7 +222,7 @@ t.test('R-27: a log that is being replaced does not change until it begins anew'
     size: 0,
     crc: 0,
     at: 0,
-    piece: Buffer.alloc(0),
+    chunk: Buffer.alloc(0),
   } as const
   raft.step({ ...from, message: install })
   t.equal(receivedChunks(raft.ready()).length, 1)

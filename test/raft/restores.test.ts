@@ -162,7 +162,7 @@ void t.test(
     const [membership] = memberships
     assert(membership !== undefined)
     const place = { position: 20, offset: 20, start: 20, membership }
-    const image = { size: 0, crc: 0, at: 0, piece: Buffer.alloc(0) }
+    const image = { size: 0, crc: 0, at: 0, chunk: Buffer.alloc(0) }
     for (const [epoch, doubtful] of [
       [5, -1],
       [200_000_000, 0],

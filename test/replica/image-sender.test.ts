@@ -13,6 +13,6 @@ t.test('a leader without free descriptors sends its image later, and does not fa
     return new ImageSender({ images: { newest } } as unknown as Log, { position: 0, membership } as never)
   }
   const request = { to: 2, epoch: 1, position: -1, received: 0 }
-  t.equal(senderOf('EMFILE').piece(request, 1000, true), null)
-  t.throws(() => senderOf('EIO').piece(request, 1000, true), { message: /EIO/ })
+  t.equal(senderOf('EMFILE').chunk(request, 1000, true), null)
+  t.throws(() => senderOf('EIO').chunk(request, 1000, true), { message: /EIO/ })
 })

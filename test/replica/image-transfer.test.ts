@@ -111,7 +111,7 @@ t.test('a follower behind the start of a log begins anew there (R-22, R-27)', as
   t.equal(again.log.start, 40)
 })
 
-t.test('a machine is installed: its image, piece by piece, and the log from there on (R-27)', async (t) => {
+t.test('a machine is installed: its image, chunk by chunk, and the log from there on (R-27)', async (t) => {
   const cluster = new Cluster(3, { appendBytesMax: 16 })
   cluster.hasMachine = true
   await cluster.open()
@@ -131,7 +131,7 @@ t.test('a machine is installed: its image, piece by piece, and the log from ther
   await cluster.clock.advance(500)
   t.equal(back.highWatermark, 35)
   t.ok((back.log.images.newest()?.offset ?? 0) >= leader.log.start)
-  t.ok((cluster.sent.get('installRequest') ?? 0) > 1, `${cluster.sent.get('installRequest')} pieces`)
+  t.ok((cluster.sent.get('installRequest') ?? 0) > 1, `${cluster.sent.get('installRequest')} chunks`)
 
   // Its machine has the same state, and serves when the member leads.
   leader.transferLeadership(3)

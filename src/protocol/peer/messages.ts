@@ -151,7 +151,7 @@ export const installRequests = messages('installRequests', {
   size: int64,
   crc: uint32,
   at: int64,
-  piece: bytes,
+  chunk: bytes,
 })
 export const installReplies = messages('installReplies', {
   type: constant('installReply'),
