@@ -108,7 +108,7 @@ export const sections: { readonly [T in QuorumMessage['type']]: Section<SharingK
   removalPosition: conflicts,
   heartbeatRequest: plain(kinds.heartbeatRequest, wire.heartbeatRequests),
   heartbeatReply: plain(kinds.heartbeatReply, wire.heartbeatReplies),
-  advance: plain(kinds.advance, wire.advances),
+  commitNotification: plain(kinds.commitNotification, wire.commitNotifications),
   timeoutNow: plain(kinds.timeoutNow, wire.timeoutNows),
   fenced: plain(kinds.fenced, wire.fenceds),
   installRequest: section(

@@ -119,7 +119,7 @@ export class Follower<Entries> implements Role<Entries> {
           session: message.session === 0 ? 0 : this.#givePromise(from),
         })
         break
-      case 'advance':
+      case 'commitNotification':
         this.#leaderHeard(from, nowMs)
         this.#advanceHighWatermark(message.highWatermark)
         break

@@ -321,7 +321,7 @@ export class Leader<Entries> implements Role<Entries> {
   resign(successor: number | undefined, nowMs: number): void {
     const { epoch, highWatermark } = this.#state
     for (const { id: to } of this.#replication.followers) {
-      this.#state.send(to, { type: 'advance', epoch, highWatermark })
+      this.#state.send(to, { type: 'commitNotification', epoch, highWatermark })
     }
     if (successor !== undefined) this.#state.send(successor, { type: 'timeoutNow', epoch })
     this.#transitions.follow(epoch, -1, nowMs)
@@ -431,7 +431,7 @@ export class Leader<Entries> implements Role<Entries> {
       if (wanted.has(to)) continue
       this.#replication.remove(to)
       // Tells the member that the mark that removes it is committed.
-      if (phase === 'replicate') this.#state.send(to, { type: 'advance', epoch, highWatermark })
+      if (phase === 'replicate') this.#state.send(to, { type: 'commitNotification', epoch, highWatermark })
     }
   }
 }

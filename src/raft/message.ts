@@ -15,7 +15,7 @@ export type Message<Entries> =
   | Conflict
   | HeartbeatRequest
   | HeartbeatReply
-  | Advance
+  | CommitNotification
   | TimeoutNow
   | Fenced
   | InstallRequest
@@ -128,8 +128,8 @@ export interface HeartbeatReply {
 }
 
 /** Announces a new high watermark when there is no append to carry it. It has no reply. */
-export interface Advance {
-  readonly type: 'advance'
+export interface CommitNotification {
+  readonly type: 'commitNotification'
   readonly epoch: number
   readonly highWatermark: number
 }

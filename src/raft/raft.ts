@@ -323,7 +323,7 @@ export class Raft<Entries> {
     const isFromLeader =
       message.type === 'appendRequest' ||
       message.type === 'heartbeatRequest' ||
-      message.type === 'advance' ||
+      message.type === 'commitNotification' ||
       message.type === 'installRequest'
     if (message.epoch < this.epoch) {
       if (isFromLeader) this.#state.sendAfterHardState(from, { type: 'fenced', epoch: this.epoch })

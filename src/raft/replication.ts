@@ -182,7 +182,7 @@ export class Replication<Entries> {
         if (limitsNotifications && progress.wasNotified) continue
         progress.wasNotified = true
         progress.sentHighWatermark = highWatermark
-        this.#state.send(to, { type: 'advance', epoch, highWatermark })
+        this.#state.send(to, { type: 'commitNotification', epoch, highWatermark })
       }
     }
   }

@@ -59,7 +59,7 @@ export function arbitraryMessage<Entries>(
     case 9:
       return { type: 'heartbeatReply', epoch, sentMs, matched: position, durable: near(position), session }
     case 10:
-      return { type: 'advance', epoch, highWatermark: position }
+      return { type: 'commitNotification', epoch, highWatermark: position }
     case 11:
       return { type: oneIn(4) ? 'fenced' : 'timeoutNow', epoch }
     case 12:

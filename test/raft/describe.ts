@@ -26,8 +26,8 @@ export function describeMessage(message: Message<readonly Entry[]>): string {
       return `heartbeat epoch ${epoch}, hw ${message.highWatermark}${quiescePromise(message.session)}`
     case 'heartbeatReply':
       return `heartbeat reply epoch ${epoch}, matched ${message.matched}, durable ${message.durable}${quiescePromise(message.session)}`
-    case 'advance':
-      return `advance epoch ${epoch}, hw ${message.highWatermark}`
+    case 'commitNotification':
+      return `commit epoch ${epoch}, hw ${message.highWatermark}`
     case 'timeoutNow':
       return `campaign now! epoch ${epoch}`
     case 'installRequest': {

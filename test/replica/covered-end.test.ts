@@ -5,7 +5,7 @@ import { coveredEnd } from '../../src/replica/image-transfer.ts'
 
 const install: InstallRequest = {
   ...{ type: 'installRequest', epoch: 9, position: 103, positionEpoch: 9, offset: 100, start: 100 },
-  ...{ size: 0, crc: 0, at: 0, piece: Buffer.alloc(0) },
+  ...{ size: 0, crc: 0, at: 0, chunk: Buffer.alloc(0) },
   membership: { voters: [1, 2, 3], outgoing: [], revision: 0, position: -1 },
 }
 

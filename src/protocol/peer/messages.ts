@@ -130,8 +130,8 @@ export const heartbeatReplies = messages('heartbeatReplies', {
   durable: int64,
   session: uint32,
 })
-export const advances = messages('advances', {
-  type: constant('advance'),
+export const commitNotifications = messages('commit notifications', {
+  type: constant('commitNotification'),
   epoch: int32,
   highWatermark: int64,
 })
@@ -171,7 +171,7 @@ export const sectionKinds = {
   conflict: 14,
   heartbeatRequest: 15,
   heartbeatReply: 16,
-  advance: 17,
+  commitNotification: 17,
   timeoutNow: 18,
   fenced: 19,
   installRequest: 20,
