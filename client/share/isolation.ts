@@ -24,7 +24,7 @@ export interface IsolationMember {
 }
 
 /** Keeps all share consumers of a process from starting handlers while one record runs alone, or waits to. */
-export class Isolation {
+export class JobIsolation {
   readonly #members = new Set<IsolationMember>()
   #holder: { readonly member: IsolationMember; readonly lock: object } | null = null
 
@@ -67,13 +67,13 @@ export class Isolation {
 
 /** The table is global, because a process may load several copies of the client. They all use the methods above. */
 const key = Symbol.for('lograft.isolations')
-const holder = globalThis as { [key]?: WeakMap<object, Isolation> }
+const holder = globalThis as { [key]?: WeakMap<object, JobIsolation> }
 
 /** Simulated processes share a real one, but each has its own network. */
-export function isolationOf({ net }: Transport): Isolation {
+export function isolationOf({ net }: Transport): JobIsolation {
   holder[key] ??= new WeakMap()
   const process = isNodeNetwork(net) ? globalThis : net
-  const isolation = holder[key].get(process) ?? new Isolation()
+  const isolation = holder[key].get(process) ?? new JobIsolation()
   holder[key].set(process, isolation)
   return isolation
 }

@@ -12,7 +12,7 @@ import { CrashGuard } from './crash-guard.ts'
 import { type GroupConfigCache, type GroupConfigs, limitDefault } from './group-configs.ts'
 import {
   causesCrashes,
-  type Isolation,
+  type JobIsolation,
   type IsolationMember,
   isolationOf,
   mustRunAlone,
@@ -54,7 +54,7 @@ export class Workers implements IsolationMember {
   readonly #deadLetters: ShareDeadLetters | null
   readonly #configs: GroupConfigCache
   readonly #crashGuard: CrashGuard
-  readonly #isolation: Isolation
+  readonly #isolation: JobIsolation
   readonly #listener: WorkersListener
   readonly #prefetch: Prefetch
   readonly #watchdog: ScheduledTask

@@ -6,7 +6,7 @@ import type { ShareConfig } from '../../config/group-settings.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
-import { topicNameLengthMax } from '../../machines/cluster/topic-name.ts'
+import { topicNameLengthMax } from '../../protocol/topic-name.ts'
 import type { ShareHeartbeatCommand } from '../../machines/groups/modern/commands.ts'
 import { checkSubscription, joinEpoch, subscriptionOf } from '../../machines/groups/modern/member.ts'
 import {

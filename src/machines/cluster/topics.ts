@@ -10,7 +10,8 @@ import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
 import type { ClusterState, Topic } from './state.ts'
 import { configsToSet, storedTopicConfig } from './stored-configs.ts'
 import { checkTiering } from './tiered-topics.ts'
-import { checkNewTopicName, topicNameFault } from './topic-name.ts'
+import { topicNameFault } from '../../protocol/topic-name.ts'
+import { checkNewTopicName } from './topic-name.ts'
 
 type Command<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type: T }>
 interface Outcome<Reply> {

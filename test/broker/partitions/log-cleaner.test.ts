@@ -34,7 +34,8 @@ class DirtyPartition {
     const all = new Map(Object.entries({ 'cleanup.policy': 'compact', ...configs }))
     this.topic = { name }
     this.settings = topicSettings(settingsOf({}), all)
-    this.replica = { fault: null, log: this.#log() }
+    const log = this.#log()
+    this.replica = { fault: null, log, maintenance: log }
   }
 
   damaged(fault: Faulted): void {
