@@ -93,13 +93,11 @@ export async function configOfEach(
 ): Promise<Map<string, string | null>> {
   const values = new Map<string, string | null>()
   for (let at = 0; at < names.length; at += resourcesPerRequest) {
-    const resources = names
-      .slice(at, at + resourcesPerRequest)
-      .map((resourceName) => ({
-        resourceType: resourceTypes[type],
-        resourceName,
-        configurationKeys: [config],
-      }))
+    const resources = names.slice(at, at + resourcesPerRequest).map((resourceName) => ({
+      resourceType: resourceTypes[type],
+      resourceName,
+      configurationKeys: [config],
+    }))
     const { results } = await cluster.retry(`${config} of ${type}s`, () =>
       cluster.request('any', DescribeConfigs, { resources }),
     )

@@ -12,9 +12,9 @@ import { CrashGuard } from './crash-guard.ts'
 import { type GroupConfigCache, type GroupConfigs, limitDefault } from './group-configs.ts'
 import {
   causesCrashes,
-  type JobIsolation,
   type IsolationMember,
   isolationOf,
+  type JobIsolation,
   mustRunAlone,
 } from './isolation.ts'
 import { isPostponement, type PostponeRecord } from './postpone-record.ts'

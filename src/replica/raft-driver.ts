@@ -18,10 +18,10 @@ import type { Raft } from '../raft/raft.ts'
 import type { LogRead, Operation, Status } from '../raft/ready.ts'
 import { stamp } from '../records/batch.ts'
 import { Acknowledgements } from './acknowledgements.ts'
-import type { HardStateFile } from './hard-state-file.ts'
-import { HardStateWriter } from './hard-state-writer.ts'
 import { divergedFault } from './diverged.ts'
 import { FollowerReads } from './follower-reads.ts'
+import type { HardStateFile } from './hard-state-file.ts'
+import { HardStateWriter } from './hard-state-writer.ts'
 import { appendLogEntries, type LogEntries } from './log-entries.ts'
 import { LogSync } from './log-sync.ts'
 import type { MemberContext } from './member-context.ts'
@@ -183,7 +183,8 @@ export class RaftDriver {
     }
     if (ready.hardState !== null) this.hardStates.store(ready.hardState)
     if (ready.messages.length > 0) context.send(ready.messages)
-    if (ready.messagesAfterHardState.length > 0) this.hardStates.sendAfterHardState(ready.messagesAfterHardState)
+    if (ready.messagesAfterHardState.length > 0)
+      this.hardStates.sendAfterHardState(ready.messagesAfterHardState)
     if (ready.highWatermark >= 0) this.#newHighWatermark = ready.highWatermark
     if (ready.status !== null) this.#newStatus = ready.status
     for (const notice of ready.notices) context.notify(notice)

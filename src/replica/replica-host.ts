@@ -17,10 +17,10 @@ import type { Log } from '../log/log.ts'
 import type { Message } from '../raft/message.ts'
 import type { PeerLiveness, RaftSettings } from '../raft/options.ts'
 import { Raft } from '../raft/raft.ts'
-import { HardStateFile } from './hard-state-file.ts'
 import { BrokerHeartbeats, type LivenessEvent } from './broker-heartbeats.ts'
 import { Deadlines } from './deadlines.ts'
 import { EarlyVotes } from './early-votes.ts'
+import { HardStateFile } from './hard-state-file.ts'
 import type { LogEntries } from './log-entries.ts'
 import {
   committedPositionOf,

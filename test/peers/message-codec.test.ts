@@ -230,7 +230,11 @@ t.test('the numbers of replicas are reused when all are given out', async (t) =>
   for (let round = 0; round < 9; round++) {
     const beats = Array.from({ length: 9000 }, (_, index): PeerMessage => {
       const replica = `${topic}-${index % 7 === 0 ? index : round * 9000 + index}`
-      return { replica, ...founders, message: { type: 'commitNotification', epoch: round, highWatermark: index } }
+      return {
+        replica,
+        ...founders,
+        message: { type: 'commitNotification', epoch: round, highWatermark: index },
+      }
     })
     t.ok(isDeepStrictEqual(wire.receive(wire.bytesOf(beats)), beats))
   }

@@ -8,7 +8,7 @@ import type { PlacedMembership } from '../../src/raft/membership.ts'
 import type { Envelope, InstallRequest, Message } from '../../src/raft/message.ts'
 import type { PeerLiveness, RaftSettings } from '../../src/raft/options.ts'
 import { Raft } from '../../src/raft/raft.ts'
-import type { HardState, ChunkRequest, Operation, Ready } from '../../src/raft/ready.ts'
+import type { ChunkRequest, HardState, Operation, Ready } from '../../src/raft/ready.ts'
 import { describeMembership } from './describe.ts'
 
 /** A mark or a batch. */

@@ -6,9 +6,10 @@
  *
  * A request without a session gets one that ends with its response.
  */
-import { topicNameLengthMax } from '../../protocol/topic-name.ts'
+
 import { type Fetch, nextSessionEpoch } from '../../protocol/apis/fetch.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
+import { topicNameLengthMax } from '../../protocol/topic-name.ts'
 import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
 
 type FetchRequest = RequestOf<typeof Fetch>

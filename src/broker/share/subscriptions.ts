@@ -6,7 +6,6 @@ import type { ShareConfig } from '../../config/group-settings.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
-import { topicNameLengthMax } from '../../protocol/topic-name.ts'
 import type { ShareHeartbeatCommand } from '../../machines/groups/modern/commands.ts'
 import { checkSubscription, joinEpoch, subscriptionOf } from '../../machines/groups/modern/member.ts'
 import {
@@ -15,6 +14,7 @@ import {
   unknownOffsets,
 } from '../../machines/groups/modern/start-positions.ts'
 import { startCalls } from '../../protocol/peer/start-calls.ts'
+import { topicNameLengthMax } from '../../protocol/topic-name.ts'
 import { askLeaders, type LeaderCaller } from '../cluster/ask-leaders.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { Controller } from '../controller/controller.ts'

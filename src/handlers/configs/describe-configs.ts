@@ -1,8 +1,8 @@
 /** DescribeConfigs. Topics, brokers and groups have settings; Kafka's other resources have none here. */
 import { Refused } from '../../base/errors.ts'
-import { topicNameFault } from '../../protocol/topic-name.ts'
 import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
+import { topicNameFault } from '../../protocol/topic-name.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, checkCount, checkRepeats } from '../request-parts.ts'
 import { describeConfigsAccess } from './access.ts'

@@ -2,6 +2,7 @@
 import { Refused } from '../../base/errors.ts'
 import { checkTopicConfigs } from '../../config/topic-settings.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
+import { topicNameFault } from '../../protocol/topic-name.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand, CreatedTopic } from './commands.ts'
 import { checkEnabled, isEnabled } from './features.ts'
@@ -10,7 +11,6 @@ import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
 import type { ClusterState, Topic } from './state.ts'
 import { configsToSet, storedTopicConfig } from './stored-configs.ts'
 import { checkTiering } from './tiered-topics.ts'
-import { topicNameFault } from '../../protocol/topic-name.ts'
 import { checkNewTopicName } from './topic-name.ts'
 
 type Command<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type: T }>

@@ -1,8 +1,8 @@
 /** What follows when only one part of a declared queue is deleted. */
 import type { Admin } from '../../../client/client.ts'
 import { configOfEach } from '../../../client/internal.ts'
-import { topicNameFault } from '../../protocol/topic-name.ts'
 import { queueConfig } from '../../protocol/queues.ts'
+import { topicNameFault } from '../../protocol/topic-name.ts'
 import { printWarning } from './terminal.ts'
 
 const consequences = {

@@ -18,8 +18,8 @@ import { WalFiles } from '../../log/wal/wal-files.ts'
 import { cluster } from '../../machines/cluster/cluster.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import type { HardState } from '../../raft/ready.ts'
-import { HardStateFile } from '../../replica/hard-state-file.ts'
 import { isSupersededBy } from '../../replica/force-voters.ts'
+import { HardStateFile } from '../../replica/hard-state-file.ts'
 
 export { DataFolderRefused }
 
