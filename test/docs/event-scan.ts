@@ -21,7 +21,7 @@ const levelAndName = /'(debug|info|warn|error)',\s+(?:event: )?'([a-z.-]+)'/g
 /** Returns the name of each event, with the levels that are written next to it. */
 export function eventsInSource(): Map<string, Set<string>> {
   const texts = readdirSync(source, { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.ts') && !path.startsWith('console'))
+    .filter((path) => path.endsWith('.ts') && !/^console|^testkit.simulate.program/.test(path))
     .map((path) => readFileSync(join(source, path), 'utf8'))
     .filter((text) => /BrokerEvent|onEvent|\bevent: |[.#]report(Limited)?\(/.test(text))
   const events = new Map<string, Set<string>>()
