@@ -6,7 +6,7 @@
 import { OutOfResources } from '../base/errors.ts'
 import { logNameOf } from './files/names.ts'
 import type { LogContext } from './log-context.ts'
-import type { Positions } from './positions.ts'
+import type { LogPositions } from './positions.ts'
 import type { Recovered } from './recovery/recovery.ts'
 import type { Segment } from './segment/segment.ts'
 import type { DurableEnd } from './state/recovery-point.ts'
@@ -17,7 +17,7 @@ export class Durability implements WalTailListener {
   readonly walTail: WalTail | null
   readonly #context: LogContext
   readonly #files: Recovered
-  readonly #positions: Positions
+  readonly #positions: LogPositions
   readonly #onProgress: () => void
   /** Segments written since the last sync. An index is synced only when it is sealed, truncated or at a producer checkpoint. */
   readonly #dirtySegments = new Map<Segment, { withIndex: boolean }>()
@@ -31,7 +31,7 @@ export class Durability implements WalTailListener {
   /** The end up to which the sync in progress makes the log durable. Truncations lower it. */
   #syncEnd: DurableEnd = { offset: 0, position: 0 }
 
-  constructor(context: LogContext, recovered: Recovered, positions: Positions, onProgress: () => void) {
+  constructor(context: LogContext, recovered: Recovered, positions: LogPositions, onProgress: () => void) {
     this.#context = context
     this.#files = recovered
     this.#positions = positions

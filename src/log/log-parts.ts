@@ -1,7 +1,7 @@
 import { Durability } from './durability.ts'
 import { DiskQueue } from './files/disk-queue.ts'
 import type { LogContext } from './log-context.ts'
-import { Positions } from './positions.ts'
+import { LogPositions } from './positions.ts'
 import type { Recovered } from './recovery/recovery.ts'
 import { CleanMarker } from './state/clean-marker.ts'
 import { logFaulted } from './state/sync-failed.ts'
@@ -10,7 +10,7 @@ import { logFaulted } from './state/sync-failed.ts'
 export interface LogParts
   extends Pick<Recovered, 'journal' | 'segments' | 'producers' | 'snapshots' | 'recoveryPoint'> {
   readonly context: LogContext
-  readonly positions: Positions
+  readonly positions: LogPositions
   readonly diskQueue: DiskQueue
   readonly durability: Durability
   readonly cleanMarker: CleanMarker
@@ -18,10 +18,10 @@ export interface LogParts
   readonly onProgress: () => void
 }
 
-export function partsOf(context: LogContext, recovered: Recovered, onProgress: () => void): LogParts {
+export function createLogParts(context: LogContext, recovered: Recovered, onProgress: () => void): LogParts {
   const { journal, segments, producers, snapshots, recoveryPoint, isClean } = recovered
   segments.active = segments.last ?? null
-  const positions = new Positions(
+  const positions = new LogPositions(
     journal.marks,
     segments.last?.endOffset ?? journal.marks.base.offset,
     isClean,

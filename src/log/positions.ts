@@ -7,7 +7,7 @@
 import { assert } from '../base/assert.ts'
 import type { Marks } from './state/marks.ts'
 
-export class Positions {
+export class LogPositions {
   readonly #marks: Pick<Marks, 'positionOf'>
   /** The entries below it are appended. */
   end = 0

@@ -15,7 +15,7 @@ import type { FilePool } from './files/file-pool.ts'
 import { logNameOf } from './files/names.ts'
 import type * as face from './log.ts'
 import type { LogContext } from './log-context.ts'
-import { type LogParts, partsOf } from './log-parts.ts'
+import { createLogParts, type LogParts } from './log-parts.ts'
 import { LogWriter } from './log-writer.ts'
 import { LogReader } from './read/log-reader.ts'
 import { PageCache } from './read/page-cache.ts'
@@ -132,7 +132,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   ) {
     const { disk, clock, files, directory, settings, onEvent, space } = context
     const { producers, snapshots, segments } = recovered
-    this.#parts = partsOf(context, recovered, () => this.onWritten())
+    this.#parts = createLogParts(context, recovered, () => this.onWritten())
     this.appendTime = context.appendTime ?? (() => clock.now())
     this.directory = directory
     this.segments = segments

@@ -17,7 +17,6 @@
  */
 import type { PlacedMembership } from './membership.ts'
 import type { Envelope, EpochRange, InstallRequest } from './message.ts'
-import type { Divergence } from './restores.ts'
 import type { RoleName } from './role.ts'
 
 export interface Ready<Entries> {
@@ -123,4 +122,12 @@ export interface LogRead {
   readonly from: number
   readonly bytesMax: number
   readonly epoch: number
+}
+
+export interface Divergence {
+  readonly leaderId: number
+  /** Where this log was found to differ from the leader's; its start, if the two cannot be compared entry by entry. */
+  readonly position: number
+  /** False if no entry was found to differ, and the member has only missed the removal of tombstones. */
+  readonly isConflict: boolean
 }

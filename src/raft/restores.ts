@@ -15,14 +15,6 @@
 import { epochAfterRestart, isFailover } from './epochs.ts'
 import type { RestoreGuardOptions } from './options.ts'
 
-export interface Divergence {
-  readonly leaderId: number
-  /** Where this log was found to differ from the leader's; its start, if the two cannot be compared entry by entry. */
-  readonly position: number
-  /** False if no entry was found to differ, and the member has only missed the removal of tombstones. */
-  readonly isConflict: boolean
-}
-
 /** How many election timeouts a candidate with a majority waits for the rest. A newer log campaigns within two. */
 const patience = 4
 

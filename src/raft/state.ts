@@ -3,8 +3,9 @@ import { LogState } from './log-state.ts'
 import { isSingleVoter, isVoter, MembershipHistory, type PlacedMembership } from './membership.ts'
 import type { EpochRange, Message } from './message.ts'
 import { noLiveness, type PeerLiveness, type RaftOptions, type RaftSettings } from './options.ts'
+import type { Divergence } from './ready.ts'
 import { ReadyBuilder } from './ready-builder.ts'
-import { type Divergence, RestoreGuard } from './restores.ts'
+import { RestoreGuard } from './restores.ts'
 
 const putOffMax = 6
 

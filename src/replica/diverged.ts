@@ -1,6 +1,6 @@
 import { Faulted } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
-import type { Divergence } from '../raft/restores.ts'
+import type { Divergence } from '../raft/ready.ts'
 import type { MemberResources } from './member-context.ts'
 
 export interface DivergedLog {

@@ -16,7 +16,6 @@
  * that a truncation has left behind do not count as part of the log.
  */
 import { Faulted } from '../../base/errors.ts'
-import { completeSwaps } from '../compaction/segment-swap.ts'
 import * as names from '../files/names.ts'
 import { readExistingFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
@@ -27,6 +26,7 @@ import { Journal } from '../state/journal.ts'
 import { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import { Producers } from '../state/producers.ts'
 import { type DurableEnd, RecoveryPoint } from '../state/recovery-point.ts'
+import { completeSwaps } from './interrupted-swaps.ts'
 import { requireJournal, requireRecoveryPoint } from './missing-files.ts'
 import { type CheckResult, damagedBelowRecoveryPoint, SegmentChecker } from './segment-checker.ts'
 

@@ -19,7 +19,6 @@
  */
 import { Malformed } from '../../base/bytes.ts'
 import { Writer } from '../../base/writer.ts'
-import type { Durability } from '../durability.ts'
 import { cleanName } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import {
@@ -55,14 +54,19 @@ export interface CleanSegment {
   readonly lastAppendMs: number
 }
 
+/** The part of `Durability` that the marker needs. */
+interface DirectoryChanges {
+  markDirectoryDirty(): void
+}
+
 /** Removes and writes the clean marker of one open log. */
 export class CleanMarker {
   readonly #context: LogContext
-  readonly #durability: Durability
+  readonly #durability: DirectoryChanges
   /** Whether the marker is there, so that nothing has changed since it was written. */
   exists: boolean
 
-  constructor(context: LogContext, durability: Durability, exists: boolean) {
+  constructor(context: LogContext, durability: DirectoryChanges, exists: boolean) {
     this.#context = context
     this.#durability = durability
     this.exists = exists

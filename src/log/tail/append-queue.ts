@@ -12,8 +12,9 @@ import type { LogSettings } from '../log.ts'
 import type { LogParts } from '../log-parts.ts'
 import { isTimeToRoll } from '../segment/roll.ts'
 import type { ProducerEntry } from '../state/producers.ts'
+import type { SegmentWrite } from '../wal/wal-tail.ts'
 
-export class QueuedWrite {
+export class QueuedWrite implements SegmentWrite {
   baseOffset = 0
   position = 0
   endPosition = 0
@@ -21,7 +22,6 @@ export class QueuedWrite {
   bytes = 0
   /** When the last batch was appended, by the wall clock of the leader. */
   appendedMs = 0
-  /** The CRC of the batch before the first, for a write that is copied to the write-ahead log. */
   previousCrc = 0
   /** Whether a mark may lie directly before the first batch. */
   followsMark = false

@@ -55,7 +55,7 @@ export interface TailFacts {
 }
 
 /** @param isStaging whether a call of `stage` has not been completed yet */
-export function nextStep(facts: TailFacts, isStaging: boolean): TailAction | TailState {
+export function nextTailStep(facts: TailFacts, isStaging: boolean): TailAction | TailState {
   if (facts.isFaulted) return 'faulted'
   const { flushStatus, isStalled } = facts
   if (flushStatus === 'pending' && (facts.isFlushRequested || (!isStalled && facts.hasChunk))) return 'flush'

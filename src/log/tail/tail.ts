@@ -5,7 +5,7 @@
  *     | in the file | staged: in the ring, or in their own buffers | queued |
  *                   ^ flushed                                      ^ readable ^ end
  *
- * `#run` performs what `nextStep` decides, until that is a state. Whatever ends a state calls `#resume`.
+ * `#run` performs what `nextTailStep` decides, until that is a state. Whatever ends a state calls `#resume`.
  */
 import { assert } from '../../base/assert.ts'
 import { Faulted, OutOfResources } from '../../base/errors.ts'
@@ -16,7 +16,7 @@ import type { FlushedLog, Flusher, RingHold } from '../wal/flusher.ts'
 import type { WalTail } from '../wal/wal-tail.ts'
 import { sealActive } from './active-segment.ts'
 import { AppendQueue, type QueuedWrite } from './append-queue.ts'
-import { nextStep, type TailFacts, type TailState } from './next-step.ts'
+import { nextTailStep, type TailFacts, type TailState } from './next-step.ts'
 import { Truncations } from './truncations.ts'
 
 /**
@@ -152,7 +152,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.queue.clear()
   }
 
-  // The facts for `nextStep`
+  // The facts for `nextTailStep`
 
   get isFaulted(): boolean {
     return this.#parts.diskQueue.fault !== null
@@ -238,7 +238,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
 
   /** Performs the next action and returns null, or returns the state in which the tail stops. @throws Faulted */
   #step(isStaging: boolean): TailState | null {
-    const step = nextStep(this, isStaging)
+    const step = nextTailStep(this, isStaging)
     if (step === 'stageInRing' || step === 'stageDirectly') this.#stageNext(step === 'stageInRing')
     else if (step === 'flush') this.#beginFlush(this.#poolBytesMin)
     else if (step === 'writeJournal') this.#writeJournal()

@@ -7,8 +7,18 @@
  * its start.
  */
 import * as batch from '../../records/batch.ts'
-import type { QueuedWrite } from '../tail/append-queue.ts'
 import type { WalRun, WriteAheadLog } from './write-ahead-log.ts'
+
+/** Batches that continue the log, with no mark between them. */
+export interface SegmentWrite {
+  readonly batches: readonly Buffer[]
+  readonly bytes: number
+  readonly appendedMs: number
+  readonly position: number
+  readonly endPosition: number
+  /** The CRC of the batch before the first, which `WalTail.copy` fills in. */
+  previousCrc: number
+}
 
 export interface WalTailListener {
   /** `committedAbove` or `pendingAbove` has changed. */
@@ -51,11 +61,11 @@ export class WalTail {
   }
 
   /** Whether the write-ahead log can make a write durable that continues its segment. */
-  accepts({ bytes, position }: QueuedWrite): boolean {
+  accepts({ bytes, position }: SegmentWrite): boolean {
     return position === this.#end && position > this.#truncatedAt && this.#wal.accepts(bytes)
   }
 
-  hasSpaceFor({ bytes }: QueuedWrite): boolean {
+  hasSpaceFor({ bytes }: SegmentWrite): boolean {
     return this.#wal.hasSpaceFor(this.#encodedName, bytes)
   }
 
@@ -64,7 +74,7 @@ export class WalTail {
   }
 
   /** Copies a write that it `accepts` to the write-ahead log, and returns the copy. */
-  copy(write: QueuedWrite): Buffer {
+  copy(write: SegmentWrite): Buffer {
     if (this.#run?.isAbandoned !== false)
       this.#run = new Run(this.#name, this.#encodedName, write.position, this.#listener)
     this.#run.end = write.endPosition
@@ -74,12 +84,12 @@ export class WalTail {
   }
 
   /** Ends the run, because only a sync of the segment makes `write` durable. */
-  bypass(write: QueuedWrite): void {
+  bypass(write: SegmentWrite): void {
     this.abandon()
     this.#advance(write)
   }
 
-  #advance({ batches, endPosition }: QueuedWrite): void {
+  #advance({ batches, endPosition }: SegmentWrite): void {
     this.#end = endPosition
     this.#lastCrc = batch.crc(batches[batches.length - 1] as Buffer, 0)
   }

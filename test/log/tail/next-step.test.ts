@@ -1,9 +1,9 @@
 /** Checks the decision of the unwritten tail for every combination of facts. */
 import t from 'tap'
-import { nextStep, type TailFacts } from '../../../src/log/tail/next-step.ts'
+import { nextTailStep, type TailFacts } from '../../../src/log/tail/next-step.ts'
 
 type Case = TailFacts & { readonly isStaging: boolean }
-type Step = ReturnType<typeof nextStep>
+type Step = ReturnType<typeof nextTailStep>
 
 const either = [false, true]
 const values: { readonly [Name in keyof Case]: readonly Case[Name][] } = {
@@ -29,7 +29,7 @@ const cases = Object.entries(values).reduce<object[]>(
   (partial, [name, all]) => partial.flatMap((one) => all.map((value) => ({ ...one, [name]: value }))),
   [{}],
 ) as Case[]
-const stepOf = (facts: Case): Step => nextStep(facts, facts.isStaging)
+const stepOf = (facts: Case): Step => nextTailStep(facts, facts.isStaging)
 
 const isOpen = (facts: Case) => !facts.isFaulted && !facts.isClosed
 const mayChangeFiles = (facts: Case) =>
