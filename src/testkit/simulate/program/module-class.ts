@@ -1,6 +1,7 @@
 /** node:module for a program. Hooks for Node's loader would not see the program's modules, and would outlive it. */
 import { fileURLToPath } from 'node:url'
 import { callingPackage } from '../runtime/call-stack.ts'
+import { loaderHooks } from '../runtime/node-internals.ts'
 
 export interface ModuleClass {
   readonly prototype: object
@@ -70,8 +71,8 @@ export function createModuleClass(RealModule: new () => object, options: ModuleC
   }
   for (const [key, value] of Object.entries(members))
     Object.defineProperty(Module, key, { value, enumerable: true, writable: true, configurable: true })
-  watch(Module, 'Module.', ['_load', '_resolveFilename', '_findPath', '_nodeModulePaths'])
-  watch(Module.prototype, 'Module.prototype.', ['require', 'load', '_compile'])
+  watch(Module, 'Module.', loaderHooks.ofClass)
+  watch(Module.prototype, 'Module.prototype.', loaderHooks.ofPrototype)
   watch(extensions, 'require.extensions for ', ['.js', '.json'])
   return Module as unknown as ModuleClass
 }

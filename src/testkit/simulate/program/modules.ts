@@ -1,6 +1,7 @@
 /** The modules of one life of a program: its own files and its packages. Nothing refers to them once the life is garbage. */
 import { createRequire, isBuiltin } from 'node:module'
 import { dirname, extname, join } from 'node:path'
+import { extensionsOf } from '../runtime/node-internals.ts'
 import type { BuiltIns } from './built-ins.ts'
 import { namedExportsOf } from './commonjs-exports.ts'
 import {
@@ -128,7 +129,7 @@ export class Modules {
     return Object.assign(require, {
       resolve: Object.assign(resolve, { paths }),
       main: this.cache[this.#options.entry],
-      extensions: this.#options.builtIns.Module._extensions,
+      extensions: extensionsOf(this.#options.builtIns.Module),
       cache: this.cache,
     })
   }

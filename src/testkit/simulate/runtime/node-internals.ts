@@ -21,6 +21,17 @@ export const isNode = !('bun' in process.versions || 'deno' in process.versions)
  */
 export const finishTurn = Reflect.get(nodeProcess, '_tickCallback') as (() => void) | undefined
 
+/** The members of node:module that packages replace to hook into Node's loader. `simulate` only watches them. */
+export const loaderHooks = {
+  ofClass: ['_load', '_resolveFilename', '_findPath', '_nodeModulePaths'],
+  ofPrototype: ['require', 'load', '_compile'],
+} as const
+
+/** Returns `require.extensions`. @source lib/internal/modules/cjs/loader.js of Node */
+export function extensionsOf(Module: { readonly _extensions: object }): object {
+  return Module._extensions
+}
+
 /** @source lib/internal/timers.js of Node. Clearing a timer sets its callback to null. */
 interface NodeTimeout extends NodeJS.Timeout {
   readonly _onTimeout: Callback
