@@ -46,14 +46,13 @@ export async function createDatabase(schema = '', options = {}) {
   if (run === null || run.life.aborted) run = { life: lifeSignal(), databases: [], ports: new Set() }
   const { life, databases, ports } = run
   const isDefault = name === undefined && host === undefined
-  const database = addDatabase(databases, {
-    port,
-    name,
-    host: host?.toLowerCase(),
-    schema,
-    shared,
-    isDefault,
-  })
+  const address = { port, name, host: host?.toLowerCase() }
+  if (
+    !isDefault &&
+    databases.some((one) => one.port === port && one.name === name && one.host === address.host)
+  )
+    throw new TypeError(`createDatabase: ${JSON.stringify(address)} exists already`)
+  const database = addDatabase(databases, { ...address, schema, shared, isDefault })
   const engine = await database.engine
   if (!ports.has(port)) {
     ports.add(port)
@@ -75,20 +74,32 @@ function addDatabase(databases, properties) {
   return databases[index]
 }
 
+const warnings = new Set()
+
+/** A check that reads a different database than the service finds nothing wrong. */
+function warnOnce(warning) {
+  if (!warnings.has(warning)) console.warn(warning)
+  warnings.add(warning)
+}
+
 /** Finds or creates the database that a connection asks for. `localhost` may stand for any host. */
 function databaseAt(databases, { port, name, host: asked }) {
-  const host = /^(localhost|127\.|::1$|0\.0\.0\.0$)/.test(asked) ? undefined : asked
+  const host = /^(localhost$|127\.|::1$|0\.0\.0\.0$)/.test(asked) ? undefined : asked
   const onPort = databases.filter((one) => one.port === port)
   const onHost = onPort.filter((one) => host === undefined || (one.host ?? host) === host)
-  const found =
-    onHost.find((one) => one.name === name) ??
-    onHost.find((one) => one.name === undefined && host !== undefined && one.host === host) ??
-    onHost.find((one) => one.name === undefined || one.shared) ??
-    addDatabase(databases, {
-      port,
-      schema: onPort.find((one) => one.isDefault)?.schema ?? '',
-      isDefault: true,
-    })
+  const named = (some) => some.find((one) => one.name === name) ?? some.find((one) => one.name === undefined)
+  let found =
+    named(onPort.filter((one) => one.host !== undefined && one.host === asked)) ??
+    named(onHost) ??
+    onHost.find((one) => one.shared)
+  if (found === undefined) {
+    warnOnce(
+      `postgres.mjs: ${asked}:${port}/${name} gets a database of its own, which no call of createDatabase has returned. ` +
+        'Call createDatabase for it with a name or a host, or pass shared: true if there is only one database.',
+    )
+    const schema = onPort.find((one) => one.isDefault)?.schema ?? ''
+    found = addDatabase(databases, { port, schema, isDefault: true })
+  }
   if (found.shared) return found
   found.name ??= name
   if (found.isDefault) found.host ??= host

@@ -213,6 +213,20 @@ t.test('the options of a database say which connections reach it', { skip }, asy
   await t.rejects(rowCountsAt([], [{ database: 'orders' }]), /no option 'database'/)
 })
 
+t.test('a database with the host of a connection comes before one for any host', { skip }, async (t) => {
+  const calls = [{ name: 'app' }, { name: 'app', host: 'two' }]
+  t.same(await rowCountsAt(['a@one/app', 'a@two/app'], calls), [1, 1, 1, 1])
+  t.same(await rowCountsAt(['a@localhost/app'], [{ host: 'one' }, { host: 'localhost' }]), [1, 0, 1])
+  t.same(await rowCountsAt(['a@one/app', 'a@localhost-two/app']), [1, 1, 1])
+  await t.rejects(rowCountsAt([], [{ name: 'app' }, { name: 'app' }]), /exists already/)
+})
+
+t.test('a database that the scenario has not created is pointed out once', { skip }, async (t) => {
+  const warnings = t.capture(console, 'warn')
+  t.same(await rowCountsAt(['a@primary/shop', 'a@replica/shop']), [1, 1, 1])
+  t.match(warnings.args(), { length: 1, 0: [/replica:5432\/shop gets a database of its own/] })
+})
+
 t.test('an open transaction does not block a different database', { skip }, async (t) => {
   const { value } = await simulate(quiet, async () => {
     const orders = await new Pool(await createDatabase(schema, { name: 'orders' })).connect()
