@@ -24,6 +24,11 @@ const cases: Record<string, Case> = {
   },
   'module format': { source: "import './code.txt'", error: /Unknown file extension/ },
   'import.meta.main': { source: "if (!import.meta.main) throw new Error('not main')", error: /not main/ },
+  'missing preload': {
+    source: '',
+    options: { env: { NODE_OPTIONS: '-r /app/tracing.js' } },
+    error: /Cannot find module '\/app\/tracing.js'/,
+  },
   'idle program': { source: "process.on('beforeExit', () => { throw new Error('ends') })", error: /ends/ },
   'loader hook': { source: "import Module from 'node:module'; Module._resolveFilename = () => {}" },
   'native addon': {
@@ -34,7 +39,7 @@ const cases: Record<string, Case> = {
   'caught exit': { source: 'try { process.exit(0) } catch {}', options: { modules: { redis: {} } } },
   'file watcher': { source: "import { watch } from 'node:fs'; watch(import.meta.dirname).close()" },
   'time zone': { source: '', options: { env: { TZ: 'Pacific/Chatham' } } },
-  NODE_OPTIONS: { source: '', options: { env: { NODE_OPTIONS: '--preserve-symlinks' } }, alwaysFails: true },
+  NODE_OPTIONS: { source: '', options: { env: { NODE_OPTIONS: '--preserve-symlinks' } } },
   'generated import': { source: `await (0, eval)('imp' + 'ort("node:os")')`, alwaysFails: true },
   'real work': {
     source: "import { open } from 'node:fs/promises'; await (await open(import.meta.filename)).close()",
@@ -48,6 +53,8 @@ const path = project(t, {
   'data.json': '1',
   'code.txt': '',
   'a.node': '',
+  'facade.cjs': "module.exports = require('redis')",
+  'facade.mjs': "import { createClient, Cluster } from './facade.cjs'; export const client = createClient()",
   'loader.mjs': "import { hidden } from './lib'; hidden()",
   ...Object.fromEntries(
     Object.entries(cases).map(([name, { source }]) => [
@@ -82,4 +89,19 @@ t.test('a program that runs under a loader for TypeScript may rely on that loade
     start('program', path('loader.mjs'), { env: { NODE_OPTIONS: '--import tsx' } }),
   )
   t.strictSame(warnings, [])
+})
+
+t.test('flags that this version of Node rejects are warnings too', async (t) => {
+  const { warnings } = await simulate(quiet, ({ start }) =>
+    start('program', path('NODE_OPTIONS.mjs'), { env: { NODE_OPTIONS: '--of-a-later-node --require' } }),
+  )
+  t.match(warnings, [/--of-a-later-node is not allowed/, /--require requires an argument/])
+})
+
+t.test('CommonJS may re-export a replacement that has only what the test needs', async (t) => {
+  const modules = { redis: { createClient: () => 'fake' } }
+  const { value } = await simulate({ ...quiet, strict: true }, async ({ start }) =>
+    (await start<{ client: string }>('program', path('facade.mjs'), { modules })).call((app) => app.client),
+  )
+  t.equal(value, 'fake')
 })

@@ -12,6 +12,14 @@ const path = project(t, {
   'node_modules/tool/fails.js': `${work}; work().then(() => process.exit(1))`,
   'node_modules/tool/index.js': `${work}; exports.run = () => void work()
     exports.poll = async () => { for (;;) await work() }`,
+  'node_modules/tool/library.js': `${work}; exports.work = work`,
+  'node_modules/tool/subscriber.js': `${work}; require('bus').subscribe(() => work().then(require('bus').done))`,
+  'node_modules/tool/loop.js': 'setInterval(() => {}, 1000)',
+  'relay.cjs': 'let polls = 0; setInterval(() => ++polls === 3 && process.exit(0), 1000)',
+  'signals.cjs':
+    "process.on('SIGTERM', () => process.exit(0)); setTimeout(() => process.kill(process.pid), 3000)",
+  'graceful.cjs': `${work}; exports.work = work; exports.quit = () => void setTimeout(() => process.exit(0))
+    process.on('SIGTERM', exports.quit)`,
   'wrapper.cjs': "require('tool').run()",
   'exporter.cjs': "exports.tool = require('tool'); exports.tool.run()",
   'own.mjs': `${work}; await work(); globalThis.isDone = true`,
@@ -69,4 +77,60 @@ t.test('call reaches a job that has ended', async (t) => {
     (await start('job', path('own.mjs'), { ready: 'exit' })).call(() => Reflect.get(globalThis, 'isDone')),
   )
   t.equal(value, true)
+})
+
+interface Worker {
+  work(): Promise<void>
+  quit(): void
+}
+
+t.test('a service that neither listens nor consumes is restarted after an exit with 0', async (t) => {
+  const { value, warnings } = await simulate(quiet, async ({ start, sleep }) => {
+    const polling = await start('polling', path('relay.cjs'))
+    const signaling = await start('signaling', path('signals.cjs'))
+    const called = await start<Worker>('called', path('graceful.cjs'))
+    await called.call((app) => app.quit())
+    await sleep('5s')
+    return [polling, signaling, called].map(({ starts }) => starts)
+  })
+  t.strictSame(value, [2, 2, 2])
+  t.match(warnings, [/'called' has exited with 0 after it was ready, and is restarted/])
+  t.match((await outcomeOf('timer.cjs')).warnings, [/has exited with 0 after it was ready, and stays down/])
+})
+
+t.test('a call of a stopped program waits for its restart', async (t) => {
+  const { value } = await simulate(quiet, async ({ start }) => {
+    const program = await start<Worker>('program', path('graceful.cjs'))
+    await program.stop()
+    await Promise.all([program.call((app) => app.work()), program.restart()])
+    return program.starts
+  })
+  t.equal(value, 2)
+})
+
+t.test('a package stays up if the scenario can give it work', async (t) => {
+  const { value } = await simulate(quiet, async ({ start, sleep }) => {
+    let [publish, handled] = [(): void => {}, 0]
+    const bus = { subscribe: (listener: () => void) => (publish = listener), done: () => handled++ }
+    const subscriber = await start('subscriber', path('node_modules/tool/subscriber.js'), {
+      modules: { bus },
+    })
+    const library = await start<Worker>('library', path('node_modules/tool/library.js'))
+    await sleep('5s')
+    const areRunning = [subscriber.isRunning, library.isRunning]
+    publish()
+    await library.call((app) => app.work())
+    await sleep('1s')
+    return { areRunning, handled }
+  })
+  t.strictSame(value, { areRunning: [true, true], handled: 1 })
+})
+
+t.test('waits for loops leave time for the scenario, and a restart does not wait again', async (t) => {
+  const { value } = await simulate({ ...quiet, timeLimit: '100s' }, async ({ start }) => {
+    const startMs = Date.now()
+    for (const name of 'abcde') await (await start(name, path('node_modules/tool/loop.js'))).restart()
+    return Date.now() - startMs
+  })
+  t.ok(value < 36_000, `${value} ms`)
 })

@@ -2,6 +2,7 @@
 import fs from 'node:fs'
 import timers from 'node:timers'
 import { promisify } from 'node:util'
+import { withArguments } from '../runtime/working-directory.ts'
 
 type Callable = (...args: unknown[]) => unknown
 
@@ -35,13 +36,11 @@ export interface FsContext {
 }
 
 export function createBlockingFs({ pathOf, onWatch }: FsContext): typeof fs {
-  const inDirectory =
-    (name: string, real: Callable): Callable =>
-    (...args) => {
-      const isPath = (index: number): boolean =>
-        index < (pathCounts[name] ?? 1) && (name !== 'symlink' || index > 0)
-      return real(...args.map((arg, index) => (isPath(index) ? pathOf(arg) : arg)))
-    }
+  const inDirectory = (name: string, real: Callable): Callable => {
+    const isPath = (index: number): boolean =>
+      index < (pathCounts[name] ?? 1) && (name !== 'symlink' || index > 0)
+    return withArguments(real, (arg, index) => (isPath(index) ? pathOf(arg) : arg))
+  }
   const promises = { ...fs.promises }
   const blocking = Object.defineProperties({} as typeof fs, {
     ...Object.getOwnPropertyDescriptors(fs),
@@ -52,8 +51,10 @@ export function createBlockingFs({ pathOf, onWatch }: FsContext): typeof fs {
     const define = (owner: object, value: unknown, key = name): void =>
       void Object.defineProperty(owner, key, { value, enumerable: true, writable: true, configurable: true })
     define(blocking, sync, `${name}Sync`)
-    if (!unsupported.callbacks.includes(name)) define(blocking, withCallback(name, sync))
-    if (name in promises && !unsupported.promises.includes(name)) define(promises, withPromise(sync))
+    const realOf = (owner: object): Callable => inDirectory(name, Reflect.get(owner, name) as Callable)
+    define(blocking, unsupported.callbacks.includes(name) ? realOf(fs) : withCallback(name, sync))
+    if (name in promises)
+      define(promises, unsupported.promises.includes(name) ? realOf(fs.promises) : withPromise(sync))
   }
   const native = inDirectory('realpath', fs.realpathSync.native as Callable)
   Object.assign(blocking.realpathSync, { native })

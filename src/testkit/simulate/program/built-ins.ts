@@ -2,11 +2,11 @@
 import type asyncHooks from 'node:async_hooks'
 import type { EventEmitter } from 'node:events'
 import { createRequire } from 'node:module'
-import { resolve } from 'node:path'
 import type workerThreads from 'node:worker_threads'
 import { nodeProcess } from '../runtime/node-process.ts'
 import type { Overrides } from '../runtime/overrides.ts'
 import { ProcessExited, processStorage, type SimulatedProcess } from '../runtime/processes.ts'
+import { childProcessIn, pathIn, realDirectory, sqliteIn } from '../runtime/working-directory.ts'
 import { createBlockingFs } from './blocking-fs.ts'
 import type { Differences } from './differences.ts'
 import { createModuleClass, type Loader, type ModuleClass } from './module-class.ts'
@@ -35,8 +35,6 @@ const languageClasses = [Object, Function, Array, String, Number, BigInt, Date, 
 
 /** Undoes the patches of a run's programs when it ends, such as those of a logger or of instrumentation. */
 export class SharedBuiltIns {
-  /** The test's working directory. */
-  readonly directory = processStorage.exit(() => nodeProcess.cwd())
   readonly #overrides: Overrides
   /** The functions that each object had at first. */
   readonly #originals = new Map<object, { readonly name: string; readonly functions: Map<string, unknown> }>()
@@ -48,6 +46,11 @@ export class SharedBuiltIns {
     for (const { name, prototype } of languageClasses) this.#remember(prototype, `${name}.prototype`)
     for (const stream of [process.stdout, process.stderr]) this.#preserveListeners(stream)
     this.#muteEndedProcesses()
+    const directory = realDirectory()
+    overrides.onRestore(() => {
+      // A worker thread has no `chdir`.
+      if (realDirectory() !== directory) nodeProcess.chdir(directory)
+    })
   }
 
   preserve(owner: object, name: string): void {
@@ -143,10 +146,7 @@ export class BuiltIns {
           pathOf: (path) => {
             // Only a `catch` around `process.exit` can get here, and a real process would have left the file alone.
             if (!this.#life.isAlive) throw new ProcessExited('the simulated process has ended')
-            const directory = process.cwd()
-            return typeof path === 'string' && path !== '' && directory !== shared.directory
-              ? resolve(directory, path)
-              : path
+            return pathIn(process.cwd(), path)
           },
           onWatch: (name) => differences.report('file watcher', `fs.${name} never reports a change.`),
         })
@@ -160,6 +160,10 @@ export class BuiltIns {
           },
           onHook: (detail) => differences.report('loader hook', detail),
         })
+      case 'child_process':
+        return childProcessIn(real, () => process.cwd())
+      case 'sqlite':
+        return sqliteIn(real, () => process.cwd())
       case 'async_hooks':
         return this.#asyncHooks(real as typeof asyncHooks)
       case 'worker_threads':

@@ -7,6 +7,7 @@ export type Leniency =
   | 'undetected export'
   | 'module format'
   | 'import.meta.main'
+  | 'missing preload'
 
 /** Node does these, and a simulation cannot. */
 export type Limitation =
@@ -16,6 +17,7 @@ export type Limitation =
   | 'caught exit'
   | 'file watcher'
   | 'time zone'
+  | 'NODE_OPTIONS'
 
 export const describeDifference = (name: string, detail: string): string =>
   `Difference from Node (${name}): ${detail}`

@@ -20,7 +20,7 @@ import { acceptsImportAssertions, type ImportAttributes, rewriteScript } from '.
 import { createNamespace, type Getter } from './namespace.ts'
 import type { NodeOptions } from './node-options.ts'
 import { ancestorsOf, byPath, isTypeScript } from './paths.ts'
-import { packageAround, readJson } from './resolve.ts'
+import { type ImportKind, packageAround, readJson } from './resolve.ts'
 import { fileTarget, type ImportTarget, ImportTargets } from './targets.ts'
 
 export interface ModulesOptions {
@@ -46,6 +46,12 @@ interface ScriptModule {
   readonly children: ScriptModule[]
   exports: unknown
   loaded: boolean
+}
+
+interface NamedExports {
+  readonly names: readonly string[]
+  /** See `ValueSource`. */
+  readonly isPartial: boolean
 }
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
@@ -74,7 +80,10 @@ export class Modules {
       tolerate: (name, error, importer) => this.#tolerate(name, error, importer),
       loadShared: (request, importer) => {
         if (request.endsWith('.node'))
-          differences.report('native addon', `${request} is loaded once, so its state survives a crash.`)
+          differences.report(
+            'native addon',
+            `${request} is loaded once, so its state survives a crash, and it finds relative paths in the test's directory.`,
+          )
         return outside(() => createRequire(importer)(request))
       },
     })
@@ -90,8 +99,10 @@ export class Modules {
   async run(): Promise<void> {
     const { entry, nodeOptions, scope } = this.#options
     const inDirectory = join(scope.process.cwd(), '[NODE_OPTIONS]')
-    for (const specifier of nodeOptions.requires) this.createRequire(inDirectory)(specifier)
-    for (const specifier of nodeOptions.imports) await this.#import(specifier, inDirectory, {})
+    for (const specifier of nodeOptions.requires)
+      if (this.#hasPreload(specifier, inDirectory, 'require')) this.createRequire(inDirectory)(specifier)
+    for (const specifier of nodeOptions.imports)
+      if (this.#hasPreload(specifier, inDirectory, 'import')) await this.#import(specifier, inDirectory, {})
     const module = this.#importable(fileTarget(entry))
     this.#entry = module
     if (module instanceof EsModule) return await this.#evaluate(module)
@@ -132,6 +143,17 @@ export class Modules {
       extensions: extensionsOf(this.#options.builtIns.Module),
       cache: this.cache,
     })
+  }
+
+  /** The NODE_OPTIONS of a deployment may name a file that only its image has. */
+  #hasPreload(specifier: string, importer: string, kind: ImportKind): boolean {
+    try {
+      this.#targets.find(specifier, importer, kind)
+      return true
+    } catch (error) {
+      this.#options.differences.tolerate('missing preload', error as Error)
+      return false
+    }
   }
 
   /** A TypeScript program runs under a loader or as a compiler's output, so Node's rules do not apply to its sources. */
@@ -297,25 +319,40 @@ export class Modules {
         isPartial: true,
       }
     }
-    let names: string[] | undefined
-    const namesOf = (): string[] => {
-      names ??= target.kind === 'file' && isScript ? this.#namedExportsOf(target.file) : []
-      return names
+    let found: NamedExports | undefined
+    const named = (): NamedExports => {
+      found ??=
+        target.kind === 'file' && isScript
+          ? this.#namedExportsOf(target.file)
+          : { names: [], isPartial: false }
+      return found
     }
-    return { load, names: namesOf, exportsOf: (value) => snapshotOf(value, namesOf()) }
+    return {
+      load,
+      names: () => named().names,
+      exportsOf: (value) => snapshotOf(value, named().names),
+      get isPartial() {
+        return named().isPartial
+      },
+    }
   }
 
-  #namedExportsOf(file: string): string[] {
+  /** A replacement or a shared module has no text for the lexer, so a module that re-exports one gets its properties. */
+  #namedExportsOf(file: string): NamedExports {
+    const loads: (() => unknown)[] = []
     const resolve = (specifier: string, importer: string): string | null => {
       try {
         const target = this.#targets.find(specifier, importer, 'require')
+        if (target.kind === 'value' && !target.id.endsWith('.node')) loads.push(target.load)
         return target.kind === 'file' ? target.file : null
       } catch {
         return null
       }
     }
     const names = this.#options.outside(() => namedExportsOf(file, resolve))
-    return exportsModuleExports ? [...names, 'module.exports'] : names
+    names.push(...loads.flatMap((load) => Object.keys(Object(load()))))
+    if (exportsModuleExports) names.push('module.exports')
+    return { names, isPartial: loads.length > 0 }
   }
 
   /** @param file null for a `data:` URL */

@@ -1,6 +1,5 @@
 /** Reads the variable NODE_OPTIONS of a program. */
 import { nodeProcess } from '../runtime/node-process.ts'
-import { describeDifference } from './differences.ts'
 
 export interface NodeOptions {
   /** The specifiers of `--require`, which run before those of `--import`. */
@@ -9,6 +8,8 @@ export interface NodeOptions {
   readonly conditions: readonly string[]
   /** Whether it names a loader for TypeScript, whose work `simulate` does itself. */
   readonly hasTypeScriptLoader: boolean
+  /** A sentence for each flag that a simulation cannot apply, or that Node rejects. */
+  readonly problems: readonly string[]
 }
 
 interface Flag {
@@ -31,10 +32,7 @@ const withoutEffect = new RegExp(
     '|^--(unhandled-rejections=(throw|strict)|experimental-(require|detect)-module|experimental-(json-)?modules)',
 )
 
-/**
- * @param inherited the test's own NODE_OPTIONS. Node has applied those to the whole process, so they are left out
- * @throws TypeError for a flag that Node rejects, or that a simulation cannot apply
- */
+/** @param inherited the test's own NODE_OPTIONS. Node has applied those to the whole process, so they are left out */
 export function parseNodeOptions(text = '', inherited = ''): NodeOptions {
   const ownFlags = new Set(flagsOf([...wordsOf(inherited), ...nodeProcess.execArgv]).map(spell))
   const all = flagsOf(wordsOf(text))
@@ -44,23 +42,22 @@ export function parseNodeOptions(text = '', inherited = ''): NodeOptions {
   const flags = all.filter(
     (flag) => !isLoader(flag) && (flag.name === '--conditions' || !inheritedFlags.has(spell(flag))),
   )
-  for (const flag of flags) {
+  const problemsOf = (flag: Flag): string[] => {
     if (!nodeProcess.allowedNodeEnvironmentFlags.has(flag.name))
-      throw new TypeError(`start: env: ${flag.name} is not allowed in NODE_OPTIONS`)
-    if (/^--(require|import|conditions)$/.test(flag.name)) {
-      if (!flag.value) throw new TypeError(`start: env: ${flag.name} in NODE_OPTIONS requires an argument`)
-    } else if (!withoutEffect.test(spell(flag)) && !ownFlags.has(spell(flag))) {
-      const detail = `${spell(flag)} cannot apply to one program. Omit it, or start the test with it.`
-      throw new TypeError(`start: ${describeDifference('NODE_OPTIONS', detail)}`)
-    }
+      return [`${flag.name} is not allowed in NODE_OPTIONS by Node ${nodeProcess.versions.node}.`]
+    if (/^--(require|import|conditions)$/.test(flag.name))
+      return flag.value ? [] : [`${flag.name} requires an argument.`]
+    if (withoutEffect.test(spell(flag)) || ownFlags.has(spell(flag))) return []
+    return [`${spell(flag)} cannot apply to one program. Omit it, or start the test with it.`]
   }
   const valuesOf = (wanted: string): string[] =>
-    flags.flatMap(({ name, value = '' }) => (name === wanted ? value : []))
+    flags.flatMap(({ name, value }) => (name === wanted && value ? value : []))
   return {
     requires: valuesOf('--require'),
     imports: valuesOf('--import'),
     conditions: valuesOf('--conditions'),
     hasTypeScriptLoader: all.some(isLoader),
+    problems: flags.flatMap(problemsOf),
   }
 }
 

@@ -18,6 +18,7 @@ import { type Differences, describeDifference } from './differences.ts'
 import type { Globals } from './globals.ts'
 import { Modules } from './modules.ts'
 import type { NodeOptions } from './node-options.ts'
+import type { Patience } from './patience.ts'
 import { createProcessObject, isIgnoredByDefault } from './process-object.ts'
 import { isInstalled } from './resolve.ts'
 
@@ -42,7 +43,7 @@ export interface ProgramRuntime {
   readonly globals: Globals
   readonly builtIns: SharedBuiltIns
   readonly differences: Differences
-  readonly timeLimitMs: number
+  readonly patience: Patience
 }
 
 type Phase = 'starting' | 'ready' | 'stopping'
@@ -56,11 +57,6 @@ const idlePollMs = 10
 const endPollMs = 500
 /** A program that has used the network this recently is likely to be waiting for a response. */
 const quietMs = 100
-/**
- * The part of the time limit for which `start` waits for work inside packages. That work may be a loop that never ends,
- * which is less likely if the entry file is itself a package's command.
- */
-const patience = { ofTool: 1 / 4, ofOwnFile: 1 / 20 }
 /** The keys of Fetch and ShareFetch. */
 const fetchKeys = [1, 78]
 
@@ -78,6 +74,8 @@ export class ProgramLife {
   #isEvaluated = false
   #isExiting = false
   #isAwaitingIdle = false
+  /** Whether it has signaled itself to shut down, or has had nothing but an interval to wait for. */
+  #actsAsService = false
   #consumesSinceMs = Infinity
   /** The last error that a listener of the program has received. */
   #handledError: string | null = null
@@ -92,7 +90,10 @@ export class ProgramLife {
     this.#life.onUncaught = (error, origin) => this.#onUncaught(error, origin)
     this.#process = createProcessObject(program, {
       exit: (code) => this.#exit(code),
-      signal: (signal) => this.#signal(signal),
+      signal: (signal) => {
+        this.#actsAsService = true
+        this.#signal(signal)
+      },
       onExitCode: () => this.#exitWhenIdle(),
       builtIn: (name) => this.#builtIns.get(name),
     })
@@ -191,14 +192,16 @@ export class ProgramLife {
 
   /** Whether nothing can give the program work any more. The scenario may still call what it exports. */
   #hasEnded(): boolean {
-    const { ready, file } = this.#program
+    const { ready, file, replacements } = this.#program
     if (ready === 'exit') return this.#isEvaluated && this.#life.handles.isIdle
     if (!this.#wouldHaveExited) return false
-    if (isInstalled(file)) return true
-    const { exports } = this.#modules
-    if (typeof exports === 'function' || Object.keys(Object(exports)).length > 0) return false
-    // The program may have subscribed to a fake that the scenario keeps in a global variable.
     const { differences } = this.#runtime
+    const { exports } = this.#modules
+    if (isInstalled(file)) {
+      if (offersFunctions(exports)) return false
+      if (replacements.size === 0) return true
+    } else if (typeof exports === 'function' || Object.keys(Object(exports)).length > 0) return false
+    // The program may have subscribed to a fake.
     const detail = `Instance '${this.#instance.name}' has nothing left to do, and stays up. For a job, pass ready: 'exit'.`
     if (!differences.isStrict && this.#phase !== 'stopping')
       differences.warn(describeDifference('idle program', detail))
@@ -237,15 +240,19 @@ export class ProgramLife {
 
   /** Whether packages are doing the work of a job, such as a migration, for which the program's own code does not wait. */
   #worksInPackages(waitedMs: number): boolean {
-    const { awaits, differences, timeLimitMs } = this.#runtime
+    const { awaits, differences, patience } = this.#runtime
+    const { name } = this.#instance
     const life = this.#life
     if (life.handles.isIdle) return false
     const isTool = isInstalled(this.#program.file)
-    if (!isTool && life.clock.monotonic() >= life.lastSentMs + quietMs && !awaits.isInPackage(life))
+    if (!isTool && life.clock.monotonic() >= life.lastSentMs + quietMs && !awaits.isInPackage(life)) {
+      this.#actsAsService ||= life.handles.hasInterval
       return false
-    if (waitedMs < timeLimitMs * (isTool ? patience.ofTool : patience.ofOwnFile)) return true
+    }
+    if (waitedMs < patience.limitMsFor(name, isTool)) return true
+    patience.giveUp(name, waitedMs)
     differences.warn(
-      `Instance '${this.#instance.name}' counts as ready, although its packages are still working. ` +
+      `Instance '${name}' counts as ready, although its packages are still working. ` +
         "Pass ready: 'exit' for a job, or ready: () => true for a program that only polls.",
     )
     return false
@@ -311,14 +318,26 @@ export class ProgramLife {
     if (!this.#life.isAlive) return
     this.#status = status
     if (this.#handledError !== null) exit.message += `, after the error: ${this.#handledError}`
+    const isStopping = this.#phase === 'stopping'
     // A job, such as a migration, is done when it exits with 0. A service is restarted whatever its status.
-    const { ready } = this.#program
-    const { hasBeenReady, lives } = this.#instance
-    const isService = hasBeenReady && lives.some(({ hasServed }) => hasServed)
-    const isJob = ready === 'exit' || (ready === undefined && !isService)
-    const isFinished = isJob && status.code === 0 && this.#handledError === null
+    const isFinished = !isStopping && status.code === 0 && this.#handledError === null && this.#isJob()
     if (isFinished) this.#instance.remains = { process: this.#life, app: this.#modules.exports }
-    this.#life.terminate(exit, isFinished || this.#phase === 'stopping')
+    this.#life.terminate(exit, isFinished || isStopping)
+  }
+
+  /** Called at an exit with 0. Warns if the answer is a guess. */
+  #isJob(): boolean {
+    const { ready } = this.#program
+    const { name, hasBeenReady, hasBeenCalled, lives } = this.#instance
+    if (ready !== undefined) return ready === 'exit'
+    if (!hasBeenReady) return true
+    if (lives.some(({ hasServed }) => hasServed)) return false
+    const isJob = !hasBeenCalled && !this.#actsAsService
+    this.#runtime.differences.warn(
+      `Instance '${name}' has exited with 0 after it was ready, and ${isJob ? 'stays down' : 'is restarted'}. ` +
+        "Pass ready: 'exit' for a job, or ready: () => true for a service.",
+    )
+    return isJob
   }
 
   /** An idle program that may still get work exits only if it is being stopped or has set an exit code. */
@@ -340,3 +359,10 @@ export class ProgramLife {
     clock.setTimer(idlePollMs, () => poll(false))
   }
 }
+
+/** An object may have methods, and a getter may return a function. */
+const offersFunctions = (exports: unknown): boolean =>
+  typeof exports === 'function' ||
+  Object.values(Object.getOwnPropertyDescriptors(Object(exports))).some(
+    ({ value, get }) => get !== undefined || Object(value) === value,
+  )

@@ -2,6 +2,7 @@
  * The instances of a run that are started from an entry file.
  *
  *   program-life.ts   one life: its start, when it is ready, and how it ends
+ *   patience.ts       how long `start` waits for its packages
  *   process-object.ts its `process`
  *   globals.ts        its `globalThis`
  *   built-ins.ts      its view of Node's modules, with files that are read in virtual time (blocking-fs.ts)
@@ -22,6 +23,7 @@ import { SharedBuiltIns } from './built-ins.ts'
 import type { Differences } from './differences.ts'
 import { Globals } from './globals.ts'
 import { parseNodeOptions } from './node-options.ts'
+import { Patience } from './patience.ts'
 import { checkSignal } from './process-object.ts'
 import { type Program, ProgramLife, type ProgramRuntime } from './program-life.ts'
 import { findFile } from './resolve.ts'
@@ -68,6 +70,7 @@ export class Programs {
         'time zone',
         `Dates ignore TZ=${zone} of instance '${name}'. Set TZ for the test.`,
       )
+    for (const problem of program.nodeOptions.problems) runtime.differences.report('NODE_OPTIONS', problem)
     let life: ProgramLife
     const instance: SupervisedInstance = instances.add(name, () => {
       life = new ProgramLife(program, instance, runtime)
@@ -94,7 +97,7 @@ export class Programs {
       awaits,
       watch,
       differences,
-      timeLimitMs,
+      patience: new Patience(timeLimitMs),
       globals: new Globals(overrides),
       builtIns: new SharedBuiltIns(overrides),
     }

@@ -4,6 +4,7 @@ import type { Clock, Connection } from '../../../io/world.ts'
 
 export interface ActiveHandle {
   hasRef(): boolean
+  readonly isInterval?: boolean
 }
 
 export interface OpenHandle {
@@ -16,6 +17,10 @@ export class ActiveHandles {
 
   get isIdle(): boolean {
     return ![...this.#handles].some((handle) => handle.hasRef())
+  }
+
+  get hasInterval(): boolean {
+    return [...this.#handles].some((handle) => handle.isInterval === true && handle.hasRef())
   }
 
   add(handle: ActiveHandle): void {

@@ -73,6 +73,7 @@ export class VirtualTimers {
     const adopted: Adopted = {
       isPending: () => timeouts.callOf(timeout) !== null,
       hasRef: () => adopted.isPending() && timeout.hasRef(),
+      isInterval: timeouts.repeats(timeout),
       clear: () => {
         virtual?.cancel()
         handles.delete(adopted)
