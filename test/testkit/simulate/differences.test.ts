@@ -55,6 +55,7 @@ const path = project(t, {
   'a.node': '',
   'facade.cjs': "module.exports = require('redis')",
   'facade.mjs': "import { createClient, Cluster } from './facade.cjs'; export const client = createClient()",
+  'extensions.cjs': "require.extensions['.sql'] = require.extensions['.ts'] = () => {}; exports.app = 1",
   'loader.mjs': "import { hidden } from './lib'; hidden()",
   ...Object.fromEntries(
     Object.entries(cases).map(([name, { source }]) => [
@@ -89,6 +90,12 @@ t.test('a program that runs under a loader for TypeScript may rely on that loade
     start('program', path('loader.mjs'), { env: { NODE_OPTIONS: '--import tsx' } }),
   )
   t.strictSame(warnings, [])
+})
+
+t.test('a hook for a new extension is reported, unless it is for TypeScript', async (t) => {
+  const { warnings } = await simulate(quiet, ({ start }) => start('program', path('extensions.cjs')))
+  t.equal(warnings.length, 1)
+  t.match(warnings, ['(loader hook): The program uses require.extensions for .sql'])
 })
 
 t.test('flags that this version of Node rejects are warnings too', async (t) => {

@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url'
 import { callingPackage } from '../runtime/call-stack.ts'
 import { loaderHooks } from '../runtime/node-internals.ts'
+import { isTypeScript } from './paths.ts'
 
 export interface ModuleClass {
   readonly prototype: object
@@ -57,7 +58,16 @@ export function createModuleClass(RealModule: new () => object, options: ModuleC
     reportHook('module.registerHooks', registerHooks)
     return { deregister: () => {} }
   }
-  const extensions = { '.js': () => {}, '.json': () => {}, '.node': () => {} }
+  const setExtension = (table: object, extension: string | symbol, load: unknown): boolean => {
+    // A hook for TypeScript is not missed, because `simulate` compiles those files itself.
+    if (!isTypeScript(String(extension)))
+      reportHook(`require.extensions for ${String(extension)}`, setExtension)
+    return Reflect.set(table, extension, load)
+  }
+  const extensions = new Proxy(
+    { '.js': () => {}, '.json': () => {}, '.node': () => {} },
+    { set: setExtension },
+  )
   const members = {
     ...Object.fromEntries(tables),
     Module,
@@ -73,6 +83,5 @@ export function createModuleClass(RealModule: new () => object, options: ModuleC
     Object.defineProperty(Module, key, { value, enumerable: true, writable: true, configurable: true })
   watch(Module, 'Module.', loaderHooks.ofClass)
   watch(Module.prototype, 'Module.prototype.', loaderHooks.ofPrototype)
-  watch(extensions, 'require.extensions for ', ['.js', '.json'])
   return Module as unknown as ModuleClass
 }
