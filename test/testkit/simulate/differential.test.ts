@@ -254,3 +254,29 @@ t.test('files are found from the working directory of the program', (t) => {
   })
   return agrees(t, path('main.mjs'))
 })
+
+t.test('import.meta.resolve needs the package, but not the file', (t) => {
+  const specifiers = [
+    'plain/lib',
+    'plain/',
+    'plain/none.sql',
+    'plain/lib/index',
+    'plain/lib/index.js?a#b',
+    'mapped/none',
+    'mapped',
+    'absent/a.js',
+    '#none',
+    '#open',
+  ]
+  return casesAgree(
+    t,
+    'mjs',
+    Object.fromEntries(specifiers.map((one) => [one, `export default import.meta.resolve('${one}')`])),
+    {
+      'package.json': '{ "imports": { "#none": "./none.js", "#open": "plain/lib" } }',
+      'node_modules/plain/package.json': '{}',
+      'node_modules/plain/lib/index.js': '',
+      'node_modules/mapped/package.json': '{ "exports": { "./*": "./lib/*.js" } }',
+    },
+  )
+})

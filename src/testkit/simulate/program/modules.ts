@@ -375,7 +375,7 @@ export class Modules {
     const resolve = (specifier: string): string => {
       if (isBuiltin(specifier)) return specifier.replace(/^(node:)?/, 'node:')
       if (/^\.{0,2}\//.test(specifier) || URL.canParse(specifier)) return new URL(specifier, url).href
-      return fileTarget(this.#targets.resolve(specifier, importer, 'import')).id
+      return this.#targets.locate(specifier, importer, !this.#isCompiled(importer))
     }
     const main = (): boolean | undefined => {
       const isMain = url === fileTarget(entry).id

@@ -30,6 +30,8 @@ export interface Lookup {
   readonly conditions: readonly string[]
   /** Whether it finds only what Node finds. */
   readonly isExact: boolean
+  /** Whether a path in a package may be a directory or not exist, as for `import.meta.resolve`. */
+  readonly acceptsAnyPath?: boolean
 }
 
 const nodeExtensions = ['.js', '.json', '.node']
@@ -45,7 +47,7 @@ export const isInstalled = (file: string): boolean => /[\\/]node_modules[\\/]/.t
  * @throws Error with Node's code if a package does not export or define the specifier
  */
 export function resolveSpecifier(specifier: string, importer: string, lookup: Lookup): string | null {
-  const key = `${lookup.kind} ${lookup.isExact} ${lookup.conditions.join()} ${dirname(importer)} ${specifier}`
+  const key = `${lookup.kind} ${lookup.isExact} ${lookup.acceptsAnyPath} ${lookup.conditions.join()} ${dirname(importer)} ${specifier}`
   const found = resolved.get(key) ?? search(specifier, importer, lookup)
   if (found !== null && isInstalled(importer)) resolved.set(key, found)
   return found
@@ -57,7 +59,7 @@ function search(specifier: string, importer: string, lookup: Lookup): string | n
     const path = isUrl
       ? fileURLToPath(new URL(specifier, pathToFileURL(importer)))
       : resolve(dirname(importer), specifier)
-    return findPath(path, /(^|\/)\.{0,2}$/.test(specifier), lookup)
+    return findPath(path, /(^|\/)\.{0,2}$/.test(specifier), lookup) ?? unchecked(path, lookup)
   }
   // JavaScript may be the compiler's output, whose aliases would lead back to the sources.
   const aliased = isTypeScript(importer) ? findAlias(specifier, importer) : null
@@ -84,9 +86,12 @@ function search(specifier: string, importer: string, lookup: Lookup): string | n
       rest === '' ? { ...lookup, kind: 'require' } : lookup,
     )
     if (file !== null) return file
+    if (lookup.acceptsAnyPath && installed !== null && rest !== '') return root + rest
   }
   return null
 }
+
+const unchecked = (path: string, { acceptsAnyPath }: Lookup): string | null => (acceptsAnyPath ? path : null)
 
 function findPath(path: string, isDirectory: boolean, { kind, isExact }: Lookup): string | null {
   if (isExact && kind === 'import') return realFileOf([path])
@@ -126,7 +131,7 @@ function findExport({ directory, exports }: Package, rest: string, lookup: Looku
   if (!target.startsWith('./'))
     throw nodeError('ERR_INVALID_PACKAGE_TARGET', `Invalid "exports" target "${target}" in ${manifest}`)
   const path = join(directory, target)
-  return lookup.isExact ? realFileOf([path]) : findWithExtension(path, false)
+  return (lookup.isExact ? realFileOf([path]) : findWithExtension(path, false)) ?? unchecked(path, lookup)
 }
 
 function findAlias(specifier: string, importer: string): string | null {

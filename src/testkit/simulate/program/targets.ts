@@ -37,6 +37,9 @@ const isShared = byPath((file) => {
 
 const urlOf = byPath((file) => pathToFileURL(file).href)
 
+/** Returns the query and the fragment. */
+const suffixOf = (specifier: string): string => /(?<=.)[?#].*/s.exec(specifier)?.[0] ?? ''
+
 export const fileTarget = (file: string, suffix = ''): ImportTarget => ({
   kind: 'file',
   id: suffix === '' ? urlOf(file) : new URL(suffix, urlOf(file)).href,
@@ -59,7 +62,7 @@ export class ImportTargets {
     if (name !== specifier)
       throw nodeError('ERR_UNKNOWN_BUILTIN_MODULE', `No such built-in module: ${specifier}`)
     if (kind === 'import' && /^(?!file:)[a-z][a-z\d+.-]+:/i.test(specifier)) return textTarget(specifier)
-    const suffix = kind === 'import' ? (/(?<=.)[?#].*/s.exec(specifier)?.[0] ?? '') : ''
+    const suffix = kind === 'import' ? suffixOf(specifier) : ''
     const file = this.resolve(specifier.slice(0, specifier.length - suffix.length), importer, kind)
     if (!isAbsolute(file)) return this.find(file, importer, kind)
     if (!isShared(file))
@@ -87,6 +90,20 @@ export class ImportTargets {
     if (inexact === null) throw error
     tolerate('inexact specifier', error, importer)
     return inexact
+  }
+
+  /**
+   * Returns the URL of a bare specifier for `import.meta.resolve`, which needs the package but not the file.
+   * @throws Error with Node's code
+   */
+  locate(specifier: string, importer: string, isExact: boolean): string {
+    const suffix = suffixOf(specifier)
+    const path = specifier.slice(0, specifier.length - suffix.length)
+    const { conditions } = this.#options
+    const found =
+      resolveSpecifier(path, importer, { kind: 'import', conditions, isExact, acceptsAnyPath: true }) ??
+      this.resolve(path, importer, 'import')
+    return isAbsolute(found) ? fileTarget(found, suffix).id : found.replace(/^(node:)?/, 'node:')
   }
 
   #replacement(key: string): ImportTarget | null {
