@@ -14,6 +14,7 @@ import { load } from './load.ts'
 import { micro } from './micro/micro.ts'
 import { queues } from './queues/queues.ts'
 import { scale } from './scale/scale.ts'
+import { share } from './share/share.ts'
 import { start } from './start.ts'
 import { tiered } from './tiered/tiered.ts'
 
@@ -28,6 +29,7 @@ const all = {
   client,
   kafkajs,
   queues,
+  share,
   kit,
   limits,
   brokers,

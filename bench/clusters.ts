@@ -22,7 +22,7 @@ export interface Cluster {
 
 export interface Product extends Contestant {
   /** @param parentDirectory where the data goes, instead of the temporary directory */
-  start(brokers: number, parentDirectory?: string): Promise<Cluster>
+  start(brokers: number, parentDirectory?: string, settings?: Settings): Promise<Cluster>
 }
 
 export interface Running extends Contestant {
@@ -46,9 +46,18 @@ export function startLograft(
   options: Options,
   program = executable,
   parentDirectory?: string,
+  settings: Settings = {},
 ): Promise<ProcessCluster> {
   const { node = process.execPath, 'node-flag': nodeFlags = [] } = options
-  return startProcessCluster({ count, executable: program, node, nodeFlags, readyWithinMs, parentDirectory })
+  return startProcessCluster({
+    count,
+    executable: program,
+    node,
+    nodeFlags,
+    readyWithinMs,
+    parentDirectory,
+    settings,
+  })
 }
 
 /** @throws when Kafka is not installed */
@@ -77,13 +86,17 @@ export function productsOf(options: Options): Product[] {
   const products = buildsOf(options).map(
     (one): Product => ({
       name: one.name,
-      start: (brokers, directory) => startLograft(brokers, options, one.executable, directory),
+      start: (brokers, directory, settings) =>
+        startLograft(brokers, options, one.executable, directory, settings),
     }),
   )
   return kafka
     ? [
         ...products,
-        { name: 'Kafka', start: (brokers, directory) => startProductionKafka(brokers, {}, directory) },
+        {
+          name: 'Kafka',
+          start: (brokers, directory, settings) => startProductionKafka(brokers, settings, directory),
+        },
       ]
     : products
 }
@@ -104,10 +117,11 @@ export async function startAll(
   brokers: number,
   options: Options,
   parentDirectory?: string,
+  settings?: Settings,
 ): Promise<Running[] & AsyncDisposable> {
   const running: Running[] = []
   for (const { name, start } of productsOf(options))
-    running.push({ name, cluster: await start(brokers, parentDirectory) })
+    running.push({ name, cluster: await start(brokers, parentDirectory, settings) })
   return Object.assign(running, {
     async [Symbol.asyncDispose]() {
       for (const { cluster } of running) await cluster.close()

@@ -3,15 +3,10 @@
  * `COMMAND BOOTSTRAP TOPIC ARGUMENT...`, responds with a line of JSON, and exits at the end of its input. A workload's
  * own command opens a load; `run SECONDS`, `count` and `close` are the methods of `Load`, and `fill` writes a backlog.
  */
-import { type ChildProcessByStdio, spawn } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import type { Readable, Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
-import { notInstalled, toolsDirectory } from '../../test/install/cache.ts'
 import { stop } from '../../test/support/processes.ts'
 import { kafkaClassPath } from '../clusters.ts'
+import { LineProgram, startPython } from '../line-program.ts'
 import type { Latency, Transfer } from '../samples.ts'
 import { cpuSecondsOf } from '../usage.ts'
 import type { ClientLoad, Program } from './workloads.ts'
@@ -50,9 +45,7 @@ function startProgram(client: Program, node: string): LineProgram {
     const flags = [...heaps[client], ...jvmFlags, '-cp', kafkaClassPath()]
     return new LineProgram('java', [...flags, sourceOf('DefaultLoad.java')])
   }
-  const python = join(toolsDirectory, 'python/bin/python')
-  if (!existsSync(python)) throw new Error(notInstalled('confluent-kafka for Python'))
-  return new LineProgram(python, [sourceOf('keyed_load.py')])
+  return startPython(sourceOf('keyed_load.py'))
 }
 
 export class Clients implements AsyncDisposable {
@@ -92,27 +85,5 @@ export class Clients implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#programs.values()].map(({ child }) => stop(child)))
-  }
-}
-
-/** A child process that responds to each line of its input with one line of output. */
-class LineProgram {
-  readonly child: ChildProcessByStdio<Writable, Readable, null>
-  readonly #lines: AsyncIterator<string, undefined>
-
-  constructor(command: string, args: readonly string[]) {
-    this.child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'] })
-    // `request` reports the end of the program.
-    this.child.stdin.on('error', () => {})
-    this.#lines = createInterface({ input: this.child.stdout })[Symbol.asyncIterator]()
-  }
-
-  /** @throws when the program exits instead of responding */
-  async request(command: string, ...args: readonly (string | number)[]): Promise<string> {
-    this.child.stdin.write(`${[command, ...args].join(' ')}\n`)
-    const { value } = await this.#lines.next()
-    if (value === undefined)
-      throw new Error(`${this.child.spawnfile} has exited during '${command}': see its output above`)
-    return value
   }
 }

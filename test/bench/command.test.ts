@@ -70,6 +70,12 @@ const cases: readonly Case[] = [
   { args: ['client', '--only', 'batched-1024,consume-1024'], metric: 'records/s', columns: 3 },
   { args: ['kafkajs', '--only', 'batched,each-message'], metric: 'messages/s', columns: 3 },
   { args: ['queues'], metric: 'jobs/s', columns: 5, skip: bullmqSkip },
+  {
+    args: ['share', '--alone', '--only', 'java-even,librdkafka-skewed'],
+    metric: 'jobs/s',
+    columns: 1,
+    skip: kafkaJars.skip || skipPython,
+  },
   { args: ['kit', '--only', 'one', '--runs', '2'], metric: 'restore, ms', columns: 1 },
   { args: ['limits', '--only', 'synced,fetch,start'], metric: 'MB/s', columns: 3 },
   { args: ['tiered', '--only', 'produce-1,backlog-latency,move,memory'], metric: 'seconds', columns: 2 },
