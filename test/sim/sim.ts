@@ -18,7 +18,7 @@ Simulates whole clusters, each from a seed.
     npm run sim -- --seeds 1000 --tiered         both kinds of plans, with tiered topics and a store that fails
     npm run sim -- --seeds 1000 --balancer       life-cycle plans with the balancer, failing hosts and flapping brokers
     npm run sim -- --seeds 1000 --accidents      an operator restores snapshots, forgets volumes or starts clones
-    npm run sim -- --seeds 1000 --jobs           a queue with delays, backoff and dead letters
+    npm run sim -- --seeds 1000 --jobs           queues with delays, backoff, dead letters and Kafka's consumers
     npm run sim -- --seeds 1000 --retention      both bounds of retention, with a wrong clock
     npm run sim -- --seed 42 --trace             one seed with everything that happened
     npm run sim -- --seed 42 --plan --counts     its plan, and how often each notable event happened

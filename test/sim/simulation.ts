@@ -33,6 +33,7 @@ import type { GroupContext } from './groups/client-process.ts'
 import { ConsumerGroupWorkload } from './groups/consumer-group.ts'
 import { QueueWorkload } from './groups/queue.ts'
 import { Injector } from './injector.ts'
+import { BacklogWorkload } from './jobs/backlog.ts'
 import { MaintenanceWorkload } from './jobs/maintenance.ts'
 import { restoreQueue } from './jobs/restore.ts'
 import { OnCall } from './life-cycle/on-call.ts'
@@ -228,7 +229,7 @@ class Simulation {
       }
     }
     // The next phase may take brokers away without a plan.
-    if (this.#plan.queue?.maintenance !== undefined) await Promise.all(workloads)
+    if ((this.#plan.queue?.maintenance ?? this.#plan.queue?.backlog) !== undefined) await Promise.all(workloads)
     this.#enter('liveness')
     await this.#phases.liveness()
     await Promise.all(workloads)
@@ -306,6 +307,8 @@ function workloadsOf(context: GroupContext, cluster: Cluster): Map<string, Workl
     workloads.set('consumer group', new ConsumerGroupWorkload(context, consumerGroup))
   if (queue?.maintenance !== undefined)
     workloads.set('queue', new MaintenanceWorkload(context, queue, queue.maintenance))
+  else if (queue?.backlog !== undefined)
+    workloads.set('queue', new BacklogWorkload(context, queue, queue.backlog))
   else if (queue !== null) workloads.set('queue', new QueueWorkload(context, cluster, queue))
   if (retention !== undefined)
     workloads.set('retention', new ExpiringTopicWorkload(context, cluster, retention))

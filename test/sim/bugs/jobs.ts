@@ -1,9 +1,10 @@
 /** Bugs in delayed jobs, backoff, dead letters and leases. */
 import type { Fault } from '../faults.ts'
 import { deadLetterTopic, jobsTopic, type QueuePlan } from '../groups/plans.ts'
+import { withBacklog } from '../jobs/backlog-plan.ts'
 import type { MaintenancePlan } from '../jobs/maintenance.ts'
 import { withMaintenance } from '../jobs/maintenance-plan.ts'
-import type { JobsPlan } from '../jobs/plan.ts'
+import type { JobsPlan, Library } from '../jobs/plan.ts'
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import { attacks, withQueue } from './groups.ts'
@@ -26,6 +27,10 @@ const withJobs = (
 /** Planned maintenance, whatever the seed stands for. Its remainder by 3 decides whether there is an upgrade. */
 const maintained = (changes: Partial<MaintenancePlan>) => (plan: Plan) =>
   withMaintenance(plan, { hasCrashingJob: false, replacedEveryMs: Infinity, ...changes })
+
+const backlogOf = (library: Library, isSkewed: boolean) => (plan: Plan) =>
+  withBacklog(plan, { libraries: [library, library, library], isSkewed })
+const everyPartitionForAll = edit('machines/groups/assignors/share', 'assignor === everyPartition', 'true')
 
 const archiver = 'broker/share/archiver'
 const changes = 'machines/share-state/changes'
@@ -162,5 +167,26 @@ export const jobBugs: readonly Bug[] = [
         'if (this.unclaimed.has(key) || this.#leaderCheckAt > 0)',
       ),
     ],
+  },
+  {
+    name: "Java's share consumers get every partition",
+    caughtBy: /^job-repeated:/,
+    seed: 0,
+    scenario: backlogOf('java', false),
+    edits: [everyPartitionForAll],
+  },
+  {
+    name: "librdkafka's share consumers get every partition",
+    caughtBy: /^backlog-slow:/,
+    seed: 0,
+    scenario: backlogOf('librdkafka', true),
+    edits: [everyPartitionForAll],
+  },
+  {
+    name: 'retention deletes the unfinished jobs of a declared queue',
+    caughtBy: /queue-deleted:/,
+    seed: 0,
+    scenario: withJobs({ isDeclared: true, backoff, deadLetters: 'copies' }, [], { hazards: ['retention'] }),
+    edits: [edit('broker/partitions/queue-limit', '!partition.settings.isQueue', 'true')],
   },
 ]

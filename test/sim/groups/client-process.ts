@@ -15,6 +15,10 @@ export class ClientProcess {
   readonly name: string
   readonly client: Client
   readonly clock: ProcessClock
+  /** Its network, on which the taps listen. */
+  readonly net: Net
+  /** Closes what the process runs without `client`. */
+  onStop: (() => Promise<void>) | null = null
   hasEnded = false
   readonly #context: GroupContext
 
@@ -28,8 +32,8 @@ export class ClientProcess {
       tapConnection(connection, taps, this.clock)
       return connection
     }
-    const tapped = { connect, listen: net.listen.bind(net) }
-    this.client = clientOf({ ...context, clock: this.clock, netOf: () => tapped }, name)
+    this.net = { connect, listen: net.listen.bind(net) }
+    this.client = clientOf({ ...context, clock: this.clock, netOf: () => this.net }, name)
     this.#trace('starts')
   }
 
@@ -61,7 +65,7 @@ export class ClientProcess {
   }
 
   async stop(): Promise<void> {
-    const closed = this.client.close({ timeoutMs: 500 }).catch(() => {})
+    const closed = this.onStop?.() ?? this.client.close({ timeoutMs: 500 }).catch(() => {})
     await Promise.race([closed, sleep(this.#context, 1000)])
     this.end('kill')
   }

@@ -6,6 +6,7 @@
  * - queue-over-limit: a delivery count, without its crashes, is above the limit
  * - queue-locked-twice: a leader hands out a record that is locked
  */
+import { Acquisition } from '../../../src/broker/share/acquisition.ts'
 import { Delivery } from '../../../src/broker/share/delivery.ts'
 import { SharePartition } from '../../../src/broker/share/share-partition.ts'
 import { recordsIn } from '../../../src/machines/share-state/state.ts'
@@ -22,6 +23,8 @@ type Acknowledged = RequestOf<typeof ShareAcknowledge>['topics']
 interface History {
   /** The highest delivery count with which any leader has locked the record. */
   deliveryCount: number
+  /** The most crashes that any of these counts has included. */
+  crashes: number
   /** When an accept or reject was first confirmed. */
   finishedMs: number
   /** When an accept was first confirmed. */
@@ -35,6 +38,12 @@ export const nameOf = ({ partition }: Pick<Delivery, 'partition'>): string =>
 export function* offsetsOf({ firstOffset, lastOffset }: { firstOffset: number; lastOffset: number }) {
   for (let offset = firstOffset; offset <= lastOffset; offset++) yield offset
 }
+
+const crashesByAcquisition = new WeakMap<Acquisition, Map<number, number>>()
+
+/** The crashes that a delivery count includes. Only a member with leases is told, so `watchLeaders` records them. */
+export const crashesOf = (acquisition: Acquisition, offset: number): number =>
+  crashesByAcquisition.get(acquisition)?.get(offset) ?? 0
 
 export class Deliveries {
   readonly #context: Context
@@ -75,12 +84,22 @@ export class Deliveries {
    */
   watchLeaders(): () => void {
     const { recorder } = this.#context
-    const acquired = (delivery: Delivery, offset: number, deliveryCount: number): void => {
+    const acquired = (delivery: Delivery, offset: number, deliveryCount: number, crashes: number): void => {
       const history = this.#historyOf(nameOf(delivery), offset)
       history.deliveryCount = Math.max(history.deliveryCount, deliveryCount)
+      history.crashes = Math.max(history.crashes, crashes)
     }
     const logStarts = this.#logStarts
     return together(
+      method(Acquisition.prototype, 'add', (original) => {
+        return function (this: Acquisition, ...given: Parameters<Acquisition['add']>) {
+          const [firstOffset, lastOffset, , past] = given
+          const crashes = crashesByAcquisition.get(this) ?? new Map<number, number>()
+          for (const offset of offsetsOf({ firstOffset, lastOffset })) crashes.set(offset, past?.crashes ?? 0)
+          crashesByAcquisition.set(this, crashes)
+          original.apply(this, given)
+        }
+      }),
       method(SharePartition.prototype, 'acquire', (original) => {
         return function (
           this: SharePartition,
@@ -98,7 +117,8 @@ export class Deliveries {
         return async function (this: Delivery, ...given: Parameters<Delivery['acquire']>) {
           const result = await original.apply(this, given)
           for (const range of given[0].ranges)
-            for (const offset of offsetsOf(range)) acquired(this, offset, range.deliveryCount)
+            for (const offset of offsetsOf(range))
+              acquired(this, offset, range.deliveryCount, crashesOf(given[0], offset))
           return result
         }
       }),
@@ -121,7 +141,7 @@ export class Deliveries {
           for (const { partitionIndex, errorCode } of partitions)
             if (errorCode === 0) this.#confirmed(member, held, topics, topicId, partitionIndex)
       }),
-      tap(ShareFetch, ({ topics }, sentMs) => ({ responses }) => {
+      tap(ShareFetch, ({ topics, wantsLeases }, sentMs) => ({ responses }) => {
         for (const { topicId, partitions } of responses) {
           for (const { partitionIndex, acknowledgeErrorCode, acquiredRecords } of partitions) {
             if (acknowledgeErrorCode === 0) this.#confirmed(member, held, topics, topicId, partitionIndex)
@@ -129,7 +149,8 @@ export class Deliveries {
               for (const offset of offsetsOf(range)) {
                 const history = this.#historyOf(`${topicId}-${partitionIndex}`, offset)
                 const what = `${member} gets ${topicId}-${partitionIndex} offset ${offset}`
-                this.#delivered(what, history, range, sentMs)
+                const crashes = wantsLeases ? range.crashes : history.crashes
+                this.#delivered(what, history, { ...range, crashes }, sentMs)
                 held.set(history, range.deliveryCount)
               }
             }
@@ -192,6 +213,7 @@ export class Deliveries {
     const key = `${partition} ${offset}`
     const history = this.#histories.get(key) ?? {
       deliveryCount: 0,
+      crashes: 0,
       finishedMs: Infinity,
       acceptedMs: Infinity,
       releases: [],

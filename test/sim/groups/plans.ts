@@ -3,7 +3,7 @@ import type { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import type { SettingValues } from '../../support/settings.ts'
 import { pick } from '../context.ts'
 import type { MaintenancePlan } from '../jobs/maintenance.ts'
-import type { JobsPlan } from '../jobs/plan.ts'
+import type { BacklogPlan, JobsPlan } from '../jobs/plan.ts'
 
 export const ownedTopic = 'owned'
 export const jobsTopic = 'jobs'
@@ -33,6 +33,8 @@ export interface QueuePlan {
   readonly jobs?: JobsPlan
   /** Replaces the usual workers and their checks. */
   readonly maintenance?: MaintenancePlan
+  /** Likewise. */
+  readonly backlog?: BacklogPlan
 }
 
 /** The session timeout of all members, their rebalance timeout, and the duration of a record's lock. */

@@ -6,14 +6,15 @@
  * - queue-lost: each record in the log was accepted or rejected by a handler, or has reached the delivery limit.
  *   With a dead-letter topic, it was accepted or has a dead letter there
  * - queue-missing: the log has each job that was acknowledged to its producer, unless something may delete it
+ * - queue-deleted: a declared queue's job that was acknowledged to its producer is neither finished nor a dead letter
  * - queue-aborted: with read_committed, no handler got a record of an aborted transaction
  */
-import { type Client, RejectRecord } from '../../../client/client.ts'
-import type { ShareRecord } from '../../../client/share/record-lock.ts'
+import { type Client, KafkaError, RejectRecord } from '../../../client/client.ts'
 import type { Cluster } from '../cluster.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { type Context, pick, sleep } from '../context.ts'
 import { Jobs } from '../jobs/jobs.ts'
+import { type JobRecord, KafkaMember } from '../jobs/kafka-member.ts'
 import type { Rollback } from '../jobs/restore.ts'
 import { Operator } from '../operator.ts'
 import type { ReplicaView, ViewedRecord } from '../replica-views.ts'
@@ -25,20 +26,29 @@ import { writeTransactions } from '../workloads/transactional-writer.ts'
 import type { Workload } from '../workloads/workload.ts'
 import { ClientProcess, type GroupContext, Slots } from './client-process.ts'
 import { Deliveries } from './deliveries.ts'
-import { type QueuePlan, sessionMs, topicOfQueue } from './plans.ts'
+import { deadLetterTopic, type QueuePlan, sessionMs, topicOfQueue } from './plans.ts'
 
-const groupId = 'workers'
+/** A small declared queue is full for much of a run, and retention deletes its finished jobs soon. */
+const smallQueueConfigs = { 'retention.bytes': '6000', 'retention.ms': '500' }
+
+const isFull = (error: unknown): boolean => error instanceof KafkaError && error.code === 'POLICY_VIOLATION'
 
 export class QueueWorkload implements Workload {
   readonly #context: GroupContext
   readonly #plan: QueuePlan
   readonly #topic: string
+  readonly #groupId: string
   readonly #slots: Slots
   readonly #deliveries: Deliveries
   readonly #stopWatching: () => void
   readonly #jobs: Jobs | null
   /** The jobs outside transactions that were acknowledged, and that no later job replaces in a compacted topic. */
-  #sent: { readonly name: string; readonly partition: number; readonly atMs: number }[] = []
+  #sent: {
+    readonly name: string
+    readonly partition: number
+    readonly offset: number
+    readonly atMs: number
+  }[] = []
   /** Values. */
   readonly #handled = new Set<string>()
   readonly #aborted: string[] = []
@@ -48,12 +58,14 @@ export class QueueWorkload implements Workload {
    */
   readonly #finished = new Map<string, number>()
   #hasSentLastJobs = false
+  #areAllDue = false
   #isDrained = false
 
   constructor(context: GroupContext, cluster: Cluster, plan: QueuePlan) {
     this.#context = context
     this.#plan = plan
     this.#topic = topicOfQueue(plan)
+    this.#groupId = this.#isDeclared ? this.#topic : 'workers'
     this.#slots = new Slots(context)
     this.#deliveries = new Deliveries(context, plan.deliveryLimit)
     this.#stopWatching = this.#deliveries.watchLeaders()
@@ -61,6 +73,10 @@ export class QueueWorkload implements Workload {
     // A producer continues its sequence in the new topic, which looks like a gap there.
     if (plan.hazards.includes('recreation'))
       for (const index of this.#indexes) context.recorder.refusedForGood.add(`${this.#topic}-${index}`)
+  }
+
+  get #isDeclared(): boolean {
+    return this.#plan.jobs?.isDeclared === true
   }
 
   get #indexes(): number[] {
@@ -74,7 +90,7 @@ export class QueueWorkload implements Workload {
       const refusal = this.#jobs && (await this.#jobs.createDeadLetterTopic())
       if (refusal !== null) return refusal
       await client.admin().alterConfigs(
-        { type: 'group', name: groupId },
+        { type: 'group', name: this.#groupId },
         {
           'share.auto.offset.reset': 'earliest',
           'share.isolation.level': this.#plan.isReadCommitted ? 'read_committed' : 'read_uncommitted',
@@ -99,6 +115,7 @@ export class QueueWorkload implements Workload {
       }),
       ...(hasRetention && { 'retention.bytes': '1500' }),
     }
+    if (this.#isDeclared) return await this.#declare({ ...configs, ...(hasRetention && smallQueueConfigs) })
     const client = new ClusterClient(this.#context, 'creator of the queue')
     const problem = await createTopic(client, {
       name: this.#topic,
@@ -112,6 +129,19 @@ export class QueueWorkload implements Workload {
     })
     client.close()
     return problem
+  }
+
+  #declare(configs: Record<string, string>): Promise<string | null> {
+    const { partitions, replicas: replicationFactor, deliveryLimit: attempts } = this.#plan
+    return this.#withClient('creator of the queue', async (client) => {
+      const admin = client.admin()
+      await admin.createQueue(this.#topic, { partitions, replicationFactor, attempts, deadLetterTopic })
+      await admin.alterConfigs(
+        { type: 'topic', name: this.#topic },
+        tieredConfigs(this.#context.plan, configs),
+      )
+      return null
+    })
   }
 
   start(): Promise<void>[] {
@@ -147,8 +177,7 @@ export class QueueWorkload implements Workload {
     const options = { concurrency: pick([1, 4, 16], random), retryDelayMs: pick([0, 100], random) }
     // Until the level is finalized each worker fails, and its slot starts the next.
     const start = context.plan.startsAtPreviousLevel ? ({ from: 'beginning' } as const) : {}
-    const worker = process.client.shareConsumer({ groupId, topics: [this.#topic], ...options, ...start })
-    const handle = async ({ partition, offset, value }: ShareRecord): Promise<void> => {
+    const handle = async ({ partition, offset, value }: JobRecord): Promise<void> => {
       const text = value === null ? '' : textOf(value)
       this.#handled.add(text)
       if (!context.isStopping) await sleep(process, random.chance(0.05) ? 1.5 * sessionMs : random.below(30))
@@ -160,7 +189,15 @@ export class QueueWorkload implements Workload {
         this.#finished.set(record, context.clock.monotonic())
       if (isRejected) throw new RejectRecord()
     }
-    void worker.run(handle).catch((error: unknown) => process.fail(error))
+    const [groupId, topic] = [this.#groupId, this.#topic]
+    const library = pick(this.#plan.jobs?.libraries ?? (['lograft'] as const), random.fork('library'))
+    if (library === 'lograft') {
+      const worker = process.client.shareConsumer({ groupId, topics: [topic], ...options, ...start })
+      void worker.run(handle).catch((error: unknown) => process.fail(error))
+    } else {
+      const pollRecords = options.concurrency
+      new KafkaMember(context, process, { library, groupId, topic, pollRecords, handle }).start()
+    }
     return process
   }
 
@@ -185,11 +222,13 @@ export class QueueWorkload implements Workload {
     while (!context.isStopping) {
       for (let left = 1 + random.below(5); left > 0; left--) {
         const { name, record } = this.#nextJob(random)
-        const sent = (): void => {
+        const sent = ({ offset }: { readonly offset: number }): void => {
           if (record.key === name)
-            this.#sent.push({ name, partition: record.partition, atMs: context.clock.monotonic() })
+            this.#sent.push({ name, partition: record.partition, offset, atMs: context.clock.monotonic() })
         }
-        void producer.send(record).then(sent, () => {})
+        void producer.send(record).then(sent, (error: unknown) => {
+          if (isFull(error)) context.recorder.count('job refused by a full queue')
+        })
       }
       await sleep(context, random.below(200))
     }
@@ -241,12 +280,15 @@ export class QueueWorkload implements Workload {
     // These make the workers fetch from each partition after the restart of all brokers.
     if (!this.#hasSentLastJobs) {
       const jobs = this.#indexes.map((partition) => ({ topic, partition, key: 'last', value: 'last' }))
-      this.#hasSentLastJobs = true
-      this.#jobs?.makeAllDue()
+      if (!this.#areAllDue) this.#jobs?.makeAllDue()
+      this.#areAllDue = true
+      // A declared queue may be full, and then gets them in a later attempt.
+      this.#hasSentLastJobs = !this.#isDeclared
       await client.producer({ deliveryTimeoutMs: 8000 }).sendAll(jobs)
+      this.#hasSentLastJobs = true
     }
     const admin = client.admin()
-    const offsets = await admin.groupOffsets(await admin.describeGroup(groupId))
+    const offsets = await admin.groupOffsets(await admin.describeGroup(this.#groupId))
     for (const partition of this.#indexes) {
       const bounds = await boundsOf(this.#context, { topic, partition })
       if (typeof bounds === 'string') return bounds
@@ -267,11 +309,23 @@ export class QueueWorkload implements Workload {
       if (!this.#hasEnded(replica, record))
         yield `queue-lost: ${topicId}-${partition} offset ${record.offset} (${record.value})`
     }
+    if (this.#isDeclared && !hazards.includes('recreation')) yield* this.#deletedJobsOf(replica)
     // In other runs the clocks may jump beyond the default retention.
     if (this.#jobs === null || hazards.includes('retention') || hazards.includes('recreation')) return
     const values = new Set(records.map(({ value }) => value))
     for (const job of this.#sent)
       if (job.partition === partition && !values.has(job.name)) yield `queue-missing: ${job.name}`
+  }
+
+  *#deletedJobsOf(replica: ReplicaView): Generator<string> {
+    const firstOffset = replica.records[0]?.offset ?? Infinity
+    for (const { name, partition, offset } of this.#sent) {
+      if (partition !== replica.partition || offset >= firstOffset) continue
+      this.#context.recorder.count('finished job deleted from a declared queue')
+      const hasDeadLetter = this.#jobs?.deadLetters?.has(replica, { offset, value: name }) === true
+      if (!hasDeadLetter && !this.#finished.has(`${partition} ${offset} ${name}`))
+        yield `queue-deleted: ${name}, offset ${offset} of ${replica.topic}-${partition}`
+    }
   }
 
   #hasEnded(replica: ReplicaView, record: ViewedRecord): boolean {

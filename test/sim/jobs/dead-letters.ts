@@ -86,7 +86,10 @@ export class DeadLetters {
   }
 
   /** Whether `read` has found the dead letter of a job, with its value if the group copies records. */
-  has({ topicId, partition }: ReplicaView, { offset, value }: ViewedRecord): boolean {
+  has(
+    { topicId, partition }: ReplicaView,
+    { offset, value }: Pick<ViewedRecord, 'offset' | 'value'>,
+  ): boolean {
     const key = `${topicId}-${partition} ${offset}`
     const expected = this.#plan.jobs?.deadLetters === 'copies' ? (value ?? '') : ''
     return this.#values.get(key)?.includes(expected) === true || this.#betweenSnapshots.has(key)

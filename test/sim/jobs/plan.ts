@@ -1,4 +1,4 @@
-/** The plans of `--jobs`: a queue with delays, backoff and dead letters, under the faults of the other runs, or maintenance. */
+/** The plans of `--jobs`: a queue with delays, backoff and dead letters, under the faults of the other runs; maintenance; a backlog. */
 import type { BackoffConfig } from '../../../src/config/group-settings.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { accidentClients } from '../accidents/clients.ts'
@@ -9,7 +9,19 @@ import { noFeatures } from '../features.ts'
 import { deadLetterTopic, type QueuePlan, topicOfQueue } from '../groups/plans.ts'
 import { type Plan, planOf } from '../plan.ts'
 import { withFailingStore } from '../tiering/plan.ts'
+import { withBacklog } from './backlog-plan.ts'
 import { withMaintenance } from './maintenance-plan.ts'
+
+export type KafkaLibrary = 'java' | 'librdkafka'
+/** The client that a worker has, or imitates (kafka-member.ts). */
+export type Library = KafkaLibrary | 'lograft'
+
+export interface BacklogPlan {
+  /** One for each worker. */
+  readonly libraries: readonly Library[]
+  /** Only one partition has jobs. */
+  readonly isSkewed: boolean
+}
 
 export interface JobsPlan {
   readonly codec: Plan['clients']['codecs'][number]
@@ -19,6 +31,10 @@ export interface JobsPlan {
   readonly deadLetters: 'none' | 'headers' | 'copies'
   /** The workers start this late, so that compaction and tiering reach jobs before the group does. */
   readonly workersAfterMs: number
+  /** The queue is created by `admin.createQueue`, so retention has to spare its unfinished jobs. */
+  readonly isDeclared?: boolean
+  /** Each process of a worker draws one of these. By default all have lograft's client. */
+  readonly libraries?: readonly Library[]
   /** Follows the faults, instead of the usual phases. See restore.ts. */
   readonly restore?: RestorePlan | undefined
 }
@@ -29,11 +45,18 @@ export type RestorePlan =
   | { readonly from: 'snapshots'; readonly skewMs: number }
 
 const firstFaultMs = 600
+const mixes: readonly (readonly Library[])[] = [
+  ['lograft'],
+  ['lograft'],
+  ['lograft', 'java', 'librdkafka'],
+  ['java', 'librdkafka'],
+]
 
 export function jobsPlanFor(seed: number): Plan {
   const random = new SeededRandom(seed).fork('jobs')
   const drawn = planOf(seed, random.fork('plan'))
   if (seed % 5 === 2) return withMaintenance(drawn)
+  if (seed % 10 === 9) return withBacklog(drawn)
   const { brokers } = drawn
   const durationMs = drawn.durationMs + 1500
   const queue = queueOf(seed, Math.min(brokers.length, 3), random.fork('queue'))
@@ -63,7 +86,9 @@ export function jobsPlanFor(seed: number): Plan {
 function queueOf(seed: number, replicas: number, random: SeededRandom): QueuePlan {
   const restores: RestorePlan[] = [{ from: 'backup' }, { from: 'snapshots', skewMs: pick([0, 200], random) }]
   const restore = restores[seed % 5]
-  const chances = { transactions: 0.5, compaction: 0.3, retention: 0.15, recreation: restore ? 0 : 0.2 }
+  const isDeclared = random.chance(0.4)
+  const [compaction, retention] = isDeclared ? [0, 0.6] : [0.45, 0.15]
+  const chances = { transactions: 0.5, compaction, retention, recreation: restore ? 0 : 0.2 }
   const hazards = ['transactions', 'compaction', 'retention', 'recreation'] as const
   const backoff = {
     type: pick(['fixed', 'exponential'] as const, random),
@@ -80,10 +105,12 @@ function queueOf(seed: number, replicas: number, random: SeededRandom): QueuePla
     replicas,
     jobs: {
       codec: pick(['none', 'none', 'gzip', 'snappy', 'lz4'] as const, random),
-      backoff: random.chance(0.8) ? backoff : null,
-      deadLetters: pick(['none', 'headers', 'headers', 'copies', 'copies'] as const, random),
+      backoff: isDeclared || random.chance(0.7) ? backoff : null,
+      deadLetters: isDeclared ? 'copies' : pick(['none', 'headers', 'headers', 'copies'] as const, random),
       workersAfterMs: pick([0, 0, 1000], random),
       delays: pick(['none', 'short', 'short', 'long', 'long', 'long'] as const, random),
+      isDeclared,
+      libraries: pick(mixes, random),
       restore,
     },
   }

@@ -6,7 +6,7 @@
  *   the end of a session that its member closes, have none
  * - job-delivery-used: the delivery count, without its crashes, includes an attempt that never happened
  */
-import type { AcquiredRange } from '../../../src/broker/share/acquisition.ts'
+import type { Acquisition } from '../../../src/broker/share/acquisition.ts'
 import { Delivery } from '../../../src/broker/share/delivery.ts'
 import { FailureLog } from '../../../src/broker/share/failure-log.ts'
 import type { DeliveryFailure } from '../../../src/broker/share/share-metrics.ts'
@@ -17,7 +17,7 @@ import { readRecords } from '../../../src/records/records.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
 import { method, together } from '../bugs/patch.ts'
 import type { Context } from '../context.ts'
-import { nameOf, offsetsOf } from '../groups/deliveries.ts'
+import { crashesOf, nameOf, offsetsOf } from '../groups/deliveries.ts'
 import { textOf } from '../workloads/readers.ts'
 import type { Circumstance } from './coverage.ts'
 import type { LeaderClocks } from './leader-clocks.ts'
@@ -76,7 +76,7 @@ export class Waits {
       method(Delivery.prototype, 'acquire', (original) => {
         return async function (this: Delivery, ...given: Parameters<Delivery['acquire']>) {
           const result = await original.apply(this, given)
-          acquired(this, given[0].ranges, result.records)
+          acquired(this, given[0], result.records)
           return result
         }
       }),
@@ -100,7 +100,7 @@ export class Waits {
       this.#backoffsOf(`${topicId}-${index} ${offset} ${attempts}`).push(wait)
   }
 
-  #acquired(delivery: Delivery, ranges: readonly AcquiredRange[], runs: readonly Buffer[]): void {
+  #acquired(delivery: Delivery, acquisition: Acquisition, runs: readonly Buffer[]): void {
     const { topic, replica } = delivery.partition
     const [partition, atMs] = [nameOf(delivery), this.#context.clock.monotonic()]
     const fetch = {
@@ -117,9 +117,11 @@ export class Waits {
         const records = [...readRecords(run, at, { maxExpandedBytes: 1 << 20 })]
         const delays = records.map(({ value }) => this.delays.get(textOf(value)))
         for (const [i, { offset }] of records.entries()) {
-          const range = ranges.find((one) => one.firstOffset <= offset && offset <= one.lastOffset)
+          const range = acquisition.ranges.find(
+            (one) => one.firstOffset <= offset && offset <= one.lastOffset,
+          )
           if (range === undefined) continue
-          this.#check(fetch, offset, range.deliveryCount - range.crashes, delays[i], {
+          this.#check(fetch, offset, range.deliveryCount - crashesOf(acquisition, offset), delays[i], {
             'in a mixed batch': delays.includes(undefined) && delays.some((one) => one !== undefined),
             'in a compressed batch': codecOf(run, at) !== 'none',
             'in a compacted batch': records.length <= lastOffsetDelta(run, at),

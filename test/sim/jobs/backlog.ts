@@ -1,0 +1,106 @@
+/**
+ * A declared queue on a healthy cluster, with one partition and one leader for each worker. The workers behave like
+ * Kafka's consumers, or have lograft's client, and drain an even or a skewed backlog of healthy jobs.
+ *
+ * - job-repeated: a job runs twice. A poll takes two thirds of the lock, so a response must not wait behind another
+ * - backlog-slow: the jobs take more than twice as long as one worker needs for a partition
+ */
+import type { Client } from '../../../client/client.ts'
+import { sleep } from '../context.ts'
+import { ClientProcess, type GroupContext } from '../groups/client-process.ts'
+import { jobsTopic, type QueuePlan, sessionMs } from '../groups/plans.ts'
+import { clientOf } from '../workloads/producers.ts'
+import type { Workload } from '../workloads/workload.ts'
+import { type JobRecord, KafkaMember } from './kafka-member.ts'
+import type { BacklogPlan } from './plan.ts'
+
+const javaPollRecords = 10
+const jobMs = (2 / 3) * (sessionMs / javaPollRecords)
+const jobsPerPartition = 3 * javaPollRecords
+const drainMsMax = 2 * jobsPerPartition * jobMs + sessionMs
+/** By this time, every worker has joined and has learned its final assignment. */
+const joinMs = 2 * sessionMs
+
+export class BacklogWorkload implements Workload {
+  readonly #context: GroupContext
+  readonly #queue: QueuePlan
+  readonly #plan: BacklogPlan
+  readonly #processes: ClientProcess[] = []
+  readonly #started = new Set<string>()
+  #finished = 0
+
+  constructor(context: GroupContext, queue: QueuePlan, plan: BacklogPlan) {
+    this.#context = context
+    this.#queue = queue
+    this.#plan = plan
+  }
+
+  createTopic(): Promise<string | null> {
+    const { partitions, replicas: replicationFactor } = this.#queue
+    return this.#withClient('creator of the queue', (client) =>
+      client.admin().createQueue(jobsTopic, { partitions, replicationFactor }),
+    ).then(() => null, String)
+  }
+
+  start(): Promise<void>[] {
+    for (const [at, library] of this.#plan.libraries.entries()) {
+      const process = new ClientProcess(this.#context, `worker-${at}`, [])
+      this.#processes.push(process)
+      const handle = (job: JobRecord) => this.#run(process, job)
+      if (library === 'lograft') {
+        const worker = process.client.shareConsumer({ groupId: jobsTopic, topics: [jobsTopic] })
+        void worker.run(handle).catch((error: unknown) => process.fail(error))
+      } else {
+        const pollRecords = library === 'java' ? javaPollRecords : 1
+        const options = { library, groupId: jobsTopic, topic: jobsTopic, pollRecords, handle }
+        new KafkaMember(this.#context, process, options).start()
+      }
+    }
+    return [this.#drain().finally(() => this.end())]
+  }
+
+  async #run(process: ClientProcess, { partition, offset }: JobRecord): Promise<void> {
+    const job = `${jobsTopic}-${partition} offset ${offset}`
+    const isRepeated = this.#started.has(job)
+    if (isRepeated) this.#context.recorder.violate(`job-repeated: ${process.name} runs ${job} again`)
+    this.#started.add(job)
+    await sleep(process, jobMs)
+    if (!isRepeated) this.#finished++
+  }
+
+  async #drain(): Promise<void> {
+    const context = this.#context
+    const { isSkewed } = this.#plan
+    await sleep(context, joinMs)
+    const busy = isSkewed ? 1 : this.#queue.partitions
+    await this.#withClient('producer of jobs', async (client) => {
+      const producer = client.producer({ deliveryTimeoutMs: 8000 })
+      // Java's fetch runs on to the end of a batch, so each batch is one poll.
+      for (let sent = 0; sent < jobsPerPartition; sent += javaPollRecords) {
+        const length = busy * javaPollRecords
+        await producer.sendAll(
+          Array.from({ length }, (_, n) => ({ topic: jobsTopic, partition: n % busy, value: 'job' })),
+        )
+      }
+    })
+    await sleep(context, drainMsMax)
+    const total = busy * jobsPerPartition
+    if (this.#finished < total)
+      context.recorder.violate(`backlog-slow: ${this.#finished} of ${total} jobs after ${drainMsMax} ms`)
+    context.recorder.count(`${isSkewed ? 'skewed' : 'even'} backlog drained`)
+  }
+
+  /** The checks run while the workers do. */
+  async check(): Promise<string | null> {
+    return null
+  }
+
+  end(): void {
+    for (const process of this.#processes) process.end('kill')
+  }
+
+  async #withClient(name: string, use: (client: Client) => Promise<unknown>): Promise<void> {
+    const client = clientOf(this.#context, name)
+    await use(client).finally(() => client.close({ timeoutMs: 500 }).catch(() => {}))
+  }
+}
