@@ -11,6 +11,7 @@ import { alterConfigs, configOfEach } from './admin-configs.ts'
 import { deleteGroups } from './admin-groups.ts'
 import { deleteTopics } from './admin-topics.ts'
 import { describeGroup, listGroups } from './group-descriptions.ts'
+import { listQueues } from './queue-descriptions.ts'
 import {
   type Configs,
   checkQueueName,
@@ -114,9 +115,10 @@ async function fateOfDeadLetters(
   const configs = await topicConfigs(cluster, letters)
   if (configs === null) return 'missing'
   if (configs[queueConfig] === 'true') return 'kept'
-  const others = (await listGroups(cluster, { types: ['share'] }))
-    .map(({ groupId }) => groupId)
-    .filter((id) => id !== queue)
+  // A queue whose group was deleted still has that group's configs, and its dead letters.
+  const [groups, queues] = await Promise.all([listGroups(cluster, { types: ['share'] }), listQueues(cluster)])
+  const names = new Set([...groups.map(({ groupId }) => groupId), ...queues.map(({ name }) => name)])
+  const others = [...names].filter((name) => name !== queue)
   const targets = await configOfEach(cluster, 'group', others, deadLetterConfig)
   return [...targets.values()].includes(letters) ? 'kept' : 'deleted'
 }

@@ -141,3 +141,13 @@ t.test('a deletion completes one that has left parts, and spares what others use
     t.strictSame([await topicsOf(admin), await admin.listGroups()], [['dlq.c', 'dlq.d'], []])
   }),
 )
+
+t.test('a deletion spares the dead letters of a queue that has lost its group', (t) =>
+  run(1, async (admin) => {
+    await admin.createQueue('a')
+    await admin.createQueue('b', { deadLetterTopic: 'dlq.a' })
+    await admin.deleteGroups(['b'])
+    t.match(await admin.deleteQueue('a'), { keptDeadLetterTopic: 'dlq.a' })
+    t.strictSame(await topicsOf(admin), ['b', 'dlq.a'])
+  }),
+)
