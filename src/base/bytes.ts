@@ -235,6 +235,11 @@ export class Reader {
     return count
   }
 
+  /** The entries of all lists so far. */
+  get entries(): number {
+    return this.#entries
+  }
+
   private failShort(size: number, field: string): never {
     return this.fail(`${size} bytes are needed where ${this.remaining} are left, for`, field)
   }

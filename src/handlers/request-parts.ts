@@ -62,6 +62,12 @@ export function checkCount(count: number, what: string, limit: number): void {
     throw new Refused('INVALID_REQUEST', `the request has ${count} ${what}, and the limit is ${limit}`)
 }
 
+/**
+ * The limit on the entries of all lists in a request. An entry takes as little as a byte of the frame, but an object
+ * and often a row of the response. The limit grows with the cluster, so that a request can name all its partitions.
+ */
+export const entriesMaxOf = (partitions: number): number => Math.max(1_000_000, 10 * partitions)
+
 const repeatsMax = 1000
 
 /**

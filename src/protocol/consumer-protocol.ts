@@ -42,7 +42,27 @@ export type ConsumerProtocolAssignment = ValueOf<typeof assignment>
 
 /** @throws Malformed */
 export function decodeSubscription(metadata: Buffer): ConsumerProtocolSubscription {
-  return decode(subscription, metadata)
+  return decode(subscription, new Reader(metadata))
+}
+
+/**
+ * Bounds the work that a member's subscriptions cause later. Metadata in a format of the client's own is accepted.
+ * @throws Refused INVALID_REQUEST if their lists together have more entries than `entriesMax`
+ */
+export function checkSubscriptions(subscriptions: readonly Buffer[], entriesMax: number): void {
+  // An entry takes at least a byte.
+  if (subscriptions.reduce((bytes, { length }) => bytes + length, 0) <= entriesMax) return
+  let entries = 0
+  for (const metadata of subscriptions) {
+    const reader = new Reader(metadata)
+    reader.entriesMax = entriesMax - entries
+    try {
+      decode(subscription, reader)
+    } catch (error) {
+      if (!(error instanceof Malformed)) throw error
+    }
+    entries += reader.entries
+  }
 }
 
 /** @param version 0 to 3: owned partitions exist since 1, the rack since 3 */
@@ -55,7 +75,7 @@ export function encodeSubscription(value: ValueInput<typeof subscription>, versi
 
 /** @throws Malformed */
 export function decodeAssignment(bytes: Buffer): ConsumerProtocolAssignment {
-  return decode(assignment, bytes)
+  return decode(assignment, new Reader(bytes))
 }
 
 /** @param version 0 to 3, with identical fields */
@@ -66,8 +86,7 @@ export function encodeAssignment(value: ValueInput<typeof assignment>, version: 
   return writer.toBuffer()
 }
 
-function decode<S extends Shape>(layout: Layout<S>, buffer: Buffer): ValueOf<Layout<S>> {
-  const reader = new Reader(buffer)
+function decode<S extends Shape>(layout: Layout<S>, reader: Reader): ValueOf<Layout<S>> {
   const named = reader.int16('version')
   if (named < 0) reader.fail(`${named} as the`, 'version')
   const start = reader.position

@@ -14,7 +14,7 @@ import type { Broker } from '../broker/broker.ts'
 import { unsupportedApiVersions } from '../handlers/cluster/api-versions.ts'
 import { type ApiHandler, noResponse, type RequestContext } from '../handlers/handler.ts'
 import { noQuota } from '../handlers/request-context.ts'
-import { errorFields } from '../handlers/request-parts.ts'
+import { entriesMaxOf, errorFields } from '../handlers/request-parts.ts'
 import type { ResponsePart } from '../io/deferred-bytes.ts'
 import { ApiVersions } from '../protocol/apis/api-versions.ts'
 import { decodeRequestHeader, encodeResponseHeader, peekApi } from '../protocol/header.ts'
@@ -44,13 +44,6 @@ export type EncodedResponse = {
   readonly buffers: readonly ResponsePart[]
   readonly references: readonly Buffer[]
 } | null
-
-/**
- * The limit on the entries of all lists in a request. An entry takes as little as a byte of the frame, but an object
- * and often a row of the response. The limit grows with the cluster, so that a request can name all its partitions.
- */
-const entriesMax = 1_000_000
-const entriesPerPartition = 10
 
 export class Dispatch {
   readonly #broker: Broker
@@ -87,7 +80,7 @@ export class Dispatch {
   ): EncodedResponse | Promise<EncodedResponse> {
     const { api } = handler
     const reader = new Reader(frame)
-    reader.entriesMax = Math.max(entriesMax, entriesPerPartition * this.#broker.image.topics.partitions)
+    reader.entriesMax = entriesMaxOf(this.#broker.image.topics.partitions)
     if (!isServed(api, version))
       return encode(ApiVersions, 0, correlationIdOf(reader), unsupportedApiVersions(), [])
     const header = decodeRequestHeader(reader, api.requestHeaderVersion(version))

@@ -2,10 +2,13 @@
 
 import { uuidOf } from '../../base/uuid.ts'
 import type { JoinCommand, JoinReply } from '../../machines/groups/commands.ts'
+import { consumerProtocolType } from '../../machines/groups/group.ts'
 import type { Deferred } from '../../machines/groups/modern/commands.ts'
 import { JoinGroup } from '../../protocol/apis/join-group.ts'
+import { checkSubscriptions } from '../../protocol/consumer-protocol.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { entriesMaxOf } from '../request-parts.ts'
 import { joinGroupAccess } from './access.ts'
 import { askCoordinator, checkGroupId } from './group-coordinator.ts'
 
@@ -34,6 +37,11 @@ export const joinGroupHandler = handler(JoinGroup, joinGroupAccess, async (reque
     async (coordinator) => {
       checkGroupId(groupId)
       const { broker } = context
+      if (request.protocolType === consumerProtocolType)
+        checkSubscriptions(
+          request.protocols.map(({ metadata }) => metadata),
+          entriesMaxOf(broker.image.topics.partitions),
+        )
       const command = commandOf(request, context)
       const reply = await broker.coordinators.targets.executeMember<Joined>(
         coordinator,

@@ -2,6 +2,7 @@ import t from 'tap'
 import { errorCode } from '../../../src/base/error-codes.ts'
 import { JoinGroup } from '../../../src/protocol/apis/join-group.ts'
 import { SyncGroup } from '../../../src/protocol/apis/sync-group.ts'
+import { encodeSubscription } from '../../../src/protocol/consumer-protocol.ts'
 import { join, stableMember, startGroups, versionsOf } from '../groups-fixture.ts'
 
 t.test('JoinGroup and SyncGroup in every version', async (t) => {
@@ -95,4 +96,19 @@ t.test('a member id that is shortened inside a surrogate pair still identifies i
   groups.advance(3000)
   const { memberId } = await joining
   t.ok(groups.stages[0]?.state.live.get('g')?.members.has(memberId))
+})
+
+t.test('the subscriptions of a member together have at most a million entries', async (t) => {
+  const groups = startGroups()
+  await groups.ensure()
+  const ownedPartitions = [{ topic: 't', partitions: Array.from({ length: 600_000 }, (_, index) => index) }]
+  const large = encodeSubscription({ topics: ['t'], ownedPartitions }, 1)
+  const errorOf = async (...subscriptions: Buffer[]) => {
+    const protocols = subscriptions.map((metadata, index) => ({ name: `assignor-${index}`, metadata }))
+    return (await groups.ask(JoinGroup, 5, { ...join(5), protocols })).errorCode
+  }
+  const sentBack = errorCode('MEMBER_ID_REQUIRED')
+  t.equal(await errorOf(large), sentBack)
+  t.equal(await errorOf(Buffer.alloc(2_000_000, 0xff)), sentBack, 'a format of its own')
+  t.equal(await errorOf(large, large), errorCode('INVALID_REQUEST'))
 })
