@@ -229,7 +229,8 @@ class Simulation {
       }
     }
     // The next phase may take brokers away without a plan.
-    if ((this.#plan.queue?.maintenance ?? this.#plan.queue?.backlog) !== undefined) await Promise.all(workloads)
+    if ((this.#plan.queue?.maintenance ?? this.#plan.queue?.backlog) !== undefined)
+      await Promise.all(workloads)
     this.#enter('liveness')
     await this.#phases.liveness()
     await Promise.all(workloads)

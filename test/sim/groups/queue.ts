@@ -59,6 +59,7 @@ export class QueueWorkload implements Workload {
   readonly #finished = new Map<string, number>()
   #hasSentLastJobs = false
   #areAllDue = false
+  #isRestored = false
   #isDrained = false
 
   constructor(context: GroupContext, cluster: Cluster, plan: QueuePlan) {
@@ -132,7 +133,9 @@ export class QueueWorkload implements Workload {
   }
 
   #declare(configs: Record<string, string>): Promise<string | null> {
-    const { partitions, replicas: replicationFactor, deliveryLimit: attempts } = this.#plan
+    const { partitions, replicas, deliveryLimit: attempts } = this.#plan
+    // A restored backup has one replica, and `createQueue` refuses a different number.
+    const replicationFactor = this.#isRestored ? undefined : replicas
     return this.#withClient('creator of the queue', async (client) => {
       const admin = client.admin()
       await admin.createQueue(this.#topic, { partitions, replicationFactor, attempts, deadLetterTopic })
@@ -162,6 +165,7 @@ export class QueueWorkload implements Workload {
 
   /** Restarts the workers after a restore. They have to finish again what they have finished since the copy. */
   rollBack(rollback: Rollback): void {
+    this.#isRestored = true
     this.#slots.killAll()
     this.#jobs?.deadLetters?.checkAccepted(this.#deliveries)
     this.#jobs?.rollBack(rollback)
