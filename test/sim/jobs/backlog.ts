@@ -20,6 +20,8 @@ const jobsPerPartition = 3 * javaPollRecords
 const drainMsMax = 2 * jobsPerPartition * jobMs + sessionMs
 /** By this time, every worker has joined and has learned its final assignment. */
 const joinMs = 2 * sessionMs
+/** With the default backoff, a job whose lock has expired would return only after the run. */
+const backoffMs = 10
 
 export class BacklogWorkload implements Workload {
   readonly #context: GroupContext
@@ -38,7 +40,7 @@ export class BacklogWorkload implements Workload {
   createTopic(): Promise<string | null> {
     const { partitions, replicas: replicationFactor } = this.#queue
     return this.#withClient('creator of the queue', (client) =>
-      client.admin().createQueue(jobsTopic, { partitions, replicationFactor }),
+      client.admin().createQueue(jobsTopic, { partitions, replicationFactor, backoffMs }),
     ).then(() => null, String)
   }
 
