@@ -34,7 +34,8 @@ export function checkQueueName(call: string, name: string): void {
 
 export function noSuchQueue(name: string, hasTopic: boolean): KafkaError {
   const why = hasTopic ? 'the topic of that name is not a queue' : 'there is no such queue'
-  return new BrokerRefused('UNKNOWN_TOPIC_OR_PARTITION', `queue ${name}`, why)
+  const advice = 'check its name with lograft queue ls, or declare the queue'
+  return new BrokerRefused('UNKNOWN_TOPIC_OR_PARTITION', `queue ${name}`, why, advice)
 }
 
 export async function sizeOf(cluster: Cluster, name: string) {

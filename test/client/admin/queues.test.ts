@@ -115,6 +115,7 @@ t.test('a queue without workers is deleted as a whole, and a new one inherits no
     await t.rejects(admin.deleteQueue('jobs'), {
       code: 'UNKNOWN_TOPIC_OR_PARTITION',
       message: /no such queue/,
+      advice: /lograft queue ls/,
     })
     await admin.createQueue('jobs')
     t.match(await admin.describeQueue('jobs'), { attempts: 5 })
