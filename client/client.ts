@@ -206,6 +206,8 @@ export class Client {
   readonly #cluster: Cluster
   readonly #pendingSends: PendingSends
   #closing: Promise<void> | null = null
+  /** While draining, the client waits for handlers, which may still need a producer or an `Admin`. */
+  #state: 'open' | 'draining' | 'closed' = 'open'
 
   /**
    * Connects on first use.
@@ -231,13 +233,13 @@ export class Client {
 
   /** Returns a consumer. It starts with a loop or with `run`. */
   consumer(options: ConsumerOptions): Consumer {
-    this.#throwIfClosed()
+    this.#throwUnlessOpen()
     return new Consumer(this.#cluster, createProducer, options)
   }
 
   /** Returns a worker for a queue. It starts with `run`. */
   shareConsumer(options: ShareConsumerOptions): ShareConsumer {
-    this.#throwIfClosed()
+    this.#throwUnlessOpen()
     return new ShareConsumer(this.#cluster, createProducer, options)
   }
 
@@ -254,7 +256,7 @@ export class Client {
 
   /**
    * Waits for the handlers and loops of consumers, flushes all producers, makes all consumers leave their groups, and
-   * closes all connections. Loops, handlers and `rebalance.revoked` can use the producers until they have ended.
+   * closes all connections. Loops, handlers and `rebalance.revoked` can create and use producers until they have ended.
    */
   close(options: { timeoutMs?: number } = {}): Promise<void> {
     this.#closing ??= this.#close(options)
@@ -270,17 +272,23 @@ export class Client {
     const first = [...closeables].filter(({ closesFirst }) => closesFirst === true)
     let rest = options
     if (first.length > 0) {
+      this.#state = 'draining'
       const start = clock.monotonic()
       await Promise.allSettled(first.map((closeable) => closeable.close(options)))
       if (options.timeoutMs !== undefined)
         rest = { timeoutMs: Math.max(0, options.timeoutMs - (clock.monotonic() - start)) }
     }
+    this.#state = 'closed'
     if (!this.#pendingSends.isEmpty) rest = await this.#pendingSends.wait(rest)
     await Promise.all([...closeables].map((closeable) => closeable.close(rest)))
     this.#cluster.close()
   }
 
   #throwIfClosed(): void {
-    if (this.#closing !== null) throw new ClientClosed('client')
+    if (this.#state === 'closed') throw new ClientClosed('client')
+  }
+
+  #throwUnlessOpen(): void {
+    if (this.#state !== 'open') throw new ClientClosed('client')
   }
 }

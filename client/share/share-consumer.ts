@@ -224,7 +224,7 @@ export class ShareConsumer {
   }
 
   #report(
-    { record, offset, outcome, cause, failure, isDelivered, endSettlement }: RecordLock,
+    { record, offset, outcome, cause, failure, lease, isDelivered, isLastAttempt, endSettlement }: RecordLock,
     error: KafkaError | null,
   ): void {
     endSettlement?.(error)
@@ -241,9 +241,11 @@ export class ShareConsumer {
       }
     } else if (error !== null || (outcome !== 'accepted' && !isPostponement(cause))) {
       const what = `offset ${offset} of ${partitionName(record)} (delivery ${deliveryCount})`
+      const isExhausted = outcome === 'released' && failure !== null && lease !== null && isLastAttempt
+      const fate = isExhausted ? 'has failed its last attempt' : `was ${outcome}`
       const why =
         error === null
-          ? `was ${outcome}: ${oneLine((failure ?? describeFailure(cause)).reason)}`
+          ? `${fate}: ${oneLine((failure ?? describeFailure(cause)).reason)}`
           : `may be delivered again: ${error.message}`
       this.#cluster.settings.logger.warn(
         { groupId, topic, partition, offset, ...(failure && { failure }) },

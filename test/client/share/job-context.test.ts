@@ -49,6 +49,40 @@ t.test('at a shutdown, a job may finish, or give up without using an attempt', a
   })
 })
 
+t.test('a handler can create a producer and an admin while its client closes, but no consumer', async (t) => {
+  await simulated({}, async ({ client, cluster, until }) => {
+    await client.admin().createQueue('mails', { attempts: 1 })
+    await client.producer().send({ topic: 'mails', value: 'job' })
+    let isStarted = false
+    const handler: JobHandler = async (_, { shutdownSignal }) => {
+      isStarted = true
+      await once(shutdownSignal, 'abort')
+      t.throws(() => client.shareConsumer(mails), { code: 'CLIENT_CLOSED' })
+      await client.admin().createQueue('receipts')
+      await client.producer().send({ topic: 'receipts', value: 'sent' })
+    }
+    const { results } = work(client, handler, mails)
+    await until(() => isStarted)
+    await client.close()
+    t.same(results, ['0#1 accepted'])
+    t.equal((await cluster.records('receipts')).length, 1)
+    t.throws(() => client.producer(), { code: 'CLIENT_CLOSED' })
+  })
+})
+
+t.test('the log tells the last failure of a job from one that is retried', async (t) => {
+  await simulated({}, async ({ client, logged, until }) => {
+    await client.admin().createQueue('mails', { attempts: 2, backoffMs: 10 })
+    await client.producer().send({ topic: 'mails', value: 'job' })
+    const worker = client.shareConsumer(mails)
+    const running = worker.run(() => fail())
+    await until(() => logged.length === 2)
+    await worker.close()
+    await running
+    t.match(logged, [/\(delivery 1\) was released: /, /\(delivery 2\) has failed its last attempt: /])
+  })
+})
+
 t.test('a worker of one queue is refused a second, and runs none of its jobs', async (t) => {
   await simulated({}, async ({ client }) => {
     for (const name of ['mails', 'texts']) await client.admin().createQueue(name)
