@@ -173,7 +173,7 @@ export class LogWriter {
       const mustWait = removesStaged && (tail.flushStatus !== 'done' || mustSync)
       if (mustWait || position < recoveryPoint.durable.position || tail.hasTruncation)
         tail.truncations.pending.push(truncation)
-      else truncation.truncateFiles()
+      else tail.truncations.applyOrQueue(truncation)
     })
     tail.truncated()
   }

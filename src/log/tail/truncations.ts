@@ -7,6 +7,7 @@
  *    records the truncation. Otherwise a power loss could bring back the batches after the mark without it,
  *    one position lower. After a removed epoch start, such batches are recognized by their epoch.
  */
+import { OutOfResources } from '../../base/errors.ts'
 import type { LogParts } from '../log-parts.ts'
 
 export interface Truncation {
@@ -47,6 +48,16 @@ export class Truncations {
       durability.markDirectoryDirty()
     }
     return { truncateFiles, mustSync }
+  }
+
+  /** Truncates the files at once, or leaves that to `apply` if disk space or a descriptor is lacking. @throws Faulted */
+  applyOrQueue(truncation: Truncation): void {
+    try {
+      truncation.truncateFiles()
+    } catch (error) {
+      if (!(error instanceof OutOfResources)) throw error
+      this.pending.push(truncation)
+    }
   }
 
   /** Applies the pending truncations, unless another one arrives. No flush may be running. @throws Faulted */
