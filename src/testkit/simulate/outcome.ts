@@ -42,6 +42,10 @@ export interface SeedReport {
 export interface SeedResult<T> extends SeedReport {
   /** What the scenario returned. */
   readonly value: T
+}
+
+/** The result of a seed that has passed, with what the seed covered. */
+export interface PassedSeed<T> extends SeedResult<T> {
   readonly coverage: Coverage
   /** The differences from Node that its programs have met. */
   readonly warnings: readonly string[]

@@ -1,5 +1,5 @@
 /** Says what the seeds that have passed have covered. A pass proves nothing about a seed in which nothing happened. */
-import type { Coverage, SeedResult } from './outcome.ts'
+import type { Coverage, PassedSeed } from './outcome.ts'
 
 const seedsShownMax = 20
 
@@ -8,7 +8,7 @@ const counted = (count: number, noun: string): string => `${count} ${noun}${coun
 const succeededIn = ({ requests }: Coverage): number => sum(requests.map(({ succeeded }) => succeeded))
 
 /** @param hasFaults whether the options ask for faults */
-export function describeCoverage(reports: readonly SeedResult<unknown>[], hasFaults: boolean): string {
+export function describeCoverage(reports: readonly PassedSeed<unknown>[], hasFaults: boolean): string {
   const total = (countOf: (coverage: Coverage) => number): number =>
     sum(reports.map(({ coverage }) => countOf(coverage)))
   const byKind = new Map<string, number>()
@@ -26,10 +26,10 @@ export function describeCoverage(reports: readonly SeedResult<unknown>[], hasFau
   ].join('\n')
 }
 
-function describeGaps(reports: readonly SeedResult<unknown>[], hasFaults: boolean): string[] {
+function describeGaps(reports: readonly PassedSeed<unknown>[], hasFaults: boolean): string[] {
   const produces = reports.some(({ coverage }) => coverage.recordsProduced > 0)
   const fetches = reports.some(({ coverage }) => coverage.recordsFetched > 0)
-  const gapsOf = ({ coverage, faults }: SeedResult<unknown>): string[] => {
+  const gapsOf = ({ coverage, faults }: PassedSeed<unknown>): string[] => {
     const { requests, recordsProduced, recordsFetched } = coverage
     const withoutFaults = hasFaults && faults.length === 0 ? ['No fault fired'] : []
     if (succeededIn(coverage) + recordsProduced + recordsFetched === 0)

@@ -17,7 +17,7 @@
  *   runtime/        Node as the application sees it: processes, timers, globals, crypto and HTTP, and no real I/O
  */
 import { checkSimulateOptions, type SimulateOptions, seedsOf } from './options.ts'
-import type { SeedResult } from './outcome.ts'
+import type { PassedSeed } from './outcome.ts'
 import type { Scenario } from './simulation.ts'
 import { describeCoverage } from './summary.ts'
 import { checkSeed } from './verdict.ts'
@@ -29,6 +29,7 @@ export type { SimulateOptions } from './options.ts'
 export {
   type Coverage,
   type FiredFault,
+  type PassedSeed,
   type RequestCount,
   type SeedResult,
   type ShrunkFailure,
@@ -52,18 +53,18 @@ export type {
 export function simulate<T>(
   options: SimulateOptions & { readonly seeds: number },
   scenario: Scenario<T>,
-): Promise<SeedResult<T>[]>
+): Promise<PassedSeed<T>[]>
 export function simulate<T>(
   options: SimulateOptions & { readonly seeds?: undefined },
   scenario: Scenario<T>,
-): Promise<SeedResult<T>>
+): Promise<PassedSeed<T>>
 export function simulate<T>(
   options: SimulateOptions,
   scenario: Scenario<T>,
-): Promise<SeedResult<T> | SeedResult<T>[]>
+): Promise<PassedSeed<T> | PassedSeed<T>[]>
 export async function simulate<T>(options: SimulateOptions, scenario: Scenario<T>): Promise<unknown> {
   checkSimulateOptions(options, scenario)
-  const results: SeedResult<T>[] = []
+  const results: PassedSeed<T>[] = []
   const { first, count } = seedsOf(options, process.env.LOGRAFT_SEED)
   for (let seed = first; seed < first + count; seed++) results.push(await checkSeed(seed, options, scenario))
   const { summary = true, faults } = options

@@ -7,8 +7,8 @@ import { isExact, type SimulateOptions } from './options.ts'
 import {
   type FailureDetails,
   type FiredFault,
+  type PassedSeed,
   type SeedReport,
-  type SeedResult,
   SimulationFailed,
 } from './outcome.ts'
 import { type RunOutcome, runSeed } from './seed-run.ts'
@@ -25,7 +25,7 @@ export async function checkSeed<T>(
   seed: number,
   options: SimulateOptions,
   scenario: Scenario<T>,
-): Promise<SeedResult<T>> {
+): Promise<PassedSeed<T>> {
   const outcome = await runSeed(seed, options, scenario)
   const { ending, coverage, warnings } = outcome
   if ('value' in ending) return { ...reportOf(seed, outcome), value: ending.value, coverage, warnings }
