@@ -103,6 +103,10 @@ export class BacklogWorkload implements Workload {
 
   async #withClient(name: string, use: (client: Client) => Promise<unknown>): Promise<void> {
     const client = clientOf(this.#context, name)
-    await use(client).finally(() => client.close({ timeoutMs: 500 }).catch(() => {}))
+    try {
+      await use(client)
+    } finally {
+      await client.close({ timeoutMs: 500 }).catch(() => {})
+    }
   }
 }
