@@ -32,7 +32,7 @@ export async function open(): Promise<MicroGroup> {
   const world = nodeWorld()
   const files = new FilePool({ disk: world.disk, openMax: 16 })
   const log = await openLog({ world, directory: join(directory, 'log'), settings, files })
-  log.appendMark({ kind: 'epochStart', leaderId: 1 }, epoch)
+  log.appendControlEntry({ kind: 'epochStart', leaderId: 1 }, epoch)
   const small = payload(100, 16_384)
   const large = payload(1024, 65_536)
   const append = (batches: readonly Payload[]) => {

@@ -112,7 +112,7 @@ export class Durability implements WalTailListener {
     const { recoveryPoint, segments, journal, snapshots } = this.#files
     const last = segments.list.findLast(({ baseOffset }) => baseOffset < recoveryPoint.durable.offset)
     return recoveryPoint.needsSyncFor(
-      Math.max(last?.baseOffset ?? Infinity, journal.marks.announcedStart, snapshots.lastOffset - 1),
+      Math.max(last?.baseOffset ?? Infinity, journal.controlEntries.announcedStart, snapshots.lastOffset - 1),
     )
   }
 
@@ -123,7 +123,7 @@ export class Durability implements WalTailListener {
   async lowerRecoveryPoint(): Promise<void> {
     const { recoveryPoint, journal } = this.#files
     const position = this.#positions.synced
-    recoveryPoint.write({ position, offset: journal.marks.offsetAt(position) }, this.#lastAppendMs)
+    recoveryPoint.write({ position, offset: journal.controlEntries.offsetAt(position) }, this.#lastAppendMs)
     await allOf([recoveryPoint.sync(), this.syncDirectory()])
   }
 

@@ -22,8 +22,8 @@ export function createLogParts(context: LogContext, recovered: Recovered, onProg
   const { journal, segments, producers, snapshots, recoveryPoint, isClean } = recovered
   segments.active = segments.last ?? null
   const positions = new LogPositions(
-    journal.marks,
-    segments.last?.endOffset ?? journal.marks.base.offset,
+    journal.controlEntries,
+    segments.last?.endOffset ?? journal.controlEntries.base.offset,
     isClean,
   )
   const diskQueue = new DiskQueue(context.clock, (fault) => logFaulted(context, fault))

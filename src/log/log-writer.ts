@@ -5,7 +5,7 @@
 import { assert } from '../base/assert.ts'
 import { Faulted, OutOfResources } from '../base/errors.ts'
 import * as batch from '../records/batch.ts'
-import type { Mark, NewStart } from './log.ts'
+import type { ControlEntry, NewStart } from './log.ts'
 import type { LogParts } from './log-parts.ts'
 import { deleteObsolete } from './obsolete-segments.ts'
 import type { Recovered } from './recovery/recovery.ts'
@@ -36,7 +36,7 @@ export class LogWriter {
     this.tail = new UnwrittenTail(parts)
     this.plainFrom = parts.positions.endOffset
     this.#producerCheckpoints = new ProducerCheckpoints(parts, isClean)
-    this.#deletedStart = parts.journal.marks.start
+    this.#deletedStart = parts.journal.controlEntries.start
   }
 
   /** Syncs what recovery has found: after a crash it may exist in the page cache only, and consensus counts it as durable. */
@@ -56,7 +56,10 @@ export class LogWriter {
     diskQueue.throwIfFaulted()
     assert(bytes.length === batch.batchSize(bytes, 0), 'one whole batch is appended')
     assert(batch.baseOffset(bytes, 0) === positions.endOffset, 'a batch begins at the end of the log')
-    assert(batch.leaderEpoch(bytes, 0) === journal.marks.lastEpoch, 'a batch has the epoch of the last mark')
+    assert(
+      batch.leaderEpoch(bytes, 0) === journal.controlEntries.lastEpoch,
+      'a batch has the epoch of the last control entry',
+    )
     const count = batch.lastOffsetDelta(bytes, 0) + 1
     assert(count > 0, 'a batch has a record')
     this.tail.queue.push(bytes, count, appendedMs)
@@ -69,10 +72,10 @@ export class LogWriter {
       this.plainFrom = positions.endOffset
   }
 
-  appendMark(mark: Mark, epoch: number): number {
+  appendControlEntry(controlEntry: ControlEntry, epoch: number): number {
     const { diskQueue, journal, positions } = this.#parts
     diskQueue.throwIfFaulted()
-    journal.append({ mark, position: positions.end, offset: positions.endOffset, epoch })
+    journal.append({ controlEntry, position: positions.end, offset: positions.endOffset, epoch })
     return positions.end++
   }
 
@@ -112,7 +115,7 @@ export class LogWriter {
       if (this.#producerCheckpoints.isDue(kind)) await this.#drainWithCheckpoint()
       else await tail.drain()
       await diskQueue.guard(() => durability.sync())
-      if (this.#deletedStart < journal.marks.start) await this.#deleteObsolete()
+      if (this.#deletedStart < journal.controlEntries.start) await this.#deleteObsolete()
     } catch (error) {
       tail.stallOn(error)
     }
@@ -142,18 +145,23 @@ export class LogWriter {
     const { context, diskQueue, journal, positions, durability, cleanMarker, producers, recoveryPoint } =
       this.#parts
     const { tail } = this
-    const { marks } = journal
+    const { controlEntries } = journal
     diskQueue.throwIfFaulted()
-    assert(position >= marks.base.position && position <= positions.end, 'a truncation lies in the log')
+    assert(
+      position >= controlEntries.base.position && position <= positions.end,
+      'a truncation lies in the log',
+    )
     if (position === positions.end) return
-    const offset = marks.offsetAt(position)
+    const offset = controlEntries.offsetAt(position)
     // The position comes from a leader, whose batches may end elsewhere than those of this log.
     if (tail.queue.baseOf(offset) !== offset)
       throw new Faulted(
         'bytes',
         `truncate ${context.directory} at offset ${offset}, which lies inside a batch`,
       )
-    const mustSync = marks.between(position, positions.end).some(({ mark }) => mark.kind !== 'epochStart')
+    const mustSync = controlEntries
+      .between(position, positions.end)
+      .some(({ controlEntry }) => controlEntry.kind !== 'epochStart')
     const removesStaged = offset < positions.readableOffset
     this.truncations++
     journal.truncate(position)
@@ -181,7 +189,7 @@ export class LogWriter {
   async advanceLogStart(offset: number): Promise<void> {
     const { diskQueue, journal, positions } = this.#parts
     diskQueue.throwIfFaulted()
-    if (offset <= journal.marks.start) return
+    if (offset <= journal.controlEntries.start) return
     assert(offset <= positions.endOffset, 'the log starts in the log')
     journal.advanceLogStart(offset, this.tail.queue.baseOf(offset))
     await diskQueue.enqueue(() => this.#deleteObsolete().catch((error: unknown) => this.tail.stallOn(error)))
@@ -193,7 +201,7 @@ export class LogWriter {
 
   async reset(start: NewStart): Promise<void> {
     const { diskQueue, journal } = this.#parts
-    assert(start.position > journal.marks.base.position, 'a log is reset to a later position')
+    assert(start.position > journal.controlEntries.base.position, 'a log is reset to a later position')
     await diskQueue.enqueue(() =>
       resetFiles(this.#parts, this.tail, start, () => {
         this.truncations++
@@ -231,12 +239,12 @@ export class LogWriter {
     const { tail, truncations } = this
     if (tail.isFaulted) return
     const { end, endOffset } = positions
-    const { start } = journal.marks
+    const { start } = journal.controlEntries
     const isAtRest = (): boolean =>
       !tail.isStalled &&
       positions.end === end &&
       this.truncations === truncations &&
-      journal.marks.start === start
+      journal.controlEntries.start === start
     await tail.drain()
     if (tail.isStalled || !this.needsRecovery) return
     // Seal the active segment without syncing its index: the next opening checks that index.

@@ -1,22 +1,22 @@
 /**
- * One partition on one disk: segments of record batches with their indexes, the journal of marks, and the
+ * One partition on one disk: segments of record batches with their indexes, the journal of control entries, and the
  * states of producers.
  *
  * A log has two coordinates. An *offset* counts records and is what Kafka's users see. A *position* is what
- * consensus counts: records and marks. A mark is an entry of the quorum itself (the start of an epoch, the
- * voters, a new log start), one position wide and no offset wide. So
+ * consensus counts: records and control entries. A control entry is an entry of the quorum itself (the start of an
+ * epoch, the voters, a new log start), one position wide and no offset wide. So
  *
- *     position = offset + number of marks before it
+ *     position = offset + number of control entries before it
  *
  *     offsets        0   1   2       3   4           5
  *     entries     E  r   r   r   E   r   r   S   V   r        E epoch start, S log start, V voters, r record
  *     positions   0  1   2   3   4   5   6   7   8   9
  *
- * and offsets stay dense whatever the quorum does. Batches are in the segments, marks in the journal.
+ * and offsets stay dense whatever the quorum does. Batches are in the segments, control entries in the journal.
  *
  * Writing. An entry passes four stages:
  *
- *     appended   `append` and `appendMark` take effect in memory at once, and fix the order
+ *     appended   `append` and `appendControlEntry` take effect in memory at once, and fix the order
  *     readable   `stage` has added it to its segment, where it may still be in memory (tail/tail.ts)
  *     written    it survives the process: a flush has put it in its segment's file, or the write-ahead log has it
  *     durable    `sync` or a commit round of the write-ahead log (wal/) has ended
@@ -49,7 +49,7 @@ import type {
   CompactionOptions,
   CompactionResult,
 } from './compaction/options.ts'
-import type { ManifestMark, ManifestState } from './state/manifest.ts'
+import type { ManifestControlEntry, ManifestState } from './state/manifest.ts'
 
 /** What anyone may ask of a log. Nothing here changes it. */
 export interface LogView {
@@ -63,8 +63,8 @@ export interface LogView {
   /** Where the files and consensus begin: at the batch that holds `start`. */
   readonly base: Base
   /**
-   * What is in the object store, by the marks that `commitMarks` has applied. After a `reset` it may describe records
-   * above `end`, until the log has caught up.
+   * What is in the object store, by the control entries that `commitControlEntries` has applied. After a `reset` it may
+   * describe records above `end`, until the log has caught up.
    */
   readonly manifest: ManifestState
   /** The log end offset: the exclusive end of everything appended, whether written or not. */
@@ -149,15 +149,15 @@ export interface LogView {
    * `epoch` is above all.
    */
   epochEnd(epoch: number): { epoch: number; endOffset: number }
-  /** The epoch of the record or mark before `position`; 0 when there is none. */
+  /** The epoch of the record or control entry before `position`; 0 when there is none. */
   epochBefore(position: number): number
 
   /** The offset at `position`: the number of records before it. */
   offsetAt(position: number): number
-  /** The position of the record at `offset`, after all marks at that offset. */
+  /** The position of the record at `offset`, after all control entries at that offset. */
   positionOf(offset: number): number
-  /** The marks in [fromPosition, toPosition), in order. */
-  marksBetween(fromPosition: number, toPosition: number): readonly PlacedMark[]
+  /** The control entries in [fromPosition, toPosition), in order. */
+  controlEntriesBetween(fromPosition: number, toPosition: number): readonly PlacedControlEntry[]
 
   /** The segments, oldest first; the last one is written to. Retention decides from these summaries. */
   readonly segmentSummaries: readonly SegmentSummary[]
@@ -226,8 +226,10 @@ export interface Log extends LogView, LogMaintenance {
    * @param appendedMs when the leader has appended it, by its `appendTime`; absent: now
    */
   append(batch: Buffer, appendedMs?: number): void
-  /** Appends a mark and returns its position. An epoch start begins `epoch`, which must be above `lastEpoch`. */
-  appendMark(mark: Mark, epoch: number): number
+  /**
+   * Appends a control entry and returns its position. An epoch start begins `epoch`, which must be above `lastEpoch`.
+   */
+  appendControlEntry(controlEntry: ControlEntry, epoch: number): number
   /**
    * Makes what was appended readable, and starts it on its way to a file. Entries that have to wait follow in the
    * background; tail/next-step.ts lists the reasons. @throws Faulted
@@ -242,13 +244,13 @@ export interface Log extends LogView, LogMaintenance {
    */
   sync(): Promise<number>
 
-  /** Removes the marks and batches at and above `position`, and what the producer states know of them. */
+  /** Removes the control entries and batches at and above `position`, and what the producer states know of them. */
   truncate(position: number): void
   /**
-   * Applies the marks below `position`, which are committed, to `manifest`. Returns the last one that this call has
-   * applied, if any.
+   * Applies the control entries below `position`, which are committed, to `manifest`. Returns the last one that this
+   * call has applied, if any.
    */
-  commitMarks(position: number): PlacedMark | undefined
+  commitControlEntries(position: number): PlacedControlEntry | undefined
   /** Takes over the committed manifest of another replica, if that is newer. It is stored with the next log start. */
   adoptManifest(manifest: ManifestState): void
   /**
@@ -279,9 +281,9 @@ export interface Log extends LogView, LogMaintenance {
 export interface Base {
   /** Base offset of the first batch, or of the next one when there is none. */
   readonly offset: number
-  /** Position of the first mark at `offset`, or of the record there. */
+  /** Position of the first control entry at `offset`, or of the record there. */
   readonly position: number
-  /** Epoch of the record or mark before `position`; 0 when there is none. */
+  /** Epoch of the record or control entry before `position`; 0 when there is none. */
   readonly epoch: number
   /** The log start offset: `offset`, or further on in the first batch. */
   readonly start: number
@@ -292,13 +294,13 @@ export interface NewStart extends Base {
   readonly producers: Buffer
   /** The state of the replicated machine there, if the log belongs to one. */
   readonly image?: Buffer | undefined
-  readonly voters: Extract<Mark, { kind: 'voters' }>
-  /** The manifest of a tiered partition, with at least the marks below the base applied. */
+  readonly voters: Extract<ControlEntry, { kind: 'voters' }>
+  /** The manifest of a tiered partition, with at least the control entries below the base applied. */
   readonly manifest?: ManifestState | undefined
 }
 
 /** An entry of the quorum itself. */
-export type Mark =
+export type ControlEntry =
   | { kind: 'epochStart'; leaderId: number }
   | {
       kind: 'voters'
@@ -315,10 +317,10 @@ export type Mark =
       disks?: readonly string[]
     }
   | { kind: 'logStart'; offset: number }
-  | ManifestMark
+  | ManifestControlEntry
 
-export interface PlacedMark {
-  readonly mark: Mark
+export interface PlacedControlEntry {
+  readonly controlEntry: ControlEntry
   readonly position: number
   readonly offset: number
   readonly epoch: number

@@ -13,7 +13,7 @@ export async function deleteObsolete(parts: LogParts, tail: UnwrittenTail): Prom
   await tail.flushed()
   while (tail.hasTruncation) await tail.applyTruncations()
   tail.stage()
-  const { offset, start } = journal.marks.base
+  const { offset, start } = journal.controlEntries.base
   await diskQueue.guard(async () => {
     cleanMarker.remove()
     journal.write()

@@ -5,14 +5,14 @@
  *     synced <= durable <= written
  */
 import { assert } from '../base/assert.ts'
-import type { Marks } from './state/marks.ts'
+import type { ControlEntries } from './state/control-entries.ts'
 
 export class LogPositions {
-  readonly #marks: Pick<Marks, 'positionOf'>
+  readonly #controlEntries: Pick<ControlEntries, 'positionOf'>
   /** The entries below it are appended. */
   end = 0
   endOffset = 0
-  /** The entries below it are staged: the journal has the marks, and the segments serve the batches. */
+  /** The entries below it are staged: the journal has the control entries, and the segments serve the batches. */
   readable = 0
   readableOffset = 0
   /** The entries below it are in the log's own files. */
@@ -23,9 +23,9 @@ export class LogPositions {
   /** The entries below it survive a power loss in the log's own files. */
   synced = 0
 
-  constructor(marks: Pick<Marks, 'positionOf'>, endOffset: number, isSynced: boolean) {
-    this.#marks = marks
-    this.reset(endOffset, marks.positionOf(endOffset))
+  constructor(controlEntries: Pick<ControlEntries, 'positionOf'>, endOffset: number, isSynced: boolean) {
+    this.#controlEntries = controlEntries
+    this.reset(endOffset, controlEntries.positionOf(endOffset))
     if (isSynced) this.synced = this.durable = this.end
   }
 
@@ -34,17 +34,17 @@ export class LogPositions {
     return Math.max(this.flushed, this.durable)
   }
 
-  /** The batches below `offset` are staged, and so are the marks at it. */
+  /** The batches below `offset` are staged, and so are the control entries at it. */
   stagedTo(offset: number): void {
     this.readableOffset = offset
-    this.readable = this.#marks.positionOf(offset)
+    this.readable = this.#controlEntries.positionOf(offset)
     if (this.flushedOffset === offset) this.flushed = this.readable
   }
 
   /** A flush of the batches below `offset` has ended. Some of them may have been truncated meanwhile. */
   flushedTo(offset: number): void {
     this.flushedOffset = Math.min(offset, this.readableOffset)
-    this.flushed = Math.min(this.#marks.positionOf(offset), this.readable)
+    this.flushed = Math.min(this.#controlEntries.positionOf(offset), this.readable)
   }
 
   /** `Durability.truncate` lowers `durable` and `synced`. */

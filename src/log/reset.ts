@@ -37,7 +37,7 @@ export async function resetFiles(
     await Promise.all([snapshots.sync(), durability.syncDirectory()])
   })
   // Lower the recovery point first; otherwise recovery would report the missing end of the old log as damage.
-  durability.truncate(journal.marks.base)
+  durability.truncate(journal.controlEntries.base)
   await diskQueue.complete(() => durability.lowerRecoveryPoint())
   const old = await diskQueue.complete(async () => {
     await journal.reset(start)

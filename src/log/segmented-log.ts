@@ -24,9 +24,9 @@ import type { Segment } from './segment/segment.ts'
 import type { Segments } from './segment/segments.ts'
 import type { SharedSpace } from './shared-space.ts'
 import { AbortedIndex } from './state/aborted-index.ts'
+import type { ControlEntries } from './state/control-entries.ts'
 import { ImageFiles } from './state/images.ts'
 import type { ManifestState } from './state/manifest.ts'
-import type { Marks } from './state/marks.ts'
 import type { ProducerMemory } from './state/producer-memory.ts'
 import { encodeSnapshot } from './state/producer-snapshots.ts'
 import type { Producers } from './state/producers.ts'
@@ -109,7 +109,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   readonly directory: string
   readonly images: ImageFiles
   readonly segments: Segments
-  readonly marks: Marks
+  readonly controlEntries: ControlEntries
   readonly producers: Producers
   readonly swap: SegmentSwap
   readonly writer: LogWriter
@@ -136,13 +136,18 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     this.appendTime = context.appendTime ?? (() => clock.now())
     this.directory = directory
     this.segments = segments
-    this.marks = recovered.journal.marks
+    this.controlEntries = recovered.journal.controlEntries
     this.producers = producers
     this.swap = new SegmentSwap(this.#parts)
     this.writer = new LogWriter(this.#parts, recovered.isClean)
     this.images = new ImageFiles(context)
     this.#current = current
-    this.#aborted = new AbortedIndex({ producers, snapshots, segments, marks: () => this.marks })
+    this.#aborted = new AbortedIndex({
+      producers,
+      snapshots,
+      segments,
+      controlEntries: () => this.controlEntries,
+    })
     const pageCache = memory?.pageCache ?? new PageCache(cachedBytesAlone)
     this.#reader = new LogReader(this, {
       clock,
@@ -229,10 +234,10 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   }
 
   get start(): number {
-    return this.marks.start
+    return this.controlEntries.start
   }
   get base(): face.Base {
-    return this.marks.base
+    return this.controlEntries.base
   }
   get end(): number {
     return this.#parts.positions.endOffset
@@ -268,21 +273,21 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     return this.writer.truncations + this.segments.replacements
   }
   get manifest(): ManifestState {
-    return this.marks.manifest
+    return this.controlEntries.manifest
   }
 
-  commitMarks(position: number): face.PlacedMark | undefined {
-    return this.marks.commit(position)
+  commitControlEntries(position: number): face.PlacedControlEntry | undefined {
+    return this.controlEntries.commit(position)
   }
 
   adoptManifest(manifest: ManifestState): void {
     const { revision, start } = this.manifest
     if (manifest.revision > revision || (manifest.revision === revision && manifest.start > start))
-      this.marks.manifest = manifest
+      this.controlEntries.manifest = manifest
   }
 
   get lastEpoch(): number {
-    return this.marks.lastEpoch
+    return this.controlEntries.lastEpoch
   }
 
   get closedSegments(): readonly Segment[] {
@@ -315,8 +320,8 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     this.#reader.cachedTail.write(batch.length)
   }
 
-  appendMark(mark: face.Mark, epoch: number): number {
-    return this.writer.appendMark(mark, epoch)
+  appendControlEntry(controlEntry: face.ControlEntry, epoch: number): number {
+    return this.writer.appendControlEntry(controlEntry, epoch)
   }
 
   stage(): void {
@@ -408,27 +413,27 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   }
 
   epochOf(offset: number): number {
-    return this.marks.epochOf(offset)
+    return this.controlEntries.epochOf(offset)
   }
 
   epochEnd(epoch: number): { epoch: number; endOffset: number } {
-    return this.marks.epochEnd(epoch, this.end)
+    return this.controlEntries.epochEnd(epoch, this.end)
   }
 
   epochBefore(position: number): number {
-    return this.marks.epochBefore(position)
+    return this.controlEntries.epochBefore(position)
   }
 
   offsetAt(position: number): number {
-    return this.marks.offsetAt(position)
+    return this.controlEntries.offsetAt(position)
   }
 
   positionOf(offset: number): number {
-    return this.marks.positionOf(offset)
+    return this.controlEntries.positionOf(offset)
   }
 
-  marksBetween(fromPosition: number, toPosition: number): readonly face.PlacedMark[] {
-    return this.marks.between(fromPosition, toPosition)
+  controlEntriesBetween(fromPosition: number, toPosition: number): readonly face.PlacedControlEntry[] {
+    return this.controlEntries.between(fromPosition, toPosition)
   }
 
   get cleanOffset(): number {

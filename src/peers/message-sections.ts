@@ -7,9 +7,13 @@ import { Malformed, Reader, sizeOf } from '../base/bytes.ts'
 import { brokerOf, incarnationMax, incarnationOf, memberOf } from '../base/member.ts'
 import { putUuid } from '../base/uuid.ts'
 import type { Writer } from '../base/writer.ts'
-import type { Mark, PlacedMark } from '../log/log.ts'
+import type { ControlEntry, PlacedControlEntry } from '../log/log.ts'
 import { needsLevel4 } from '../log/state/journal-format.ts'
-import { decodeManifestMark, decodeManifestState, encodeManifestMark } from '../log/state/manifest-format.ts'
+import {
+  decodeManifestControlEntry,
+  decodeManifestState,
+  encodeManifestControlEntry,
+} from '../log/state/manifest-format.ts'
 import type { ValueInput, ValueOf } from '../protocol/notation.ts'
 import * as wire from '../protocol/peer/messages.ts'
 import type { Membership } from '../raft/membership.ts'
@@ -161,58 +165,70 @@ function appendFields(message: AppendRequest<LogEntries>): AppendIn {
     attempt,
     highWatermark,
     epochRanges,
-    marks: entries === null || entries.marks.length === 0 ? none : entries.marks.map(markFields),
+    controlEntries:
+      entries === null || entries.controlEntries.length === 0
+        ? none
+        : entries.controlEntries.map(controlEntryFields),
     batchesBytes: batchesBytes(message),
     appendTimes: entries?.appendTimes ?? none,
   }
 }
 
 function appendOf(message: AppendOut, payload: Reader): AppendRequest<LogEntries> {
-  const { epoch, from, fromEpoch, attempt, highWatermark, epochRanges, marks, batchesBytes, appendTimes } =
-    message
+  const {
+    epoch,
+    from,
+    fromEpoch,
+    attempt,
+    highWatermark,
+    epochRanges,
+    controlEntries,
+    batchesBytes,
+    appendTimes,
+  } = message
   const batches = batchesBytes === 0 ? none : [payload.take(batchesBytes, 'batches')]
-  const placed = marks.length === 0 ? none : marks.map(markOf)
+  const placed = controlEntries.length === 0 ? none : controlEntries.map(controlEntryOf)
   // A request without epoch ranges is a probe: see AppendRequest.
-  const entries = epochRanges.length === 0 ? null : { marks: placed, batches, appendTimes }
+  const entries = epochRanges.length === 0 ? null : { controlEntries: placed, batches, appendTimes }
   return { type: 'appendRequest', epoch, from, fromEpoch, epochRanges, entries, highWatermark, attempt }
 }
 
-type MarkIn = AppendIn['marks'][number]
-type MarkOut = AppendOut['marks'][number]
+type ControlEntryIn = AppendIn['controlEntries'][number]
+type ControlEntryOut = AppendOut['controlEntries'][number]
 
-function markFields({ mark, position, offset, epoch }: PlacedMark): MarkIn {
-  const place = { position, offset, epoch, kind: wire.markKinds[mark.kind] }
-  switch (mark.kind) {
+function controlEntryFields({ controlEntry, position, offset, epoch }: PlacedControlEntry): ControlEntryIn {
+  const place = { position, offset, epoch, kind: wire.controlEntryKinds[controlEntry.kind] }
+  switch (controlEntry.kind) {
     case 'epochStart':
-      return { ...place, leaderId: mark.leaderId }
+      return { ...place, leaderId: controlEntry.leaderId }
     case 'logStart':
-      return { ...place, logStart: mark.offset }
+      return { ...place, logStart: controlEntry.offset }
     case 'manifest':
-      return { ...place, manifest: encodeManifestMark(mark) }
+      return { ...place, manifest: encodeManifestControlEntry(controlEntry) }
     case 'voters':
-      return { ...place, ...membershipFields(mark) }
+      return { ...place, ...membershipFields(controlEntry) }
   }
 }
 
-function markOf({ kind, position, offset, epoch, ...fields }: MarkOut): PlacedMark {
-  return { mark: markOfKind(kind, fields), position, offset, epoch }
+function controlEntryOf({ kind, position, offset, epoch, ...fields }: ControlEntryOut): PlacedControlEntry {
+  return { controlEntry: controlEntryOfKind(kind, fields), position, offset, epoch }
 }
 
-function markOfKind(
+function controlEntryOfKind(
   kind: number,
-  fields: Pick<MarkOut, 'leaderId' | 'logStart' | 'manifest'> & MembershipFields,
-): Mark {
+  fields: Pick<ControlEntryOut, 'leaderId' | 'logStart' | 'manifest'> & MembershipFields,
+): ControlEntry {
   switch (kind) {
-    case wire.markKinds.epochStart:
+    case wire.controlEntryKinds.epochStart:
       return { kind: 'epochStart', leaderId: fields.leaderId }
-    case wire.markKinds.logStart:
+    case wire.controlEntryKinds.logStart:
       return { kind: 'logStart', offset: fields.logStart }
-    case wire.markKinds.manifest:
-      return decodeManifestMark(new Reader(fields.manifest))
-    case wire.markKinds.voters:
+    case wire.controlEntryKinds.manifest:
+      return decodeManifestControlEntry(new Reader(fields.manifest))
+    case wire.controlEntryKinds.voters:
       return { kind: 'voters', ...membershipOf(fields) }
     default:
-      throw new Malformed(`a mark of unknown kind ${kind}`)
+      throw new Malformed(`a control entry of unknown kind ${kind}`)
   }
 }
 
@@ -222,10 +238,10 @@ function checkManifest(manifest: Buffer): Buffer {
   return manifest
 }
 
-/** The journal counts the voters of a mark in 16 bits. */
+/** The journal counts the voters of a control entry in 16 bits. */
 const votersMax = 0xffff
 
-type MembershipFields = Pick<MarkOut, 'voters' | 'outgoing' | 'disks' | 'incarnations' | 'revision'>
+type MembershipFields = Pick<ControlEntryOut, 'voters' | 'outgoing' | 'disks' | 'incarnations' | 'revision'>
 
 function membershipFields({ voters, outgoing, revision, disks = [] }: Membership): MembershipFields {
   const incarnations = [...voters, ...outgoing].map(incarnationOf)
@@ -267,6 +283,7 @@ export function needsVersion3({ fromIncarnation, toIncarnation, message }: PeerM
   if (message.type === 'installRequest')
     return message.manifest !== undefined || needsLevel4({ kind: 'voters', ...message.membership })
   return (
-    message.type === 'appendRequest' && message.entries?.marks.some(({ mark }) => needsLevel4(mark)) === true
+    message.type === 'appendRequest' &&
+    message.entries?.controlEntries.some(({ controlEntry }) => needsLevel4(controlEntry)) === true
   )
 }

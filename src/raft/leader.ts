@@ -2,11 +2,11 @@
  * Leads its epoch: orders proposals, replicates them, and commits what a majority of the voters holds
  * durably.
  *
- * A leader is *ready* to serve when the mark that begins its epoch is committed: only then does it know
- * everything that earlier leaders committed (R-08). A single voter is ready at once. It appends the mark
+ * A leader is *ready* to serve when the control entry that begins its epoch is committed: only then does it know
+ * everything that earlier leaders committed (R-08). A single voter is ready at once. It appends the control entry
  * together with its first proposal, or when other members are to receive the log.
  *
- * A change of voters takes two marks, see membership.ts. The leader appends the first when it was asked to
+ * A change of voters takes two control entries, see membership.ts. The leader appends the first when it was asked to
  * and the new voters have caught up. Whoever leads appends the second as soon as the first is committed.
  * Until that is committed, too, the removed voters still receive the log. A leader that is removed leads
  * until then, and hands over (R-31).
@@ -61,7 +61,7 @@ export class Leader<Entries> implements Role<Entries> {
   readonly #replication: Replication<Entries>
   readonly #heartbeats: Heartbeats<Entries>
   readonly #transfer: LeadershipTransfer<Entries>
-  /** Position of the mark that begins the epoch; Infinity: it is not in the log yet. */
+  /** Position of the control entry that begins the epoch; Infinity: it is not in the log yet. */
   #epochStart = Infinity
   /** True if elected as a single voter with a durable log: all earlier entries then count as committed at once. */
   readonly #isCommittedFromStart: boolean
@@ -82,8 +82,8 @@ export class Leader<Entries> implements Role<Entries> {
     this.#heartbeats = new Heartbeats(state, this.#replication, nowMs)
     this.#transfer = new LeadershipTransfer(state, this.#replication)
     this.#nowMs = nowMs
-    // Add the followers before the epoch's mark is appended, so that the first probe asks for the end of the log as it
-    // was before this epoch.
+    // Add the followers before the epoch's control entry is appended, so that the first probe asks for the end of the
+    // log as it was before this epoch.
     this.#replication.add(members(state.membership), nowMs)
     this.#heartbeats.tick(nowMs)
     this.#isCommittedFromStart = state.isSingleVoter && state.log.durable === state.log.end
@@ -107,7 +107,7 @@ export class Leader<Entries> implements Role<Entries> {
   get isReady(): boolean {
     return this.#isCommittedFromStart || this.#isEpochStartCommitted
   }
-  /** Whether the driver still has to propose the mark that begins the epoch, before any other entry. */
+  /** Whether the driver still has to propose the control entry that begins the epoch, before any other entry. */
   get needsEpochStart(): boolean {
     return this.#epochStart === Infinity
   }
@@ -183,7 +183,7 @@ export class Leader<Entries> implements Role<Entries> {
   proposed(count: number): void {
     assert(this.acceptsProposals, 'nothing is proposed while leadership is transferred')
     if (this.needsEpochStart) {
-      assert(count === 1, 'an epoch begins with its mark')
+      assert(count === 1, 'an epoch begins with its control entry')
       this.#epochStart = this.#state.log.end
     }
     this.#state.log.append(this.#state.epoch, count)
@@ -266,8 +266,8 @@ export class Leader<Entries> implements Role<Entries> {
     if (!this.#maybeChangeVoters()) return
     this.#maybeUpdateFollowers()
     this.#heartbeats.confirmPending(this.#nowMs)
-    // Send nothing of this epoch before its mark is committed. A single voter wrote no hard state, so if a crash lost the
-    // mark, it would begin the same epoch again with other entries.
+    // Send nothing of this epoch before its control entry is committed. A single voter wrote no hard state, so if a
+    // crash lost the control entry, it would begin the same epoch again with other entries.
     if (this.#isEpochStartCommitted || !this.#isCommittedFromStart) this.#replication.sendPending(this.#nowMs)
     this.#isIdle =
       isSingleVoter(this.#state.membership, this.#state.id) &&
@@ -369,7 +369,7 @@ export class Leader<Entries> implements Role<Entries> {
     return position < this.#state.highWatermark
   }
 
-  /** Appends the next mark of a change of voters when it is due. Returns whether this member still leads. */
+  /** Appends the next control entry of a change of voters when it is due. Returns whether this member still leads. */
   #maybeChangeVoters(): boolean {
     const state = this.#state
     const { membership } = state
@@ -430,7 +430,7 @@ export class Leader<Entries> implements Role<Entries> {
     for (const { id: to, phase } of this.#replication.followers) {
       if (wanted.has(to)) continue
       this.#replication.remove(to)
-      // Tells the member that the mark that removes it is committed.
+      // Tells the member that the control entry that removes it is committed.
       if (phase === 'replicate') this.#state.send(to, { type: 'commitNotification', epoch, highWatermark })
     }
   }

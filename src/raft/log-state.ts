@@ -12,7 +12,7 @@ import type { EpochRange } from './message.ts'
 
 export interface EpochStart {
   readonly epoch: number
-  /** Position of the epoch's first entry, its epoch-start mark. */
+  /** Position of the epoch's first entry, its epoch-start control entry. */
   readonly from: number
 }
 

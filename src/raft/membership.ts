@@ -2,10 +2,10 @@
  * Which members vote. A change goes through a joint configuration, in which an election or a commit needs a
  * majority of the old voters and a majority of the new ones, each counted separately:
  *
- *     {1 2 3}  --- mark: {1 2 3} to {2 3 4} --->  joint  --- committed; mark: {2 3 4} --->  {2 3 4}
+ *     {1 2 3}  --- control entry: {1 2 3} to {2 3 4} --->  joint  --- committed; control entry: {2 3 4} --->  {2 3 4}
  *
- * A membership is in force as soon as its mark is appended, committed or not, and until the mark is truncated
- * (R-31). A change that keeps the voters, and only raises the revision, takes one mark.
+ * A membership is in force as soon as its control entry is appended, committed or not, and until the control entry is
+ * truncated (R-31). A change that keeps the voters, and only raises the revision, takes one control entry.
  *
  * Changes by one server at a time (thesis 4.1) were rejected: to replace one of three voters takes two such
  * changes, and the quorum of two or four voters in between is less available than either end.
@@ -19,12 +19,12 @@ export interface Membership {
   readonly outgoing: readonly number[]
   /** The revision of the controller's placement that chose these voters; 0 before the first. Opaque to the core. */
   readonly revision: number
-  /** See `Mark` in log/log.ts. */
+  /** See `ControlEntry` in log/log.ts. */
   readonly disks?: readonly string[]
 }
 
 export interface PlacedMembership extends Membership {
-  /** The position of its mark; -1 for the membership that the quorum began with. */
+  /** The position of its control entry; -1 for the membership that the quorum began with. */
   readonly position: number
 }
 
@@ -81,7 +81,7 @@ export class MembershipHistory {
 
   /**
    * Whether `id` votes in the current membership, or in an earlier one that a truncation may still bring
-   * back. A voter that is being removed may have the only log that is long enough to win, until the mark that
+   * back. A voter that is being removed may have the only log that is long enough to win, until the control entry that
    * removes it is committed.
    * @source thesis 4.2.2
    */
@@ -99,7 +99,7 @@ export class MembershipHistory {
     this.#list.push(membership)
   }
 
-  /** Removes the memberships whose marks lie at or above `position`. */
+  /** Removes the memberships whose control entries lie at or above `position`. */
   truncate(position: number): void {
     while (this.current.position >= position) {
       assert(this.#list.length > 1, 'the membership at the start of the log is never truncated')

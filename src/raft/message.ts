@@ -56,7 +56,7 @@ export interface AppendRequest<Entries> {
   readonly epoch: number
   readonly from: number
   readonly fromEpoch: number
-  /** The epochs of the entries, in order. Each epoch begins with its epoch-start mark. */
+  /** The epochs of the entries, in order. Each epoch begins with its epoch-start control entry. */
   readonly epochRanges: readonly EpochRange[]
   /** The entries, passed on by reference: the core never reads them. null for a probe. */
   readonly entries: Entries | null

@@ -6,7 +6,7 @@ export interface RaftOptions<Entries> {
   readonly id: number
   /**
    * The memberships that the log holds, in the order of their positions. The first is the one in force at the
-   * log's start, whose mark may lie below it.
+   * log's start, whose control entry may lie below it.
    */
   readonly memberships: readonly PlacedMembership[]
   /** Finds the memberships in entries that are appended: the core never reads entries. */

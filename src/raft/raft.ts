@@ -22,8 +22,8 @@
  * other (R-01 to R-06); pipelined appends; leadership transfer; acknowledgement of durable entries only;
  * quiescence.
  *
- * A single voter elects itself and writes no hard state: no other member can win the epoch, and the mark that
- * begins the epoch proves it. The mark is appended with the first proposal, and no other member learns of
+ * A single voter elects itself and writes no hard state: no other member can win the epoch, and the control entry that
+ * begins the epoch proves it. The control entry is appended with the first proposal, and no other member learns of
  * either before they are durable. So a restart writes nothing for an unused partition.
  *
  * An observer receives the log and does not vote. It still replies to vote requests, because the candidate may

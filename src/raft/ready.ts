@@ -95,9 +95,9 @@ export type Operation<Entries> =
       readonly epochRanges: readonly EpochRange[]
       readonly entries: Entries
     }
-  /** Append the mark that begins `epoch`, which this member leads. */
+  /** Append the control entry that begins `epoch`, which this member leads. */
   | { readonly type: 'epochStart'; readonly epoch: number; readonly leaderId: number }
-  /** Append the mark of a membership, in the current epoch. */
+  /** Append the control entry of a membership, in the current epoch. */
   | {
       readonly type: 'voters'
       readonly voters: readonly number[]

@@ -192,7 +192,7 @@ export class State<Entries> {
     this.output.apply({ type: 'append', from, epochRanges, entries })
   }
 
-  /** Appends the mark that begins this epoch. Returns its position. */
+  /** Appends the control entry that begins this epoch. Returns its position. */
   appendEpochStart(): number {
     const position = this.log.end
     this.log.append(this.#epoch, 1)
@@ -204,7 +204,7 @@ export class State<Entries> {
     return position
   }
 
-  /** Appends the mark of a membership, which is in force from here on. */
+  /** Appends the control entry of a membership, which is in force from here on. */
   appendVoters(voters: readonly number[], outgoing: readonly number[], revision: number): void {
     const position = this.log.end
     this.log.append(this.#epoch, 1)

@@ -223,7 +223,10 @@ export class RemoteTier {
     }
   }
 
-  /** Abandons the calls to the store. Resolves once the marks under way are committed, or their replicas closed. */
+  /**
+   * Abandons the calls to the store. Resolves once the control entries under way are committed, or their replicas
+   * closed.
+   */
   async close(): Promise<void> {
     this.#scope.cancel()
     this.reader.close()

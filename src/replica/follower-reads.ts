@@ -105,7 +105,10 @@ export class FollowerReads {
     this.#context.background.spawn(() => this.#completeLater(started))
   }
 
-  /** The end of what may be sent. A paused follower gets the marks before its next record, so an idle one stays in sync. */
+  /**
+   * The end of what may be sent. A paused follower gets the control entries before its next record, so an idle one
+   * stays in sync.
+   */
   #boundFor({ to, from }: LogRead): number {
     const { log } = this.#context
     if (!this.#space.isPaused(to) || from < log.base.position) return log.readablePosition

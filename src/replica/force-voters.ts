@@ -1,6 +1,6 @@
 import { brokerOf } from '../base/member.ts'
-import type { Log, Mark, NewStart } from '../log/log.ts'
-import { disowningMark, uploadedEnd } from '../log/state/manifest.ts'
+import type { ControlEntry, Log, NewStart } from '../log/log.ts'
+import { disowningControlEntry, uploadedEnd } from '../log/state/manifest.ts'
 
 export interface ForcedVoters {
   readonly member: number
@@ -25,8 +25,8 @@ export async function forceVoters(
   await completeInstallation(log, voters)
   await continueAfterManifest(log, voters)
   const newEpoch = Math.max(epoch, log.lastEpoch + 1)
-  log.appendMark({ kind: 'epochStart', leaderId: brokerOf(member) }, newEpoch)
-  log.appendMark(voters, newEpoch)
+  log.appendControlEntry({ kind: 'epochStart', leaderId: brokerOf(member) }, newEpoch)
+  log.appendControlEntry(voters, newEpoch)
   await flush(log)
 }
 
@@ -69,20 +69,24 @@ async function continueAfterManifest(log: Log, voters: NewStart['voters']): Prom
  */
 export function disownObjects(log: Log): void {
   const last = log
-    .marksBetween(log.base.position, log.endPosition)
-    .findLast(({ mark }) => mark.kind === 'manifest')
+    .controlEntriesBetween(log.base.position, log.endPosition)
+    .findLast(({ controlEntry }) => controlEntry.kind === 'manifest')
   // The last change may never have been committed, and a later leader may then have removed its object as garbage.
-  log.commitMarks(last !== undefined && addsObject(last.mark) ? last.position : log.endPosition)
+  log.commitControlEntries(
+    last !== undefined && addsObject(last.controlEntry) ? last.position : log.endPosition,
+  )
   const certain = log.manifest
-  log.commitMarks(log.endPosition)
+  log.commitControlEntries(log.endPosition)
   const { revision } = log.manifest
-  if (revision > 0) log.appendMark(disowningMark({ ...certain, revision }, log.lastEpoch), log.lastEpoch)
+  if (revision > 0)
+    log.appendControlEntry(disowningControlEntry({ ...certain, revision }, log.lastEpoch), log.lastEpoch)
 }
 
-function addsObject(mark: Mark): boolean {
-  if (mark.kind !== 'manifest') return false
+function addsObject(controlEntry: ControlEntry): boolean {
+  if (controlEntry.kind !== 'manifest') return false
   return (
-    mark.change.type === 'uploaded' || (mark.change.type === 'indexed' && mark.change.ranges.length === 1)
+    controlEntry.change.type === 'uploaded' ||
+    (controlEntry.change.type === 'indexed' && controlEntry.change.ranges.length === 1)
   )
 }
 

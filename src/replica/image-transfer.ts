@@ -27,7 +27,7 @@ export class ImageSender {
   readonly #initial: PlacedMembership
   #loaded: LoadedImage | null = null
 
-  /** `initial` is the configuration that is in force as long as the log has no mark of voters. */
+  /** `initial` is the configuration that is in force as long as the log has no control entry of voters. */
   constructor(log: Log, initial: PlacedMembership) {
     this.#log = log
     this.#initial = initial
@@ -77,7 +77,7 @@ export class ImageSender {
       positionEpoch: log.epochBefore(position),
       offset,
       start,
-      membership: membershipsIn(log.marksBetween(0, position)).at(-1) ?? this.#initial,
+      membership: membershipsIn(log.controlEntriesBetween(0, position)).at(-1) ?? this.#initial,
       ...(log.manifest.revision > 0 && { manifest: encodeManifestState(log.manifest) }),
       size: image.length,
       crc: crc32c(image),
@@ -86,10 +86,10 @@ export class ImageSender {
   }
 }
 
-/** The lowest position at `offset`. The marks at that offset come after it, and may not be committed yet. */
+/** The lowest position at `offset`. The control entries at that offset come after it, and may not be committed yet. */
 function positionBefore(log: Log, offset: number): number {
   const record = log.positionOf(offset)
-  return log.marksBetween(0, record).find((placed) => placed.offset >= offset)?.position ?? record
+  return log.controlEntriesBetween(0, record).find((placed) => placed.offset >= offset)?.position ?? record
 }
 
 export class ImageReceiver {

@@ -3,13 +3,13 @@
  * append, appended on a follower.
  */
 import { noItems } from '../base/short-list.ts'
-import type { AppendTime, Log, PlacedMark, ReadBatches } from '../log/log.ts'
+import type { AppendTime, Log, PlacedControlEntry, ReadBatches } from '../log/log.ts'
 import { baseOffset, batchSize, leaderEpoch, nextOffset, producerId, recordCount } from '../records/batch.ts'
 import { emptyBatch } from '../records/empty-batch.ts'
 import { checkBatch } from '../records/scan.ts'
 
 export interface LogEntries {
-  readonly marks: readonly PlacedMark[]
+  readonly controlEntries: readonly PlacedControlEntry[]
   /** Whole batches in order. One buffer may hold several. */
   readonly batches: readonly Buffer[]
   /**
@@ -32,8 +32,11 @@ export interface ReadEntries {
   readonly bytes: number
 }
 
-/** Bounds the size of an append. An idle tiered partition collects marks at its end, some of several kilobytes. */
-const marksMax = 64
+/**
+ * Bounds the size of an append. An idle tiered partition collects control entries at its end, some of several
+ * kilobytes.
+ */
+const controlEntriesMax = 64
 
 /**
  * Reads entries from position `from` on and below `boundPosition`, up to which the log is written: whole
@@ -48,27 +51,35 @@ export function readLogEntries<Read extends EntriesToRead>(
   isCurrent: (read: Read) => boolean,
 ): ReadEntries | null | Promise<ReadEntries | null> {
   const { from } = read
-  const boundPosition = log.marksBetween(from, read.boundPosition)[marksMax]?.position ?? read.boundPosition
+  const boundPosition =
+    log.controlEntriesBetween(from, read.boundPosition)[controlEntriesMax]?.position ?? read.boundPosition
   if (from >= boundPosition || from < log.base.position) return null
   const offset = log.offsetAt(from)
   const boundOffset = log.offsetAt(boundPosition)
   if (offset === boundOffset) {
-    const marks = log.marksBetween(from, boundPosition)
-    return { entries: { marks, batches: [] }, until: boundPosition, bytes: 0 }
+    const controlEntries = log.controlEntriesBetween(from, boundPosition)
+    return { entries: { controlEntries, batches: [] }, until: boundPosition, bytes: 0 }
   }
   const found = log.read(Math.max(offset, log.start), { boundOffset, maxBytes: read.bytesMax, minOne: true })
-  if (!(found instanceof Promise)) return withMarks(log, from, boundPosition, found)
-  // Check again: the log may have been changed or trimmed during the read, and the marks are still to be read.
+  if (!(found instanceof Promise)) return withControlEntries(log, from, boundPosition, found)
+  // Check again: the log may have been changed or trimmed during the read, and the control entries are still to be
+  // read.
   return found.then((batches) =>
-    isCurrent(read) && from >= log.base.position ? withMarks(log, from, boundPosition, batches) : null,
+    isCurrent(read) && from >= log.base.position
+      ? withControlEntries(log, from, boundPosition, batches)
+      : null,
   )
 }
 
-function withMarks(log: Log, from: number, boundPosition: number, found: ReadBatches): ReadEntries {
+function withControlEntries(log: Log, from: number, boundPosition: number, found: ReadBatches): ReadEntries {
   const { batches, bytes, nextOffset: next } = found
   const until = Math.min(boundPosition, log.positionOf(next))
   const appendTimes = log.appendTimes(log.offsetAt(from), next)
-  return { entries: { marks: log.marksBetween(from, until), batches, appendTimes }, until, bytes }
+  return {
+    entries: { controlEntries: log.controlEntriesBetween(from, until), batches, appendTimes },
+    until,
+    bytes,
+  }
 }
 
 /**
@@ -76,32 +87,39 @@ function withMarks(log: Log, from: number, boundPosition: number, found: ReadBat
  * logs then differ although their epochs agree.
  */
 export function appendLogEntries(log: Log, entries: LogEntries): boolean {
-  const { marks } = entries
+  const { controlEntries } = entries
   let next = 0
   for (const run of entries.batches) {
     for (let at = 0; at < run.length; at += batchSize(run, at)) {
       if (nextOffset(run, at) <= log.end) continue
-      next = appendMarks(log, marks, next)
+      next = appendControlEntries(log, controlEntries, next)
       const size = batchSize(run, at)
       const rest = restOf(size === run.length ? run : run.subarray(at, at + size), log.end)
       if (next < 0 || rest === null || leaderEpoch(rest, 0) !== log.lastEpoch) return false
       log.append(rest, appendTimeOf(entries, log.end))
-      // A mark that lies inside the batch cannot be appended.
-      if (next < marks.length && (marks[next] as PlacedMark).position < log.endPosition) return false
+      // A control entry that lies inside the batch cannot be appended.
+      if (
+        next < controlEntries.length &&
+        (controlEntries[next] as PlacedControlEntry).position < log.endPosition
+      )
+        return false
     }
   }
-  return appendMarks(log, marks, next) === marks.length
+  return appendControlEntries(log, controlEntries, next) === controlEntries.length
 }
 
-/** Appends the marks from index `from` on that lie at the end of the log. Returns the next index, or -1 on a mismatch. */
-function appendMarks(log: Log, marks: readonly PlacedMark[], from: number): number {
+/**
+ * Appends the control entries from index `from` on that lie at the end of the log. Returns the next index, or -1 on a
+ * mismatch.
+ */
+function appendControlEntries(log: Log, controlEntries: readonly PlacedControlEntry[], from: number): number {
   let next = from
-  for (; next < marks.length; next++) {
-    const placed = marks[next] as PlacedMark
+  for (; next < controlEntries.length; next++) {
+    const placed = controlEntries[next] as PlacedControlEntry
     if (placed.position > log.endPosition) break
     if (placed.position < log.endPosition) continue
     if (!continues(log, placed)) return -1
-    log.appendMark(placed.mark, placed.epoch)
+    log.appendControlEntry(placed.controlEntry, placed.epoch)
   }
   return next
 }
@@ -111,10 +129,10 @@ function appendTimeOf({ appendTimes = noItems }: LogEntries, offset: number): nu
   return undefined
 }
 
-function continues(log: Log, { mark, position, offset, epoch }: PlacedMark): boolean {
+function continues(log: Log, { controlEntry, position, offset, epoch }: PlacedControlEntry): boolean {
   if (position !== log.endPosition || offset !== log.end) return false
-  if (mark.kind === 'logStart' && mark.offset > offset) return false
-  return mark.kind === 'epochStart' ? epoch > log.lastEpoch : epoch === log.lastEpoch
+  if (controlEntry.kind === 'logStart' && controlEntry.offset > offset) return false
+  return controlEntry.kind === 'epochStart' ? epoch > log.lastEpoch : epoch === log.lastEpoch
 }
 
 /**

@@ -2,17 +2,17 @@
  * What the consensus core has to know of a log: its configurations, its epochs, and how far it is durable.
  */
 import { noItems } from '../base/short-list.ts'
-import type { Log, PlacedMark } from '../log/log.ts'
+import type { Log, PlacedControlEntry } from '../log/log.ts'
 import type { EpochStart, LogStateAtOpen } from '../raft/log-state.ts'
 import type { Membership, PlacedMembership } from '../raft/membership.ts'
 
-/** The configurations in `marks`, in order. */
-export function membershipsIn(marks: readonly PlacedMark[]): PlacedMembership[] {
-  if (marks.length === 0) return noItems
+/** The configurations in `controlEntries`, in order. */
+export function membershipsIn(controlEntries: readonly PlacedControlEntry[]): PlacedMembership[] {
+  if (controlEntries.length === 0) return noItems
   const memberships: PlacedMembership[] = []
-  for (const { mark, position } of marks) {
-    if (mark.kind !== 'voters') continue
-    const { kind, ...membership } = mark
+  for (const { controlEntry, position } of controlEntries) {
+    if (controlEntry.kind !== 'voters') continue
+    const { kind, ...membership } = controlEntry
     memberships.push({ position, ...membership })
   }
   return memberships
@@ -23,7 +23,7 @@ export function membershipsIn(marks: readonly PlacedMark[]): PlacedMembership[] 
  * start (log/state/marks.ts).
  */
 export function membershipsOf(log: Log, initial: Membership): PlacedMembership[] {
-  return [{ position: -1, ...initial }, ...membershipsIn(log.marksBetween(0, log.endPosition))]
+  return [{ position: -1, ...initial }, ...membershipsIn(log.controlEntriesBetween(0, log.endPosition))]
 }
 
 /**
@@ -43,8 +43,8 @@ export function committedPositionOf(log: Log, hasMachine: boolean): number {
 export function logStateOf(log: Log): LogStateAtOpen {
   const { position: start } = log.base
   const epochs: EpochStart[] = []
-  for (const { mark, epoch, position } of log.marksBetween(start, log.endPosition)) {
-    if (mark.kind === 'epochStart') epochs.push({ epoch, from: position })
+  for (const { controlEntry, epoch, position } of log.controlEntriesBetween(start, log.endPosition)) {
+    if (controlEntry.kind === 'epochStart') epochs.push({ epoch, from: position })
   }
   return {
     start,
@@ -55,7 +55,9 @@ export function logStateOf(log: Log): LogStateAtOpen {
   }
 }
 
-/** `Log.removalOffset` as a position, without the marks at that offset; 0 if the log has none. @throws Faulted */
+/**
+ * `Log.removalOffset` as a position, without the control entries at that offset; 0 if the log has none. @throws Faulted
+ */
 export function removalPositionOf(log: Log): number {
   const offset = Math.min(log.removalOffset, log.end)
   return offset > log.start ? log.positionOf(offset - 1) + 1 : 0

@@ -5,9 +5,9 @@
  * written meanwhile shares it (group commit). What the write-ahead log has taken needs no sync of its own.
  *
  * Above 1, written batches count as durable. A sync follows after so many records or so much time, and when a segment
- * is complete, so that a stop, or a start after a crash, deals with one segment at most. Marks always wait for a sync:
- * otherwise a power loss could let an epoch begin twice, or remove a trimmed file before the decision to trim it is on
- * disk.
+ * is complete, so that a stop, or a start after a crash, deals with one segment at most. Control entries always wait
+ * for a sync: otherwise a power loss could let an epoch begin twice, or remove a trimmed file before the decision to
+ * trim it is on disk.
  *
  * Nothing counts as durable before the log is among the required files (required-files.ts). While the log has a
  * write stall, a sync twice a second finds out whether there is disk space again.
@@ -25,8 +25,8 @@ export class LogSync implements SyncTask {
   #isRequired: boolean
   #settings: ReplicaSettings
   #state: 'idle' | 'queued' | 'running' | 'closed' = 'idle'
-  /** The position after the last mark. */
-  #markEnd = 0
+  /** The position after the last control entry. */
+  #controlEntryEnd = 0
   /** The offset up to which the last sync has reached. */
   #syncedEnd: number
   /** `Raft.truncations`, as far as the log has carried them out. The core is ahead of it until the end of a turn. */
@@ -58,22 +58,22 @@ export class LogSync implements SyncTask {
   reportDurable(): boolean {
     const log = this.#log
     const { raft } = this.#context
-    const writtenCounts = this.isWrittenDurable && log.durablePosition >= this.#markEnd
+    const writtenCounts = this.isWrittenDurable && log.durablePosition >= this.#controlEntryEnd
     const position = writtenCounts ? log.writtenPosition : log.durablePosition
     if (position <= raft.durablePosition || !this.#isRequired || raft.isInstalling) return false
     raft.step({ type: 'logDurable', position, truncations: this.#truncations })
     return raft.durablePosition === position
   }
 
-  /** A mark was appended; `end` is the position after it. */
+  /** A control entry was appended; `end` is the position after it. */
   markAppended(end: number): void {
-    this.#markEnd = end
+    this.#controlEntryEnd = end
   }
 
   /** Both the core and the log were truncated or reset to `position`. */
   truncated(position: number): void {
     this.#truncations = this.#context.raft.truncations
-    this.#markEnd = Math.min(this.#markEnd, position)
+    this.#controlEntryEnd = Math.min(this.#controlEntryEnd, position)
     this.#syncedEnd = Math.min(this.#syncedEnd, this.#log.end)
   }
 
@@ -132,7 +132,7 @@ export class LogSync implements SyncTask {
   #isDue(): boolean {
     const log = this.#log
     const { flushMessages } = this.#settings
-    const isForced = flushMessages === 1 || this.#isSyncDue || log.durablePosition < this.#markEnd
+    const isForced = flushMessages === 1 || this.#isSyncDue || log.durablePosition < this.#controlEntryEnd
     if (isForced || log.end - this.#syncedEnd >= flushMessages) return true
     return (log.segmentSummaries.at(-1)?.baseOffset ?? 0) > this.#syncedEnd
   }

@@ -1,7 +1,7 @@
 /**
- * Proposes and carries out the marks that advance the log start or change the manifest. The manifest changes as soon as
- * a mark is committed, and files are deleted when the mark is also durable here. After a restart the marks in the
- * journal are committed again, which completes what was interrupted.
+ * Proposes and carries out the control entries that advance the log start or change the manifest. The manifest changes
+ * as soon as a control entry is committed, and files are deleted when the control entry is also durable here. After a
+ * restart the control entries in the journal are committed again, which completes what was interrupted.
  */
 import { assert } from '../base/assert.ts'
 import { Refused } from '../base/errors.ts'
@@ -13,7 +13,7 @@ import { leadershipLost, waitsForSpace } from './refusals.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
 interface Advance {
-  /** The position of the mark. */
+  /** The position of the control entry. */
   readonly position: number
   /** The start of the local log that it asks for. */
   readonly offset: number
@@ -24,7 +24,7 @@ interface Waiter extends Advance {
   readonly settle: (refused: Refused | null) => void
 }
 
-type Driver = Pick<RaftDriver, 'highWatermark' | 'proposeMark' | 'storeHighWatermark'>
+type Driver = Pick<RaftDriver, 'highWatermark' | 'proposeControlEntry' | 'storeHighWatermark'>
 
 /** How long a caller waits while no majority has disk space. It may have other logs to trim, which could free some. */
 const spaceTimeoutMs = 3000
@@ -38,15 +38,15 @@ export class LogTrimmer implements TurnWatcher {
   readonly #context: MemberContext
   readonly #driver: Driver
   readonly #space: ReplicaSpace
-  /** The committed advances that are not carried out yet, in the order of their marks. */
+  /** The committed advances that are not carried out yet, in the order of their control entries. */
   #advances: Advance[] = []
   #waiters: Waiter[] = []
-  /** The position of the newest committed mark. */
+  /** The position of the newest committed control entry. */
   #committed = -1
   #isTrimming = false
   /** The first offset that this member must keep; see `Replica.retainFrom`. */
   #retainedFrom: number
-  /** The start up to which the leader has allowed a deletion in this turn, ahead of the marks; 0 for none. */
+  /** The start up to which the leader has allowed a deletion in this turn, ahead of the control entries; 0 for none. */
   #earlyStart = 0
   /** The log start of which listeners have heard. */
   #announcedStart: number
@@ -66,20 +66,20 @@ export class LogTrimmer implements TurnWatcher {
     const { highWatermark } = this.#driver
     if (offset > highWatermark)
       throw new Refused('OFFSET_OUT_OF_RANGE', `${offset} is above the high watermark ${highWatermark}`)
-    // A full replica deletes ahead of its mark, so its own start does not show that a deletion is committed.
+    // A full replica deletes ahead of its control entry, so its own start does not show that a deletion is committed.
     const proposed = this.#proposed(offset, raft.highWatermark)
     if (offset <= logStartOf(log) && proposed === undefined) return logStartOf(log)
     if (offset > this.#retainedFrom) {
       const reason = `'${name}' needs its log from offset ${this.#retainedFrom} on, where its newest image ends`
       throw new Refused('POLICY_VIOLATION', reason)
     }
-    await this.#wait(proposed ?? this.#driver.proposeMark({ kind: 'logStart', offset }), offset)
+    await this.#wait(proposed ?? this.#driver.proposeControlEntry({ kind: 'logStart', offset }), offset)
     return logStartOf(log)
   }
 
   changeManifest(change: ManifestChange): Promise<void> {
     const revision = this.#context.log.manifest.revision + 1
-    return this.#wait(this.#driver.proposeMark({ kind: 'manifest', revision, change }), 0)
+    return this.#wait(this.#driver.proposeControlEntry({ kind: 'manifest', revision, change }), 0)
   }
 
   retainFrom(offset: number): void {
@@ -87,29 +87,31 @@ export class LogTrimmer implements TurnWatcher {
     this.#wake()
   }
 
-  /** Deletes the records below `start` at the end of this turn, without waiting for a mark (replica-space.ts). */
+  /**
+   * Deletes the records below `start` at the end of this turn, without waiting for a control entry (replica-space.ts).
+   */
   trimEarly(start: number): void {
     this.#earlyStart = start
     this.#wake()
   }
 
-  /** Makes the other replicas delete what this new leader has deleted for a mark that was then lost. */
+  /** Makes the other replicas delete what this new leader has deleted for a control entry that was then lost. */
   elected(): void {
     const { log, raft, hasMachine } = this.#context
     const { start, base, manifest } = log
     if (start === 0 || hasMachine || manifest.entries.length > 0) return
     if (isSingleVoter(raft.membership, raft.id) || raft.leader?.acceptsProposals !== true) return
-    // A trim keeps its own mark, which lies at or above the new start.
+    // A trim keeps its own control entry, which lies at or above the new start.
     if (this.#proposed(start, base.position) !== undefined) return
     try {
-      this.#driver.proposeMark({ kind: 'logStart', offset: start })
+      this.#driver.proposeControlEntry({ kind: 'logStart', offset: start })
     } catch (error) {
       // The member has failed, and has reported that.
       if (!(error instanceof Refused)) throw error
     }
   }
 
-  /** Drops the advances whose marks a truncation at `position` has removed, and refuses their callers. */
+  /** Drops the advances whose control entries a truncation at `position` has removed, and refuses their callers. */
   truncated(position: number): void {
     this.#settle((waiter) => waiter.position >= position, leadershipLost())
     this.#advances = this.#advances.filter((advance) => advance.position < position)
@@ -122,15 +124,15 @@ export class LogTrimmer implements TurnWatcher {
     this.#wake()
   }
 
-  /** Refuses the waiting callers. The marks stay in the log, and are still carried out. */
+  /** Refuses the waiting callers. The control entries stay in the log, and are still carried out. */
   rejectAll(refused: Refused): void {
     this.#settle(() => true, refused)
   }
 
-  /** Applies the marks below the high watermark to the manifest, and queues the advance that they ask for. */
+  /** Applies the control entries below the high watermark to the manifest, and queues the advance that they ask for. */
   applyCommitted(): void {
     const { log, raft } = this.#context
-    const last = raft.isInstalling ? undefined : log.commitMarks(raft.highWatermark)
+    const last = raft.isInstalling ? undefined : log.commitControlEntries(raft.highWatermark)
     if (last === undefined) return
     this.#committed = last.position
     // A manifest that was installed may be ahead of the log, and ask for a start that the log has not reached.
@@ -154,7 +156,7 @@ export class LogTrimmer implements TurnWatcher {
     context.hasChanged ||= logStartOf(log) !== this.#announcedStart
     this.#announcedStart = logStartOf(log)
     if (this.#advances.length + this.#waiters.length > 0) return true
-    return log.marksBetween(raft.highWatermark, log.endPosition).length > 0
+    return log.controlEntriesBetween(raft.highWatermark, log.endPosition).length > 0
   }
 
   #wake(): void {
@@ -162,7 +164,7 @@ export class LogTrimmer implements TurnWatcher {
     this.#context.markDirty()
   }
 
-  /** Resolves when the mark at `position` is committed, and the local log has been trimmed to `offset`. */
+  /** Resolves when the control entry at `position` is committed, and the local log has been trimmed to `offset`. */
   #wait(position: number, offset: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const settle = (refused: Refused | null): void => (refused ? reject(refused) : resolve())
@@ -170,12 +172,15 @@ export class LogTrimmer implements TurnWatcher {
     })
   }
 
-  /** The position of a mark from `from` on that asks for at least `offset`, so that a repeated request adds none. */
+  /**
+   * The position of a control entry from `from` on that asks for at least `offset`, so that a repeated request adds
+   * none.
+   */
   #proposed(offset: number, from: number): number | undefined {
     const { log } = this.#context
     return log
-      .marksBetween(from, log.endPosition)
-      .find(({ mark }) => mark.kind === 'logStart' && mark.offset >= offset)?.position
+      .controlEntriesBetween(from, log.endPosition)
+      .find(({ controlEntry }) => controlEntry.kind === 'logStart' && controlEntry.offset >= offset)?.position
   }
 
   /** The highest log start that may be carried out now. */
@@ -195,7 +200,8 @@ export class LogTrimmer implements TurnWatcher {
     assert(offset <= this.#driver.highWatermark, 'only committed records are deleted')
     this.#isTrimming = true
     try {
-      // The trimmed journal keeps the effect of all committed marks, which must not be truncated after a restart.
+      // The trimmed journal keeps the effect of all committed control entries, which must not be truncated after a
+      // restart.
       this.#driver.storeHighWatermark()
       await log.advanceLogStart(offset)
     } catch (error) {

@@ -12,7 +12,7 @@
 import { assert } from '../base/assert.ts'
 import { releaseAll } from '../base/buffer-pool.ts'
 import { brokerOf } from '../base/member.ts'
-import type { Log, Mark } from '../log/log.ts'
+import type { ControlEntry, Log } from '../log/log.ts'
 import { isJoint } from '../raft/membership.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { LogRead, Operation, Status } from '../raft/ready.ts'
@@ -100,10 +100,10 @@ export class RaftDriver {
   }
 
   /** Returns the position of the entry. @throws Refused */
-  proposeMark(mark: Mark): number {
+  proposeControlEntry(controlEntry: ControlEntry): number {
     try {
       this.#maybeStartEpoch()
-      const position = this.#appendMark(mark, this.#raft.epoch)
+      const position = this.#appendControlEntry(controlEntry, this.#raft.epoch)
       this.#context.step({ type: 'proposed', count: 1 })
       return position
     } catch (error) {
@@ -206,7 +206,7 @@ export class RaftDriver {
         releaseAll(entries.batches)
         if (!isAppended || log.endPosition !== last?.until || log.lastEpoch !== last.epoch)
           throw divergedFault(this.#context, { leaderId: this.#raft.leaderId, position: 0, isConflict: true })
-        for (const { position } of entries.marks) if (position >= from) this.#markAppended(position)
+        for (const { position } of entries.controlEntries) if (position >= from) this.#markAppended(position)
         break
       }
       case 'truncate':
@@ -215,13 +215,16 @@ export class RaftDriver {
         this.#context.notify({ type: 'truncated', position: operation.position })
         break
       case 'epochStart':
-        this.#appendMark({ kind: 'epochStart', leaderId: brokerOf(operation.leaderId) }, operation.epoch)
+        this.#appendControlEntry(
+          { kind: 'epochStart', leaderId: brokerOf(operation.leaderId) },
+          operation.epoch,
+        )
         break
       case 'voters': {
         const { voters, outgoing, revision } = operation
         const { diskOf } = this.#options
         const disks = diskOf && { disks: [...voters, ...outgoing].map(brokerOf).map(diskOf) }
-        this.#appendMark({ kind: 'voters', voters, outgoing, revision, ...disks }, this.#raft.epoch)
+        this.#appendControlEntry({ kind: 'voters', voters, outgoing, revision, ...disks }, this.#raft.epoch)
       }
     }
   }
@@ -230,12 +233,12 @@ export class RaftDriver {
   #maybeStartEpoch(): void {
     const { leader, id, epoch } = this.#raft
     if (leader?.needsEpochStart !== true) return
-    this.#appendMark({ kind: 'epochStart', leaderId: brokerOf(id) }, epoch)
+    this.#appendControlEntry({ kind: 'epochStart', leaderId: brokerOf(id) }, epoch)
     this.#context.step({ type: 'proposed', count: 1 })
   }
 
-  #appendMark(mark: Mark, epoch: number): number {
-    const position = this.#log.appendMark(mark, epoch)
+  #appendControlEntry(controlEntry: ControlEntry, epoch: number): number {
+    const position = this.#log.appendControlEntry(controlEntry, epoch)
     this.#markAppended(position)
     return position
   }

@@ -22,7 +22,7 @@ export function tooMuchUncommitted(replica: string, bytes: number): Refused {
   )
 }
 
-/** The refusal for a mark that stays in the log behind records which a majority cannot write. */
+/** The refusal for a control entry that stays in the log behind records which a majority cannot write. */
 export function waitsForSpace(): Refused {
   return new Refused(
     'REQUEST_TIMED_OUT',

@@ -89,11 +89,13 @@ export interface OpenOptions {
   /** The open log. The replica owns it from now on, and closes it. */
   readonly log: Log
   /**
-   * The initial voters, the same on every member. A `voters` mark in the log overrides them. In a new quorum
+   * The initial voters, the same on every member. A `voters` control entry in the log overrides them. In a new quorum
    * the first voter stands for election at once.
    */
   readonly voters: readonly number[]
-  /** Returns a broker's disk id, which `voters` marks carry for the release of feature level 3 (log/log.ts). */
+  /**
+   * Returns a broker's disk id, which `voters` control entries carry for the release of feature level 3 (log/log.ts).
+   */
   readonly diskOf?: ((broker: number) => string) | undefined
   /**
    * The state of a machine is built from this log, which is trimmed only where an image
@@ -223,7 +225,7 @@ export class ReplicaHost implements MemberHost {
     const raft = new Raft<LogEntries>({
       id: memberOf(nodeId, incarnation),
       memberships: membershipsOf(log, { voters, outgoing: [], revision: 0 }),
-      membershipsIn: ({ marks }) => membershipsIn(marks),
+      membershipsIn: ({ controlEntries }) => membershipsIn(controlEntries),
       hardState: hardStateFile.read(),
       log: logStateOf(log),
       // Ignore the stored high watermark with flush.messages above 1: a power failure may have lost committed entries.

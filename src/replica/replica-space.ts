@@ -3,14 +3,14 @@
  *
  *     state       when                                     as a leader               as a follower
  *     available
- *     low         its broker is out of space               hands over                is sent only marks
+ *     low         its broker is out of space               hands over                is sent only control entries
  *     stalled     a write of its log has found no space    hands over, or resigns    accepts no more entries
  *
  * A replica that is not available also lets the others campaign first. The state follows from the disk and is not
  * stored, so it ends by itself.
  *
- * A mark that advances the log start cannot overtake the records before it. A replica that cannot write those learns of
- * the deletion directly instead (`deletionFor`, `accept`).
+ * A control entry that advances the log start cannot overtake the records before it. A replica that cannot write those
+ * learns of the deletion directly instead (`deletionFor`, `accept`).
  */
 import { Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
@@ -110,12 +110,15 @@ export class ReplicaSpace {
     const { log } = this.#context
     let start = localStartOf(log.manifest)
     if (log.manifest.revision > 0 || !this.lacksMajority) return start
-    for (const { mark } of log.marksBetween(this.#context.raft.highWatermark, log.endPosition))
-      if (mark.kind === 'logStart') start = Math.max(start, mark.offset)
+    for (const { controlEntry } of log.controlEntriesBetween(
+      this.#context.raft.highWatermark,
+      log.endPosition,
+    ))
+      if (controlEntry.kind === 'logStart') start = Math.max(start, controlEntry.offset)
     return start
   }
 
-  /** The log start to which a stalled leader without a majority may advance ahead of its marks; else null. */
+  /** The log start to which a stalled leader without a majority may advance ahead of its control entries; else null. */
   get stalledStart(): number | null {
     const { log, hasMachine } = this.#context
     return log.writeStall !== null && !hasMachine && this.lacksMajority ? this.#decidedStart() : null

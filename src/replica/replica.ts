@@ -85,8 +85,8 @@ export interface Replica {
    */
   advanceLogStart(offset: number): Promise<number>
   /**
-   * Proposes a change of `log.manifest`, and resolves when its mark is committed and applied. The change has no effect
-   * if it does not fit the manifest by then, or if another one was proposed first. Needs feature level 4.
+   * Proposes a change of `log.manifest`, and resolves when its control entry is committed and applied. The change has
+   * no effect if it does not fit the manifest by then, or if another one was proposed first. Needs feature level 4.
    * @throws Refused NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT (leadership lost: the manifest may
    * yet change)
    */

@@ -8,7 +8,8 @@ import type { Replica } from './replica.ts'
 
 /**
  * Call it on the leader, and again after a retriable refusal; it does nothing once it has succeeded. Empty batches
- * move the log's end to the manifest's, and the mark that installs the manifest deletes them. Needs feature level 4.
+ * move the log's end to the manifest's, and the control entry that installs the manifest deletes them. Needs feature
+ * level 4.
  * @throws Refused INVALID_REQUEST when the partition has records of its own; NOT_LEADER_OR_FOLLOWER, also while the
  *   leader epoch is being raised; otherwise as `Replica.changeManifest`
  */

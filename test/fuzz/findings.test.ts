@@ -90,12 +90,12 @@ t.test('a journal with valid checksums and invalid entries is damage', async (t)
   const entries = {
     'too short': tooShort,
     'a repeated epoch': encodeEntry({
-      kind: 'mark',
-      placed: { ...place, mark: { kind: 'epochStart', leaderId: 1 } },
+      kind: 'controlEntry',
+      placed: { ...place, controlEntry: { kind: 'epochStart', leaderId: 1 } },
     }),
-    'a log start after the mark': encodeEntry({
-      kind: 'mark',
-      placed: { ...place, mark: { kind: 'logStart', offset: 9 } },
+    'a log start after the control entry': encodeEntry({
+      kind: 'controlEntry',
+      placed: { ...place, controlEntry: { kind: 'logStart', offset: 9 } },
     }),
   }
   for (const [title, entry] of Object.entries(entries)) {

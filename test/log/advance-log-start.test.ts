@@ -108,10 +108,10 @@ t.test('what is appended while the journal is compacted is kept', async (t) => {
   }
 })
 
-for (const isBatchAfterMark of [false, true]) {
-  const where = isBatchAfterMark ? 'after' : 'before'
+for (const isBatchAfterControlEntry of [false, true]) {
+  const where = isBatchAfterControlEntry ? 'after' : 'before'
   t.test(
-    `a lost segment is noticed after a power loss in the middle, with a batch ${where} the mark`,
+    `a lost segment is noticed after a power loss in the middle, with a batch ${where} the control entry`,
     async (t) => {
       for (let seed = 0; seed < 20; seed++) {
         const bench = new Bench({ seed })
@@ -122,13 +122,16 @@ for (const isBatchAfterMark of [false, true]) {
           await flush(log)
         }
         const start = log.end
-        const steps = [() => log.appendMark({ kind: 'logStart', offset: start }, 1), () => append(log)]
-        for (const step of isBatchAfterMark ? steps : steps.reverse()) {
+        const steps = [
+          () => log.appendControlEntry({ kind: 'logStart', offset: start }, 1),
+          () => append(log),
+        ]
+        for (const step of isBatchAfterControlEntry ? steps : steps.reverse()) {
           step()
           await flush(log)
         }
         void log.advanceLogStart(start).catch(() => {})
-        log.appendMark({ kind: 'logStart', offset: start }, 1)
+        log.appendControlEntry({ kind: 'logStart', offset: start }, 1)
         log.stage()
         bench.losePower()
 

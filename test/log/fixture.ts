@@ -3,7 +3,7 @@ import type { BufferPool } from '../../src/base/buffer-pool.ts'
 import type { Disk } from '../../src/io/world.ts'
 import type { LogEvent } from '../../src/log/events.ts'
 import { FilePool } from '../../src/log/files/file-pool.ts'
-import type { Log, LogSettings, Mark } from '../../src/log/log.ts'
+import type { ControlEntry, Log, LogSettings } from '../../src/log/log.ts'
 import { PageCache } from '../../src/log/read/page-cache.ts'
 import { type LogMemory, openLog } from '../../src/log/segmented-log.ts'
 import type { SharedSpace } from '../../src/log/shared-space.ts'
@@ -145,11 +145,11 @@ export function append(log: Log, shape: BatchShape = {}): Buffer {
 }
 
 export function startEpoch(log: Log, epoch = log.lastEpoch + 1): number {
-  return log.appendMark({ kind: 'epochStart', leaderId: 1 }, epoch)
+  return log.appendControlEntry({ kind: 'epochStart', leaderId: 1 }, epoch)
 }
 
 /** A change of voters, one of whom has a known disk. */
-export function votersMark(voters: readonly number[]): Mark {
+export function votersControlEntry(voters: readonly number[]): ControlEntry {
   const disk = '0b5c7f4e-8d1a-4f57-9a53-3f1f6f2f9c01'
   return {
     kind: 'voters',

@@ -1,10 +1,10 @@
 /** Compares a log with a plain array after random operations and crashes. */
 
 import t from 'tap'
-import type { Log, Mark } from '../../src/log/log.ts'
+import type { ControlEntry, Log } from '../../src/log/log.ts'
 import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import fc from '../support/fast-check.ts'
-import { append, Bench, directory, recordsOf, startEpoch, votersMark } from './fixture.ts'
+import { append, Bench, directory, recordsOf, startEpoch, votersControlEntry } from './fixture.ts'
 import { LogModel } from './model.ts'
 
 // (Of doubles between 0 and 1 most are next to 0.)
@@ -104,12 +104,16 @@ class Run {
       case 'voters':
       case 'logStart': {
         this.#continueEpoch()
-        const mark: Mark =
+        const controlEntry: ControlEntry =
           operation.op === 'voters'
-            ? votersMark([1, 2, model.units.length])
+            ? votersControlEntry([1, 2, model.units.length])
             : { kind: 'logStart', offset: model.end }
-        check('position of a mark', log.appendMark(mark, log.lastEpoch), model.units.length)
-        return model.appendMark(mark, log.lastEpoch)
+        check(
+          'position of a control entry',
+          log.appendControlEntry(controlEntry, log.lastEpoch),
+          model.units.length,
+        )
+        return model.appendControlEntry(controlEntry, log.lastEpoch)
       }
       case 'write':
         log.stage()
@@ -206,14 +210,14 @@ class Run {
   #epoch(): void {
     const epoch = this.model.largestEpoch + 1
     startEpoch(this.log, epoch)
-    this.model.appendMark({ kind: 'epochStart', leaderId: 1 }, epoch)
+    this.model.appendControlEntry({ kind: 'epochStart', leaderId: 1 }, epoch)
     this.#sequences.clear()
   }
 
   async #read(where: number, maxBytes: number): Promise<void> {
     const { log, model } = this
     log.stage()
-    await log.sync() // also writes batches that wait for a truncation or a mark
+    await log.sync() // also writes batches that wait for a truncation or a control entry
     const offset = model.requestedStart + Math.floor(where * (model.end - model.requestedStart))
     const bounds = model.truncationPositions().map((position) => model.offsetAt(position))
     const boundOffset = bounds[Math.floor(where * (bounds.length - 1))] ?? model.end

@@ -1,17 +1,17 @@
 /** A model of a log: an array with one element per position, which is compared with the real log. */
 
-import type { Log, Mark, PlacedMark } from '../../src/log/log.ts'
+import type { ControlEntry, Log, PlacedControlEntry } from '../../src/log/log.ts'
 import { Producers } from '../../src/log/state/producers.ts'
 import * as batch from '../../src/records/batch.ts'
 import { type ReadBack, readAll, recordsOf } from './fixture.ts'
 
-/** The content of one position: a record with its batch, or a mark. */
+/** The content of one position: a record with its batch, or a control entry. */
 /** Nothing expires in the model. */
 const still = { now: () => 0, monotonic: () => 0 }
 
 export type Unit =
   | { kind: 'record'; epoch: number; record: ReadBack; batch: Buffer; isFirst: boolean }
-  | { kind: 'mark'; epoch: number; mark: Mark }
+  | { kind: 'controlEntry'; epoch: number; controlEntry: ControlEntry }
 
 export class LogModel {
   units: Unit[] = []
@@ -54,9 +54,9 @@ export class LogModel {
     }
   }
 
-  appendMark(mark: Mark, epoch: number): void {
+  appendControlEntry(controlEntry: ControlEntry, epoch: number): void {
     this.largestEpoch = Math.max(this.largestEpoch, epoch)
-    this.units.push({ kind: 'mark', epoch, mark })
+    this.units.push({ kind: 'controlEntry', epoch, controlEntry })
   }
 
   truncate(position: number): void {
@@ -74,7 +74,7 @@ export class LogModel {
       position++
     ) {
       const unit = this.units[position]
-      if (unit === undefined || unit.kind === 'mark' || unit.isFirst) cuts.push(position)
+      if (unit === undefined || unit.kind === 'controlEntry' || unit.isFirst) cuts.push(position)
     }
     return cuts
   }
@@ -148,15 +148,20 @@ export class LogModel {
       return a === w ? null : `${what}: ${a} where ${w} should be`
     }
     const base = this.firstPosition(log.start)
-    const wantedMarks: PlacedMark[] = []
+    const wantedControlEntries: PlacedControlEntry[] = []
     for (const [position, unit] of units.entries()) {
-      if (unit.kind !== 'mark' || position < base) continue
-      wantedMarks.push({ mark: unit.mark, position, offset: this.offsetAt(position), epoch: unit.epoch })
+      if (unit.kind !== 'controlEntry' || position < base) continue
+      wantedControlEntries.push({
+        controlEntry: unit.controlEntry,
+        position,
+        offset: this.offsetAt(position),
+        epoch: unit.epoch,
+      })
     }
-    const marks = log
-      .marksBetween(base, Number.POSITIVE_INFINITY)
-      .map(({ mark, position, offset, epoch }) => ({
-        mark,
+    const controlEntries = log
+      .controlEntriesBetween(base, Number.POSITIVE_INFINITY)
+      .map(({ controlEntry, position, offset, epoch }) => ({
+        controlEntry,
         position,
         offset,
         epoch,
@@ -166,8 +171,8 @@ export class LogModel {
       same('end', log.end, this.end) ??
       same('end position', log.endPosition, units.length) ??
       same('last epoch', log.lastEpoch, this.lastEpoch) ??
-      same('marks', marks, wantedMarks) ??
-      same('kept marks', this.#keptVoters(log, base), null) ??
+      same('controlEntries', controlEntries, wantedControlEntries) ??
+      same('kept control entries', this.#keptVoters(log, base), null) ??
       this.#mappingDifference(log, base) ??
       same('records', await readAll(log), this.records(log.start)) ??
       same('size', log.sizeBytes, sum(log.segmentSummaries.map(({ bytes }) => bytes))) ??
@@ -176,14 +181,16 @@ export class LogModel {
     )
   }
 
-  /** The newest voters, also if their mark lies below the base. */
+  /** The newest voters, also if their control entry lies below the base. */
   #keptVoters(log: Log, base: number): string | null {
     const newest = this.units
       .slice(0, base)
-      .findLast((unit) => unit.kind === 'mark' && unit.mark.kind === 'voters')
-    if (newest?.kind !== 'mark') return null
-    const kept = log.marksBetween(0, base).filter(({ mark }) => mark.kind === 'voters')
-    return JSON.stringify(kept.at(-1)?.mark) === JSON.stringify(newest.mark)
+      .findLast((unit) => unit.kind === 'controlEntry' && unit.controlEntry.kind === 'voters')
+    if (newest?.kind !== 'controlEntry') return null
+    const kept = log
+      .controlEntriesBetween(0, base)
+      .filter(({ controlEntry }) => controlEntry.kind === 'voters')
+    return JSON.stringify(kept.at(-1)?.controlEntry) === JSON.stringify(newest.controlEntry)
       ? null
       : 'the newest voters are lost'
   }

@@ -55,7 +55,7 @@ class Script {
   epoch(): void {
     const epoch = this.model.largestEpoch + 1
     startEpoch(this.log, epoch)
-    this.model.appendMark({ kind: 'epochStart', leaderId: 1 }, epoch)
+    this.model.appendControlEntry({ kind: 'epochStart', leaderId: 1 }, epoch)
   }
 
   append(count: number, size = 40): void {
@@ -67,13 +67,13 @@ class Script {
     this.model.append(append(this.log, { count, size, timestamp, ...shape }))
   }
 
-  mark(kind: 'voters' | 'logStart'): void {
-    const mark =
+  controlEntry(kind: 'voters' | 'logStart'): void {
+    const controlEntry =
       kind === 'voters'
         ? { kind, voters: [1, 2, 3], outgoing: [1, 2], revision: 0 }
         : { kind, offset: this.model.end }
-    this.log.appendMark(mark, this.log.lastEpoch)
-    this.model.appendMark(mark, this.log.lastEpoch)
+    this.log.appendControlEntry(controlEntry, this.log.lastEpoch)
+    this.model.appendControlEntry(controlEntry, this.log.lastEpoch)
   }
 
   async sync(): Promise<void> {
@@ -139,11 +139,11 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
     s.epoch()
     await s.sync()
   },
-  'marks between batches': async (s) => {
+  'control entries between batches': async (s) => {
     s.epoch()
     for (let i = 0; i < 4; i++) {
       s.append(1)
-      s.mark(i % 2 === 0 ? 'voters' : 'logStart')
+      s.controlEntry(i % 2 === 0 ? 'voters' : 'logStart')
       s.append(2)
       s.log.stage()
       if (i % 2 === 1) s.epoch()
@@ -185,7 +185,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
   'advance the log start': async (s) => {
     s.epoch()
     for (let i = 0; i < 12; i++) s.append(2, 70)
-    s.mark('logStart')
+    s.controlEntry('logStart')
     await s.sync()
     s.model.committed = s.model.durable
     await s.raise(5)
@@ -202,10 +202,10 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
   'advance the log start inside batches, and again inside the same one': async (s) => {
     s.epoch()
     for (let i = 0; i < 8; i++) s.append(3, 70)
-    s.mark('voters')
+    s.controlEntry('voters')
     s.epoch()
     for (let i = 0; i < 4; i++) s.append(4, 70)
-    s.mark('logStart')
+    s.controlEntry('logStart')
     await s.sync()
     s.model.committed = s.model.durable
     await s.raise(7)
@@ -243,7 +243,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
       async (s: Script) => {
         s.epoch()
         s.append(5)
-        s.mark('logStart')
+        s.controlEntry('logStart')
         await s.sync()
         s.model.committed = s.model.durable
         s.append(1)
@@ -264,10 +264,10 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
       },
     ]),
   ),
-  'truncate a mark that is no epoch start, and the batches behind it': async (s) => {
+  'truncate a control entry that is no epoch start, and the batches behind it': async (s) => {
     s.epoch()
     s.append(4)
-    s.mark('voters')
+    s.controlEntry('voters')
     s.append(1)
     s.append(2)
     await s.sync()
@@ -300,7 +300,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
   },
   'change a log that is marked as clean while it is open': async (s) => {
     s.epoch()
-    for (const change of [() => s.append(2), () => s.truncate(2), () => s.mark('voters')]) {
+    for (const change of [() => s.append(2), () => s.truncate(2), () => s.controlEntry('voters')]) {
       for (let i = 0; i < 3; i++) s.append(2, 40)
       await s.log.shortenRecovery(true)
       if (s.isOff) return
@@ -313,7 +313,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
   'compact the journal': async (s) => {
     s.epoch()
     for (let i = 0; i < 150; i++) {
-      s.mark('logStart')
+      s.controlEntry('logStart')
       if (i % 50 === 0) s.append(1)
     }
     await s.sync()
@@ -322,7 +322,7 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
     s.append(1)
     const raising = s.raise(3)
     raising.catch(() => {}) // the power may be lost before it is awaited
-    s.mark('voters')
+    s.controlEntry('voters')
     s.append(1)
     s.log.stage()
     await raising

@@ -4,7 +4,7 @@
 import t from 'tap'
 import type { Log, NewStart } from '../../src/log/log.ts'
 import type { DiskOperation } from '../../src/testkit/world/sim-disk.ts'
-import { append, Bench, flush, readAll, startEpoch, votersMark } from './fixture.ts'
+import { append, Bench, flush, readAll, startEpoch, votersControlEntry } from './fixture.ts'
 
 const disk = '11111111-2222-4333-8444-555555555555'
 const start: NewStart = {
@@ -50,7 +50,7 @@ t.test('the old records are gone, and appends continue at the new start', async 
     t.equal(log.epochBefore(130), 7, how)
     t.equal(log.producers.size, 0, how)
     t.match(
-      log.marksBetween(0, 999).map(({ mark }) => mark),
+      log.controlEntriesBetween(0, 999).map(({ controlEntry }) => controlEntry),
       [start.voters],
       how,
     )
@@ -64,7 +64,7 @@ t.test('the old records are gone, and appends continue at the new start', async 
   t.match(log, { start: 100, end: 103, endPosition: 134 })
   await log.advanceLogStart(102)
   t.match(
-    log.marksBetween(0, 131).map(({ mark }) => mark.kind),
+    log.controlEntriesBetween(0, 131).map(({ controlEntry }) => controlEntry.kind),
     ['voters', 'epochStart'],
   )
 })
@@ -214,7 +214,7 @@ t.test('without room or a descriptor at any operation, the log is replaced when 
   }
 })
 
-t.test('marks that a full disk kept from the old journal do not reach the new one', async (t) => {
+t.test('control entries that a full disk kept from the old journal do not reach the new one', async (t) => {
   let isFull = false
   const bench = new Bench({
     onOperation: ({ kind, path }) =>
@@ -223,14 +223,14 @@ t.test('marks that a full disk kept from the old journal do not reach the new on
   const log = await bench.open()
   await filled(log)
   isFull = true
-  log.appendMark(votersMark([5]), 3)
+  log.appendControlEntry(votersControlEntry([5]), 3)
   await flush(log)
   await log.reset(start)
   isFull = false
   startEpoch(log, 9)
   await flush(log)
   bench.losePower()
-  const marks = (await bench.open()).marksBetween(0, 999)
-  t.match(marks, [{ mark: start.voters }, { epoch: 9 }])
-  t.equal(marks.length, 2)
+  const controlEntries = (await bench.open()).controlEntriesBetween(0, 999)
+  t.match(controlEntries, [{ controlEntry: start.voters }, { epoch: 9 }])
+  t.equal(controlEntries.length, 2)
 })

@@ -49,7 +49,7 @@ export function append(from: number, batches = [batch]): PeerMessage {
   return {
     replica,
     ...founders,
-    message: { type: 'appendRequest', ...fields, epochRanges, entries: { marks: [], batches } },
+    message: { type: 'appendRequest', ...fields, epochRanges, entries: { controlEntries: [], batches } },
   }
 }
 

@@ -35,14 +35,16 @@ const disks = fc.array(fc.constantFrom('', '00000000-0000-4000-8000-000000000001
   minLength: 1,
   maxLength: 3,
 })
-const mark = fc.oneof(
+const controlEntry = fc.oneof(
   record({ kind: fc.constant('epochStart' as const), leaderId: int }),
   record({ kind: fc.constant('voters' as const), voters: ids, outgoing: ids, revision }),
   record({ kind: fc.constant('logStart' as const), offset: long }),
 )
 const entries = record({
   appendTimes: fc.constant([]),
-  marks: fc.array(record({ mark, position: long, offset: long, epoch: int }), { maxLength: 3 }),
+  controlEntries: fc.array(record({ controlEntry, position: long, offset: long, epoch: int }), {
+    maxLength: 3,
+  }),
   batches: fc.array(fc.constantFrom(placed(7, 'a'), placed(8, 'b', 'c'), placed(2 ** 40, 'x'.repeat(3000))), {
     maxLength: 3,
   }),
@@ -171,10 +173,10 @@ class Wire {
 function joined(all: readonly PeerMessage[]): unknown[] {
   return all.map(({ replica, message }) => {
     if (message.type !== 'appendRequest' || message.entries === null) return { replica, ...founders, message }
-    const { marks, batches } = message.entries
+    const { controlEntries, batches } = message.entries
     return {
       replica,
-      message: { ...message, entries: { marks, batches: Buffer.concat(batches).toString('hex') } },
+      message: { ...message, entries: { controlEntries, batches: Buffer.concat(batches).toString('hex') } },
     }
   })
 }
@@ -340,7 +342,7 @@ void t.test(
 )
 
 function append(index: number, batches: Buffer[]): PeerMessage {
-  const entries = { marks: [], batches }
+  const entries = { controlEntries: [], batches }
   const fields = { epoch: 3, from: 5, fromEpoch: 3, attempt: 1, highWatermark: 4 }
   return {
     replica: `${topic}-${index}`,

@@ -78,8 +78,10 @@ class ThreeBrokers {
 
   async converged(): Promise<void> {
     await this.until('all logs are equal', () => {
-      const marks = new Set(this.members.map(({ highWatermark, log }) => `${highWatermark} ${log.end}`))
-      return marks.size === 1 && this.members.some(({ isReady }) => isReady)
+      const controlEntries = new Set(
+        this.members.map(({ highWatermark, log }) => `${highWatermark} ${log.end}`),
+      )
+      return controlEntries.size === 1 && this.members.some(({ isReady }) => isReady)
     })
   }
 

@@ -11,15 +11,15 @@ import { Raft } from '../../src/raft/raft.ts'
 import type { ChunkRequest, HardState, Operation, Ready } from '../../src/raft/ready.ts'
 import { describeMembership } from './describe.ts'
 
-/** A mark or a batch. */
+/** A control entry or a batch. */
 export interface Entry {
   readonly at: number
-  /** The number of positions: that of the records in a batch; 1 for a mark. */
+  /** The number of positions: that of the records in a batch; 1 for a control entry. */
   readonly width: number
   readonly epoch: number
-  /** 'E' for an epoch-start mark. */
+  /** 'E' for an epoch-start control entry. */
   readonly label: string
-  /** Only in a voters mark. */
+  /** Only in a voters control entry. */
   readonly membership?: PlacedMembership
 }
 
@@ -310,24 +310,24 @@ export class Member {
         break
       }
       case 'epochStart': {
-        const mark = { at: this.end, width: 1, epoch: operation.epoch, label: 'E' }
-        this.entries.push(mark)
-        this.#print(`log: ${describeEntries([mark])}`)
+        const controlEntry = { at: this.end, width: 1, epoch: operation.epoch, label: 'E' }
+        this.entries.push(controlEntry)
+        this.#print(`log: ${describeEntries([controlEntry])}`)
         break
       }
       case 'voters': {
         const { voters, outgoing } = operation
         const at = this.end
         const membership = { voters, outgoing, revision: 0, position: at }
-        const mark = {
+        const controlEntry = {
           at,
           width: 1,
           epoch: this.raft.epoch,
           label: describeMembership(membership),
           membership,
         }
-        this.entries.push(mark)
-        this.#print(`log: ${describeEntries([mark])}`)
+        this.entries.push(controlEntry)
+        this.#print(`log: ${describeEntries([controlEntry])}`)
       }
     }
   }

@@ -131,7 +131,7 @@ t.test('a single voter needs no tick, and writes nothing before its first propos
   t.equal(raft.highWatermark, 4)
 })
 
-t.test('a single voter sends nothing of its epoch before the mark is durable', async (t) => {
+t.test('a single voter sends nothing of its epoch before the control entry is durable', async (t) => {
   const raft = member({ voters: [1] })
   raft.step({ type: 'proposed', count: 1 })
   raft.step({ type: 'proposed', count: 3 })

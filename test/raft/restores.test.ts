@@ -101,7 +101,10 @@ void t.test('a stored watermark is no proof that the logs agree', async (t) => {
     highWatermark: 5,
     attempt: 0,
   } as const
-  t.strictSame(receive(raft, 2, { ...append, epochRanges: [{ epoch: 5, until: 5 }], entries: 'mark' }), [])
+  t.strictSame(
+    receive(raft, 2, { ...append, epochRanges: [{ epoch: 5, until: 5 }], entries: 'controlEntry' }),
+    [],
+  )
   t.strictSame(raft.status.divergence, { leaderId: 2, position: 4, isConflict: true })
   t.equal(raft.endPosition, 10)
   t.strictSame(receive(raft, 2, heartbeat(5)), [], 'it takes no further part')
@@ -191,7 +194,10 @@ void t.test('a leader that is still running has no doubt about its own tail', as
     highWatermark: 9,
     attempt: 1,
   } as const
-  t.equal(raft.possiblyCommittedTail({ ...append, epochRanges: [{ epoch, until: 12 }], entries: 'mark' }), -1)
+  t.equal(
+    raft.possiblyCommittedTail({ ...append, epochRanges: [{ epoch, until: 12 }], entries: 'controlEntry' }),
+    -1,
+  )
 })
 
 void t.test('a tail that the next epoch replaces is in doubt if that epoch is near the clock', async (t) => {
@@ -204,7 +210,7 @@ void t.test('a tail that the next epoch replaces is in doubt if that epoch is ne
     const position = raft.possiblyCommittedTail({
       ...append,
       epochRanges: [{ epoch, until: 9 }],
-      entries: 'mark',
+      entries: 'controlEntry',
     })
     t.equal(position, isNear ? 8 : -1)
   }

@@ -1,6 +1,9 @@
-/** A member with a real log gets arbitrary messages, whose batches and marks may contradict their headers and its log. */
+/**
+ * A member with a real log gets arbitrary messages, whose batches and control entries may contradict their headers and
+ * its log.
+ */
 import t from 'tap'
-import type { Log, Mark, PlacedMark } from '../../src/log/log.ts'
+import type { ControlEntry, Log, PlacedControlEntry } from '../../src/log/log.ts'
 import type { EpochRange } from '../../src/raft/message.ts'
 import { stamp } from '../../src/records/batch.ts'
 import type { LogEntries } from '../../src/replica/log-entries.ts'
@@ -16,13 +19,18 @@ function arbitraryEntries(
   ranges: readonly EpochRange[],
 ): LogEntries {
   const near = (value: number) => (random.below(60) === 0 ? Math.max(0, value + random.below(3) - 1) : value)
-  const marks: PlacedMark[] = []
+  const controlEntries: PlacedControlEntry[] = []
   const batches: Buffer[] = []
   let [position, offset] = [from, Math.max(0, log.offsetAt(from))]
   let lastEpoch = log.epochBefore(from)
   for (const { epoch, until } of ranges) {
-    const add = (mark: Mark) =>
-      marks.push({ mark, position: near(position++), offset: near(offset), epoch: near(epoch) })
+    const add = (controlEntry: ControlEntry) =>
+      controlEntries.push({
+        controlEntry,
+        position: near(position++),
+        offset: near(offset),
+        epoch: near(epoch),
+      })
     if (epoch !== lastEpoch) add({ kind: 'epochStart', leaderId: 2 })
     lastEpoch = epoch
     if (random.below(6) === 0) add({ kind: 'logStart', offset: near(random.below(offset + 1)) })
@@ -34,7 +42,7 @@ function arbitraryEntries(
     offset += until - position
     position = until
   }
-  return { marks, batches }
+  return { controlEntries, batches }
 }
 
 void t.test('a message takes at most its replica offline', async (t) => {

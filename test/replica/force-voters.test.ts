@@ -70,11 +70,11 @@ t.test('a forced log forgets an object that its last change has added, which may
     while (log.end < 2) append(log)
     const uploads = [a, b].map((range): ManifestChange => ({ type: 'uploaded', range, epochs: [] }))
     for (const [at, change] of [...uploads, ...later].entries())
-      log.appendMark({ kind: 'manifest', revision: at + 1, change }, 1)
+      log.appendControlEntry({ kind: 'manifest', revision: at + 1, change }, 1)
     await forceVoters(log, { member: 1, revision: 0, epoch: 5 })
     disownObjects(log)
     await flush(log)
-    log.commitMarks(log.endPosition)
+    log.commitControlEntries(log.endPosition)
     t.equal(log.manifest.ownedEpoch, 5)
     return log.manifest.entries.map(({ key }) => key)
   }

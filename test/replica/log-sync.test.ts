@@ -156,21 +156,21 @@ t.test('a sync between the arrival of a truncation and the end of that turn does
     })
   // Each leader's id equals its epoch.
   const epochStart = (epoch: number, position: number) =>
-    ({ mark: { kind: 'epochStart', leaderId: epoch }, position, offset: 0, epoch }) as const
-  receive(2, 0, 1, { marks: [epochStart(2, 0)], batches: [] })
+    ({ controlEntry: { kind: 'epochStart', leaderId: epoch }, position, offset: 0, epoch }) as const
+  receive(2, 0, 1, { controlEntries: [epochStart(2, 0)], batches: [] })
   await broker.clock.advance(0)
 
   // The follower's sync waits behind that of another log, while a checkpoint leaves it nothing to do.
   let endOtherSync = (): void => {}
   broker.host.syncs.request({ sync: () => new Promise((resolve) => (endOtherSync = resolve)) })
-  receive(2, 1, 3, { marks: [], batches: [batchAt(0, 2), batchAt(1, 2)] })
+  receive(2, 1, 3, { controlEntries: [], batches: [batchAt(0, 2), batchAt(1, 2)] })
   await broker.clock.advance(0)
   await follower.log.shortenRecovery(true)
   await broker.clock.advance(0)
 
   durable.length = 0
   const disk = holdSyncs(broker)
-  receive(3, 1, 3, { marks: [epochStart(3, 1)], batches: [batchAt(0, 3)] })
+  receive(3, 1, 3, { controlEntries: [epochStart(3, 1)], batches: [batchAt(0, 3)] })
   endOtherSync()
   await nextTurn({ soon: setImmediate })
   await broker.clock.advance(0)

@@ -214,7 +214,7 @@ t.test('what arrives damaged is dropped, said, and sent again', async (t) => {
     from: log.endPosition,
     fromEpoch: epoch,
     epochRanges: [{ epoch, until: log.endPosition + 1 }],
-    entries: { marks: [], batches: [bytes] },
+    entries: { controlEntries: [], batches: [bytes] },
     highWatermark: 0,
     attempt: 0,
   })

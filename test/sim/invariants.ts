@@ -177,7 +177,9 @@ export function* overestimatedVoters(
 
 /** The voters in force are the newest in the log, also after a truncation has removed some (R-31). */
 export function* staleMembership({ raft, member: { log } }: MemberState): Generator<string> {
-  const newest = log.marksBetween(0, log.endPosition).findLast(({ mark }) => mark.kind === 'voters')?.mark
+  const newest = log
+    .controlEntriesBetween(0, log.endPosition)
+    .findLast(({ controlEntry }) => controlEntry.kind === 'voters')?.controlEntry
   const { voters, outgoing, position } = raft.membership
   if (newest?.kind !== 'voters') {
     if (position >= 0) yield `uses the voters at ${position}, which were truncated`

@@ -372,7 +372,7 @@ export class StateChecker {
     if (quorum.isUnsynced) return
     // A leader of a later epoch may have committed more already; then this one is a stale leader.
     const commit = quorum.commits.findLast((other) => other.epoch < epoch)
-    // The log ends with the mark of the new epoch, except on a single voter, which writes it later.
+    // The log ends with the control entry of the new epoch, except on a single voter, which writes it later.
     const held = member.log.endPosition - (raft.leader?.needsEpochStart ? 0 : 1)
     if (commit === undefined || held >= commit.position) return
     violate(`leads epoch ${epoch} with ${held}, where ${commit.position} were committed`)

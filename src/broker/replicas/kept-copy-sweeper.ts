@@ -230,7 +230,7 @@ export class KeptCopySweeper {
       })
       const endAt = (endOffset: number): EpochEnd => ({ endOffset, epoch: log.epochOf(endOffset - 1) })
       await log.close()
-      const membership = membershipsIn(log.marksBetween(0, log.endPosition)).at(-1)
+      const membership = membershipsIn(log.controlEntriesBetween(0, log.endPosition)).at(-1)
       const voters = membership === undefined ? historyOf(topic, index).founders : members(membership)
       const wasAlone = voters.every((voter) => brokerOf(voter) === dataDirectory.identity.nodeId)
       const position = wasAlone ? Infinity : new WatermarkFile({ disk: world.disk, files, directory }).read()

@@ -280,7 +280,7 @@ export class LocalReplicas {
       voters = [],
       outgoing = [],
       revision = 0,
-    } = membershipsIn(log.marksBetween(0, endPosition)).at(-1) ?? {}
+    } = membershipsIn(log.controlEntriesBetween(0, endPosition)).at(-1) ?? {}
     await log.close()
     return { ...withoutLog(options.member), lastEpoch, endPosition, voters, outgoing, revision }
   }

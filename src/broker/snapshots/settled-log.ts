@@ -35,8 +35,8 @@ export class SettledLog {
   get start(): number {
     const { log } = this.partition.replica
     let { start } = this.partition
-    for (const { mark } of log.marksBetween(log.base.position, log.endPosition)) {
-      if (mark.kind === 'logStart') start = Math.max(start, mark.offset)
+    for (const { controlEntry } of log.controlEntriesBetween(log.base.position, log.endPosition)) {
+      if (controlEntry.kind === 'logStart') start = Math.max(start, controlEntry.offset)
     }
     return start
   }

@@ -2,7 +2,7 @@
  * A segment that compaction writes to replace one or several others. Until it is complete its files have
  * temporary names, so that recovery and the next round of cleaning can delete them.
  *
- * Batches without records are joined, but never across a mark, an epoch or the base of the log: these lie
+ * Batches without records are joined, but never across a control entry, an epoch or the base of the log: these lie
  * between two batches on every replica.
  */
 import type { Disk, File } from '../../io/world.ts'
@@ -13,7 +13,7 @@ import { cleanedSuffix } from '../files/names.ts'
 import { Segment, type SegmentStore } from '../segment/segment.ts'
 import { SegmentIndex } from '../segment/segment-index.ts'
 import type { Segments } from '../segment/segments.ts'
-import type { Marks } from '../state/marks.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 
 /** Sync after this many bytes, because one sync of a whole segment would block the disk for other logs for seconds. */
 const syncBytes = 16 * 1024 * 1024
@@ -22,7 +22,7 @@ export interface CleanedSegmentOptions {
   readonly disk: Disk
   readonly files: FilePool
   readonly segments: Segments
-  readonly marks: Marks
+  readonly controlEntries: ControlEntries
   readonly baseOffset: number
 }
 
@@ -30,7 +30,7 @@ export type AppendTimes = Pick<Segment, 'firstAppendMs' | 'lastAppendMs'>
 
 export class CleanedSegment {
   readonly segment: Segment
-  readonly #marks: Marks
+  readonly #controlEntries: ControlEntries
   readonly #store: TemporaryStore
   /** The offsets of removed records that no batch covers yet. */
   #removed: { readonly from: number; readonly end: number; readonly epoch: number } | null = null
@@ -39,7 +39,7 @@ export class CleanedSegment {
   #syncedBytes = 0
 
   constructor(options: CleanedSegmentOptions) {
-    this.#marks = options.marks
+    this.#controlEntries = options.controlEntries
     this.#store = new TemporaryStore(options)
     this.segment = new Segment(options.baseOffset, this.#store, null)
   }
@@ -62,8 +62,8 @@ export class CleanedSegment {
       removed !== null &&
       removed.epoch === epoch &&
       end - removed.from <= emptyBatchOffsetsMax &&
-      this.#marks.nextMarkOffset(removed.from) >= end &&
-      this.#marks.base.offset !== from
+      this.#controlEntries.nextControlEntryOffset(removed.from) >= end &&
+      this.#controlEntries.base.offset !== from
     if (!joins) this.#endRemoved()
     this.#removed = { from: joins ? removed.from : from, end, epoch }
   }

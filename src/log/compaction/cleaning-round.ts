@@ -8,7 +8,7 @@ import type { PageCache } from '../read/page-cache.ts'
 import { shareWindow } from '../segment/roll.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { Segments } from '../segment/segments.ts'
-import type { Marks } from '../state/marks.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 import type { Producers } from '../state/producers.ts'
 import type { DirtyRange } from './backlog.ts'
 import { BatchCompression } from './batch-compression.ts'
@@ -27,7 +27,7 @@ export interface CompactedLog {
   readonly segments: Segments
   /** All segments but the active one. */
   readonly closedSegments: readonly Segment[]
-  readonly marks: Marks
+  readonly controlEntries: ControlEntries
   readonly start: number
   readonly end: number
   readonly producers: Producers
@@ -145,11 +145,11 @@ export class CleaningRound {
     filter: BatchFilter,
     transactions: CleanedTransactions,
   ): Promise<void> {
-    const { segments, marks, swap, producers } = this.#log
+    const { segments, controlEntries, swap, producers } = this.#log
     const { baseOffset } = group[0] as Segment
     const bytesBefore = group.reduce((sum, { bytes }) => sum + bytes, 0)
     this.#checkSpace(bytesBefore)
-    const cleaned = new CleanedSegment({ ...this.#options, segments, marks, baseOffset })
+    const cleaned = new CleanedSegment({ ...this.#options, segments, controlEntries, baseOffset })
     const openProducers = swap.openProducersAt(baseOffset)
     const cleaner = new SegmentCleaner({
       ...this.#options,

@@ -44,7 +44,7 @@ export class SegmentSwap {
    */
   openProducersAt(offset: number): ReadonlySet<number> | null {
     const { snapshots, journal } = this.#parts
-    const snapshot = snapshots.newest(offset, journal.marks)
+    const snapshot = snapshots.newest(offset, journal.controlEntries)
     if (offset > 0 && snapshot?.offset !== offset) return null
     const open = (snapshot?.entries ?? []).filter(({ transactionStart }) => transactionStart >= 0)
     return new Set(open.map(({ producerId }) => producerId))
@@ -71,7 +71,7 @@ export class SegmentSwap {
         if (this.openProducersAt(baseOffset) !== null) {
           const markers = { from: baseOffset, end: endOffset, aborted, removed: removedMarkers }
           diskQueue.guardSync(() =>
-            updateSnapshots(snapshots, producers.transactions, journal.marks, markers),
+            updateSnapshots(snapshots, producers.transactions, journal.controlEntries, markers),
           )
           await diskQueue.guard(() => snapshots.sync())
         }
@@ -105,7 +105,7 @@ export class SegmentSwap {
 
   #mayReplace(sources: readonly Segment[], cleaned: Segment): boolean {
     const { segments, journal } = this.#parts
-    const { offset } = journal.marks.base
+    const { offset } = journal.controlEntries.base
     if (!segments.hasRun(sources)) return false
     return (
       offset <= cleaned.baseOffset || offset >= cleaned.endOffset || cleaned.locate(offset).offset === offset

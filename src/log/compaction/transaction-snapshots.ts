@@ -3,7 +3,7 @@
  * that is told of an aborted transaction expects its marker; if compaction had removed that, the consumer would skip
  * all later records of the producer.
  */
-import type { Marks } from '../state/marks.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import type { AbortedTransactions, EndedTransaction, Transactions } from '../state/transactions.ts'
 
@@ -20,19 +20,19 @@ export interface CleanedMarkers {
 export function updateSnapshots(
   snapshots: ProducerSnapshots,
   transactions: Transactions,
-  marks: Marks,
+  controlEntries: ControlEntries,
   { from, end, aborted, removed }: CleanedMarkers,
 ): void {
   // Remove the snapshots inside the range: one may list a transaction as open whose marker is gone, so that it would
   // never end.
   snapshots.removeBetween(from, end)
-  let part = snapshots.transactionsAbove(end - 1, marks)
-  for (; part !== null; part = snapshots.transactionsAbove(part.offset, marks)) {
+  let part = snapshots.transactionsAbove(end - 1, controlEntries)
+  for (; part !== null; part = snapshots.transactionsAbove(part.offset, controlEntries)) {
     const { offset } = part
     const reachesFar = part.aborted.from <= from || offset > end
     const known: AbortedTransactions = reachesFar ? part.aborted : { from, list: aborted }
     const list = known.list.filter(({ markerOffset }) => !removed.has(markerOffset))
-    const snapshot = snapshots.newest(offset, marks)
+    const snapshot = snapshots.newest(offset, controlEntries)
     if (snapshot?.offset === offset && (!reachesFar || list.length < known.list.length))
       snapshots.replace({ ...snapshot, aborted: { ...known, list } })
     if (removed.size === 0) break

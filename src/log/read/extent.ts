@@ -17,7 +17,7 @@ export interface LocatedExtent extends IndexedExtent {
 
 /** See Log.pinExtent. `offset` lies in the segments, below `boundOffset`. @throws Faulted */
 export function extentIn(
-  { segments, marks }: Pick<ReadableLog, 'segments' | 'marks'>,
+  { segments, controlEntries }: Pick<ReadableLog, 'segments' | 'controlEntries'>,
   offset: number,
   { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>,
   reader: Pick<SegmentReader, 'isCached'>,
@@ -48,7 +48,7 @@ export function extentIn(
     offset: from.offset,
     nextOffset,
     bytes,
-    lastEpoch: marks.epochOf(nextOffset - 1),
+    lastEpoch: controlEntries.epochOf(nextOffset - 1),
     bytesBefore,
     spans,
     isCached: reader.isCached(first, from.position),

@@ -36,9 +36,9 @@ export class PinnedSegments implements PinnedExtent {
     this.#buffers = buffers
     this.#replacements = log.segments.replacements
     for (let { offset } = extent; offset < extent.nextOffset; ) {
-      const epoch = log.marks.epochOf(offset)
+      const epoch = log.controlEntries.epochOf(offset)
       const endOffset =
-        epoch === extent.lastEpoch ? extent.nextOffset : log.marks.epochEnd(epoch, log.end).endOffset
+        epoch === extent.lastEpoch ? extent.nextOffset : log.controlEntries.epochEnd(epoch, log.end).endOffset
       assert(endOffset > offset, 'an epoch ends after its records')
       this.#epochs.push({ epoch, endOffset })
       offset = endOffset
@@ -50,14 +50,14 @@ export class PinnedSegments implements PinnedExtent {
   }
 
   isInLog(offset: number): boolean {
-    const { start, segments, marks } = this.#log
+    const { start, segments, controlEntries } = this.#log
     const { nextOffset, lastEpoch } = this.extent
     return (
       offset >= start &&
       this.#spans.at(-1)?.pin.isClosed === false &&
       segments.replacements === this.#replacements &&
       // A new leader may replace committed batches, perhaps by uncommitted ones of the same size.
-      marks.epochOf(nextOffset - 1) === lastEpoch
+      controlEntries.epochOf(nextOffset - 1) === lastEpoch
     )
   }
 

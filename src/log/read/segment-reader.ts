@@ -11,7 +11,7 @@ import type { FetchLimits, LogSettings } from '../log.ts'
 import { damaged, isDamage, type Segment } from '../segment/segment.ts'
 import type { OffsetPosition } from '../segment/segment-totals.ts'
 import type { Segments } from '../segment/segments.ts'
-import type { Marks } from '../state/marks.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 import { BatchCursor, type ReadSlice } from './batch-cursor.ts'
 import { CachedTail, type PageCache } from './page-cache.ts'
 
@@ -24,7 +24,7 @@ export interface ReadableLog {
   readonly readableEnd: number
   /** The number of truncations and of replaced segments so far. A read that spans one starts over. */
   readonly truncations: number
-  readonly marks: Pick<Marks, 'epochOf' | 'epochEnd'>
+  readonly controlEntries: Pick<ControlEntries, 'epochOf' | 'epochEnd'>
 }
 
 export interface SegmentReaderOptions {
@@ -148,7 +148,7 @@ export class SegmentReader {
       segment.rebuildIndex(error.message)
       slice = await this.#readFrom(segment, segment.floorOfOffset(offset), offset, limits, truncations)
     }
-    segment.verify(slice, this.#log.marks)
+    segment.verify(slice, this.#log.controlEntries)
     return slice
   }
 

@@ -11,7 +11,7 @@ import { readWholeFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
 import { scanFile } from '../segment/scan.ts'
 import type { CleanState } from '../state/clean-marker.ts'
-import type { Marks } from '../state/marks.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 import { decodeSnapshot, type ProducerSnapshot } from '../state/producer-snapshots.ts'
 import { type ProducerEntry, Producers } from '../state/producers.ts'
 import { noneAborted } from '../state/transactions.ts'
@@ -26,7 +26,7 @@ export interface ReplacedMarker {
 }
 
 export interface LostMarkersOptions extends Pick<LogContext, 'disk' | 'clock' | 'files' | 'directory'> {
-  readonly marks: Marks
+  readonly controlEntries: ControlEntries
   readonly snapshotOffsets: readonly number[]
   readonly clean: CleanState | null
 }
@@ -46,7 +46,7 @@ export class LostMarkers {
    * @throws Faulted 'bytes' when a gap has fewer offsets than it needs markers
    */
   async plan(runs: readonly IntactRun[], startOffset: number, end: number): Promise<ReplacedMarker[]> {
-    const { clock, marks } = this.#options
+    const { clock, controlEntries } = this.#options
     const producers = new Producers({ producerExpirationMs: Infinity, producersMax: Infinity }, clock)
     const start = this.#snapshotAt(startOffset)
     if (start !== null) producers.restore(start.entries, start.offset)
@@ -62,7 +62,7 @@ export class LostMarkers {
         if (outcome === 'open') continue
         const timestamp = entry.batches.at(-1)?.timestamp ?? Math.floor(clock.now())
         const bytes = buildEndTransactionMarker({ ...entry, isCommit: outcome === 'committed' }, timestamp)
-        batch.stamp(bytes, 0, { baseOffset: offset, leaderEpoch: marks.epochAt(offset) })
+        batch.stamp(bytes, 0, { baseOffset: offset, leaderEpoch: controlEntries.epochAt(offset) })
         producers.append(bytes, 0)
         markers.push({
           producerId: entry.producerId,
@@ -133,9 +133,11 @@ export class LostMarkers {
   }
 
   #snapshotAt(offset: number): State | null {
-    const { directory, marks } = this.#options
+    const { directory, controlEntries } = this.#options
     const path = `${directory}/${names.offsetName(offset, names.snapshotSuffix)}`
     const snapshot = decodeSnapshot(readWholeFile(this.#options, path))
-    return offset <= marks.base.offset || snapshot?.epoch === marks.epochAt(offset - 1) ? snapshot : null
+    return offset <= controlEntries.base.offset || snapshot?.epoch === controlEntries.epochAt(offset - 1)
+      ? snapshot
+      : null
   }
 }

@@ -117,9 +117,13 @@ export class OfflineTail {
   /** Adds what the journal knows. Without one, the previous batch alone identifies the next. */
   #endAt(last: Omit<LogEnd, 'position'>): LogEnd {
     try {
-      const { bytes, marks } = Journal.load(this.#log)
+      const { bytes, controlEntries } = Journal.load(this.#log)
       if (bytes > 0)
-        return { ...last, position: marks.positionOf(last.offset), epoch: marks.epochAt(last.offset) }
+        return {
+          ...last,
+          position: controlEntries.positionOf(last.offset),
+          epoch: controlEntries.epochAt(last.offset),
+        }
     } catch (error) {
       if (!(error instanceof Faulted) || error.source !== 'bytes') throw error
     }

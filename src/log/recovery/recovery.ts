@@ -61,8 +61,8 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const { disk, files, directory, settings } = context
   const fileNames = await completeSwaps(context, listOrCreate(context))
   const journal = Journal.load(context, fileNames)
-  const { marks } = journal
-  const { base } = marks
+  const { controlEntries } = journal
+  const { base } = controlEntries
   const baseOffsets = names.offsetsIn(fileNames, names.segmentSuffixes.batches)
   // An interrupted advance of the log start leaves segments that lie wholly below the base.
   const kept = endingAbove(baseOffsets, base.offset)
@@ -83,7 +83,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const snapshot =
     clean !== null
       ? { offset: clean.offset, entries: clean.producers, aborted: clean.aborted }
-      : snapshots.newest(durableEnd?.offset ?? base.offset, marks)
+      : snapshots.newest(durableEnd?.offset ?? base.offset, controlEntries)
   if (snapshot !== null) producers.restore(snapshot.entries, snapshot.offset, snapshot.aborted)
 
   const checker = new SegmentChecker({
@@ -92,7 +92,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
     directory,
     settings,
     fileNames,
-    marks,
+    controlEntries,
     durableEnd,
     syncedOffset,
     storedAppendMs: recoveryPoint?.storedAppendMs ?? null,
@@ -104,7 +104,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const from = snapshot?.offset ?? baseOffsets[0] ?? base.offset
   const checked = await checker.check(endingAbove(baseOffsets, Math.min(from, base.offset)), from)
   const end = Math.max(base.offset, checked.end)
-  const endPosition = marks.positionOf(end)
+  const endPosition = controlEntries.positionOf(end)
   if (durableEnd !== null && endPosition < durableEnd.position) {
     throw damagedBelowRecoveryPoint(
       directory,
@@ -139,7 +139,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   if (journal.isDirty) journal.rewriteInPlace()
   snapshots.rewriteInPlace(syncedOffset)
   for (const { offset, entries, lastAppendMs } of checked.boundaries)
-    snapshots.write({ offset, epoch: marks.epochAt(offset - 1), entries, lastAppendMs })
+    snapshots.write({ offset, epoch: controlEntries.epochAt(offset - 1), entries, lastAppendMs })
   const first = segments.list[0]?.baseOffset ?? Infinity
   const obsolete = baseOffsets.filter((offset) => offset < first && !checked.detached.includes(offset))
   return Object.assign(recovered, { scanned, obsolete })
@@ -211,7 +211,7 @@ function repair(
   const scanned: Segment[] = []
   for (const found of checked.segments) {
     const isEmpty = found.totals.bytes === 0
-    if (isEmpty || found.totals.endOffset <= journal.marks.base.offset) {
+    if (isEmpty || found.totals.endOffset <= journal.controlEntries.base.offset) {
       found.index?.file.close()
       const path = segments.path(found.baseOffset, 'batches')
       if (found.problem !== null)
@@ -235,7 +235,7 @@ function repair(
     reportTornTail(`${directory}/${names.journalName}`, journal.bytes, journal.tornBytes, end, '')
     journal.removeTornTail()
   }
-  journal.truncate(journal.marks.positionOf(end))
+  journal.truncate(journal.controlEntries.positionOf(end))
   journal.write()
   snapshots.removeAbove(end)
   if (fileNames.length === 0) return [] // the log is new

@@ -19,12 +19,12 @@ import { nextOffset } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
 import * as names from '../files/names.ts'
 import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
-import type { Mark } from '../log.ts'
+import type { ControlEntry } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
 import { ImageFiles } from '../state/images.ts'
 import { Journal } from '../state/journal.ts'
-import { disowningMark, uploadedEnd } from '../state/manifest.ts'
+import { disowningControlEntry, uploadedEnd } from '../state/manifest.ts'
 import { RecoveryPoint } from '../state/recovery-point.ts'
 import { continuationOf, lastWrittenEnd, type WalRecords } from '../wal/replay.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
@@ -119,7 +119,7 @@ class Salvage {
   #recoveryPoint: RecoveryPoint | null
   readonly #clean: CleanState | null
   #journal: Journal
-  /** Whether the journal is known to have lost no mark. */
+  /** Whether the journal is known to have lost no control entry. */
   readonly #wasJournalComplete: boolean
 
   constructor(options: SalvageOptions, fileNames: readonly string[]) {
@@ -128,11 +128,12 @@ class Salvage {
     this.#recoveryPoint = openRecoveryPoint(options)
     this.#clean = decodeCleanMarker(readWholeFile(options, `${options.directory}/${names.cleanName}`))
     this.#journal = Journal.load(options)
-    const { marks } = this.#journal
+    const { controlEntries } = this.#journal
     const durable = this.#clean ?? (this.#recoveryPoint?.exists === true ? this.#recoveryPoint.durable : null)
-    this.#wasJournalComplete = durable !== null && marks.positionOf(durable.offset) >= durable.position
+    this.#wasJournalComplete =
+      durable !== null && controlEntries.positionOf(durable.offset) >= durable.position
     // An only replica commits everything in its log.
-    marks.commit(Infinity)
+    controlEntries.commit(Infinity)
   }
 
   async hasHiddenDamage(): Promise<boolean> {
@@ -145,7 +146,7 @@ class Salvage {
 
   async plan(): Promise<Plan> {
     const { hasMachine, endOffsetMin } = this.#options
-    const { marks } = this.#journal
+    const { controlEntries } = this.#journal
     const written = await this.#walRecords()
     let segments = await this.#survey()
     if (await this.#replay(segments, written)) segments = await this.#survey()
@@ -157,16 +158,22 @@ class Salvage {
     const first = kept[0]?.from ?? Infinity
     const snapshotOffsets = names.offsetsIn(this.#fileNames, names.snapshotSuffix)
     const snapshotOffset =
-      snapshotOffsets.findLast((offset) => offset >= first && offset <= Math.max(first, marks.base.offset)) ??
-      -1
-    const lostMarkers = new LostMarkers({ ...this.#options, marks, snapshotOffsets, clean: this.#clean })
+      snapshotOffsets.findLast(
+        (offset) => offset >= first && offset <= Math.max(first, controlEntries.base.offset),
+      ) ?? -1
+    const lostMarkers = new LostMarkers({
+      ...this.#options,
+      controlEntries,
+      snapshotOffsets,
+      clean: this.#clean,
+    })
     const markers = await lostMarkers.plan(kept, snapshotOffset, end)
     return {
       segments,
       kept,
       snapshotOffset,
       markers,
-      lost: gapsIn(kept, { from: this.#uploadedEnd ?? marks.start, to: Math.max(knownEnd, end) }),
+      lost: gapsIn(kept, { from: this.#uploadedEnd ?? controlEntries.start, to: Math.max(knownEnd, end) }),
       endOffset: Math.max(end, (markers.at(-1)?.offset ?? -1) + 1),
       isEndKnown: this.#recoveryPoint?.exists === true || this.#clean !== null,
     }
@@ -191,7 +198,7 @@ class Salvage {
       await this.#reduce({ ...segment, runs: segment.runs.filter((run) => keptRuns.has(run)) })
     if (hasMachine) this.#truncateJournal(end)
     const first = Math.min(kept[0]?.from ?? end, this.#uploadedEnd ?? Infinity)
-    if (first > this.#journal.marks.base.offset) this.#journal.advanceLogStart(first, first)
+    if (first > this.#journal.controlEntries.base.offset) this.#journal.advanceLogStart(first, first)
     const markerAt = new Map(markers.map(({ offset, bytes }) => [offset, bytes]))
     for (const gap of gapsIn(kept, { from: first, to: end })) await this.#fill(gap, markerAt)
     await this.#commit(end)
@@ -232,15 +239,15 @@ class Salvage {
 
   /** Appends the batches that continue `run` to its file, durably, as far as they leave the `next` run intact. */
   async #extend(run: IntactRun, next: IntactRun | undefined, written: WalRecords): Promise<boolean> {
-    const { marks } = this.#journal
+    const { controlEntries } = this.#journal
     const { to: offset, lastCrc, path } = run
-    const position = this.#wasJournalComplete ? marks.positionOf(offset) : null
+    const position = this.#wasJournalComplete ? controlEntries.positionOf(offset) : null
     const endPositionMax = next?.path === path ? next.position : Infinity
     const file = this.#options.files.open(path, 'write')
     let end = run.endPosition
     try {
       for (const chunk of continuationOf(
-        { offset, position, epoch: marks.epochAt(offset), lastCrc },
+        { offset, position, epoch: controlEntries.epochAt(offset), lastCrc },
         written,
       )) {
         const start = end
@@ -284,17 +291,22 @@ class Salvage {
     }
   }
 
-  #appendMark(mark: Mark, offset: number, epoch: number): void {
-    this.#journal.append({ mark, offset, position: this.#journal.marks.positionOf(offset), epoch })
+  #appendControlEntry(controlEntry: ControlEntry, offset: number, epoch: number): void {
+    this.#journal.append({
+      controlEntry,
+      offset,
+      position: this.#journal.controlEntries.positionOf(offset),
+      epoch,
+    })
   }
 
   /** The highest offset that any file says the log has reached. */
   #knownEnd(intact: readonly OffsetRange[]): number {
-    const { marks } = this.#journal
+    const { controlEntries } = this.#journal
     const suffixes = [...Object.values(names.segmentSuffixes), names.snapshotSuffix]
     return Math.max(
-      this.#uploadedEnd ?? marks.start,
-      marks.list.at(-1)?.offset ?? 0,
+      this.#uploadedEnd ?? controlEntries.start,
+      controlEntries.list.at(-1)?.offset ?? 0,
       this.#recoveryPoint?.durable.offset ?? 0,
       this.#clean?.offset ?? 0,
       intact.at(-1)?.to ?? 0,
@@ -304,7 +316,7 @@ class Salvage {
 
   /** The end of what is in the object store; null if nothing is. */
   get #uploadedEnd(): number | null {
-    const { manifest } = this.#journal.marks
+    const { manifest } = this.#journal.controlEntries
     return manifest.entries.length > 0 ? uploadedEnd(manifest) : null
   }
 
@@ -321,7 +333,7 @@ class Salvage {
     if (this.#fileNames.length === 0) return { kept: [], end: 0 }
     let end = new ImageFiles(this.#options).newest()?.offset ?? 0
     const kept: IntactRun[] = []
-    for (const run of this.#journal.marks.start <= end ? intact : []) {
+    for (const run of this.#journal.controlEntries.start <= end ? intact : []) {
       if (run.from > end) break
       kept.push(run)
       end = Math.max(end, run.to)
@@ -331,8 +343,8 @@ class Salvage {
 
   #truncateJournal(end: number): void {
     const { disk, directory } = this.#options
-    if (this.#journal.marks.start <= end) {
-      this.#journal.truncate(this.#journal.marks.positionOf(end))
+    if (this.#journal.controlEntries.start <= end) {
+      this.#journal.truncate(this.#journal.controlEntries.positionOf(end))
       return
     }
     this.#journal.close()
@@ -340,9 +352,9 @@ class Salvage {
     this.#journal = Journal.load(this.#options)
   }
 
-  /** Writes a segment of markers, followed by empty batches. A batch has one epoch, and never spans a mark. */
+  /** Writes a segment of markers, followed by empty batches. A batch has one epoch, and never spans a control entry. */
   async #fill({ from, to }: OffsetRange, markerAt: ReadonlyMap<number, Buffer>): Promise<void> {
-    const { marks } = this.#journal
+    const { controlEntries } = this.#journal
     const batches: Buffer[] = []
     for (let offset = from; offset < to; ) {
       // Split a long gap into several segments, because an index holds 32-bit offsets relative to the first one.
@@ -350,8 +362,11 @@ class Salvage {
       const segmentEnd = Math.min(to, offset + batchOffsetsMax)
       while (offset < segmentEnd) {
         const marker = markerAt.get(offset)
-        const next = marker === undefined ? Math.min(segmentEnd, marks.nextMarkOffset(offset)) : offset + 1
-        batches.push(marker ?? emptyBatch(offset, next, marks.epochAt(offset)))
+        const next =
+          marker === undefined
+            ? Math.min(segmentEnd, controlEntries.nextControlEntryOffset(offset))
+            : offset + 1
+        batches.push(marker ?? emptyBatch(offset, next, controlEntries.epochAt(offset)))
         offset = next
       }
       this.#removeIndex(segmentBase)
@@ -363,13 +378,13 @@ class Salvage {
   async #commit(end: number): Promise<void> {
     const { disk, clock, directory, member } = this.#options
     const journal = this.#journal
-    const epoch = epochAfterRepair(journal.marks.lastEpoch, clock.now())
-    const { manifest } = journal.marks
-    // Lost marks may have named objects, which would now count as garbage.
+    const epoch = epochAfterRepair(journal.controlEntries.lastEpoch, clock.now())
+    const { manifest } = journal.controlEntries
+    // Lost control entries may have named objects, which would now count as garbage.
     const mayLackObjects = manifest.revision > 0 && !this.#wasJournalComplete
-    this.#appendMark({ kind: 'epochStart', leaderId: brokerOf(member) }, end, epoch)
-    if (mayLackObjects) this.#appendMark(disowningMark(manifest, epoch), end, epoch)
-    this.#appendMark(
+    this.#appendControlEntry({ kind: 'epochStart', leaderId: brokerOf(member) }, end, epoch)
+    if (mayLackObjects) this.#appendControlEntry(disowningControlEntry(manifest, epoch), end, epoch)
+    this.#appendControlEntry(
       { kind: 'voters', voters: [member], outgoing: [], revision: incarnationOf(member) },
       end,
       epoch,
@@ -380,7 +395,10 @@ class Salvage {
     await journal.sync()
     if (this.#recoveryPoint === null) disk.remove(`${directory}/${names.barrierName}`)
     this.#recoveryPoint ??= new RecoveryPoint(this.#options)
-    await this.#recoveryPoint.create({ offset: end, position: journal.marks.positionOf(end) }, clock.now())
+    await this.#recoveryPoint.create(
+      { offset: end, position: journal.controlEntries.positionOf(end) },
+      clock.now(),
+    )
     await disk.syncFolder(directory)
     await disk.syncFolder(directory.slice(0, directory.lastIndexOf('/')))
   }

@@ -16,7 +16,7 @@ import { damaged, headerProblem, type SegmentContent } from '../segment/segment.
 import { SegmentIndex } from '../segment/segment-index.ts'
 import { EntryList, SegmentTotals } from '../segment/segment-totals.ts'
 import type { CleanSegment, CleanState } from '../state/clean-marker.ts'
-import type { Marks } from '../state/marks.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import type { ProducerEntry, Producers } from '../state/producers.ts'
 import type { DurableEnd } from '../state/recovery-point.ts'
@@ -50,7 +50,7 @@ export interface CheckResult {
 export interface SegmentCheckerOptions extends Pick<LogContext, 'disk' | 'files' | 'directory' | 'settings'> {
   /** The names of all files in the directory. */
   readonly fileNames: readonly string[]
-  readonly marks: Marks
+  readonly controlEntries: ControlEntries
   /** The end that the intact part must reach; null if it is not known. */
   readonly durableEnd: DurableEnd | null
   /** The offset below which the segments are known to be synced. */
@@ -75,10 +75,10 @@ export class SegmentChecker {
   /** @throws Faulted 'bytes' when the intact part ends below `durableEnd` */
   async check(baseOffsets: readonly number[], producersOffset: number): Promise<CheckResult> {
     this.#producersOffset = producersOffset
-    const { marks, directory, durableEnd, snapshots } = this.#options
+    const { controlEntries, directory, durableEnd, snapshots } = this.#options
     const segments: CheckedSegment[] = []
     const boundaries: CheckResult['boundaries'][number][] = []
-    const base = marks.base.offset
+    const base = controlEntries.base.offset
     let end = base
     for (const [index, baseOffset] of baseOffsets.entries()) {
       const expected = Math.max(end, base)
@@ -102,7 +102,11 @@ export class SegmentChecker {
         this.#throwIfDurable(Math.max(end, base), problem)
         return { segments, end, detached: baseOffsets.slice(index + 1), boundaries }
       }
-      if (end === next && end === this.#producersOffset && !snapshots.has(end, marks.epochAt(end - 1))) {
+      if (
+        end === next &&
+        end === this.#producersOffset &&
+        !snapshots.has(end, controlEntries.epochAt(end - 1))
+      ) {
         const entries = [...this.#options.producers.entries()]
         boundaries.push({ offset: end, entries, lastAppendMs: segment.lastAppendMs })
       }
@@ -118,10 +122,10 @@ export class SegmentChecker {
 
   /** Names the file in which the log should continue at `offset`. */
   #gapAt(offset: number): string {
-    const { fileNames, marks } = this.#options
+    const { fileNames, controlEntries } = this.#options
     const path = this.#path(offset)
     if (fileNames.includes(offsetName(offset, segmentSuffixes.batches))) return `${path} is empty`
-    return offset === marks.base.offset
+    return offset === controlEntries.base.offset
       ? `the first segment is missing (${path}, or an earlier one that holds this offset)`
       : `${path} is missing, or the segment before it is truncated`
   }
@@ -306,19 +310,19 @@ export class SegmentChecker {
 
   /** What contradicts the journal in an intact batch; null if nothing does. */
   #misplaced(buffer: Buffer, at: number): string | null {
-    const { marks } = this.#options
+    const { controlEntries } = this.#options
     const offset = batch.baseOffset(buffer, at)
     const next = batch.nextOffset(buffer, at)
-    const base = marks.base.offset
+    const base = controlEntries.base.offset
     // The epochs below the base are not known any more. A batch that reaches over the base is left from the
     // log before a reset.
     if (offset < base)
       return next > base ? `a batch up to ${next} that spans the start of the log at ${base}` : null
     const epoch = batch.leaderEpoch(buffer, at)
-    const expected = marks.epochAt(offset)
+    const expected = controlEntries.epochAt(offset)
     if (epoch !== expected) return `epoch ${epoch} where the journal has ${expected}`
-    const mark = marks.nextMarkOffset(offset)
-    return mark < next ? `a batch up to ${next} that spans a mark at ${mark}` : null
+    const controlEntry = controlEntries.nextControlEntryOffset(offset)
+    return controlEntry < next ? `a batch up to ${next} that spans a control entry at ${controlEntry}` : null
   }
 
   #stat(baseOffset: number): { bytes: number; firstAppendMs: number; lastAppendMs: number } {

@@ -41,13 +41,14 @@ export interface SurveyOptions extends Pick<LogContext, 'files' | 'directory'> {
 
 export class Survey {
   readonly #options: SurveyOptions
-  /** Below this offset the journal has lost no mark. */
+  /** Below this offset the journal has lost no control entry. */
   readonly #journalEnd: number
 
   constructor(options: SurveyOptions) {
     const { journal, durable } = options
     this.#options = options
-    this.#journalEnd = journal.marks.positionOf(durable.offset) >= durable.position ? durable.offset : 0
+    this.#journalEnd =
+      journal.controlEntries.positionOf(durable.offset) >= durable.position ? durable.offset : 0
   }
 
   /** @throws Faulted */
@@ -85,7 +86,7 @@ export class Survey {
             this.#startEpoch(buffer, at)
           },
         })
-        if (nextOffset > Math.max(start.offset, journal.marks.base.offset))
+        if (nextOffset > Math.max(start.offset, journal.controlEntries.base.offset))
           runs.push({
             from: start.offset,
             to: nextOffset,
@@ -104,24 +105,30 @@ export class Survey {
     }
   }
 
-  /** Whether a batch agrees with the journal. After the last mark a newer epoch is allowed: its mark may be lost. */
+  /**
+   * Whether a batch agrees with the journal. After the last control entry a newer epoch is allowed: its control entry
+   * may be lost.
+   */
   #fitsJournal(buffer: Buffer, at: number): boolean {
-    const { marks } = this.#options.journal
+    const { controlEntries } = this.#options.journal
     const [offset, next] = [batch.baseOffset(buffer, at), batch.nextOffset(buffer, at)]
-    if (offset < marks.base.offset) return next <= marks.base.offset
-    const [epoch, nextMark] = [batch.leaderEpoch(buffer, at), marks.nextMarkOffset(offset)]
-    return nextMark === Infinity && offset >= this.#journalEnd
-      ? epoch >= marks.lastEpoch
-      : epoch === marks.epochAt(offset) && next <= nextMark
+    if (offset < controlEntries.base.offset) return next <= controlEntries.base.offset
+    const [epoch, nextControlEntry] = [
+      batch.leaderEpoch(buffer, at),
+      controlEntries.nextControlEntryOffset(offset),
+    ]
+    return nextControlEntry === Infinity && offset >= this.#journalEnd
+      ? epoch >= controlEntries.lastEpoch
+      : epoch === controlEntries.epochAt(offset) && next <= nextControlEntry
   }
 
   #startEpoch(buffer: Buffer, at: number): void {
     const { journal, member } = this.#options
-    const { marks } = journal
+    const { controlEntries } = journal
     const [offset, epoch] = [batch.baseOffset(buffer, at), batch.leaderEpoch(buffer, at)]
-    if (offset < marks.base.offset || epoch <= marks.lastEpoch) return
-    const mark = { kind: 'epochStart', leaderId: brokerOf(member) } as const
-    journal.append({ mark, offset, position: marks.positionOf(offset), epoch })
+    if (offset < controlEntries.base.offset || epoch <= controlEntries.lastEpoch) return
+    const controlEntry = { kind: 'epochStart', leaderId: brokerOf(member) } as const
+    journal.append({ controlEntry, offset, position: controlEntries.positionOf(offset), epoch })
   }
 }
 

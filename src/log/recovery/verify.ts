@@ -9,8 +9,8 @@ import { expand } from '../../records/codecs.ts'
 import { checkStoredRecords } from '../../records/record-scan.ts'
 import { FilePool } from '../files/file-pool.ts'
 import * as names from '../files/names.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 import { Journal } from '../state/journal.ts'
-import type { Marks } from '../state/marks.ts'
 import { type DurableEnd, RecoveryPoint } from '../state/recovery-point.ts'
 import { type BatchSummary, batchesOf, type SegmentFile, segmentFiles } from './dump.ts'
 import { OfflineWal, type OfflineWalOptions } from './offline-wal.ts'
@@ -111,11 +111,11 @@ function isReplaced(disk: Disk, { path, bytes, nextBaseOffset }: SegmentFile): b
 
 /** What the journal and the recovery point say about the segments; null if they are missing or damaged. */
 interface Context {
-  readonly marks: Marks | null
+  readonly controlEntries: ControlEntries | null
   readonly durable: DurableEnd | null
 }
 
-const nothingKnown: Context = { marks: null, durable: null }
+const nothingKnown: Context = { controlEntries: null, durable: null }
 
 function contextOf(disk: Disk, directory: string, findings: Finding[]): Context {
   const files = new FilePool({ disk, openMax: filesOpenMax })
@@ -133,11 +133,11 @@ function contextOf(disk: Disk, directory: string, findings: Finding[]): Context 
   const recoveryPoint = orFinding(names.barrierName, () => new RecoveryPoint({ disk, files, directory }))
   const durable = recoveryPoint?.exists === true ? recoveryPoint.durable : null
   if (journal !== null && journal.tornBytes > 0) {
-    const detail = `${journal.tornBytes} bytes after the last complete mark`
+    const detail = `${journal.tornBytes} bytes after the last complete control entry`
     findings.push({ kind: 'torn', path: `${directory}/${names.journalName}`, position: null, detail })
   }
   recoveryPoint?.close()
-  return { marks: journal?.marks ?? null, durable }
+  return { controlEntries: journal?.controlEntries ?? null, durable }
 }
 
 interface Counts {
@@ -189,7 +189,7 @@ class DirectoryCheck {
   }
 
   #checkBaseOffset({ path, baseOffset }: SegmentFile): void {
-    const base = this.#context.marks?.base.offset
+    const base = this.#context.controlEntries?.base.offset
     if (this.#end === null && base !== undefined && baseOffset > base) {
       this.#report('damage', path, null, `the log begins at ${base}, but its first segment at ${baseOffset}`)
     }
@@ -228,9 +228,9 @@ class DirectoryCheck {
   }
 
   #checkEpoch({ path }: SegmentFile, { baseOffset, leaderEpoch, position }: BatchSummary): void {
-    const { marks } = this.#context
-    if (marks === null || baseOffset < marks.base.offset) return
-    const expected = marks.epochAt(baseOffset)
+    const { controlEntries } = this.#context
+    if (controlEntries === null || baseOffset < controlEntries.base.offset) return
+    const expected = controlEntries.epochAt(baseOffset)
     if (leaderEpoch !== expected) {
       this.#report(
         this.#isAboveRecoveryPoint(baseOffset) ? 'torn' : 'damage',

@@ -9,7 +9,7 @@ import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import type { SegmentSummary } from '../log.ts'
-import type { Marks } from '../state/marks.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 import { IndexDamaged } from './index-file.ts'
 import { type AheadLimits, Preallocation } from './preallocation.ts'
 import { scanFileNow } from './scan.ts'
@@ -350,13 +350,17 @@ export class Segment implements SegmentSummary {
    * Checks batches that an earlier process wrote when they are first read: they may have been damaged on the
    * disk since. @throws Faulted 'bytes'
    */
-  verify({ bytes, position, nextOffset }: SegmentSlice, marks: Pick<Marks, 'epochOf'>): void {
+  verify(
+    { bytes, position, nextOffset }: SegmentSlice,
+    controlEntries: Pick<ControlEntries, 'epochOf'>,
+  ): void {
     if (position >= this.recoveredBytes || bytes.length === 0) return
     const from = batch.baseOffset(bytes, 0)
     if (this.#verified.covers(from, Math.min(nextOffset, this.#recoveredEndOffset))) return
     let offset = from
     for (let at = 0; at < bytes.length; at += batch.batchSize(bytes, at)) {
-      const problem = headerProblem(bytes, at, offset) ?? contentProblem(bytes, at, marks.epochOf(offset))
+      const problem =
+        headerProblem(bytes, at, offset) ?? contentProblem(bytes, at, controlEntries.epochOf(offset))
       if (problem !== null) throw damaged(this.file.path, position + at, problem)
       offset = batch.nextOffset(bytes, at)
       this.#hasEmptyBatch ||= batch.recordCount(bytes, at) === 0

@@ -11,7 +11,7 @@ import type { AbortedTransaction } from '../log.ts'
 import { scanFile } from '../segment/scan.ts'
 import { damaged, type Segment } from '../segment/segment.ts'
 import type { Segments } from '../segment/segments.ts'
-import type { Marks } from './marks.ts'
+import type { ControlEntries } from './control-entries.ts'
 import type { ProducerSnapshots, TransactionSummary } from './producer-snapshots.ts'
 import { Producers } from './producers.ts'
 import type { EndedTransaction } from './transactions.ts'
@@ -20,7 +20,7 @@ export interface AbortedIndexOptions {
   readonly producers: Pick<Producers, 'transactions'>
   readonly snapshots: ProducerSnapshots
   readonly segments: Segments
-  readonly marks: () => Marks
+  readonly controlEntries: () => ControlEntries
 }
 
 /** The number of segments whose rebuilt summaries are kept in memory. */
@@ -53,15 +53,15 @@ export class AbortedIndex {
   }
 
   async #search(from: number, to: number): Promise<readonly AbortedTransaction[]> {
-    const { producers, snapshots, marks } = this.#options
+    const { producers, snapshots, controlEntries } = this.#options
     const { transactions } = producers
     const found: EndedTransaction[] = []
     let next = from
     while (next < transactions.aborted.from) {
       // Skip what retention has deleted since the caller chose the range, which may be all of it.
-      next = Math.max(next, marks().base.offset)
+      next = Math.max(next, controlEntries().base.offset)
       if (next >= transactions.aborted.from) break
-      let part = snapshots.transactionsAbove(next, marks())
+      let part = snapshots.transactionsAbove(next, controlEntries())
       if (part === null || part.aborted.from > next) part = await this.#rebuild(next)
       if (part === null) continue
       for (const transaction of part.aborted.list)
@@ -99,11 +99,11 @@ export class AbortedIndex {
   }
 
   async #replay(read: readonly Segment[], last: Segment): Promise<TransactionSummary> {
-    const { snapshots, marks } = this.#options
+    const { snapshots, controlEntries } = this.#options
     // What is appended to the last segment from here on is not part of the summary.
     const { endOffset, bytes: lastBytes } = last
-    const snapshot = snapshots.newest(last.baseOffset, marks())
-    const from = snapshot?.offset ?? marks().base.offset
+    const snapshot = snapshots.newest(last.baseOffset, controlEntries())
+    const from = snapshot?.offset ?? controlEntries().base.offset
     const producers = new Producers(unlimited, still)
     producers.restore(snapshot?.entries ?? [], from, { from, list: [] })
     for (const segment of read) {

@@ -6,7 +6,7 @@
  *     body:  uint8 kind, then
  *       base        int64 offset, int64 position, int32 epoch: where the log begins, see Base in log.ts;
  *                   int64 start: the log start offset, which is `offset` or lies in the batch there
- *       truncate    int64 position: removes the marks at and above it
+ *       truncate    int64 position: removes the control entries at and above it
  *       epochStart  int64 offset, int64 position, int32 epoch, int32 leader id
  *       voters      int64 offset, int64 position, int32 epoch, uint16 count, int32 each;
  *                   the same for the outgoing ones; uint16 count, a uuid for each disk (zero: unknown)
@@ -14,7 +14,7 @@
  *                   for the outgoing ones. It replaces `voters` where that lacks a revision or an incarnation
  *       logStart    int64 offset, int64 position, int32 epoch, int64 new start
  *       manifest    int64 offset, int64 position, int32 epoch, a change of the manifest (manifest-format.ts)
- *       committed   the whole manifest, with at least those marks applied that the next `base` deletes
+ *       committed   the whole manifest, with at least those control entries applied that the next `base` deletes
  *
  * A truncation is an entry instead of a shorter file, so that what a crash leaves of a journal is always a
  * prefix of it.
@@ -27,19 +27,19 @@ import { crc32c } from '../../base/crc32c.ts'
 import { UpgradeRequired } from '../../base/errors.ts'
 import { incarnationOf } from '../../base/member.ts'
 import { putUuid, zeroUuid } from '../../base/uuid.ts'
-import type { Base, Mark, PlacedMark } from '../log.ts'
+import type { Base, ControlEntry, PlacedControlEntry } from '../log.ts'
 import type { ManifestState } from './manifest.ts'
 import {
-  decodeManifestMark,
+  decodeManifestControlEntry,
   decodeManifestState,
-  encodeManifestMark,
+  encodeManifestControlEntry,
   encodeManifestState,
 } from './manifest-format.ts'
 
 export type JournalEntry =
   | { kind: 'base'; base: Base }
   | { kind: 'truncate'; position: number }
-  | { kind: 'mark'; placed: PlacedMark }
+  | { kind: 'controlEntry'; placed: PlacedControlEntry }
   | { kind: 'committed'; manifest: ManifestState }
 
 const kinds = {
@@ -54,16 +54,22 @@ const kinds = {
 } as const
 /** Size and checksum of the body. */
 const prefixSize = 8
-/** Kind, offset, position and epoch, with which the bodies of a base and of all marks begin. */
+/** Kind, offset, position and epoch, with which the bodies of a base and of all control entries begin. */
 const bodyHeaderSize = 21
 const diskSize = 16
 
-type VotersMark = Extract<Mark, { kind: 'voters' }>
+type VotersControlEntry = Extract<ControlEntry, { kind: 'voters' }>
 
-/** Whether the releases below feature level 4 cannot read a mark: it has a manifest, a revision or an incarnation. */
-export function needsLevel4(mark: Mark): boolean {
-  if (mark.kind !== 'voters') return mark.kind === 'manifest'
-  return mark.revision > 0 || [...mark.voters, ...mark.outgoing].some((member) => incarnationOf(member) > 0)
+/**
+ * Whether the releases below feature level 4 cannot read a control entry: it has a manifest, a revision or an
+ * incarnation.
+ */
+export function needsLevel4(controlEntry: ControlEntry): boolean {
+  if (controlEntry.kind !== 'voters') return controlEntry.kind === 'manifest'
+  return (
+    controlEntry.revision > 0 ||
+    [...controlEntry.voters, ...controlEntry.outgoing].some((member) => incarnationOf(member) > 0)
+  )
 }
 
 export function encodeEntry(entry: JournalEntry): Buffer {
@@ -79,10 +85,10 @@ export function encodeEntry(entry: JournalEntry): Buffer {
       writeBodyHeader(body, entry.base)
       putInt64(body, bodyHeaderSize, entry.base.start)
       break
-    case 'mark':
-      body.writeUInt8(kindOf(entry.placed.mark), 0)
+    case 'controlEntry':
+      body.writeUInt8(kindOf(entry.placed.controlEntry), 0)
       writeBodyHeader(body, entry.placed)
-      writeMark(body, entry.placed.mark)
+      writeControlEntry(body, entry.placed.controlEntry)
       break
     case 'committed':
       body.writeUInt8(kinds.committed, 0)
@@ -107,21 +113,24 @@ export function decodeEntry(bytes: Buffer, at: number): { entry: JournalEntry; n
   return { entry: decodeBody(new Reader(body)), next: at + prefixSize + size }
 }
 
-function kindOf(mark: Mark): number {
-  return mark.kind === 'voters' && needsLevel4(mark) ? kinds.members : kinds[mark.kind]
+function kindOf(controlEntry: ControlEntry): number {
+  return controlEntry.kind === 'voters' && needsLevel4(controlEntry)
+    ? kinds.members
+    : kinds[controlEntry.kind]
 }
 
 function bodySize(entry: JournalEntry): number {
   if (entry.kind === 'truncate') return 9
   if (entry.kind === 'base') return bodyHeaderSize + 8
   if (entry.kind === 'committed') return 1 + encodeManifestState(entry.manifest).length
-  const { mark } = entry.placed
-  if (mark.kind === 'manifest') return bodyHeaderSize + encodeManifestMark(mark).length
-  if (mark.kind === 'epochStart') return bodyHeaderSize + 4
-  if (mark.kind === 'logStart') return bodyHeaderSize + 8
-  const members = mark.voters.length + mark.outgoing.length
-  if (needsLevel4(mark)) return bodyHeaderSize + 8 + 8 * members
-  return bodyHeaderSize + 6 + 4 * members + diskSize * (mark.disks?.length ?? 0)
+  const { controlEntry } = entry.placed
+  if (controlEntry.kind === 'manifest')
+    return bodyHeaderSize + encodeManifestControlEntry(controlEntry).length
+  if (controlEntry.kind === 'epochStart') return bodyHeaderSize + 4
+  if (controlEntry.kind === 'logStart') return bodyHeaderSize + 8
+  const members = controlEntry.voters.length + controlEntry.outgoing.length
+  if (needsLevel4(controlEntry)) return bodyHeaderSize + 8 + 8 * members
+  return bodyHeaderSize + 6 + 4 * members + diskSize * (controlEntry.disks?.length ?? 0)
 }
 
 function writeBodyHeader(body: Buffer, header: { offset: number; position: number; epoch: number }): void {
@@ -130,25 +139,25 @@ function writeBodyHeader(body: Buffer, header: { offset: number; position: numbe
   body.writeInt32BE(header.epoch, 17)
 }
 
-function writeMark(body: Buffer, mark: Mark): void {
-  switch (mark.kind) {
+function writeControlEntry(body: Buffer, controlEntry: ControlEntry): void {
+  switch (controlEntry.kind) {
     case 'epochStart':
-      body.writeInt32BE(mark.leaderId, bodyHeaderSize)
+      body.writeInt32BE(controlEntry.leaderId, bodyHeaderSize)
       break
     case 'logStart':
-      putInt64(body, bodyHeaderSize, mark.offset)
+      putInt64(body, bodyHeaderSize, controlEntry.offset)
       break
     case 'manifest':
-      encodeManifestMark(mark).copy(body, bodyHeaderSize)
+      encodeManifestControlEntry(controlEntry).copy(body, bodyHeaderSize)
       break
     case 'voters':
-      if (needsLevel4(mark)) writeMembers(body, mark)
-      else writeVoters(body, mark)
+      if (needsLevel4(controlEntry)) writeMembers(body, controlEntry)
+      else writeVoters(body, controlEntry)
       break
   }
 }
 
-function writeVoters(body: Buffer, { voters, outgoing, disks = [] }: VotersMark): void {
+function writeVoters(body: Buffer, { voters, outgoing, disks = [] }: VotersControlEntry): void {
   let at = bodyHeaderSize
   for (const ids of [voters, outgoing]) {
     at = body.writeUInt16BE(ids.length, at)
@@ -161,7 +170,7 @@ function writeVoters(body: Buffer, { voters, outgoing, disks = [] }: VotersMark)
   }
 }
 
-function writeMembers(body: Buffer, { voters, outgoing, revision }: VotersMark): void {
+function writeMembers(body: Buffer, { voters, outgoing, revision }: VotersControlEntry): void {
   let at = body.writeInt32BE(revision, bodyHeaderSize)
   for (const members of [voters, outgoing]) {
     at = body.writeUInt16BE(members.length, at)
@@ -176,14 +185,14 @@ function readList<T>(body: Reader, field: string, read: (field: string) => T): T
   return Array.from({ length: body.uint16(field) }, () => read(field))
 }
 
-function readVoters(body: Reader): VotersMark {
+function readVoters(body: Reader): VotersControlEntry {
   const voters = readList(body, 'voters', (field) => body.int32(field))
   const outgoing = readList(body, 'outgoing voters', (field) => body.int32(field))
   const disks = readList(body, 'disks', (field) => body.uuid(field)).map((id) => (id === zeroUuid ? '' : id))
   return { kind: 'voters', voters, outgoing, revision: 0, ...(disks.length > 0 && { disks }) }
 }
 
-function readMembers(body: Reader): VotersMark {
+function readMembers(body: Reader): VotersControlEntry {
   const revision = body.int32('revision')
   const voters = readList(body, 'voters', (field) => body.int64(field))
   const outgoing = readList(body, 'outgoing voters', (field) => body.int64(field))
@@ -206,17 +215,17 @@ function decodeBody(body: Reader): JournalEntry {
     epoch: body.int32('epoch'),
   }
   if (kind === kinds.base) return { kind: 'base', base: { ...header, start: body.int64('log start') } }
-  return { kind: 'mark', placed: { mark: decodeMark(kind, body), ...header } }
+  return { kind: 'controlEntry', placed: { controlEntry: decodeControlEntry(kind, body), ...header } }
 }
 
-function decodeMark(kind: number, body: Reader): Mark {
+function decodeControlEntry(kind: number, body: Reader): ControlEntry {
   switch (kind) {
     case kinds.epochStart:
       return { kind: 'epochStart', leaderId: body.int32('leader id') }
     case kinds.logStart:
       return { kind: 'logStart', offset: body.int64('log start') }
     case kinds.manifest:
-      return decodeManifestMark(body)
+      return decodeManifestControlEntry(body)
     case kinds.members:
       return readMembers(body)
     default:

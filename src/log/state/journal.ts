@@ -1,6 +1,6 @@
 /**
- * The marks of a log and the file that holds them. A change is in `marks` at once and reaches the file with
- * the next `write`.
+ * The control entries of a log and the file that holds them. A change is in `controlEntries` at once and reaches the
+ * file with the next `write`.
  *
  * The file is compacted when most of its entries have no effect any more: a new one is written and synced
  * under another name, and then renamed. Entries that are appended meanwhile are copied.
@@ -12,10 +12,10 @@ import type { Disk, File } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import { journalName, temporarySuffix } from '../files/names.ts'
 import { readExistingFile, readWholeFile } from '../files/whole-file.ts'
-import type { NewStart, PlacedMark } from '../log.ts'
+import type { NewStart, PlacedControlEntry } from '../log.ts'
+import { ControlEntries } from './control-entries.ts'
 import { decodeEntry, encodeEntry, type JournalEntry } from './journal-format.ts'
 import type { ManifestState } from './manifest.ts'
-import { Marks } from './marks.ts'
 
 /** Smaller journals are not compacted. */
 const compactBytesMin = 4096
@@ -27,7 +27,7 @@ export interface JournalOptions {
 }
 
 export class Journal {
-  readonly marks: Marks
+  readonly controlEntries: ControlEntries
   readonly #options: JournalOptions
   readonly #path: string
   #file: File
@@ -36,25 +36,28 @@ export class Journal {
    * or removed.
    */
   #bytes: number
-  /** How many marks other than epoch starts were appended, and how many of them are durable. */
-  #nonEpochMarks = 0
-  #durableNonEpochMarks = 0
+  /** How many control entries other than epoch starts were appended, and how many of them are durable. */
+  #nonEpochControlEntries = 0
+  #durableNonEpochControlEntries = 0
   /** Encoded entries that are not in the file yet. */
   #pending: Buffer[] = []
   #isDirty: boolean
 
   private constructor(
     options: JournalOptions,
-    marks: Marks,
+    controlEntries: ControlEntries,
     bytes: number,
     readonly tornBytes: number,
-    /** A recovery point at this position or above proves that the loaded entries were synced. Only marks have positions. */
+    /**
+     * A recovery point at this position or above proves that the loaded entries were synced. Only control entries have
+     * positions.
+     */
     readonly loadedEnd: number,
   ) {
     this.#options = options
     this.#path = `${options.directory}/${journalName}`
     this.#file = options.files.open(this.#path, 'create')
-    this.marks = marks
+    this.controlEntries = controlEntries
     this.#bytes = bytes
     this.#isDirty = bytes > 0 // a crash may have come between the write and the sync
   }
@@ -70,10 +73,10 @@ export class Journal {
       ? readExistingFile(options, path)
       : readWholeFile(options, path)
     try {
-      const { marks, at, end } = replayAll(bytes)
-      return new Journal(options, marks, at, bytes.length - at, end)
+      const { controlEntries, at, end } = replayAll(bytes)
+      return new Journal(options, controlEntries, at, bytes.length - at, end)
     } catch (cause) {
-      // `Marks` asserts what must hold between entries. Here they come from a file, so a violation is damage.
+      // `ControlEntries` asserts what must hold between entries. Here they come from a file, so a violation is damage.
       if (!(cause instanceof Malformed || cause instanceof AssertionFailed)) throw cause
       throw new Faulted('bytes', `${path}: an entry is invalid`, { cause })
     }
@@ -93,31 +96,32 @@ export class Journal {
   }
 
   /**
-   * Whether batches after the last mark must not be written yet: it is not an epoch start, and not durable.
-   * If a crash lost the mark and kept a batch after it, that batch would silently move to the mark's
+   * Whether batches after the last control entry must not be written yet: it is not an epoch start, and not durable.
+   * If a crash lost the control entry and kept a batch after it, that batch would silently move to the control entry's
    * position. A lost epoch start is noticed, because the batches after it have another epoch.
    */
   get blocksBatches(): boolean {
-    return this.#nonEpochMarks !== this.#durableNonEpochMarks
+    return this.#nonEpochControlEntries !== this.#durableNonEpochControlEntries
   }
 
-  append(placed: PlacedMark): void {
-    this.marks.append(placed)
-    if (placed.mark.kind !== 'epochStart') this.#nonEpochMarks++
-    this.#pending.push(encodeEntry({ kind: 'mark', placed }))
+  append(placed: PlacedControlEntry): void {
+    this.controlEntries.append(placed)
+    if (placed.controlEntry.kind !== 'epochStart') this.#nonEpochControlEntries++
+    this.#pending.push(encodeEntry({ kind: 'controlEntry', placed }))
   }
 
   truncate(position: number): void {
-    if (this.marks.truncate(position)) this.#pending.push(encodeEntry({ kind: 'truncate', position }))
+    if (this.controlEntries.truncate(position))
+      this.#pending.push(encodeEntry({ kind: 'truncate', position }))
   }
 
-  /** See Marks#advanceLogStart. */
+  /** See ControlEntries#advanceLogStart. */
   advanceLogStart(start: number, offset: number): void {
-    this.marks.advanceLogStart(start, offset)
+    this.controlEntries.advanceLogStart(start, offset)
     // The manifest comes first, so that no crash leaves the new base without the objects below it.
     this.#pending.push(
-      ...manifestEntries(this.marks.manifest),
-      encodeEntry({ kind: 'base', base: this.marks.base }),
+      ...manifestEntries(this.controlEntries.manifest),
+      encodeEntry({ kind: 'base', base: this.controlEntries.base }),
     )
   }
 
@@ -133,7 +137,8 @@ export class Journal {
 
   /** Makes all written entries durable. @throws Faulted */
   async sync(): Promise<void> {
-    const nonEpochMarks = this.#pending.length === 0 ? this.#nonEpochMarks : this.#durableNonEpochMarks
+    const nonEpochControlEntries =
+      this.#pending.length === 0 ? this.#nonEpochControlEntries : this.#durableNonEpochControlEntries
     this.#isDirty = false
     try {
       await this.#file.sync()
@@ -141,7 +146,10 @@ export class Journal {
       this.#isDirty = true
       throw error
     }
-    this.#durableNonEpochMarks = Math.max(this.#durableNonEpochMarks, nonEpochMarks)
+    this.#durableNonEpochControlEntries = Math.max(
+      this.#durableNonEpochControlEntries,
+      nonEpochControlEntries,
+    )
   }
 
   /** Counts the file as synced, because the clean marker or the recovery point shows that it is. */
@@ -194,7 +202,7 @@ export class Journal {
     file.write(entries, 0)
     let bytes = sizeOf(entries)
     let copied = this.#bytes
-    let nonEpochMarks = this.#nonEpochMarks
+    let nonEpochControlEntries = this.#nonEpochControlEntries
     await file.sync()
     // Entries that were written to the old file during the sync may have been acknowledged, so they are
     // copied. Pending ones may be truncations that have to wait for the recovery point, and stay pending.
@@ -203,25 +211,26 @@ export class Journal {
       file.write([added], bytes)
       bytes += added.length
       copied += added.length
-      if (!this.hasPending) nonEpochMarks = this.#nonEpochMarks
+      if (!this.hasPending) nonEpochControlEntries = this.#nonEpochControlEntries
       await file.sync()
     }
     this.#replaceFile(file, path, bytes)
-    this.#durableNonEpochMarks = nonEpochMarks
+    this.#durableNonEpochControlEntries = nonEpochControlEntries
   }
 
   /**
-   * Replaces the file by one for a log that begins at `start`. The file and `marks` change together, with no
+   * Replaces the file by one for a log that begins at `start`. The file and `controlEntries` change together, with no
    * wait in between. The caller syncs the directory. @throws Faulted
    */
   async reset({ offset, position, epoch, start, voters, manifest }: NewStart): Promise<void> {
     const { disk, files } = this.#options
     const base = { offset, position, epoch, start }
-    // The leader does not send the position of the voters mark. Any position below the base has the same effect.
-    const placed = { mark: voters, offset: Math.max(0, offset - 1), position: position - 1, epoch }
+    // The leader does not send the position of the voters control entry. Any position below the base has the same
+    // effect.
+    const placed = { controlEntry: voters, offset: Math.max(0, offset - 1), position: position - 1, epoch }
     const entries = [
       encodeEntry({ kind: 'base', base }),
-      encodeEntry({ kind: 'mark', placed }),
+      encodeEntry({ kind: 'controlEntry', placed }),
       ...manifestEntries(manifest),
     ]
     const path = `${this.#path}${temporarySuffix}`
@@ -235,10 +244,10 @@ export class Journal {
       throw error
     }
     this.#replaceFile(file, path, sizeOf(entries))
-    this.#durableNonEpochMarks = this.#nonEpochMarks
+    this.#durableNonEpochControlEntries = this.#nonEpochControlEntries
     this.#isDirty = false
     this.#pending = [] // a write stall may have left entries of the old log
-    this.marks.reset(base, placed, manifest)
+    this.controlEntries.reset(base, placed, manifest)
   }
 
   #replaceFile(file: File, path: string, bytes: number): void {
@@ -266,9 +275,9 @@ export class Journal {
   /** The entries of the shortest journal with the same meaning. */
   #compactedEntries(): Buffer[] {
     return [
-      encodeEntry({ kind: 'base', base: this.marks.base }),
-      ...this.marks.list.map((placed) => encodeEntry({ kind: 'mark', placed })),
-      ...manifestEntries(this.marks.manifest),
+      encodeEntry({ kind: 'base', base: this.controlEntries.base }),
+      ...this.controlEntries.list.map((placed) => encodeEntry({ kind: 'controlEntry', placed })),
+      ...manifestEntries(this.controlEntries.manifest),
     ]
   }
 }
@@ -280,37 +289,42 @@ function manifestEntries(manifest: ManifestState | undefined): Buffer[] {
     : [encodeEntry({ kind: 'committed', manifest })]
 }
 
-/** Builds the marks from the bytes of a journal. `at` is the end of the last complete entry; `end` is `loadedEnd`. */
-function replayAll(bytes: Buffer): { marks: Marks; at: number; end: number } {
-  let marks = new Marks({ offset: 0, position: 0, epoch: 0, start: 0 })
+/**
+ * Builds the control entries from the bytes of a journal. `at` is the end of the last complete entry; `end` is
+ * `loadedEnd`.
+ */
+function replayAll(bytes: Buffer): { controlEntries: ControlEntries; at: number; end: number } {
+  let controlEntries = new ControlEntries({ offset: 0, position: 0, epoch: 0, start: 0 })
   let at = 0
   let end = 0
-  let kept: PlacedMark[] = []
+  let kept: PlacedControlEntry[] = []
   for (let next = decodeEntry(bytes, at); next !== null; next = decodeEntry(bytes, at)) {
     const { entry } = next
-    if (entry.kind === 'mark') checkLogStart(entry.placed)
+    if (entry.kind === 'controlEntry') checkLogStart(entry.placed)
     if (entry.kind === 'base' && at === 0) {
-      marks = new Marks(entry.base)
-    } else if (entry.kind === 'mark' && entry.placed.position < marks.base.position) {
+      controlEntries = new ControlEntries(entry.base)
+    } else if (entry.kind === 'controlEntry' && entry.placed.position < controlEntries.base.position) {
       kept = [...kept, entry.placed]
-      marks = new Marks(marks.base, kept)
+      controlEntries = new ControlEntries(controlEntries.base, kept)
     } else {
-      replay(marks, entry)
+      replay(controlEntries, entry)
     }
     at = next.next
-    end = entry.kind === 'mark' ? entry.placed.position + 1 : Infinity
+    end = entry.kind === 'controlEntry' ? entry.placed.position + 1 : Infinity
   }
-  return { marks, at, end }
+  return { controlEntries, at, end }
 }
 
-function checkLogStart({ mark, offset }: PlacedMark): void {
-  if (mark.kind === 'logStart' && mark.offset > offset)
-    throw new Malformed(`the mark at offset ${offset} advances the log start to ${mark.offset}`)
+function checkLogStart({ controlEntry, offset }: PlacedControlEntry): void {
+  if (controlEntry.kind === 'logStart' && controlEntry.offset > offset)
+    throw new Malformed(
+      `the control entry at offset ${offset} advances the log start to ${controlEntry.offset}`,
+    )
 }
 
-function replay(marks: Marks, entry: JournalEntry): void {
-  if (entry.kind === 'mark') marks.append(entry.placed)
-  else if (entry.kind === 'truncate') marks.truncate(entry.position)
-  else if (entry.kind === 'committed') marks.manifest = entry.manifest
-  else marks.advanceLogStart(entry.base.start, entry.base.offset)
+function replay(controlEntries: ControlEntries, entry: JournalEntry): void {
+  if (entry.kind === 'controlEntry') controlEntries.append(entry.placed)
+  else if (entry.kind === 'truncate') controlEntries.truncate(entry.position)
+  else if (entry.kind === 'committed') controlEntries.manifest = entry.manifest
+  else controlEntries.advanceLogStart(entry.base.start, entry.base.offset)
 }

@@ -1,9 +1,9 @@
 /**
- * The bytes of a manifest and of its marks, in the journal and between brokers.
+ * The bytes of a manifest and of its control entries, in the journal and between brokers.
  *
  *     state    int64 revision, manifest
  *     manifest int64 start, int64 local start, int32 owned epoch, ranges, epochs, and snapshots if there are any
- *     mark     int64 revision, int8 type, then for `uploaded` a range and epochs, for `indexed` ranges, for
+ *     control entry     int64 revision, int8 type, then for `uploaded` a range and epochs, for `indexed` ranges, for
  *              `localStart` an int64, and for `replaced` a manifest
  *     range    int8 depth (0: records), string key, int64 base offset, end offset, bytes and size of the object,
  *              float64 time of the last append and largest timestamp
@@ -17,7 +17,7 @@ import { Writer } from '../../base/writer.ts'
 import type {
   EpochOffset,
   ManifestChange,
-  ManifestMark,
+  ManifestControlEntry,
   ManifestState,
   RemoteRange,
   RemoteSnapshot,
@@ -37,7 +37,7 @@ export function decodeManifestState(reader: Reader): ManifestState {
   return { revision: reader.int64('revision'), ...readManifest(reader) }
 }
 
-export function encodeManifestMark({ revision, change }: ManifestMark): Buffer {
+export function encodeManifestControlEntry({ revision, change }: ManifestControlEntry): Buffer {
   const writer = new Writer()
   writer.int64(revision)
   writer.int8(changeTypes[change.type])
@@ -59,7 +59,7 @@ export function encodeManifestMark({ revision, change }: ManifestMark): Buffer {
 }
 
 /** @throws Malformed */
-export function decodeManifestMark(reader: Reader): ManifestMark {
+export function decodeManifestControlEntry(reader: Reader): ManifestControlEntry {
   return { kind: 'manifest', revision: reader.int64('revision'), change: readChange(reader) }
 }
 

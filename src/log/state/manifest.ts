@@ -1,5 +1,6 @@
 /**
- * What a partition has in the object store. Marks change it once they are committed, so all replicas agree on it.
+ * What a partition has in the object store. Control entries change it once they are committed, so all replicas agree on
+ * it.
  *
  *     offsets    start                  log.start          end          log.end
  *     remote   [ records | index | index | records | records ]
@@ -8,8 +9,8 @@
  * The entries are contiguous, and reach at least to the local log's start. An index object lists many objects and takes
  * their place here, so the manifest stays small however many there are.
  *
- * Applying a mark again changes nothing. So a manifest may be stored, or sent to a new replica, without its position in
- * the log, and the marks above the base are then applied to it.
+ * Applying a control entry again changes nothing. So a manifest may be stored, or sent to a new replica, without its
+ * position in the log, and the control entries above the base are then applied to it.
  */
 
 export interface Manifest {
@@ -76,7 +77,7 @@ export type ManifestChange =
   | { readonly type: 'replaced'; readonly manifest: Omit<ManifestState, 'revision'> }
 
 /** A change counts only if it was decided on the revision before its own. */
-export interface ManifestMark {
+export interface ManifestControlEntry {
   readonly kind: 'manifest'
   readonly revision: number
   readonly change: ManifestChange
@@ -120,20 +121,26 @@ export function restoredManifest(manifest: Manifest): ManifestState {
   return { start, entries, epochs, revision: 1, localStart: uploadedEnd(manifest), ownedEpoch: 0 }
 }
 
-/** The mark that begins a new history in `epoch`, and so leaves the objects in the store to the one before it. */
-export function disowningMark({ revision, ...manifest }: ManifestState, epoch: number): ManifestMark {
+/**
+ * The control entry that begins a new history in `epoch`, and so leaves the objects in the store to the one before it.
+ */
+export function disowningControlEntry(
+  { revision, ...manifest }: ManifestState,
+  epoch: number,
+): ManifestControlEntry {
   const ownedEpoch = Math.max(epoch, manifest.ownedEpoch + 1)
   const change = { type: 'replaced', manifest: { ...manifest, ownedEpoch } } as const
   return { kind: 'manifest', revision: revision + 1, change }
 }
 
-export function applyMark(
+export function applyControlEntry(
   manifest: ManifestState,
-  mark: ManifestMark | { readonly kind: 'logStart'; readonly offset: number },
+  controlEntry: ManifestControlEntry | { readonly kind: 'logStart'; readonly offset: number },
 ): ManifestState {
-  if (mark.kind === 'logStart') return mark.offset > manifest.start ? from(manifest, mark.offset) : manifest
-  if (mark.revision !== manifest.revision + 1) return manifest
-  return { ...applyChange(manifest, mark.change), revision: mark.revision }
+  if (controlEntry.kind === 'logStart')
+    return controlEntry.offset > manifest.start ? from(manifest, controlEntry.offset) : manifest
+  if (controlEntry.revision !== manifest.revision + 1) return manifest
+  return { ...applyChange(manifest, controlEntry.change), revision: controlEntry.revision }
 }
 
 /** Returns `manifest` itself if the change does not fit it. */

@@ -52,7 +52,7 @@ export class ProducerCheckpoints {
   capture(): ProducerSnapshot {
     const { journal, producers, positions } = this.#parts
     const end = positions.endOffset
-    return { offset: end, epoch: journal.marks.epochAt(end - 1), entries: [...producers.entries()] }
+    return { offset: end, epoch: journal.controlEntries.epochAt(end - 1), entries: [...producers.entries()] }
   }
 
   /** Writes a checkpoint for the next sync, unless it lies outside the active segment or the disk is full. @throws Faulted */

@@ -9,9 +9,9 @@ import { damaged } from '../segment/segment.ts'
  */
 export function rebuildProducers(parts: LogParts, queued: Iterable<Buffer>, end: number): void {
   const { producers, snapshots, segments } = parts
-  const { marks } = parts.journal
-  const snapshot = snapshots.newest(end, marks)
-  const from = snapshot?.offset ?? segments.list[0]?.baseOffset ?? marks.base.offset
+  const { controlEntries } = parts.journal
+  const snapshot = snapshots.newest(end, controlEntries)
+  const from = snapshot?.offset ?? segments.list[0]?.baseOffset ?? controlEntries.base.offset
   producers.restore(snapshot?.entries ?? [], from, snapshot?.aborted)
   for (const segment of segments.list) {
     if (segment.endOffset <= from) continue

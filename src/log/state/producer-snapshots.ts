@@ -28,7 +28,7 @@ import type { Disk, File } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import { offsetName, offsetsIn, snapshotSuffix } from '../files/names.ts'
 import { readWholeFile } from '../files/whole-file.ts'
-import type { Marks } from './marks.ts'
+import type { ControlEntries } from './control-entries.ts'
 import type { ProducerEntry, SequencedBatch } from './producers.ts'
 import {
   type AbortedTransactions,
@@ -90,12 +90,13 @@ export class ProducerSnapshots {
    * The newest intact snapshot at or below `offset` that matches the epochs of the log; null if there is
    * none. Epochs below the base are not known any more, so there every snapshot matches.
    */
-  newest(offset: number, marks: Pick<Marks, 'base' | 'epochAt'>): ProducerSnapshot | null {
+  newest(offset: number, controlEntries: Pick<ControlEntries, 'base' | 'epochAt'>): ProducerSnapshot | null {
     for (const candidate of this.#offsets.toReversed()) {
       if (candidate > offset) continue
       const snapshot = this.#read(candidate)
       if (snapshot === null) continue
-      if (candidate <= marks.base.offset || snapshot.epoch === marks.epochAt(candidate - 1)) return snapshot
+      if (candidate <= controlEntries.base.offset || snapshot.epoch === controlEntries.epochAt(candidate - 1))
+        return snapshot
     }
     return null
   }
@@ -111,12 +112,15 @@ export class ProducerSnapshots {
   }
 
   /** What the oldest intact snapshot above `offset` says of transactions; null if there is none. */
-  transactionsAbove(offset: number, marks: Pick<Marks, 'base' | 'epochAt'>): TransactionSummary | null {
+  transactionsAbove(
+    offset: number,
+    controlEntries: Pick<ControlEntries, 'base' | 'epochAt'>,
+  ): TransactionSummary | null {
     for (const candidate of this.#offsets) {
       if (candidate <= offset) continue
       if (this.#summary?.offset === candidate) return this.#summary
       const snapshot = this.#read(candidate)
-      if (snapshot === null || snapshot.epoch !== marks.epochAt(candidate - 1)) continue
+      if (snapshot === null || snapshot.epoch !== controlEntries.epochAt(candidate - 1)) continue
       const open = snapshot.entries.filter(({ transactionStart }) => transactionStart >= 0)
       this.#summary = {
         offset: candidate,

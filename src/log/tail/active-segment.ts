@@ -30,7 +30,7 @@ export function writeSnapshot(
   entries: readonly ProducerEntry[] | null,
   lastAppendMs?: number,
 ): void {
-  const epoch = journal.marks.epochAt(offset - 1)
+  const epoch = journal.controlEntries.epochAt(offset - 1)
   snapshots.write({ offset, epoch, entries: entries ?? [...producers.entries()], lastAppendMs })
   durability.markDirectoryDirty()
 }

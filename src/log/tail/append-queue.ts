@@ -1,6 +1,6 @@
 /**
- * Appended batches that are not staged yet, grouped into writes: consecutive batches for one segment, with no mark
- * between them.
+ * Appended batches that are not staged yet, grouped into writes: consecutive batches for one segment, with no control
+ * entry between them.
  *
  * The queue decides at append time which batch begins a new segment. A snapshot of the producer states goes
  * with each new segment, and at the time of the write those states already cover later batches.
@@ -23,8 +23,8 @@ export class QueuedWrite implements SegmentWrite {
   /** When the last batch was appended, by the wall clock of the leader. */
   appendedMs = 0
   previousCrc = 0
-  /** Whether a mark may lie directly before the first batch. */
-  followsMark = false
+  /** Whether a control entry may lie directly before the first batch. */
+  followsControlEntry = false
   /** The producer states below `baseOffset` if the write begins a new segment; null if it continues the last one. */
   producersBefore: readonly ProducerEntry[] | null = null
 }
@@ -65,21 +65,21 @@ export class AppendQueue {
     const { context, positions, producers } = this.#parts
     const { end: position, endOffset: baseOffset } = positions
     const settings = context.settings()
-    const followsMark = position !== this.#batchEnd
+    const followsControlEntry = position !== this.#batchEnd
     let producersBefore: ProducerEntry[] | null = null
     if (this.#target === null || this.#mustRoll(bytes, settings, appendedMs)) {
       this.#target = { baseOffset, bytes: 0, firstAppendMs: appendedMs, indexBytes: 0 }
       producersBefore = [...producers.entries()]
     }
     let write = this.#writes.last
-    if (write === undefined || followsMark || producersBefore !== null) {
+    if (write === undefined || followsControlEntry || producersBefore !== null) {
       write = this.#spare ?? new QueuedWrite()
       this.#spare = null
       write.baseOffset = baseOffset
       write.position = position
       write.batches[0] = bytes
       write.bytes = 0
-      write.followsMark = followsMark
+      write.followsControlEntry = followsControlEntry
       write.producersBefore = producersBefore
       this.#writes.push(write)
     } else write.batches.push(bytes)

@@ -7,7 +7,10 @@ export type TailState =
   | 'awaitingRing'
   /** A new segment, or a large write behind a backlog, has to wait. It ends with the flush in progress. */
   | 'awaitingFlush'
-  /** The next batch follows a mark that is not durable (`Journal.blocksBatches`). It ends with a sync of the journal. */
+  /**
+   * The next batch follows a control entry that is not durable (`Journal.blocksBatches`). It ends with a sync of the
+   * journal.
+   */
   | 'awaitingJournalSync'
   /** The files still hold truncated entries. It ends when truncations.ts has removed them. */
   | 'awaitingTruncation'
@@ -36,8 +39,8 @@ export interface TailFacts {
   readonly isClosed: boolean
   readonly isStalled: boolean
   readonly hasTruncation: boolean
-  /** Whether the journal has entries to write, or marks are not readable yet. */
-  readonly hasUnstagedMarks: boolean
+  /** Whether the journal has entries to write, or control entries are not readable yet. */
+  readonly hasUnstagedControlEntries: boolean
   /** 'pending' if staged batches are only in memory, and no flush is running. */
   readonly flushStatus: 'done' | 'pending' | 'running'
   readonly isFlushRequested: boolean
@@ -47,7 +50,7 @@ export interface TailFacts {
   readonly hasBacklog: boolean
   /** Whether there is a next write. The remaining facts describe it. */
   readonly hasQueuedWrite: boolean
-  readonly followsUnsyncedMark: boolean
+  readonly followsUnsyncedControlEntry: boolean
   readonly hasDiskSpace: boolean
   readonly beginsSegment: boolean
   readonly isForWal: boolean
@@ -63,9 +66,9 @@ export function nextTailStep(facts: TailFacts, isStaging: boolean): TailAction |
   if (isStalled) return 'stalled'
   if (facts.hasTruncation) return 'awaitingTruncation'
   if (!isStaging) return 'idle'
-  if (facts.hasUnstagedMarks) return 'writeJournal'
+  if (facts.hasUnstagedControlEntries) return 'writeJournal'
   if (!facts.hasQueuedWrite) return 'idle'
-  if (facts.followsUnsyncedMark) return 'awaitingJournalSync'
+  if (facts.followsUnsyncedControlEntry) return 'awaitingJournalSync'
   if (!facts.hasDiskSpace) return 'stall'
   const flushFirst = flushStatus === 'running' ? 'awaitingFlush' : 'flush'
   if (facts.beginsSegment) return flushStatus === 'done' ? 'roll' : flushFirst

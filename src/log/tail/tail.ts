@@ -166,7 +166,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   get hasTruncation(): boolean {
     return this.truncations.pending.length > 0
   }
-  get hasUnstagedMarks(): boolean {
+  get hasUnstagedControlEntries(): boolean {
     const { journal, positions } = this.#parts
     return journal.hasPending || positions.readable < (this.queue.first?.position ?? positions.end)
   }
@@ -186,8 +186,8 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   get hasQueuedWrite(): boolean {
     return this.queue.first !== null
   }
-  get followsUnsyncedMark(): boolean {
-    return this.#next.followsMark && this.#parts.journal.blocksBatches
+  get followsUnsyncedControlEntry(): boolean {
+    return this.#next.followsControlEntry && this.#parts.journal.blocksBatches
   }
   /** The disk space is reserved before the batches can be acknowledged. */
   get hasDiskSpace(): boolean {

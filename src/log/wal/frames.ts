@@ -26,7 +26,7 @@ export interface WalPlace {
   readonly appendedMs: number
 }
 
-/** Consecutive batches of one log, with no mark between them. */
+/** Consecutive batches of one log, with no control entry between them. */
 export interface WalRecord extends WalPlace {
   /** One batch in each buffer, with a correct CRC. */
   readonly batches: readonly Buffer[]

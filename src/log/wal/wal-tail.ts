@@ -2,14 +2,14 @@
  * The end of one log that is durable through the write-ahead log.
  *
  * Replay only appends batches to an intact segment. So a write is copied only if it directly follows another one in
- * the same segment. Everything else needs a sync of the log's own files: a mark, a new segment, a truncation, the
- * first write after opening. The copied writes after it form a run, which counts once the files are synced up to
+ * the same segment. Everything else needs a sync of the log's own files: a control entry, a new segment, a truncation,
+ * the first write after opening. The copied writes after it form a run, which counts once the files are synced up to
  * its start.
  */
 import * as batch from '../../records/batch.ts'
 import type { WalRun, WriteAheadLog } from './write-ahead-log.ts'
 
-/** Batches that continue the log, with no mark between them. */
+/** Batches that continue the log, with no control entry between them. */
 export interface SegmentWrite {
   readonly batches: readonly Buffer[]
   readonly bytes: number

@@ -52,7 +52,7 @@ export const names = section('names', {
   }),
 })
 
-/** Empty in a mark of a different kind. */
+/** Empty in a control entry of a different kind. */
 const membership = {
   /** Brokers. */
   voters: array(int32).or([]),
@@ -84,16 +84,16 @@ export const appendRequests = messages('appendRequests', {
   attempt: int32,
   highWatermark: int64,
   epochRanges: array({ epoch: int32, until: int64 }),
-  marks: array({
+  controlEntries: array({
     kind: int8,
     position: int64,
     offset: int64,
     epoch: int32,
-    /** The leader, in an epoch-start mark. */
+    /** The leader, in an epoch-start control entry. */
     leaderId: int32.or(-1),
-    /** The offset, in a log-start mark. */
+    /** The offset, in a log-start control entry. */
     logStart: int64.or(-1),
-    /** The change, in a manifest mark (log/state/manifest-format.ts). */
+    /** The change, in a manifest control entry (log/state/manifest-format.ts). */
     manifest: bytes.since(3),
     ...membership,
   }),
@@ -178,4 +178,4 @@ export const sectionKinds = {
   installReply: 21,
 } as const
 
-export const markKinds = { epochStart: 1, voters: 2, logStart: 3, manifest: 4 } as const
+export const controlEntryKinds = { epochStart: 1, voters: 2, logStart: 3, manifest: 4 } as const

@@ -2,7 +2,7 @@
  * The work of a partition's leader on the remote tier, during one epoch. It does one thing at a time, and decides each
  * from the committed manifest, so a failure at any point leaves nothing to undo:
  *
- *     put the object ──► commit its mark ──► copy the manifest ──► commit a local start ──► remove the garbage
+ *     put the object ──► commit its control entry ──► copy the manifest ──► commit a local start ──► remove the garbage
  */
 import { assert } from '../../base/assert.ts'
 import { Faulted } from '../../base/errors.ts'
@@ -238,7 +238,7 @@ export class PartitionUploader {
     return { ...range, key }
   }
 
-  /** The mark has no effect if the log start has passed the object meanwhile. The object is then garbage. */
+  /** The control entry has no effect if the log start has passed the object meanwhile. The object is then garbage. */
   async #commitObject(change: ManifestChange, { key }: RemoteRange): Promise<void> {
     try {
       await this.#leadership.commit(change)

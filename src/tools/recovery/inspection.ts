@@ -19,8 +19,8 @@ const replicaSchema = Type.Object({
   endPosition: count,
   endOffset: count,
   /**
-   * The members in the log's newest voters mark; null without such a mark, when the partition's founders are its
-   * voters.
+   * The members in the log's newest voters control entry; null without such a control entry, when the partition's
+   * founders are its voters.
    */
   membership: orNull(Type.Object({ voters: ids, outgoing: ids, revision: count })),
   /** Whether the replica has not finished copying the log. Its member id may then mean an earlier replica. */
@@ -90,7 +90,7 @@ export function checkInspection(value: unknown, source: string): Inspection {
 function describe(broker: StoppedBroker, name: string, log: Log): InspectedReplica {
   const { kind } = broker.directory.standings.of(name)
   const { lastEpoch, endPosition } = log
-  const newest = membershipsIn(log.marksBetween(0, log.endPosition)).at(-1)
+  const newest = membershipsIn(log.controlEntriesBetween(0, log.endPosition)).at(-1)
   const membership =
     newest === undefined
       ? null

@@ -211,7 +211,7 @@ t.test('a blocked follower stays small under a leader that ignores its announcem
 )
 
 for (const [name, leftBytes] of Object.entries({ low, exhausted, 'without a free byte': 100 })) {
-  t.test(`a follower that is ${name} deletes records ahead of the mark, and returns`, (t) =>
+  t.test(`a follower that is ${name} deletes records ahead of the control entry, and returns`, (t) =>
     Scene.run(async (scene) => {
       await scene.fill(leftBytes, 3)
       await scene.produce(2)
@@ -276,17 +276,19 @@ for (const [brokers, full] of [
   )
 }
 
-t.test('a deletion that frees too little times out, adds one mark, and does not hold up the next', (t) =>
-  Scene.run(async (scene) => {
-    for (const id of [2, 3]) scene.cluster.machine(id).fillDisk(1000)
-    await scene.tryProduce()
-    const leader = scene.replica(1)
-    const { endPosition } = leader.log
-    for (let attempt = 0; attempt < 2; attempt++)
-      await t.rejects(leader.advanceLogStart(1), { code: 'REQUEST_TIMED_OUT' })
-    t.equal(leader.log.endPosition, endPosition + 1)
-    t.equal(await leader.advanceLogStart(19), 19)
-  }),
+t.test(
+  'a deletion that frees too little times out, adds one control entry, and does not hold up the next',
+  (t) =>
+    Scene.run(async (scene) => {
+      for (const id of [2, 3]) scene.cluster.machine(id).fillDisk(1000)
+      await scene.tryProduce()
+      const leader = scene.replica(1)
+      const { endPosition } = leader.log
+      for (let attempt = 0; attempt < 2; attempt++)
+        await t.rejects(leader.advanceLogStart(1), { code: 'REQUEST_TIMED_OUT' })
+      t.equal(leader.log.endPosition, endPosition + 1)
+      t.equal(await leader.advanceLogStart(19), 19)
+    }),
 )
 
 t.test('a repeated deletion is not acknowledged while only the full leader has carried it out', (t) =>
@@ -301,7 +303,7 @@ t.test('a repeated deletion is not acknowledged while only the full leader has c
   }),
 )
 
-t.test('a leader that has carried out a lost mark makes the others delete the same records', (t) =>
+t.test('a leader that has carried out a lost control entry makes the others delete the same records', (t) =>
   Scene.run(async (scene) => {
     const { cluster } = scene
     for (const id of cluster.ids) cluster.machine(id).fillDisk(1000)
@@ -312,7 +314,7 @@ t.test('a leader that has carried out a lost mark makes the others delete the sa
     cluster.net.healAll()
     for (const id of cluster.ids) cluster.machine(id).fillDisk(null)
     await scene.produce(1)
-    t.equal(scene.replica(2).log.start, 0, 'the mark is lost')
+    t.equal(scene.replica(2).log.start, 0, 'the control entry is lost')
     await scene.start(1)
     await cluster.until(() => scene.leader === 1)
     await scene.deleteRecords(19)

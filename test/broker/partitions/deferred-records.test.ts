@@ -84,7 +84,7 @@ t.test('batches that a new leader has replaced by others of the same size fail t
   // A follower does this when a majority has lost committed records, which `flush.messages` above 1 allows.
   // The mark and two batches take the positions of three, so the log still ends where the replica expects.
   log.truncate(log.positionOf(1))
-  log.appendMark({ kind: 'epochStart', leaderId: 2 }, epoch + 1)
+  log.appendControlEntry({ kind: 'epochStart', leaderId: 2 }, epoch + 1)
   for (const baseOffset of [1, 2]) {
     const batch = batchOf(['undecided'])
     stamp(batch, 0, { baseOffset, leaderEpoch: epoch + 1 })

@@ -15,10 +15,10 @@ async function restoreSource(cluster: SimulatedCluster): Promise<void> {
   await cluster.pass(500)
   const older = cluster.files(source)
   await cluster.produce('orders', ['moved'])
-  const marks = cluster.eventsOf(target, 'replica.voters').length
+  const controlEntries = cluster.eventsOf(target, 'replica.voters').length
   await cluster.startReassignment('orders', [target])
   for (const id of [source, target]) cluster.net.cut(hostOf(id), hostOf(controller))
-  await cluster.until(() => cluster.eventsOf(target, 'replica.voters').length >= marks + 2)
+  await cluster.until(() => cluster.eventsOf(target, 'replica.voters').length >= controlEntries + 2)
   await cluster.stop()
   cluster.net.healAll()
   await cluster.setFiles(source, older)

@@ -33,10 +33,10 @@ t.test('a voter does not drop a lost one while another intact one could do so la
     const directory = await createOn(cluster, [5, 4])
     const records = await cluster.consume('orders')
     // Broker 4 misses the joint membership, so it still takes itself for one of two.
-    const marks = cluster.eventsOf(5, 'replica.voters').length
+    const controlEntries = cluster.eventsOf(5, 'replica.voters').length
     cluster.net.cut(hostOf(5), hostOf(4))
     await cluster.startReassignment('orders', [5, 3])
-    await cluster.until(() => cluster.eventsOf(5, 'replica.voters').length > marks)
+    await cluster.until(() => cluster.eventsOf(5, 'replica.voters').length > controlEntries)
     await cluster.stop(3, 4)
     cluster.net.healAll()
     await cluster.remove(3, directoryOn(cluster, 3, directory))
@@ -136,10 +136,10 @@ t.test('"discard" on the source of a move loses nothing that its offline target 
   SimulatedCluster.run(five, async (cluster) => {
     const directory = await createOn(cluster, [4])
     const records = await cluster.consume('orders')
-    const marks = cluster.eventsOf(5, 'replica.voters').length
+    const controlEntries = cluster.eventsOf(5, 'replica.voters').length
     await cluster.startReassignment('orders', [5])
     for (const id of [1, 2, 3]) for (const other of [4, 5]) cluster.net.cut(hostOf(other), hostOf(id))
-    await cluster.until(() => cluster.eventsOf(5, 'replica.voters').length >= marks + 2)
+    await cluster.until(() => cluster.eventsOf(5, 'replica.voters').length >= controlEntries + 2)
     await cluster.stop(4, 5)
     cluster.net.healAll()
     await cluster.remove(4, directoryOn(cluster, 4, directory))

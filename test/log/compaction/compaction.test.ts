@@ -7,7 +7,7 @@ import { recompress } from '../../../src/records/recompress.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../../src/records/recompression-thread.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
 import { appendLogEntries, readLogEntries } from '../../../src/replica/log-entries.ts'
-import { Bench, batchAt, directory, flush, openOn, startEpoch, votersMark } from '../fixture.ts'
+import { Bench, batchAt, directory, flush, openOn, startEpoch, votersControlEntry } from '../fixture.ts'
 import {
   batchesOf,
   committedRecordsOf,
@@ -247,11 +247,11 @@ t.test('a batch whose records cannot be read stays, and replaces nothing', async
   await keyed.log.close()
 })
 
-t.test('an empty batch ends at a mark', async (t) => {
+t.test('an empty batch ends at a control entry', async (t) => {
   const keyed = await KeyedLog.open(new Bench({ settings }))
   keyed.append([['a', '1']])
   keyed.append([['a', '2']])
-  keyed.log.appendMark(votersMark([1, 2]), keyed.log.lastEpoch)
+  keyed.log.appendControlEntry(votersControlEntry([1, 2]), keyed.log.lastEpoch)
   keyed.append([['a', '3']])
   keyed.append([['a', '4']])
   startEpoch(keyed.log)

@@ -9,7 +9,7 @@ import { appendLogEntries, areBatchesIntact, readLogEntries } from '../../../src
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { isLongRun } from '../../support/long-run.ts'
 import { testSeed } from '../../support/seed.ts'
-import { Bench, flush, openOn, startEpoch, votersMark } from '../fixture.ts'
+import { Bench, flush, openOn, startEpoch, votersControlEntry } from '../fixture.ts'
 import {
   committedRecordsOf,
   KeyedLog,
@@ -85,7 +85,7 @@ class History {
     if (draw < 45) this.#append()
     else if (draw < 50) this.#endTransaction(this.#producers[2 + this.#random.below(2)])
     else if (draw < 52) startEpoch(log)
-    else if (draw < 54) log.appendMark(votersMark([1, 2, 3]), log.lastEpoch)
+    else if (draw < 54) log.appendControlEntry(votersControlEntry([1, 2, 3]), log.lastEpoch)
     else if (draw < 60) await flush(log)
     else if (draw < 68) await this.#keyed.roll()
     else if (draw < 72) await this.#bench.clock.advance(this.#random.below(2000))
@@ -197,8 +197,10 @@ class History {
       await this.#follower.compact({ ...limits, deleteRetentionMs: 1e12, keyMapBytesMax: 1 << 16, budget })
     }
     const epochs = (of: Log) =>
-      of.marksBetween(log.base.position, log.endPosition).map(({ epoch, position }) => [epoch, position])
-    same('marks of the follower', epochs(this.#follower), epochs(log))
+      of
+        .controlEntriesBetween(log.base.position, log.endPosition)
+        .map(({ epoch, position }) => [epoch, position])
+    same('control entries of the follower', epochs(this.#follower), epochs(log))
   }
 
   async #check(when: string): Promise<void> {

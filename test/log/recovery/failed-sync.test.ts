@@ -36,13 +36,13 @@ t.test(
         return openLog({ world, directory: '/data/p', settings: smallSettings, files })
       }
       let log = await open()
-      log.appendMark({ kind: 'epochStart', leaderId: 1 }, 1)
+      log.appendControlEntry({ kind: 'epochStart', leaderId: 1 }, 1)
       log.stage()
       await log.sync()
       const batch = batchOf(['a'])
       stamp(batch, 0, { baseOffset: 0, leaderEpoch: 1 })
       log.append(batch)
-      if (failing === 'journal') log.appendMark({ kind: 'epochStart', leaderId: 1 }, 2)
+      if (failing === 'journal') log.appendControlEntry({ kind: 'epochStart', leaderId: 1 }, 2)
       isFailing = true
       log.stage()
       await t.rejects(log.sync(), { name: 'Faulted' })

@@ -20,19 +20,22 @@ async function fiveRecords() {
   return { bench, log, records: await readAll(log) }
 }
 
-t.test('a log that has lost a durable mark opens only after a salvage, with all its records', async (t) => {
-  const { bench, log, records } = await fiveRecords()
-  const journal = bench.disk.bytesOf(`${directory}/journal`)
-  startEpoch(log)
-  await flush(log)
-  await log.close()
-  bench.disk.damage(`${directory}/journal`, () => journal)
-  await t.rejects(bench.open(), { source: 'bytes', message: /journal ends at position 6, but .* up to 7/ })
-  t.strictSame((await salvage(bench)).lost, [])
-  const salvaged = await bench.open()
-  t.strictSame(await readAll(salvaged), records)
-  t.ok(salvaged.lastEpoch > 2, 'the lost epoch is not used again')
-})
+t.test(
+  'a log that has lost a durable control entry opens only after a salvage, with all its records',
+  async (t) => {
+    const { bench, log, records } = await fiveRecords()
+    const journal = bench.disk.bytesOf(`${directory}/journal`)
+    startEpoch(log)
+    await flush(log)
+    await log.close()
+    bench.disk.damage(`${directory}/journal`, () => journal)
+    await t.rejects(bench.open(), { source: 'bytes', message: /journal ends at position 6, but .* up to 7/ })
+    t.strictSame((await salvage(bench)).lost, [])
+    const salvaged = await bench.open()
+    t.strictSame(await readAll(salvaged), records)
+    t.ok(salvaged.lastEpoch > 2, 'the lost epoch is not used again')
+  },
+)
 
 t.test('a damaged barrier is replaced, and the former end is reported as unknown', async (t) => {
   const { bench, records } = await fiveRecords()

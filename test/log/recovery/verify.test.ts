@@ -33,7 +33,7 @@ async function closedLog(): Promise<string> {
       producersMax: 100,
     },
   })
-  log.appendMark({ kind: 'epochStart', leaderId: 1 }, 1)
+  log.appendControlEntry({ kind: 'epochStart', leaderId: 1 }, 1)
   for (let i = 0; i < 12; i++) {
     const builder = new BatchBuilder({ codec: i % 2 === 0 ? 'gzip' : 'none' })
     for (let n = 0; n < 3; n++) {
@@ -134,7 +134,10 @@ t.test('a torn journal is reported and left unchanged', async (t) => {
   const torn = Buffer.concat([readFileSync(path), Buffer.from([1, 2, 3])])
   writeFileSync(path, torn)
   const { findings, records } = await check(directory)
-  t.match(findings, { length: 1, 0: { kind: 'torn', detail: '3 bytes after the last complete mark' } })
+  t.match(findings, {
+    length: 1,
+    0: { kind: 'torn', detail: '3 bytes after the last complete control entry' },
+  })
   t.equal(records, 36)
   t.same(readFileSync(path), torn)
 })

@@ -13,26 +13,32 @@ t.test('the format of the journal', async (t) => {
     ['00000009 f687baf1 04 0000000000000061', { kind: 'truncate', position: 97 }],
     [
       '00000019 4c349b03 01 000000000000005a 0000000000000061 00000003 00000002',
-      { kind: 'mark', placed: { ...place, mark: { kind: 'epochStart', leaderId: 2 } } },
+      { kind: 'controlEntry', placed: { ...place, controlEntry: { kind: 'epochStart', leaderId: 2 } } },
     ],
     [
       '0000001d 5396d9b9 03 000000000000005a 0000000000000061 00000003 000000000000005b',
-      { kind: 'mark', placed: { ...place, mark: { kind: 'logStart', offset: 91 } } },
+      { kind: 'controlEntry', placed: { ...place, controlEntry: { kind: 'logStart', offset: 91 } } },
     ],
     [
       `00000043 0b7db644 02 000000000000005a 0000000000000061 00000003 0001 00000001 0001 00000002
         0002 00000000000000000000000000000000 11111111222243338444555555555555`,
       {
-        kind: 'mark',
-        placed: { ...place, mark: { kind: 'voters', voters: [1], outgoing: [2], revision: 0, disks } },
+        kind: 'controlEntry',
+        placed: {
+          ...place,
+          controlEntry: { kind: 'voters', voters: [1], outgoing: [2], revision: 0, disks },
+        },
       },
     ],
     [
       `0000002d 82221f7b 05 000000000000005a 0000000000000061 00000003 00000007 0001 0000000380000003
         0001 0000000000000003`,
       {
-        kind: 'mark',
-        placed: { ...place, mark: { kind: 'voters', voters: [7 * 2 ** 31 + 3], outgoing: [3], revision: 7 } },
+        kind: 'controlEntry',
+        placed: {
+          ...place,
+          controlEntry: { kind: 'voters', voters: [7 * 2 ** 31 + 3], outgoing: [3], revision: 7 },
+        },
       },
     ],
   ]
@@ -49,7 +55,7 @@ t.test('a log without records still knows its epoch and its voters, also after a
   let log = await bench.open()
   const disks = ['', '11111111-2222-4333-8444-555555555555', '', '']
   startEpoch(log, 4)
-  log.appendMark({ kind: 'voters', voters: [1, 5], outgoing: [1, 2], revision: 0, disks }, 4)
+  log.appendControlEntry({ kind: 'voters', voters: [1, 5], outgoing: [1, 2], revision: 0, disks }, 4)
   for (let i = 0; i < 20; i++) append(log, { count: 2 })
   await flush(log)
   await log.advanceLogStart(40)
@@ -61,7 +67,7 @@ t.test('a log without records still knows its epoch and its voters, also after a
     t.match(log, { start: 40, end: 40, endPosition: 42, lastEpoch: 4, segmentSummaries: [] }, how)
     t.equal(log.epochBefore(42), 4, how)
     t.match(
-      log.marksBetween(0, 99).at(-1)?.mark,
+      log.controlEntriesBetween(0, 99).at(-1)?.controlEntry,
       { kind: 'voters', voters: [1, 5], outgoing: [1, 2], revision: 0, disks },
       how,
     )
@@ -75,13 +81,13 @@ t.test('a log without records still knows its epoch and its voters, also after a
   )
 })
 
-t.test('the journal is compacted, so it does not grow with the number of marks', async (t) => {
+t.test('the journal is compacted, so it does not grow with the number of control entries', async (t) => {
   const bench = new Bench()
   const log = await bench.open()
   startEpoch(log)
   for (let i = 0; i < 400; i++) {
     append(log)
-    log.appendMark({ kind: 'logStart', offset: log.end - 1 }, 1)
+    log.appendControlEntry({ kind: 'logStart', offset: log.end - 1 }, 1)
     if (i % 20 !== 19) continue
     await flush(log)
     await log.advanceLogStart(log.end - 1)

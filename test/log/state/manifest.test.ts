@@ -2,7 +2,7 @@ import t from 'tap'
 import { Reader } from '../../../src/base/bytes.ts'
 import { decodeEntry, encodeEntry, needsLevel4 } from '../../../src/log/state/journal-format.ts'
 import {
-  applyMark,
+  applyControlEntry,
   emptyManifest,
   epochsMax,
   type ManifestChange,
@@ -11,7 +11,7 @@ import {
 } from '../../../src/log/state/manifest.ts'
 import { decodeManifestState, encodeManifestState } from '../../../src/log/state/manifest-format.ts'
 
-type Mark = Parameters<typeof applyMark>[1]
+type ControlEntry = Parameters<typeof applyControlEntry>[1]
 
 function range(baseOffset: number, endOffset: number): RemoteRange {
   const key = `${baseOffset}-${endOffset}`
@@ -34,8 +34,8 @@ const uploaded = (from: number, to: number, epoch = 1): ManifestChange => ({
 })
 const index: RemoteRange = { ...range(10, 30), kind: 'index', depth: 1 }
 
-/** Numbers stand for log start marks. */
-function marksOf(steps: readonly (ManifestChange | number)[]): Mark[] {
+/** Numbers stand for log start control entries. */
+function controlEntriesOf(steps: readonly (ManifestChange | number)[]): ControlEntry[] {
   let revision = 0
   return steps.map((step) =>
     typeof step === 'number'
@@ -45,10 +45,10 @@ function marksOf(steps: readonly (ManifestChange | number)[]): Mark[] {
 }
 
 const after = (...steps: (ManifestChange | number)[]): ManifestState =>
-  marksOf(steps).reduce(applyMark, emptyManifest)
+  controlEntriesOf(steps).reduce(applyControlEntry, emptyManifest)
 const keysOf = ({ entries }: ManifestState): string[] => entries.map(({ key }) => key)
 
-const history = marksOf([
+const history = controlEntriesOf([
   3,
   uploaded(0, 10),
   uploaded(10, 20, 2),
@@ -74,7 +74,7 @@ t.test(
 
 t.test('a change that was decided on an older revision has no effect', async (t) => {
   const manifest = after(uploaded(0, 10))
-  t.equal(applyMark(manifest, { kind: 'manifest', revision: 1, change: uploaded(10, 20) }), manifest)
+  t.equal(applyControlEntry(manifest, { kind: 'manifest', revision: 1, change: uploaded(10, 20) }), manifest)
 })
 
 t.test('the local start never passes what is uploaded, and the start never lies in a gap', async (t) => {
@@ -97,21 +97,36 @@ t.test('the log start drops the entries and epochs below it, and the epochs are 
   t.strictSame([epochs.length, epochs[0]?.epoch], [epochsMax, 5])
 })
 
-t.test('replaying marks that a manifest includes already changes nothing at any step', async (t) => {
-  for (let applied = 0; applied <= history.length; applied++) {
-    const stored = history.slice(0, applied).reduce(applyMark, emptyManifest)
-    t.ok(history.slice(0, applied).every((mark) => applyMark(stored, mark) === stored))
-  }
-  t.match(history.reduce(applyMark, emptyManifest), { start: 20, entries: [{ key: '20-25' }], ownedEpoch: 7 })
-})
+t.test(
+  'replaying control entries that a manifest includes already changes nothing at any step',
+  async (t) => {
+    for (let applied = 0; applied <= history.length; applied++) {
+      const stored = history.slice(0, applied).reduce(applyControlEntry, emptyManifest)
+      t.ok(
+        history.slice(0, applied).every((controlEntry) => applyControlEntry(stored, controlEntry) === stored),
+      )
+    }
+    t.match(history.reduce(applyControlEntry, emptyManifest), {
+      start: 20,
+      entries: [{ key: '20-25' }],
+      ownedEpoch: 7,
+    })
+  },
+)
 
-t.test('marks and manifests are decoded as they were encoded, and need feature level 4', async (t) => {
-  let manifest = emptyManifest
-  for (const mark of history) {
-    manifest = applyMark(manifest, mark)
-    const entry = { kind: 'mark', placed: { mark, offset: 40, position: 50, epoch: 2 } } as const
-    t.strictSame(decodeEntry(encodeEntry(entry), 0)?.entry, entry)
-    t.strictSame(decodeManifestState(new Reader(encodeManifestState(manifest))), manifest)
-    t.equal(needsLevel4(mark), mark.kind === 'manifest')
-  }
-})
+t.test(
+  'control entries and manifests are decoded as they were encoded, and need feature level 4',
+  async (t) => {
+    let manifest = emptyManifest
+    for (const controlEntry of history) {
+      manifest = applyControlEntry(manifest, controlEntry)
+      const entry = {
+        kind: 'controlEntry',
+        placed: { controlEntry, offset: 40, position: 50, epoch: 2 },
+      } as const
+      t.strictSame(decodeEntry(encodeEntry(entry), 0)?.entry, entry)
+      t.strictSame(decodeManifestState(new Reader(encodeManifestState(manifest))), manifest)
+      t.equal(needsLevel4(controlEntry), controlEntry.kind === 'manifest')
+    }
+  },
+)

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { Marks } from '../../../src/log/state/marks.ts'
+import { ControlEntries } from '../../../src/log/state/control-entries.ts'
 import { ProducerSnapshots } from '../../../src/log/state/producer-snapshots.ts'
 import { Transactions } from '../../../src/log/state/transactions.ts'
 import { Bench, directory } from '../fixture.ts'
@@ -20,7 +20,7 @@ t.test('a snapshot that is deleted and written again while it waits for its sync
     await synced
     await snapshots.sync()
     t.equal(
-      snapshots.newest(10, new Marks({ offset: 0, position: 0, epoch: 2, start: 0 }))?.offset,
+      snapshots.newest(10, new ControlEntries({ offset: 0, position: 0, epoch: 2, start: 0 }))?.offset,
       7,
       `after ${steps} steps`,
     )

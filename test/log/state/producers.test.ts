@@ -219,7 +219,7 @@ t.test('a truncation that a rollback cannot undo rebuilds the states from the lo
   const lastOf = (): number[] => log.producers.list().map(({ lastSequence }) => lastSequence)
   t.same(lastOf(), [199, 199, 199])
   for (const position of [500, 130, 31]) {
-    log.truncate(position) // one mark before the records
+    log.truncate(position) // one control entry before the records
     const kept = position - 1
     const wanted = [0, 1, 2].map((id) => Math.ceil((kept - id) / 3) - 1)
     t.same(

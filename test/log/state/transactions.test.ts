@@ -221,7 +221,12 @@ class Sender {
     return this.#nameOf(verdict)
   }
 
-  mark(producerEpoch: number, transactionVersion: number, coordinatorEpoch = 1, isCommit = true): string {
+  controlEntry(
+    producerEpoch: number,
+    transactionVersion: number,
+    coordinatorEpoch = 1,
+    isCommit = true,
+  ): string {
     const marker = { producerId: 7, producerEpoch, coordinatorEpoch, isCommit }
     const verdict = this.producers.checkMarker(marker, transactionVersion)
     const bytes = buildEndTransactionMarker(marker, 0)
@@ -245,25 +250,29 @@ t.test('transaction version 2: each transaction has an epoch, and a marker ends 
   const s = new Sender()
   t.equal(s.send(0, 0), 'append')
   t.equal(s.producers.transactionStart(7, 0), 0)
-  t.equal(s.mark(0, 2), 'INVALID_PRODUCER_EPOCH', 'the epoch of the records')
-  t.equal(s.mark(1, 2), 'append')
-  t.equal(s.mark(1, 2), 'at 1', 'the same marker again')
+  t.equal(s.controlEntry(0, 2), 'INVALID_PRODUCER_EPOCH', 'the epoch of the records')
+  t.equal(s.controlEntry(1, 2), 'append')
+  t.equal(s.controlEntry(1, 2), 'at 1', 'the same marker again')
   t.equal(s.send(1, 0), 'INVALID_PRODUCER_EPOCH', 'a batch that arrives after the end of its transaction')
   t.equal(s.send(1, 1), 'OUT_OF_ORDER_SEQUENCE_NUMBER', 'sequences begin again')
   t.equal(s.send(0, 1), 'append')
-  t.equal(s.mark(1, 2), 'INVALID_PRODUCER_EPOCH', 'the first marker does not end the second transaction')
+  t.equal(
+    s.controlEntry(1, 2),
+    'INVALID_PRODUCER_EPOCH',
+    'the first marker does not end the second transaction',
+  )
   t.equal(s.producers.transactionStart(7, 1), 2)
-  t.equal(s.mark(2, 2, 0), 'TRANSACTION_COORDINATOR_FENCED')
-  t.equal(s.mark(2, 2, 2), 'append')
+  t.equal(s.controlEntry(2, 2, 0), 'TRANSACTION_COORDINATOR_FENCED')
+  t.equal(s.controlEntry(2, 2, 2), 'append')
   t.equal(s.producers.transactionStart(7, 2), -1)
 })
 
 t.test('older transaction versions: markers have the epoch of the records', async (t) => {
   const s = new Sender()
   t.equal(s.send(0, 3), 'append')
-  t.equal(s.mark(2, 0), 'INVALID_PRODUCER_EPOCH')
-  t.equal(s.mark(3, 0), 'append')
-  t.equal(s.mark(3, 1), 'append', 'it may be of another transaction')
+  t.equal(s.controlEntry(2, 0), 'INVALID_PRODUCER_EPOCH')
+  t.equal(s.controlEntry(3, 0), 'append')
+  t.equal(s.controlEntry(3, 1), 'append', 'it may be of another transaction')
   t.equal(s.send(1, 3), 'append', 'sequences go on')
   t.equal(s.send(0, 3), 'at 0', 'and duplicates are recognised')
   t.equal(s.send(2, 3, false), 'INVALID_TXN_STATE', 'a batch outside the transaction')
@@ -279,7 +288,7 @@ t.test('a transaction is decided when its marker is committed', async (t) => {
     [0, 1, 3].map((highWatermark) => producers.lastStableOffset(highWatermark)),
     [0, 1, 1],
   )
-  s.mark(1, 2)
+  s.controlEntry(1, 2)
   t.equal(producers.lastStableOffset(3), 1, 'the marker is at 3')
   t.equal(producers.lastStableOffset(4), 4)
   producers.highWatermarkAdvanced(3)
@@ -296,7 +305,7 @@ t.test('a producer with an open transaction never expires', async (t) => {
   s.send(0, 0, false, 5)
   t.equal(s.producers.lastStableOffset(s.end), 0)
   t.equal(s.send(5, 0), 'OUT_OF_ORDER_SEQUENCE_NUMBER')
-  t.equal(s.mark(1, 2), 'append')
+  t.equal(s.controlEntry(1, 2), 'append')
   s.nowMs = 9000
   t.same(s.producers.list(), [])
 })
@@ -304,7 +313,7 @@ t.test('a producer with an open transaction never expires', async (t) => {
 t.test('a follower that is installed learns the transactions below its log', async (t) => {
   const leader = new Sender()
   leader.send(0, 0)
-  leader.mark(1, 2)
+  leader.controlEntry(1, 2)
   leader.send(0, 0, true, 8)
   leader.send(1, 0, true, 8)
   const follower = new Sender()

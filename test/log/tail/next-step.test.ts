@@ -12,13 +12,13 @@ const values: { readonly [Name in keyof Case]: readonly Case[Name][] } = {
   isClosed: either,
   isStalled: either,
   hasTruncation: either,
-  hasUnstagedMarks: either,
+  hasUnstagedControlEntries: either,
   flushStatus: ['done', 'pending', 'running'],
   isFlushRequested: either,
   hasChunk: either,
   hasBacklog: either,
   hasQueuedWrite: either,
-  followsUnsyncedMark: either,
+  followsUnsyncedControlEntry: either,
   hasDiskSpace: either,
   beginsSegment: either,
   isForWal: either,
@@ -34,8 +34,10 @@ const stepOf = (facts: Case): Step => nextTailStep(facts, facts.isStaging)
 const isOpen = (facts: Case) => !facts.isFaulted && !facts.isClosed
 const mayChangeFiles = (facts: Case) =>
   isOpen(facts) && facts.isStaging && !facts.isStalled && !facts.hasTruncation
-const hasNextWrite = (facts: Case) => mayChangeFiles(facts) && !facts.hasUnstagedMarks && facts.hasQueuedWrite
-const mayTakeWrite = (facts: Case) => hasNextWrite(facts) && !facts.followsUnsyncedMark && facts.hasDiskSpace
+const hasNextWrite = (facts: Case) =>
+  mayChangeFiles(facts) && !facts.hasUnstagedControlEntries && facts.hasQueuedWrite
+const mayTakeWrite = (facts: Case) =>
+  hasNextWrite(facts) && !facts.followsUnsyncedControlEntry && facts.hasDiskSpace
 const mayStage = (facts: Case) => mayTakeWrite(facts) && !facts.beginsSegment
 const needsFlush = (facts: Case) =>
   mayTakeWrite(facts) && (facts.beginsSegment || (!facts.isForWal && facts.hasBacklog))
@@ -44,7 +46,7 @@ const isFlushDue = (facts: Case) =>
 
 /** What makes an action safe, and what shows that something will end a state. */
 const preconditions: Record<Step, (facts: Case) => boolean> = {
-  writeJournal: (facts) => mayChangeFiles(facts) && facts.hasUnstagedMarks,
+  writeJournal: (facts) => mayChangeFiles(facts) && facts.hasUnstagedControlEntries,
   roll: (facts) => mayTakeWrite(facts) && facts.beginsSegment && facts.flushStatus === 'done',
   stageInRing: (facts) => mayStage(facts) && facts.isForWal && facts.fitsRing,
   stageDirectly: (facts) =>
@@ -55,10 +57,10 @@ const preconditions: Record<Step, (facts: Case) => boolean> = {
     isOpen(facts) &&
     !facts.isStalled &&
     !facts.hasTruncation &&
-    !(facts.isStaging && (facts.hasUnstagedMarks || facts.hasQueuedWrite)),
+    !(facts.isStaging && (facts.hasUnstagedControlEntries || facts.hasQueuedWrite)),
   awaitingRing: (facts) => mayStage(facts) && facts.isForWal && !facts.fitsRing,
   awaitingFlush: (facts) => needsFlush(facts) && facts.flushStatus === 'running',
-  awaitingJournalSync: (facts) => hasNextWrite(facts) && facts.followsUnsyncedMark,
+  awaitingJournalSync: (facts) => hasNextWrite(facts) && facts.followsUnsyncedControlEntry,
   awaitingTruncation: (facts) => isOpen(facts) && !facts.isStalled && facts.hasTruncation,
   stalled: (facts) => isOpen(facts) && facts.isStalled,
   faulted: (facts) => facts.isFaulted,
@@ -86,7 +88,7 @@ t.test('a flush that is due begins in every state but a fault', async (t) => {
 
 t.test('the facts of the next write are not read when there is none', async (t) => {
   const ofWrite = new Set<string | symbol>([
-    'followsUnsyncedMark',
+    'followsUnsyncedControlEntry',
     'hasDiskSpace',
     'beginsSegment',
     'isForWal',

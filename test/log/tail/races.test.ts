@@ -1,6 +1,6 @@
 /** Truncations, resets and write stalls that overlap each other, and flushes and syncs in flight. */
 import t from 'tap'
-import { append, Bench, readAll, startEpoch, votersMark } from '../fixture.ts'
+import { append, Bench, readAll, startEpoch, votersControlEntry } from '../fixture.ts'
 
 /** A log on a disk that can be full, and that completes operations in random order. */
 async function opened(seed: number) {
@@ -62,7 +62,7 @@ t.test('a log whose changes overlap on a full disk ends with all its entries dur
         expected.push({ offset: log.end, epoch })
         append(log, { size: 10 + below(150) })
       } else if (choice < 15) truncate()
-      else if (choice < 17) log.appendMark(votersMark([1, 2]), epoch)
+      else if (choice < 17) log.appendControlEntry(votersControlEntry([1, 2]), epoch)
       else if (choice < 20) disk.isFull = !disk.isFull
       else if (choice < 24) void log.sync()
       else if (choice < 25) await reset()

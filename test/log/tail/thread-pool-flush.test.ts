@@ -13,7 +13,7 @@ import {
   readAll,
   segmentPath,
   startEpoch,
-  votersMark,
+  votersControlEntry,
 } from '../fixture.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
@@ -77,7 +77,7 @@ t.test(
       append(log, { count: 2 })
       log.stage()
     }
-    t.equal(log.writtenPosition, 1, 'the mark')
+    t.equal(log.writtenPosition, 1, 'the control entry')
     const all = [...Array(9).keys()].map((offset) => `v${offset}`)
     t.same(await values(log), all)
     await step()
@@ -332,27 +332,30 @@ t.test('buffers are retained until their write has completed', async (t) => {
   t.ok(bench.mount.stat(directory))
 })
 
-t.test('marks, advances of the log start, rolls and closing wait for a write in flight', async (t) => {
-  const { bench, log, land } = await opened({ settings: { segmentBytesMax: 300, segmentMs: 1 } })
-  for (let i = 0; i < 6; i++) append(log, { size: 100 })
-  log.stage()
-  await Promise.all([log.sync(), land()])
-  append(log)
-  log.stage()
-  bench.clock.jump(10)
-  t.equal(log.maybeRoll(), false)
-  log.appendMark(votersMark([1, 2]), 1)
-  append(log)
-  log.stage()
-  await Promise.all([log.advanceLogStart(4), land()])
-  t.equal(bench.mount.stat(segmentPath(0)), null)
-  append(log)
-  log.stage()
-  await Promise.all([log.close(), land()])
-  const again = await bench.open()
-  t.equal(again.durablePosition, again.endPosition, 'a clean close')
-  t.same(await values(again), ['v4', 'v5', 'v6', 'v7', 'v8'])
-})
+t.test(
+  'control entries, advances of the log start, rolls and closing wait for a write in flight',
+  async (t) => {
+    const { bench, log, land } = await opened({ settings: { segmentBytesMax: 300, segmentMs: 1 } })
+    for (let i = 0; i < 6; i++) append(log, { size: 100 })
+    log.stage()
+    await Promise.all([log.sync(), land()])
+    append(log)
+    log.stage()
+    bench.clock.jump(10)
+    t.equal(log.maybeRoll(), false)
+    log.appendControlEntry(votersControlEntry([1, 2]), 1)
+    append(log)
+    log.stage()
+    await Promise.all([log.advanceLogStart(4), land()])
+    t.equal(bench.mount.stat(segmentPath(0)), null)
+    append(log)
+    log.stage()
+    await Promise.all([log.close(), land()])
+    const again = await bench.open()
+    t.equal(again.durablePosition, again.endPosition, 'a clean close')
+    t.same(await values(again), ['v4', 'v5', 'v6', 'v7', 'v8'])
+  },
+)
 
 t.test('discarding a log waits for the write in flight and reports no fault', async (t) => {
   const { bench, log, operations, land } = await opened()

@@ -24,13 +24,13 @@ export class Partition {
   epoch(): void {
     const epoch = this.model.largestEpoch + 1
     startEpoch(this.log, epoch)
-    this.model.appendMark({ kind: 'epochStart', leaderId: 1 }, epoch)
+    this.model.appendControlEntry({ kind: 'epochStart', leaderId: 1 }, epoch)
   }
 
-  mark(): void {
-    const mark = { kind: 'logStart', offset: this.model.end } as const
-    this.log.appendMark(mark, this.log.lastEpoch)
-    this.model.appendMark(mark, this.log.lastEpoch)
+  controlEntry(): void {
+    const controlEntry = { kind: 'logStart', offset: this.model.end } as const
+    this.log.appendControlEntry(controlEntry, this.log.lastEpoch)
+    this.model.appendControlEntry(controlEntry, this.log.lastEpoch)
   }
 
   append(shape: BatchShape = {}): void {
@@ -42,7 +42,7 @@ export class Partition {
     )
   }
 
-  /** Removes so many batches and marks. */
+  /** Removes so many batches and control entries. */
   truncate(count: number): void {
     const position = this.model.truncationPositions().at(-1 - count) ?? 0
     this.model.truncate(position)

@@ -64,7 +64,7 @@ class Run {
     const { log } = partition
     const choice = random.below(100)
     if (choice < 55) partition.append({ size: random.chance(0.1) ? 600 : 30 })
-    else if (choice < 58) partition.mark()
+    else if (choice < 58) partition.controlEntry()
     else if (choice < 64) this.#truncate(partition)
     else if (choice < 74) log.flush()
     else if (choice < 76) log.maybeRoll(Infinity)
@@ -87,10 +87,12 @@ class Run {
     partition.epoch()
   }
 
-  /** Advances the log start to the last durable mark that announces one. */
+  /** Advances the log start to the last durable control entry that announces one. */
   #trim(partition: Partition): void {
     const { log, model } = partition
-    const last = log.marksBetween(0, model.durable).findLast(({ mark }) => mark.kind === 'logStart')
+    const last = log
+      .controlEntriesBetween(0, model.durable)
+      .findLast(({ controlEntry }) => controlEntry.kind === 'logStart')
     if (last !== undefined && last.offset > model.requestedStart && log.writeStall === null)
       partition.advanceLogStart(last.offset).catch(unlessFaulted)
   }

@@ -27,24 +27,28 @@ const scripts: Record<string, Script> = {
     threadPoolWriteBytesMin: 1,
     run: (store) => store.rounds(10),
   },
-  'marks and large batches between small ones': {
+  'control entries and large batches between small ones': {
     async run(store) {
       const { first } = store
-      for (const change of [() => first.mark(), () => first.epoch(), () => first.append({ size: 600 })]) {
+      for (const change of [
+        () => first.controlEntry(),
+        () => first.epoch(),
+        () => first.append({ size: 600 }),
+      ]) {
         await store.rounds(2)
         change()
       }
       await store.rounds(3)
     },
   },
-  'truncations of batches and of a mark': {
+  'truncations of batches and of a control entry': {
     async run(store) {
       const { first } = store
       await store.rounds(3)
       first.truncate(2)
       first.epoch()
       await store.rounds(2)
-      first.mark()
+      first.controlEntry()
       await store.rounds(2)
       first.truncate(3)
       first.epoch()
@@ -78,7 +82,7 @@ const scripts: Record<string, Script> = {
       const { first } = store
       await store.rounds(2)
       const { end } = first.log
-      first.mark()
+      first.controlEntry()
       await store.rounds(2)
       await first.advanceLogStart(end)
       await store.rounds(2)

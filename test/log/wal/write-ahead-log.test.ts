@@ -344,7 +344,7 @@ for (const file of ['active', 'spare']) {
       else await store.rounds(2, partitions.slice(1))
       t.ok(isOnDisk())
       const { end } = first.log
-      first.mark()
+      first.controlEntry()
       await first.commit()
       await first.advanceLogStart(end)
       await bench.clock.advance(2000)

@@ -1,6 +1,6 @@
 import t from 'tap'
 import {
-  applyMark,
+  applyControlEntry,
   emptyManifest,
   type ManifestChange,
   type RemoteRange,
@@ -30,7 +30,7 @@ function range(baseOffset: number, endOffset: number, depth: number): RemoteRang
 t.test('the manifest stays small from 1,000 to 100,000 objects', async (t) => {
   let manifest = emptyManifest
   const apply = (change: ManifestChange): void => {
-    manifest = applyMark(manifest, { kind: 'manifest', revision: manifest.revision + 1, change })
+    manifest = applyControlEntry(manifest, { kind: 'manifest', revision: manifest.revision + 1, change })
   }
   let largest = manifest
   const mostEntries: number[] = []

@@ -71,7 +71,7 @@ t.test('a leader that is deposed and elected again during an upload does not com
   }),
 )
 
-t.test('an uncommitted mark evicts nothing, and is truncated', (t) =>
+t.test('an uncommitted control entry evicts nothing, and is truncated', (t) =>
   TieredCluster.run({}, async (tier, cluster) => {
     await tier.produce(perSegment + 1)
     await tier.settle()
@@ -87,7 +87,9 @@ t.test('an uncommitted mark evicts nothing, and is truncated', (t) =>
     await tier.produce(perSegment)
     await key
     await cluster.until(() => ![-1, leaderId].includes(tier.leaderId))
-    t.match(log.marksBetween(0, log.endPosition).at(-1)?.mark, { change: { range: { key: await key } } })
+    t.match(log.controlEntriesBetween(0, log.endPosition).at(-1)?.controlEntry, {
+      change: { range: { key: await key } },
+    })
     t.strictSame([log.manifest, log.start], [manifest, perSegment])
     await tier.settle()
     cluster.net.healAll()
@@ -276,7 +278,7 @@ t.test('below feature level 4 no topic is tiered, and after the upgrade an old t
   }),
 )
 
-t.test('a new replica gets the many marks at the end of an idle partition', (t) =>
+t.test('a new replica gets the many control entries at the end of an idle partition', (t) =>
   TieredCluster.run({ brokers: 2, controllers: 1, replicas: 1 }, async (tier, cluster) => {
     await tier.produce(24 * perSegment + 1)
     await tier.settle()

@@ -138,8 +138,8 @@ export const singleBrokerBugs: readonly Bug[] = [
         ProducerSnapshots.prototype,
         'newest',
         (original) =>
-          function (offset, marks) {
-            const found = original.call(this, offset, marks)
+          function (offset, controlEntries) {
+            const found = original.call(this, offset, controlEntries)
             return found === null ? null : { ...found, entries: [] }
           },
       ),

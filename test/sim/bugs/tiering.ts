@@ -85,8 +85,8 @@ export const tieringBugs: readonly Bug[] = [
     edits: [
       edit(
         'log/state/journal',
-        'marks.manifest = entry.manifest',
-        'marks.manifest = { ...entry.manifest, start: entry.manifest.localStart }',
+        'controlEntries.manifest = entry.manifest',
+        'controlEntries.manifest = { ...entry.manifest, start: entry.manifest.localStart }',
       ),
     ],
   },

@@ -109,7 +109,7 @@ export class LogRestorer {
   ): Promise<void> {
     const { nodeId } = this.broker.directory.identity
     const voters = { kind: 'voters', voters: [nodeId], outgoing: [], revision: 0 } as const
-    // An epoch start and the voters count as the two marks before the base.
+    // An epoch start and the voters count as the two control entries before the base.
     const position = offset + 2
     return log.reset({
       offset,
@@ -124,7 +124,8 @@ export class LogRestorer {
   }
 
   #enterEpoch(log: Log, epoch: number): void {
-    if (epoch > log.lastEpoch) log.appendMark({ kind: 'epochStart', leaderId: this.broker.nodeId }, epoch)
+    if (epoch > log.lastEpoch)
+      log.appendControlEntry({ kind: 'epochStart', leaderId: this.broker.nodeId }, epoch)
   }
 
   /** Appends empty batches up to `endOffset`, because a log's offsets have no gaps (docs/internals/retention.md). */

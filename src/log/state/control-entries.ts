@@ -1,7 +1,7 @@
 /**
- * The marks of a log in memory. They give each offset its position and each record its epoch.
+ * The control entries of a log in memory. They give each offset its position and each record its epoch.
  *
- * The marks below the base are deleted, except for two that still have an effect above it: the start of the
+ * The control entries below the base are deleted, except for two that still have an effect above it: the start of the
  * epoch that is current at the base, and the newest voters. What the others did to the manifest is kept in it.
  *
  *     offsets        0   1   2       3   4           5
@@ -12,22 +12,28 @@
  * kept below it; S and V lie above.
  */
 import { assert } from '../../base/assert.ts'
-import type { Base, Mark, PlacedMark } from '../log.ts'
-import { applyMark, type EpochOffset, emptyManifest, logStartOf, type ManifestState } from './manifest.ts'
+import type { Base, ControlEntry, PlacedControlEntry } from '../log.ts'
+import {
+  applyControlEntry,
+  type EpochOffset,
+  emptyManifest,
+  logStartOf,
+  type ManifestState,
+} from './manifest.ts'
 
-const noMarks: readonly PlacedMark[] = []
+const noControlEntries: readonly PlacedControlEntry[] = []
 
-export class Marks {
+export class ControlEntries {
   #base: Base
-  /** Ascending by position; the first `#below` marks lie below the base. */
-  #list: PlacedMark[]
+  /** Ascending by position; the first `#below` control entries lie below the base. */
+  #list: PlacedControlEntry[]
   #below: number
   #announcedStart = 0
-  /** The marks below this position are applied to `manifest`. */
+  /** The control entries below this position are applied to `manifest`. */
   #committed = 0
   manifest: ManifestState
 
-  constructor(base: Base, kept: readonly PlacedMark[] = []) {
+  constructor(base: Base, kept: readonly PlacedControlEntry[] = []) {
     this.#base = base
     this.#list = [...kept]
     this.#below = kept.length
@@ -43,13 +49,15 @@ export class Marks {
     return this.#base.start
   }
 
-  /** The highest log start that a mark has announced. The start cannot pass it without a further mark. */
+  /**
+   * The highest log start that a control entry has announced. The start cannot pass it without a further control entry.
+   */
   get announcedStart(): number {
     return Math.max(this.#announcedStart, this.start)
   }
 
-  /** All marks in order, including those below the base. */
-  get list(): readonly PlacedMark[] {
+  /** All control entries in order, including those below the base. */
+  get list(): readonly PlacedControlEntry[] {
     return this.#list
   }
 
@@ -57,35 +65,38 @@ export class Marks {
     return this.#list.at(-1)?.epoch ?? this.#base.epoch
   }
 
-  append(placed: PlacedMark): void {
+  append(placed: PlacedControlEntry): void {
     const last = this.#list.at(-1)
-    assert(placed.position >= this.#base.position, 'a mark lies above the base')
-    assert(last === undefined || placed.position > last.position, 'marks ascend in position')
+    assert(placed.position >= this.#base.position, 'a control entry lies above the base')
+    assert(last === undefined || placed.position > last.position, 'control entries ascend in position')
     assert(
       placed.position === this.positionOf(placed.offset),
-      'a position is its offset and the marks before it',
+      'a position is its offset and the control entries before it',
     )
     assert(
-      placed.mark.kind === 'epochStart' ? placed.epoch > this.lastEpoch : placed.epoch === this.lastEpoch,
-      'epochs grow, by the marks that start them',
+      placed.controlEntry.kind === 'epochStart'
+        ? placed.epoch > this.lastEpoch
+        : placed.epoch === this.lastEpoch,
+      'epochs grow, by the control entries that start them',
     )
     this.#list.push(placed)
-    this.#announcedStart = Math.max(this.#announcedStart, startAnnouncedBy(placed.mark))
+    this.#announcedStart = Math.max(this.#announcedStart, startAnnouncedBy(placed.controlEntry))
   }
 
-  /** See `Log.commitMarks`. */
-  commit(position: number): PlacedMark | undefined {
-    // This runs whenever the high watermark rises, and there is rarely a new mark.
+  /** See `Log.commitControlEntries`. */
+  commit(position: number): PlacedControlEntry | undefined {
+    // This runs whenever the high watermark rises, and there is rarely a new control entry.
     if ((this.#list.at(-1)?.position ?? -1) < this.#committed) return undefined
     const committed = this.between(this.#committed, position)
-    for (const { mark, position } of committed) {
-      if (mark.kind === 'logStart' || mark.kind === 'manifest') this.manifest = applyMark(this.manifest, mark)
+    for (const { controlEntry, position } of committed) {
+      if (controlEntry.kind === 'logStart' || controlEntry.kind === 'manifest')
+        this.manifest = applyControlEntry(this.manifest, controlEntry)
       this.#committed = position + 1
     }
     return committed.at(-1)
   }
 
-  /** Removes the marks at and above `position`. Returns whether there were any. */
+  /** Removes the control entries at and above `position`. Returns whether there were any. */
   truncate(position: number): boolean {
     const keep = Math.max(this.#below, this.#firstAtPosition(position))
     if (keep === this.#list.length) return false
@@ -96,26 +107,26 @@ export class Marks {
 
   /**
    * Advances the log start to `start`, and the base to `offset`, where the batch that holds `start` begins.
-   * Marks at exactly that offset stay above the base, because they may not be committed yet. Positions and
+   * Control entries at exactly that offset stay above the base, because they may not be committed yet. Positions and
    * epochs above the base do not change.
    */
   advanceLogStart(start: number, offset: number): void {
     assert(offset <= start, 'the log start lies in the first batch that is kept')
     if (start <= this.#base.start) return
     if (this.manifest.entries.length === 0)
-      this.manifest = applyMark(this.manifest, { kind: 'logStart', offset: start })
+      this.manifest = applyControlEntry(this.manifest, { kind: 'logStart', offset: start })
     if (offset <= this.#base.offset) {
       this.#base = { ...this.#base, start }
       return
     }
     const end = this.#firstAtOffset(offset)
     const below = this.#list.slice(0, end)
-    const epochStart = below.findLast(({ mark }) => mark.kind === 'epochStart')
-    const voters = below.findLast(({ mark }) => mark.kind === 'voters')
+    const epochStart = below.findLast(({ controlEntry }) => controlEntry.kind === 'epochStart')
+    const voters = below.findLast(({ controlEntry }) => controlEntry.kind === 'voters')
     const kept = below.filter((one) => one === epochStart || one === voters)
     this.#base = {
       offset,
-      position: offset + this.#marksBefore(end),
+      position: offset + this.#controlEntriesBefore(end),
       epoch: below.at(-1)?.epoch ?? this.#base.epoch,
       start,
     }
@@ -123,8 +134,8 @@ export class Marks {
     this.#below = kept.length
   }
 
-  /** Replaces all marks: the log begins at `base`, where `voters` is in effect. */
-  reset(base: Base, voters: PlacedMark, manifest?: ManifestState): void {
+  /** Replaces all control entries: the log begins at `base`, where `voters` is in effect. */
+  reset(base: Base, voters: PlacedControlEntry, manifest?: ManifestState): void {
     this.manifest = manifest ?? { ...emptyManifest, start: base.start }
     this.#committed = 0
     this.#base = base
@@ -132,30 +143,30 @@ export class Marks {
     this.#below = 1
   }
 
-  /** The position of the record at `offset`. Marks at that offset lie before the record. */
+  /** The position of the record at `offset`. Control entries at that offset lie before the record. */
   positionOf(offset: number): number {
-    return offset + this.#marksBefore(this.#firstAtOffset(offset + 1))
+    return offset + this.#controlEntriesBefore(this.#firstAtOffset(offset + 1))
   }
 
   /** The exclusive end offset for an exclusive end position. */
   offsetAt(position: number): number {
-    return position - this.#marksBefore(this.#firstAtPosition(position))
+    return position - this.#controlEntriesBefore(this.#firstAtPosition(position))
   }
 
-  /** The marks in [fromPosition, toPosition), in order. */
-  between(fromPosition: number, toPosition: number): readonly PlacedMark[] {
+  /** The control entries in [fromPosition, toPosition), in order. */
+  between(fromPosition: number, toPosition: number): readonly PlacedControlEntry[] {
     const from = lowerBound(this.#list, 0, 'position', fromPosition)
-    if (from === this.#list.length) return noMarks
+    if (from === this.#list.length) return noControlEntries
     const to = lowerBound(this.#list, from, 'position', toPosition)
     return this.#list.slice(from, to)
   }
 
-  /** The offset of the first mark above `offset`; Infinity if there is none. */
-  nextMarkOffset(offset: number): number {
+  /** The offset of the first control entry above `offset`; Infinity if there is none. */
+  nextControlEntryOffset(offset: number): number {
     return this.#list[this.#firstAtOffset(offset + 1)]?.offset ?? Number.POSITIVE_INFINITY
   }
 
-  /** The epoch of the record or mark before `position`. */
+  /** The epoch of the record or control entry before `position`. */
   epochBefore(position: number): number {
     return this.#epochBelow(this.#firstAtPosition(position))
   }
@@ -165,13 +176,15 @@ export class Marks {
     return this.#epochBelow(this.#firstAtOffset(offset + 1))
   }
 
-  /** The epoch of the record at `offset`; -1 if the marks that would tell are deleted. */
+  /** The epoch of the record at `offset`; -1 if the control entries that would tell are deleted. */
   epochOf(offset: number): number {
     if (offset < this.#base.offset && this.manifest.entries.length > 0)
       return this.manifest.epochs.findLast((start) => start.offset <= offset)?.epoch ?? -1
     const first = this.#list[0]
     const known =
-      first?.mark.kind === 'epochStart' ? Math.min(first.offset, this.#base.offset) : this.#base.offset
+      first?.controlEntry.kind === 'epochStart'
+        ? Math.min(first.offset, this.#base.offset)
+        : this.#base.offset
     return offset < known ? -1 : this.epochAt(offset)
   }
 
@@ -190,8 +203,8 @@ export class Marks {
 
   #localEpochStarts(): EpochOffset[] {
     const starts: EpochOffset[] = []
-    for (const { mark, epoch, offset } of this.#list) {
-      if (mark.kind !== 'epochStart') continue
+    for (const { controlEntry, epoch, offset } of this.#list) {
+      if (controlEntry.kind !== 'epochStart') continue
       if (starts.at(-1)?.offset === offset) starts.pop()
       starts.push({ epoch, offset })
     }
@@ -217,8 +230,8 @@ export class Marks {
     return { epoch: starts[next - 1]?.epoch ?? epoch, endOffset }
   }
 
-  /** The number of marks, deleted ones included, before the mark at `index` of the list. */
-  #marksBefore(index: number): number {
+  /** The number of control entries, deleted ones included, before the control entry at `index` of the list. */
+  #controlEntriesBefore(index: number): number {
     return this.#base.position - this.#base.offset + Math.max(0, index - this.#below)
   }
 
@@ -235,29 +248,29 @@ export class Marks {
   }
 }
 
-/** The local log start that a mark asks for; 0 for none. */
-function startAnnouncedBy(mark: Mark): number {
-  if (mark.kind !== 'manifest') return mark.kind === 'logStart' ? mark.offset : 0
-  const { change } = mark
+/** The local log start that a control entry asks for; 0 for none. */
+function startAnnouncedBy(controlEntry: ControlEntry): number {
+  if (controlEntry.kind !== 'manifest') return controlEntry.kind === 'logStart' ? controlEntry.offset : 0
+  const { change } = controlEntry
   if (change.type === 'replaced') return change.manifest.localStart
   return change.type === 'localStart' ? change.offset : 0
 }
 
-/** The first index from `from` on of a mark whose offset or position is at least `value`. */
+/** The first index from `from` on of a control entry whose offset or position is at least `value`. */
 function lowerBound(
-  list: readonly PlacedMark[],
+  list: readonly PlacedControlEntry[],
   from: number,
   field: 'offset' | 'position',
   value: number,
 ): number {
   let low = from
   let high = list.length
-  // Most look-ups concern the end of the log, after the last mark.
-  const last = high > 0 ? (list[high - 1] as PlacedMark) : null
+  // Most look-ups concern the end of the log, after the last control entry.
+  const last = high > 0 ? (list[high - 1] as PlacedControlEntry) : null
   if (last !== null && (field === 'offset' ? last.offset : last.position) < value) return high
   while (low < high) {
     const middle = (low + high) >> 1
-    const { offset, position } = list[middle] as PlacedMark
+    const { offset, position } = list[middle] as PlacedControlEntry
     if ((field === 'offset' ? offset : position) < value) low = middle + 1
     else high = middle
   }
