@@ -23,7 +23,7 @@ export class Durability implements WalTailListener {
   readonly #dirtySegments = new Map<Segment, { withIndex: boolean }>()
   /**
    * Whether the directory has entries that may not be durable. It starts as true for a new log, so that a power loss
-   * never leaves a recovery point without a journal.
+   * never leaves a recovery point without a control log.
    */
   #isDirectoryDirty: boolean
   /** Whether the directory's own entry in its parent may not be durable, which holds until the first sync. */
@@ -109,10 +109,14 @@ export class Durability implements WalTailListener {
    * A producer checkpoint survives a power loss only if the synced recovery point has reached it.
    */
   get #needsRecoveryPointSync(): boolean {
-    const { recoveryPoint, segments, journal, snapshots } = this.#files
+    const { recoveryPoint, segments, controlLog, snapshots } = this.#files
     const last = segments.list.findLast(({ baseOffset }) => baseOffset < recoveryPoint.durable.offset)
     return recoveryPoint.needsSyncFor(
-      Math.max(last?.baseOffset ?? Infinity, journal.controlEntries.announcedStart, snapshots.lastOffset - 1),
+      Math.max(
+        last?.baseOffset ?? Infinity,
+        controlLog.controlEntries.announcedStart,
+        snapshots.lastOffset - 1,
+      ),
     )
   }
 
@@ -121,9 +125,12 @@ export class Durability implements WalTailListener {
    * @throws Faulted
    */
   async lowerRecoveryPoint(): Promise<void> {
-    const { recoveryPoint, journal } = this.#files
+    const { recoveryPoint, controlLog } = this.#files
     const position = this.#positions.synced
-    recoveryPoint.write({ position, offset: journal.controlEntries.offsetAt(position) }, this.#lastAppendMs)
+    recoveryPoint.write(
+      { position, offset: controlLog.controlEntries.offsetAt(position) },
+      this.#lastAppendMs,
+    )
     await allOf([recoveryPoint.sync(), this.syncDirectory()])
   }
 
@@ -163,13 +170,13 @@ export class Durability implements WalTailListener {
   }
 
   async #syncFiles(): Promise<void> {
-    const { journal, snapshots } = this.#files
+    const { controlLog, snapshots } = this.#files
     const work = this.#segmentSyncs()
-    const isJournalNew = journal.isDirty && this.#positions.synced === 0
-    if (journal.isDirty) work.push(journal.sync())
+    const isControlLogNew = controlLog.isDirty && this.#positions.synced === 0
+    if (controlLog.isDirty) work.push(controlLog.sync())
     if (snapshots.isDirty) work.push(snapshots.sync())
-    // Also sync the directory for a new journal: a full disk may have delayed its creation past an earlier sync.
-    if (this.#isDirectoryDirty || isJournalNew) work.push(this.syncDirectory())
+    // Also sync the directory for a new control log: a full disk may have delayed its creation past an earlier sync.
+    if (this.#isDirectoryDirty || isControlLogNew) work.push(this.syncDirectory())
     if (this.#isParentDirty) work.push(this.#syncParent())
     await allOf(work)
   }

@@ -8,7 +8,7 @@ import { logFaulted } from './state/sync-failed.ts'
 
 /** The state of an open log, which all code that changes the log shares. */
 export interface LogParts
-  extends Pick<Recovered, 'journal' | 'segments' | 'producers' | 'snapshots' | 'recoveryPoint'> {
+  extends Pick<Recovered, 'controlLog' | 'segments' | 'producers' | 'snapshots' | 'recoveryPoint'> {
   readonly context: LogContext
   readonly positions: LogPositions
   readonly diskQueue: DiskQueue
@@ -19,16 +19,16 @@ export interface LogParts
 }
 
 export function createLogParts(context: LogContext, recovered: Recovered, onProgress: () => void): LogParts {
-  const { journal, segments, producers, snapshots, recoveryPoint, isClean } = recovered
+  const { controlLog, segments, producers, snapshots, recoveryPoint, isClean } = recovered
   segments.active = segments.last ?? null
   const positions = new LogPositions(
-    journal.controlEntries,
-    segments.last?.endOffset ?? journal.controlEntries.base.offset,
+    controlLog.controlEntries,
+    segments.last?.endOffset ?? controlLog.controlEntries.base.offset,
     isClean,
   )
   const diskQueue = new DiskQueue(context.clock, (fault) => logFaulted(context, fault))
   const durability = new Durability(context, recovered, positions, onProgress)
   const cleanMarker = new CleanMarker(context, durability, isClean)
   // biome-ignore format: the names of the interface; a spread would take a tenth of the time that a log needs to open
-  return { context, journal, segments, producers, snapshots, recoveryPoint, positions, diskQueue, durability, cleanMarker, onProgress }
+  return { context, controlLog, segments, producers, snapshots, recoveryPoint, positions, diskQueue, durability, cleanMarker, onProgress }
 }

@@ -36,13 +36,13 @@ export class LogWriter {
     this.tail = new UnwrittenTail(parts)
     this.plainFrom = parts.positions.endOffset
     this.#producerCheckpoints = new ProducerCheckpoints(parts, isClean)
-    this.#deletedStart = parts.journal.controlEntries.start
+    this.#deletedStart = parts.controlLog.controlEntries.start
   }
 
   /** Syncs what recovery has found: after a crash it may exist in the page cache only, and consensus counts it as durable. */
   async finishRecovery({ obsolete }: Recovered): Promise<void> {
-    const { context, cleanMarker, recoveryPoint, journal, durability, positions, segments } = this.#parts
-    if ((cleanMarker.exists && recoveryPoint.exists) || journal.bytes === 0) return
+    const { context, cleanMarker, recoveryPoint, controlLog, durability, positions, segments } = this.#parts
+    if ((cleanMarker.exists && recoveryPoint.exists) || controlLog.bytes === 0) return
     durability.markDirectoryDirty()
     if (obsolete.length > 0) writeSnapshot(this.#parts, positions.endOffset, null)
     await this.sync('background')
@@ -52,12 +52,12 @@ export class LogWriter {
   }
 
   append(bytes: Buffer, appendedMs: number): void {
-    const { context, diskQueue, positions, journal, producers } = this.#parts
+    const { context, diskQueue, positions, controlLog, producers } = this.#parts
     diskQueue.throwIfFaulted()
     assert(bytes.length === batch.batchSize(bytes, 0), 'one whole batch is appended')
     assert(batch.baseOffset(bytes, 0) === positions.endOffset, 'a batch begins at the end of the log')
     assert(
-      batch.leaderEpoch(bytes, 0) === journal.controlEntries.lastEpoch,
+      batch.leaderEpoch(bytes, 0) === controlLog.controlEntries.lastEpoch,
       'a batch has the epoch of the last control entry',
     )
     const count = batch.lastOffsetDelta(bytes, 0) + 1
@@ -73,9 +73,9 @@ export class LogWriter {
   }
 
   appendControlEntry(controlEntry: ControlEntry, epoch: number): number {
-    const { diskQueue, journal, positions } = this.#parts
+    const { diskQueue, controlLog, positions } = this.#parts
     diskQueue.throwIfFaulted()
-    journal.append({ controlEntry, position: positions.end, offset: positions.endOffset, epoch })
+    controlLog.append({ controlEntry, position: positions.end, offset: positions.endOffset, epoch })
     return positions.end++
   }
 
@@ -107,7 +107,7 @@ export class LogWriter {
   }
 
   async #syncOnce(kind: SyncKind): Promise<number> {
-    const { diskQueue, durability, journal, positions } = this.#parts
+    const { diskQueue, durability, controlLog, positions } = this.#parts
     const { tail } = this
     diskQueue.throwIfFaulted()
     try {
@@ -115,7 +115,7 @@ export class LogWriter {
       if (this.#producerCheckpoints.isDue(kind)) await this.#drainWithCheckpoint()
       else await tail.drain()
       await diskQueue.guard(() => durability.sync())
-      if (this.#deletedStart < journal.controlEntries.start) await this.#deleteObsolete()
+      if (this.#deletedStart < controlLog.controlEntries.start) await this.#deleteObsolete()
     } catch (error) {
       tail.stallOn(error)
     }
@@ -138,14 +138,14 @@ export class LogWriter {
   }
 
   get needsRecovery(): boolean {
-    return !this.#parts.cleanMarker.exists && this.#parts.journal.bytes > 0
+    return !this.#parts.cleanMarker.exists && this.#parts.controlLog.bytes > 0
   }
 
   truncate(position: number): void {
-    const { context, diskQueue, journal, positions, durability, cleanMarker, producers, recoveryPoint } =
+    const { context, diskQueue, controlLog, positions, durability, cleanMarker, producers, recoveryPoint } =
       this.#parts
     const { tail } = this
-    const { controlEntries } = journal
+    const { controlEntries } = controlLog
     diskQueue.throwIfFaulted()
     assert(
       position >= controlEntries.base.position && position <= positions.end,
@@ -164,7 +164,7 @@ export class LogWriter {
       .some(({ controlEntry }) => controlEntry.kind !== 'epochStart')
     const removesStaged = offset < positions.readableOffset
     this.truncations++
-    journal.truncate(position)
+    controlLog.truncate(position)
     tail.queue.truncate(offset)
     positions.truncate(offset, position)
     durability.truncate({ position, offset })
@@ -187,11 +187,11 @@ export class LogWriter {
   }
 
   async advanceLogStart(offset: number): Promise<void> {
-    const { diskQueue, journal, positions } = this.#parts
+    const { diskQueue, controlLog, positions } = this.#parts
     diskQueue.throwIfFaulted()
-    if (offset <= journal.controlEntries.start) return
+    if (offset <= controlLog.controlEntries.start) return
     assert(offset <= positions.endOffset, 'the log starts in the log')
-    journal.advanceLogStart(offset, this.tail.queue.baseOf(offset))
+    controlLog.advanceLogStart(offset, this.tail.queue.baseOf(offset))
     await diskQueue.enqueue(() => this.#deleteObsolete().catch((error: unknown) => this.tail.stallOn(error)))
   }
 
@@ -200,8 +200,8 @@ export class LogWriter {
   }
 
   async reset(start: NewStart): Promise<void> {
-    const { diskQueue, journal } = this.#parts
-    assert(start.position > journal.controlEntries.base.position, 'a log is reset to a later position')
+    const { diskQueue, controlLog } = this.#parts
+    assert(start.position > controlLog.controlEntries.base.position, 'a log is reset to a later position')
     await diskQueue.enqueue(() =>
       resetFiles(this.#parts, this.tail, start, () => {
         this.truncations++
@@ -222,29 +222,29 @@ export class LogWriter {
   }
 
   async discard(): Promise<void> {
-    const { diskQueue, journal, segments, recoveryPoint, snapshots } = this.#parts
+    const { diskQueue, controlLog, segments, recoveryPoint, snapshots } = this.#parts
     this.tail.close()
     await diskQueue.enqueue(async () => {
       // The last flush serves the readers that have pinned the files.
       await this.tail.flushed()
       segments.active?.dropUnflushed()
       this.tail.recount()
-      for (const part of [journal, segments, recoveryPoint, snapshots]) part.close()
+      for (const part of [controlLog, segments, recoveryPoint, snapshots]) part.close()
     })
   }
 
   /** Syncs everything and writes the clean marker, unless the log changes meanwhile. */
   async #markClean(kind: SyncKind): Promise<void> {
-    const { diskQueue, positions, journal, segments, producers, cleanMarker } = this.#parts
+    const { diskQueue, positions, controlLog, segments, producers, cleanMarker } = this.#parts
     const { tail, truncations } = this
     if (tail.isFaulted) return
     const { end, endOffset } = positions
-    const { start } = journal.controlEntries
+    const { start } = controlLog.controlEntries
     const isAtRest = (): boolean =>
       !tail.isStalled &&
       positions.end === end &&
       this.truncations === truncations &&
-      journal.controlEntries.start === start
+      controlLog.controlEntries.start === start
     await tail.drain()
     if (tail.isStalled || !this.needsRecovery) return
     // Seal the active segment without syncing its index: the next opening checks that index.
@@ -255,7 +255,7 @@ export class LogWriter {
       cleanMarker.write({
         offset: endOffset,
         position: end,
-        journalBytes: journal.bytes,
+        controlLogBytes: controlLog.bytes,
         segments: segments.list,
         producers: [...producers.entries()],
         aborted: producers.transactions.aborted,

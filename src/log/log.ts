@@ -1,5 +1,5 @@
 /**
- * One partition on one disk: segments of record batches with their indexes, the journal of control entries, and the
+ * One partition on one disk: segments of record batches with their indexes, the control log of control entries, and the
  * states of producers.
  *
  * A log has two coordinates. An *offset* counts records and is what Kafka's users see. A *position* is what
@@ -12,7 +12,7 @@
  *     entries     E  r   r   r   E   r   r   S   V   r        E epoch start, S log start, V voters, r record
  *     positions   0  1   2   3   4   5   6   7   8   9
  *
- * and offsets stay dense whatever the quorum does. Batches are in the segments, control entries in the journal.
+ * and offsets stay dense whatever the quorum does. Batches are in the segments, control entries in the control log.
  *
  * Writing. An entry passes four stages:
  *
@@ -32,7 +32,7 @@
  *
  * Invariants:
  * - Offsets and positions are dense, and epochs never decrease.
- * - A batch carries the epoch that the journal gives its position.
+ * - A batch carries the epoch that the control log gives its position.
  * - The recovery point is never ahead of what is durable in these files. The write-ahead log (wal/) may hold more.
  * - Recovery never truncates below the recovery point. It refuses such a log, and leaves the files as they are.
  *
@@ -142,7 +142,7 @@ export interface LogView {
     to: number,
   ): readonly AbortedTransaction[] | Promise<readonly AbortedTransaction[]>
 
-  /** The epoch of the record at `offset`; -1 when the journal no longer knows it. */
+  /** The epoch of the record at `offset`; -1 when the control log no longer knows it. */
   epochOf(offset: number): number
   /**
    * The largest epoch of the log that is not above `epoch`, and its end offset (KIP-320); both -1 when
@@ -255,7 +255,7 @@ export interface Log extends LogView, LogMaintenance {
   adoptManifest(manifest: ManifestState): void
   /**
    * Advances `start` to `offset` and `base` to the batch that holds it, and deletes the segments, producer
-   * snapshots and journal entries below `base`. The records below `offset` are committed and durable. Does
+   * snapshots and control log entries below `base`. The records below `offset` are committed and durable. Does
    * nothing if `offset` is not above `start`. @throws Faulted
    */
   advanceLogStart(offset: number): Promise<void>

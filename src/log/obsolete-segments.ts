@@ -9,16 +9,16 @@ import type { UnwrittenTail } from './tail/tail.ts'
  * an action in the disk queue. @throws Faulted
  */
 export async function deleteObsolete(parts: LogParts, tail: UnwrittenTail): Promise<number> {
-  const { journal, segments, diskQueue, durability, cleanMarker } = parts
+  const { controlLog, segments, diskQueue, durability, cleanMarker } = parts
   await tail.flushed()
   while (tail.hasTruncation) await tail.applyTruncations()
   tail.stage()
-  const { offset, start } = journal.controlEntries.base
+  const { offset, start } = controlLog.controlEntries.base
   await diskQueue.guard(async () => {
     cleanMarker.remove()
-    journal.write()
-    if (journal.isWorthCompacting && (await compactJournal(parts))) await durability.syncDirectory()
-    else if (journal.isDirty) await journal.sync()
+    controlLog.write()
+    if (controlLog.isWorthCompacting && (await compactControlLog(parts))) await durability.syncDirectory()
+    else if (controlLog.isDirty) await controlLog.sync()
   })
   // Delete closed segments first, which on a full disk frees the space for the snapshot that the active one needs.
   const { active } = segments
@@ -27,10 +27,10 @@ export async function deleteObsolete(parts: LogParts, tail: UnwrittenTail): Prom
   return start
 }
 
-/** Returns false if there is no disk space for the new journal; the old one then stays valid. @throws Faulted */
-async function compactJournal({ journal }: LogParts): Promise<boolean> {
+/** Returns false if there is no disk space for the new control log; the old one then stays valid. @throws Faulted */
+async function compactControlLog({ controlLog }: LogParts): Promise<boolean> {
   try {
-    await journal.compact()
+    await controlLog.compact()
     return true
   } catch (error) {
     if (error instanceof OutOfResources) return false

@@ -12,7 +12,7 @@ export class LogPositions {
   /** The entries below it are appended. */
   end = 0
   endOffset = 0
-  /** The entries below it are staged: the journal has the control entries, and the segments serve the batches. */
+  /** The entries below it are staged: the control log has the control entries, and the segments serve the batches. */
   readable = 0
   readableOffset = 0
   /** The entries below it are in the log's own files. */

@@ -1,7 +1,7 @@
 /**
  * Replaces a log by an empty one that begins at a later batch, because no replica has what lies between.
  *
- * The journal's rename is the commit point. After a crash before it, recovery finds the whole old log, with a
+ * The control log's rename is the commit point. After a crash before it, recovery finds the whole old log, with a
  * recovery point that is lower than it could be. After a crash after it, recovery finds the new start and old files
  * below, as after an interrupted advance of the log start.
  */
@@ -24,8 +24,17 @@ export async function resetFiles(
   start: NewStart,
   onReplaced: () => void,
 ): Promise<void> {
-  const { context, journal, segments, producers, snapshots, positions, durability, diskQueue, cleanMarker } =
-    parts
+  const {
+    context,
+    controlLog,
+    segments,
+    producers,
+    snapshots,
+    positions,
+    durability,
+    diskQueue,
+    cleanMarker,
+  } = parts
   await diskQueue.complete(() => tail.applyTruncations())
   await tail.drain()
   diskQueue.guardSync(() => cleanMarker.remove())
@@ -37,10 +46,10 @@ export async function resetFiles(
     await Promise.all([snapshots.sync(), durability.syncDirectory()])
   })
   // Lower the recovery point first; otherwise recovery would report the missing end of the old log as damage.
-  durability.truncate(journal.controlEntries.base)
+  durability.truncate(controlLog.controlEntries.base)
   await diskQueue.complete(() => durability.lowerRecoveryPoint())
   const old = await diskQueue.complete(async () => {
-    await journal.reset(start)
+    await controlLog.reset(start)
     const replaced = segments.takeFrom(0)
     segments.active?.dropUnflushed()
     segments.active = null

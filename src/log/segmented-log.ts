@@ -136,7 +136,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     this.appendTime = context.appendTime ?? (() => clock.now())
     this.directory = directory
     this.segments = segments
-    this.controlEntries = recovered.journal.controlEntries
+    this.controlEntries = recovered.controlLog.controlEntries
     this.producers = producers
     this.swap = new SegmentSwap(this.#parts)
     this.writer = new LogWriter(this.#parts, recovered.isClean)

@@ -5,9 +5,9 @@ export interface SharedSpace {
   /** Counts bytes that are in use, or will be when they are written. */
   take(bytes: number): void
   /**
-   * Whether records may use this many bytes. The last of the space is reserved for journals, because a full disk could
-   * otherwise never be freed: records are deleted only when the new log start is durable on a majority of the replicas.
-   * A replay may use most of it, because its records were acknowledged.
+   * Whether records may use this many bytes. The last of the space is reserved for control logs, because a full disk
+   * could otherwise never be freed: records are deleted only when the new log start is durable on a majority of the
+   * replicas. A replay may use most of it, because its records were acknowledged.
    */
   isForRecords(bytes: number, isReplay?: boolean): boolean
 }

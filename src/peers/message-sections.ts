@@ -8,7 +8,7 @@ import { brokerOf, incarnationMax, incarnationOf, memberOf } from '../base/membe
 import { putUuid } from '../base/uuid.ts'
 import type { Writer } from '../base/writer.ts'
 import type { ControlEntry, PlacedControlEntry } from '../log/log.ts'
-import { needsLevel4 } from '../log/state/journal-format.ts'
+import { needsLevel4 } from '../log/state/control-log-format.ts'
 import {
   decodeManifestControlEntry,
   decodeManifestState,
@@ -238,7 +238,7 @@ function checkManifest(manifest: Buffer): Buffer {
   return manifest
 }
 
-/** The journal counts the voters of a control entry in 16 bits. */
+/** The control log counts the voters of a control entry in 16 bits. */
 const votersMax = 0xffff
 
 type MembershipFields = Pick<ControlEntryOut, 'voters' | 'outgoing' | 'disks' | 'incarnations' | 'revision'>

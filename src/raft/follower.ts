@@ -25,7 +25,7 @@ export class Follower<Entries> implements Role<Entries> {
   /** Below this position the leader may have removed tombstones. It tells only a follower that is so far behind. */
   #removalPosition = 0
   #leaderHighWatermark = 0
-  /** The first high watermark that the leader has sent. A stand-in has caught up when its own reaches it. */
+  /** The first high watermark that the leader has sent. A non-electable voter has caught up once it reaches this. */
   #firstHighWatermark = Infinity
   readonly #lag: FollowerLag
   /** The session in which the leader gave its quiesce promise (0: none), and the send time of that heartbeat. */
@@ -261,10 +261,12 @@ export class Follower<Entries> implements Role<Entries> {
     return this.#agrees(Math.min(range.until, log.start), range.epoch)
   }
 
-  /** A new member or a stand-in is behind too, but has copied only what compaction had left. */
+  /** A new member or a non-electable voter is behind too, but has copied only what compaction had left. */
   #hasMissedRemoval(position: number): boolean {
-    const { log, membership, id, isStandIn } = this.#state
-    return position < this.#removalPosition && position > log.start && !isStandIn && isVoter(membership, id)
+    const { log, membership, id, isNonElectable } = this.#state
+    return (
+      position < this.#removalPosition && position > log.start && !isNonElectable && isVoter(membership, id)
+    )
   }
 
   /** The end of the entries that this leader may not replace. */
@@ -346,12 +348,13 @@ export class Follower<Entries> implements Role<Entries> {
    */
   #maybeCommit(): void {
     const state = this.#state
-    const { isStandIn } = state
+    const { isNonElectable } = state
     const { keepsUp } = this.#lag
     state.maybeCommit(Math.min(this.#leaderHighWatermark, this.#durable()))
-    if (isStandIn && this.#hasCaughtUp) state.isStandIn = false
+    if (isNonElectable && this.#hasCaughtUp) state.isNonElectable = false
     if (this.#leaderHighWatermark > 0)
       this.#lag.update(state.highWatermark, this.#leaderHighWatermark, this.#heardMs)
-    if (state.isStandIn !== isStandIn || this.#lag.keepsUp !== keepsUp) state.output.statusMayChange = true
+    if (state.isNonElectable !== isNonElectable || this.#lag.keepsUp !== keepsUp)
+      state.output.statusMayChange = true
   }
 }

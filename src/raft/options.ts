@@ -27,15 +27,15 @@ export interface RaftOptions<Entries> {
    * This member votes under the id of one whose log is lost or has diverged. The memberships that it copies may be
    * outdated, so it does not campaign until it has caught up with a leader.
    */
-  readonly isStandIn?: boolean
+  readonly isNonElectable?: boolean
   /** Whether followers act on each commit, so that they must hear of it at once. Default: false. */
   readonly announcesEachCommit?: boolean
   /**
-   * For a stand-in that has given up a diverged log: the epoch of the leader that contradicted it. The stand-in votes
+   * For a non-electable voter that has given up a diverged log: the epoch of the contradicting leader. The voter votes
    * only for logs that have reached this epoch, because they hold all that it had in common with that leader.
    */
   readonly divergedEpoch?: number
-  /** Lets a stand-in campaign while its log is empty, because the operator has also given up the quorum's log. */
+  /** Lets a non-electable voter campaign with an empty log, because the operator has given up the quorum's log. */
   readonly mayStartOver?: boolean
   /**
    * Whether to postpone an election that is due: hard states wait long for the disk, as when many quorums elect leaders at

@@ -111,13 +111,13 @@ export class Raft<Entries> {
   get isMembershipCommitted(): boolean {
     return this.membership.position < this.highWatermark
   }
-  /** See `RaftOptions.isStandIn`. False once this member has caught up. */
-  get isStandIn(): boolean {
-    return this.#state.isStandIn
+  /** See `RaftOptions.isNonElectable`. False once this member has caught up. */
+  get isNonElectable(): boolean {
+    return this.#state.isNonElectable
   }
   /** Computes the present status. `Ready.status` announces its changes. */
   get status(): Status {
-    const { role, epoch, leaderId, isReady, membership, isMembershipCommitted, isStandIn } = this
+    const { role, epoch, leaderId, isReady, membership, isMembershipCommitted, isNonElectable } = this
     const hasCommittedInEpoch = this.#state.log.epochBefore(this.highWatermark) === epoch
     return {
       role,
@@ -129,7 +129,7 @@ export class Raft<Entries> {
       isVerified: isReady || (leaderId !== -1 && hasCommittedInEpoch),
       membership,
       isMembershipCommitted,
-      isStandIn,
+      isNonElectable,
       divergence: this.#state.divergence,
     }
   }
@@ -408,7 +408,7 @@ export class Raft<Entries> {
   }
 
   #lead(nowMs: number): void {
-    this.#state.isStandIn = false
+    this.#state.isNonElectable = false
     this.#state.epochLeaderId = this.id
     this.#ledEpoch = this.epoch
     this.#state.restores.leaderKnown()

@@ -48,8 +48,8 @@ export interface Status {
   readonly isVerified: boolean
   readonly membership: PlacedMembership
   readonly isMembershipCommitted: boolean
-  /** See `RaftOptions.isStandIn`. */
-  readonly isStandIn: boolean
+  /** See `RaftOptions.isNonElectable`. */
+  readonly isNonElectable: boolean
   /** Set once a leader has contradicted committed entries. The member then ignores all events, and must be rebuilt. */
   readonly divergence: Divergence | null
 }

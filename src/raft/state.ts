@@ -34,8 +34,8 @@ export class State<Entries> {
   /** On the leader: the voters that have lost entries, and the position at which each counts again. */
   readonly catchingUp = new Map<number, number>()
   readonly announcesEachCommit: boolean
-  /** See `RaftOptions.isStandIn`. */
-  isStandIn: boolean
+  /** See `RaftOptions.isNonElectable`. */
+  isNonElectable: boolean
   /** See `RaftOptions.divergedEpoch`; 0 for none. */
   readonly divergedEpoch: number
   readonly #mayStartOver: boolean
@@ -58,7 +58,7 @@ export class State<Entries> {
     this.liveness = options.liveness ?? noLiveness
     this.mayLoseCommitted = options.mayLoseCommitted ?? false
     this.announcesEachCommit = options.announcesEachCommit ?? false
-    this.isStandIn = options.isStandIn ?? false
+    this.isNonElectable = options.isNonElectable ?? false
     this.divergedEpoch = options.divergedEpoch ?? 0
     this.#mayStartOver = options.mayStartOver ?? false
     this.#shouldPutOffElection = options.shouldPutOffElection ?? (() => false)
@@ -94,11 +94,11 @@ export class State<Entries> {
     return isVoter(this.membership, this.id)
   }
   get mayCampaign(): boolean {
-    if (this.isStandIn && !(this.#mayStartOver && this.log.end === 0)) return false
+    if (this.isNonElectable && !(this.#mayStartOver && this.log.end === 0)) return false
     return !this.isInstalling && this.memberships.mayCampaign(this.id, this.#highWatermark)
   }
   get isSingleVoter(): boolean {
-    return isSingleVoter(this.membership, this.id) && !this.isStandIn
+    return isSingleVoter(this.membership, this.id) && !this.isNonElectable
   }
   /** The membership in force. */
   get membership(): PlacedMembership {

@@ -19,7 +19,7 @@ export function membershipsIn(controlEntries: readonly PlacedControlEntry[]): Pl
 }
 
 /**
- * All configurations that still matter: the journal also keeps the one that was in force at the log
+ * All configurations that still matter: the control log also keeps the one that was in force at the log
  * start (log/state/marks.ts).
  */
 export function membershipsOf(log: Log, initial: Membership): PlacedMembership[] {

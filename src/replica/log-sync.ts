@@ -66,7 +66,7 @@ export class LogSync implements SyncTask {
   }
 
   /** A control entry was appended; `end` is the position after it. */
-  markAppended(end: number): void {
+  controlEntryAppended(end: number): void {
     this.#controlEntryEnd = end
   }
 

@@ -1,7 +1,7 @@
 /**
  * Proposes and carries out the control entries that advance the log start or change the manifest. The manifest changes
  * as soon as a control entry is committed, and files are deleted when the control entry is also durable here. After a
- * restart the control entries in the journal are committed again, which completes what was interrupted.
+ * restart the control entries in the control log are committed again, which completes what was interrupted.
  */
 import { assert } from '../base/assert.ts'
 import { Refused } from '../base/errors.ts'
@@ -200,7 +200,7 @@ export class LogTrimmer implements TurnWatcher {
     assert(offset <= this.#driver.highWatermark, 'only committed records are deleted')
     this.#isTrimming = true
     try {
-      // The trimmed journal keeps the effect of all committed control entries, which must not be truncated after a
+      // The trimmed control log keeps the effect of all committed control entries, which must not be truncated after a
       // restart.
       this.#driver.storeHighWatermark()
       await log.advanceLogStart(offset)

@@ -125,10 +125,10 @@ export class QuorumMember implements Replica, HostedMember {
     return this.#raft.isMembershipCommitted
   }
   get isSingleVoter(): boolean {
-    return isSingleVoter(this.membership, this.member) && !this.isStandIn
+    return isSingleVoter(this.membership, this.member) && !this.isNonElectable
   }
-  get isStandIn(): boolean {
-    return this.#raft.isStandIn
+  get isNonElectable(): boolean {
+    return this.#raft.isNonElectable
   }
   get areVotersFinal(): boolean {
     return this.isMembershipCommitted && !isJoint(this.membership)

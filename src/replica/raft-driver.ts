@@ -206,7 +206,8 @@ export class RaftDriver {
         releaseAll(entries.batches)
         if (!isAppended || log.endPosition !== last?.until || log.lastEpoch !== last.epoch)
           throw divergedFault(this.#context, { leaderId: this.#raft.leaderId, position: 0, isConflict: true })
-        for (const { position } of entries.controlEntries) if (position >= from) this.#markAppended(position)
+        for (const { position } of entries.controlEntries)
+          if (position >= from) this.#controlEntryAppended(position)
         break
       }
       case 'truncate':
@@ -239,12 +240,12 @@ export class RaftDriver {
 
   #appendControlEntry(controlEntry: ControlEntry, epoch: number): number {
     const position = this.#log.appendControlEntry(controlEntry, epoch)
-    this.#markAppended(position)
+    this.#controlEntryAppended(position)
     return position
   }
 
-  #markAppended(position: number): void {
-    this.sync.markAppended(position + 1)
+  #controlEntryAppended(position: number): void {
+    this.sync.controlEntryAppended(position + 1)
     this.#context.notify({ type: 'controlEntryAppended' })
   }
 

@@ -108,7 +108,7 @@ export interface OpenOptions {
   readonly requiredFiles?: RequiredFiles
   /** See `RaftOptions` for these three. */
   readonly divergedEpoch?: number
-  readonly isStandIn?: boolean
+  readonly isNonElectable?: boolean
   readonly mayStartOver?: boolean
   /** See `RestoreGuardOptions` for these two. */
   readonly isRestarted?: boolean
@@ -234,7 +234,7 @@ export class ReplicaHost implements MemberHost {
       settings: this.#raftSettings,
       random: () => world.random.float(),
       mayLoseCommitted: settings.flushMessages > 1,
-      isStandIn: options.isStandIn ?? false,
+      isNonElectable: options.isNonElectable ?? false,
       announcesEachCommit: hasMachine,
       divergedEpoch: options.divergedEpoch ?? 0,
       mayStartOver: options.mayStartOver ?? false,

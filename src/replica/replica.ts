@@ -33,8 +33,8 @@ export interface Replica {
   /** The newest membership in the log, committed or not. Its ids are members. */
   readonly membership: Membership
   readonly isMembershipCommitted: boolean
-  /** See `RaftOptions.isStandIn`. */
-  readonly isStandIn: boolean
+  /** See `RaftOptions.isNonElectable`. */
+  readonly isNonElectable: boolean
   /** This member leads and commits without any other. That is never so in a joint configuration. */
   readonly isSingleVoter: boolean
   /** Whether `voters` is committed and no longer joint with the former voters. */

@@ -18,7 +18,7 @@ export class FakeReplica implements Replica {
   readonly member = 1
   readonly membership = { voters: [1], outgoing: [], revision: 0 }
   readonly isMembershipCommitted = true
-  readonly isStandIn = false
+  readonly isNonElectable = false
   readonly name = 'fake'
   readonly batches: Buffer[] = []
   role: Replica['role'] = 'leader'

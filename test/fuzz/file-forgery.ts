@@ -31,7 +31,7 @@ export function forgeFile(fuzz: FuzzCase, name: string, bytes: Buffer): Buffer {
       return Buffer.concat([entries, uint32(crc32c(entries, Number.parseInt(name, 10)))])
     }
     case 'journal':
-      return inOneUnit(journalEntries(bytes), bytes.length, (entry) => {
+      return inOneUnit(controlLogEntries(bytes), bytes.length, (entry) => {
         const body = mutate(entry.subarray(8))
         return Buffer.concat([uint32(body.length), checksummed(body)])
       })
@@ -55,7 +55,7 @@ export function forgeFile(fuzz: FuzzCase, name: string, bytes: Buffer): Buffer {
   }
 }
 
-function journalEntries(bytes: Buffer): number[] {
+function controlLogEntries(bytes: Buffer): number[] {
   const starts: number[] = []
   for (let at = 0; at + 8 < bytes.length; at += 8 + bytes.readUInt32BE(at)) starts.push(at)
   return starts

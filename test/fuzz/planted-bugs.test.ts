@@ -39,7 +39,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'a journal whose entries are trusted',
     target: 'log-files',
-    edit: edit('log/state/journal', ' || cause instanceof AssertionFailed', ''),
+    edit: edit('log/state/control-log', ' || cause instanceof AssertionFailed', ''),
     finding: /AssertionFailed/,
   },
   {

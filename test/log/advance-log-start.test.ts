@@ -39,7 +39,7 @@ t.test('a truncation in the middle removes nothing that is appended afterwards',
   }
 })
 
-/** A log whose journal is compacted when the log start advances to the last record. */
+/** A log whose control log is compacted when the log start advances to the last record. */
 async function old(bench: Bench): Promise<Log> {
   const log = await bench.open()
   while ((bench.mount.stat(`${directory}/journal`)?.size ?? 0) < 5000) {

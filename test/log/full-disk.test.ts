@@ -100,7 +100,7 @@ t.test('all records can be deleted on a full disk', async (t) => {
   startEpoch(log)
   for (let i = 0; i < 200; i++) append(log, { size: 30 })
   await flush(log)
-  // The last block of the journal has room for its next entry. The simulated disk has no blocks.
+  // The last block of the control log has room for its next entry. The simulated disk has no blocks.
   made.disk.fill(100)
   await log.advanceLogStart(log.end)
   t.equal(log.writeStall, null)

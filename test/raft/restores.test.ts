@@ -140,10 +140,10 @@ void t.test(
 )
 
 void t.test(
-  'a diverged stand-in votes only for a log that has reached the epoch of its divergence',
+  'a diverged non-electable voter votes only for a log that has reached the epoch of its divergence',
   async (t) => {
     const vote = (epoch: number, lastEpoch: number) => {
-      const raft = member({ log: emptyMember.log, isStandIn: true, divergedEpoch: 5 })
+      const raft = member({ log: emptyMember.log, isNonElectable: true, divergedEpoch: 5 })
       return receive(raft, 2, {
         type: 'voteRequest',
         epoch,

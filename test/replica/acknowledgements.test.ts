@@ -54,11 +54,11 @@ t.test(
     await broker.clock.advance(0)
     propose(replica, [], 'trimmed')
     await broker.clock.advance(0)
-    let journalSynced = (): void => {}
+    let controlLogSynced = (): void => {}
     broker.device = ({ kind, path }) =>
       kind === 'sync' && path.endsWith('/journal')
         ? new Promise((resolve) => {
-            journalSynced = resolve
+            controlLogSynced = resolve
           })
         : Promise.resolve()
     const raised = replica.advanceLogStart(1)
@@ -67,7 +67,7 @@ t.test(
     replica.onWritten(endOffset, epoch, (refused) => fates.push(refused?.code ?? 'written'))
     await broker.clock.advance(10)
     t.same(fates, [], 'it is in memory')
-    journalSynced()
+    controlLogSynced()
     broker.device = () => Promise.resolve()
     await Promise.all([raised, broker.clock.advance(10)])
     t.same(fates, ['written'])

@@ -48,7 +48,7 @@ export function replicaState(facts: ReplicaFacts, topic: Topic, index: number): 
   const leader = leaders.of(topic.id, index)
   const isLost =
     hasFault ||
-    (replica !== undefined && (replica.isStandIn || !replica.membership.voters.includes(replica.member)))
+    (replica !== undefined && (replica.isNonElectable || !replica.membership.voters.includes(replica.member)))
   if (leader === undefined || leader.leaderId === nodeId || !peers.isAlive(leader.leaderId)) {
     const connected = replicas.filter((id) => peers.isAlive(id)).length
     if (connected === replicas.length) return 'leaderless'

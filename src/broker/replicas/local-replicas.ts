@@ -241,7 +241,7 @@ export class LocalReplicas {
         diskOf: options.diskOf,
         hasMachine,
         requiredFiles: standings.requiredFiles(directoryName),
-        isStandIn: standing.kind === 'standIn',
+        isNonElectable: standing.kind === 'standIn',
         divergedEpoch: standing.kind === 'standIn' ? standing.divergedEpoch : 0,
         mayStartOver,
         isRestarted: options.isRestarted,
@@ -249,7 +249,7 @@ export class LocalReplicas {
         keepTail: (offset, endOffset) => keepTail(this.#options, storedAs(options), log, offset, endOffset),
         settings: replicaSettings(settings, this.#options.settings),
       })
-      if (replica.isStandIn) this.#endStandInLater(replica, directoryName)
+      if (replica.isNonElectable) this.#endStandInLater(replica, directoryName)
       if (standing.isReturned) void this.#confirmReturn(replica, directoryName)
       return replica
     } catch (error) {
@@ -360,8 +360,8 @@ export class LocalReplicas {
   }
 
   #endStandInLater(replica: Replica, directoryName: string): void {
-    const unsubscribe = replica.onChange(({ isStandIn }) => {
-      if (isStandIn) return
+    const unsubscribe = replica.onChange(({ isNonElectable }) => {
+      if (isNonElectable) return
       unsubscribe()
       this.#options.dataDirectory.standings
         .change(directoryName, { type: 'caughtUp' })

@@ -156,9 +156,9 @@ export class PartitionRunner {
       if (replica?.hasLeader === true)
         throw new Refused('ELECTION_NOT_NEEDED', `${this.files.name} has a leader`)
       // A diverged replica waits for the log of its leader, which may have been released since.
-      if (replica?.isStandIn === true && this.files.hasDiverged(replica.member))
+      if (replica?.isNonElectable === true && this.files.hasDiverged(replica.member))
         copies.push({ ...withoutLog(replica.member), mayVote: true })
-      if (replica?.isStandIn === false) {
+      if (replica?.isNonElectable === false) {
         const { member, membership, isMembershipCommitted, log } = replica
         const mayCampaign = isVoter(membership, member) || !isMembershipCommitted
         copies.push({
@@ -264,8 +264,8 @@ export class PartitionRunner {
 
   #openReplica(): LocalReplica | null {
     if (this.#partition === null) return null
-    const { member, membership, isMembershipCommitted, isStandIn, isReady } = this.#partition.replica
-    const state = isStandIn ? 'standingIn' : isReady ? 'leading' : 'following'
+    const { member, membership, isMembershipCommitted, isNonElectable, isReady } = this.#partition.replica
+    const state = isNonElectable ? 'standingIn' : isReady ? 'leading' : 'following'
     return { state, member, membership, isCommitted: isMembershipCommitted }
   }
 
@@ -313,7 +313,7 @@ export class PartitionRunner {
     const wasPlacedHere = topic.reassignments.get(this.index)?.from.includes(nodeId) === true
     this.#isReplacement = wasPlacedHere && incarnationOf(member) > replica.membership.revision
     // The listener runs after every commit, so it asks for the next step only when one of these values has changed.
-    let { membership, isMembershipCommitted, isStandIn, isReady, role } = replica
+    let { membership, isMembershipCommitted, isNonElectable, isReady, role } = replica
     replica.onChange(() => {
       if (replica.fault !== null && !partition.isClosed) this.#failed(member, replica.fault)
       const isSameRole = role === replica.role && isReady === replica.isReady
@@ -322,8 +322,8 @@ export class PartitionRunner {
       if (!isSameRole || isUnpublished) listener.partitionChanged(partition)
       const isSameQuorum =
         membership === replica.membership && isMembershipCommitted === replica.isMembershipCommitted
-      if (isSameQuorum && isStandIn === replica.isStandIn && isReady === replica.isReady) return
-      ;({ membership, isMembershipCommitted, isStandIn, isReady } = replica)
+      if (isSameQuorum && isNonElectable === replica.isNonElectable && isReady === replica.isReady) return
+      ;({ membership, isMembershipCommitted, isNonElectable, isReady } = replica)
       if (this.#isReplacement && isVoter(membership, member)) this.#repaired()
       void this.run()
     })

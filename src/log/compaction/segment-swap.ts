@@ -43,8 +43,8 @@ export class SegmentSwap {
    * snapshot there is missing.
    */
   openProducersAt(offset: number): ReadonlySet<number> | null {
-    const { snapshots, journal } = this.#parts
-    const snapshot = snapshots.newest(offset, journal.controlEntries)
+    const { snapshots, controlLog } = this.#parts
+    const snapshot = snapshots.newest(offset, controlLog.controlEntries)
     if (offset > 0 && snapshot?.offset !== offset) return null
     const open = (snapshot?.entries ?? []).filter(({ transactionStart }) => transactionStart >= 0)
     return new Set(open.map(({ producerId }) => producerId))
@@ -59,7 +59,7 @@ export class SegmentSwap {
     cleaned: CleanedSegment,
     { aborted, removedMarkers }: Pick<SegmentCleaner, 'aborted' | 'removedMarkers'>,
   ): Promise<boolean> {
-    const { context, segments, diskQueue, durability, journal, producers, snapshots } = this.#parts
+    const { context, segments, diskQueue, durability, controlLog, producers, snapshots } = this.#parts
     return await diskQueue.enqueue(async () => {
       diskQueue.throwIfFaulted()
       if (!this.#mayReplace(sources, cleaned.segment)) return false
@@ -71,7 +71,7 @@ export class SegmentSwap {
         if (this.openProducersAt(baseOffset) !== null) {
           const markers = { from: baseOffset, end: endOffset, aborted, removed: removedMarkers }
           diskQueue.guardSync(() =>
-            updateSnapshots(snapshots, producers.transactions, journal.controlEntries, markers),
+            updateSnapshots(snapshots, producers.transactions, controlLog.controlEntries, markers),
           )
           await diskQueue.guard(() => snapshots.sync())
         }
@@ -104,8 +104,8 @@ export class SegmentSwap {
   }
 
   #mayReplace(sources: readonly Segment[], cleaned: Segment): boolean {
-    const { segments, journal } = this.#parts
-    const { offset } = journal.controlEntries.base
+    const { segments, controlLog } = this.#parts
+    const { offset } = controlLog.controlEntries.base
     if (!segments.hasRun(sources)) return false
     return (
       offset <= cleaned.baseOffset || offset >= cleaned.endOffset || cleaned.locate(offset).offset === offset

@@ -13,8 +13,10 @@ export function requireRecoveryPoint(context: Context): void {
   requireFile(context, barrierName, 'so it is unknown whether the log is complete')
 }
 
-/** Throws if the journal is missing or empty. Call it if the recovery point covers entries. @throws Faulted 'bytes' */
-export function requireJournal(context: Context): void {
+/**
+ * Throws if the control log is missing or empty. Call it if the recovery point covers entries. @throws Faulted 'bytes'
+ */
+export function requireControlLog(context: Context): void {
   requireFile(context, journalName, 'although the log had durable entries')
 }
 

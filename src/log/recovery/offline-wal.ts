@@ -7,7 +7,7 @@ import { basename, dirname } from '../../io/paths.ts'
 import type { Disk } from '../../io/world.ts'
 import { FilePool } from '../files/file-pool.ts'
 import * as names from '../files/names.ts'
-import { Journal } from '../state/journal.ts'
+import { ControlLog } from '../state/control-log.ts'
 import { continuationOf, type LogEnd } from '../wal/replay.ts'
 import type { WalBatch } from '../wal/stored-records.ts'
 import { WalFiles } from '../wal/wal-files.ts'
@@ -114,10 +114,10 @@ export class OfflineTail {
     return walFiles.forgetFreed() ? 'flushed' : 'complete'
   }
 
-  /** Adds what the journal knows. Without one, the previous batch alone identifies the next. */
+  /** Adds what the control log knows. Without one, the previous batch alone identifies the next. */
   #endAt(last: Omit<LogEnd, 'position'>): LogEnd {
     try {
-      const { bytes, controlEntries } = Journal.load(this.#log)
+      const { bytes, controlEntries } = ControlLog.load(this.#log)
       if (bytes > 0)
         return {
           ...last,

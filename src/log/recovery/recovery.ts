@@ -12,7 +12,7 @@
  * segment or at a producer checkpoint, and in older segments the batches after the last index entry. The others are checked
  * when they are first read (Segment#verify).
  *
- * A batch is intact only in its place: offsets are consecutive, and its epoch is the one in the journal. So batches
+ * A batch is intact only in its place: offsets are consecutive, and its epoch is the one in the control log. So batches
  * that a truncation has left behind do not count as part of the log.
  */
 import { Faulted } from '../../base/errors.ts'
@@ -22,18 +22,18 @@ import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import { Segments } from '../segment/segments.ts'
 import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
-import { Journal } from '../state/journal.ts'
+import { ControlLog } from '../state/control-log.ts'
 import { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import { Producers } from '../state/producers.ts'
 import { type DurableEnd, RecoveryPoint } from '../state/recovery-point.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
-import { requireJournal, requireRecoveryPoint } from './missing-files.ts'
+import { requireControlLog, requireRecoveryPoint } from './missing-files.ts'
 import { type CheckResult, damagedBelowRecoveryPoint, SegmentChecker } from './segment-checker.ts'
 
 export interface Recovered {
   /** The state files in the directory before any repair. Their names have no suffix. */
   readonly fileNames: readonly string[]
-  readonly journal: Journal
+  readonly controlLog: ControlLog
   readonly segments: Segments
   readonly producers: Producers
   readonly snapshots: ProducerSnapshots
@@ -60,22 +60,22 @@ export interface Recovered {
 export async function recover(context: LogContext, wasSynced = false, isInWal = false): Promise<Recovered> {
   const { disk, files, directory, settings } = context
   const fileNames = await completeSwaps(context, listOrCreate(context))
-  const journal = Journal.load(context, fileNames)
-  const { controlEntries } = journal
+  const controlLog = ControlLog.load(context, fileNames)
+  const { controlEntries } = controlLog
   const { base } = controlEntries
   const baseOffsets = names.offsetsIn(fileNames, names.segmentSuffixes.batches)
   // An interrupted advance of the log start leaves segments that lie wholly below the base.
   const kept = endingAbove(baseOffsets, base.offset)
 
-  const marker = readCleanMarker(context, fileNames, journal, kept)
+  const marker = readCleanMarker(context, fileNames, controlLog, kept)
   // The marker of a clean close proves that the log is complete, as the recovery point does.
   if (wasSynced && marker === null) requireRecoveryPoint(context)
   const recoveryPoint = readRecoveryPoint(context, fileNames)
   // A recovery point above the marker shows that the marker and the segments are older copies.
   const clean = marker !== null && marker.position >= (recoveryPoint?.durable.position ?? 0) ? marker : null
   const syncedOffset = recoveryPoint?.durable.offset ?? 0
-  if (journal.bytes === 0 && (recoveryPoint === null || recoveryPoint.durable.position > 0))
-    requireJournal(context)
+  if (controlLog.bytes === 0 && (recoveryPoint === null || recoveryPoint.durable.position > 0))
+    requireControlLog(context)
   const durableEnd = higherOf(clean ?? recoveryPoint?.durable ?? null, base)
 
   const producers = newProducers(context)
@@ -116,7 +116,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const segments = new Segments(context)
   const recovered: Recovered = {
     fileNames: fileNames.filter((name) => !name.includes('.')),
-    journal,
+    controlLog,
     segments,
     producers,
     snapshots,
@@ -127,16 +127,16 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
     obsolete: [],
   }
   if (isClean) {
-    journal.markDurable()
+    controlLog.markDurable()
     recovered.recoveryPoint.markDurable()
     for (const segment of checked.segments) segments.add(segment.baseOffset, segment)
     return recovered
   }
-  if (journal.loadedEnd <= (recoveryPoint?.durable.position ?? 0)) journal.markDurable()
-  const scanned = repair(context, { fileNames, end, checked, journal, snapshots, segments })
+  if (controlLog.loadedEnd <= (recoveryPoint?.durable.position ?? 0)) controlLog.markDurable()
+  const scanned = repair(context, { fileNames, end, checked, controlLog, snapshots, segments })
   const isAlways = isInWal || fileNames.includes(names.syncFailedName)
   for (const segment of scanned) rewriteInPlace(segment, syncedOffset, isAlways)
-  if (journal.isDirty) journal.rewriteInPlace()
+  if (controlLog.isDirty) controlLog.rewriteInPlace()
   snapshots.rewriteInPlace(syncedOffset)
   for (const { offset, entries, lastAppendMs } of checked.boundaries)
     snapshots.write({ offset, epoch: controlEntries.epochAt(offset - 1), entries, lastAppendMs })
@@ -185,13 +185,13 @@ function repair(
     fileNames: readonly string[]
     end: number
     checked: CheckResult
-    journal: Journal
+    controlLog: ControlLog
     snapshots: ProducerSnapshots
     segments: Segments
   },
 ): Segment[] {
   const { disk, directory, onEvent } = context
-  const { fileNames, end, checked, journal, snapshots, segments } = state
+  const { fileNames, end, checked, controlLog, snapshots, segments } = state
   for (const name of fileNames) {
     if (name === names.cleanName || name.endsWith(names.temporarySuffix)) disk.remove(`${directory}/${name}`)
   }
@@ -211,7 +211,7 @@ function repair(
   const scanned: Segment[] = []
   for (const found of checked.segments) {
     const isEmpty = found.totals.bytes === 0
-    if (isEmpty || found.totals.endOffset <= journal.controlEntries.base.offset) {
+    if (isEmpty || found.totals.endOffset <= controlLog.controlEntries.base.offset) {
       found.index?.file.close()
       const path = segments.path(found.baseOffset, 'batches')
       if (found.problem !== null)
@@ -231,12 +231,12 @@ function repair(
   }
   for (const baseOffset of checked.detached) setAside(context, baseOffset, end)
   for (const segment of segments.list.slice(0, -1)) if (scanned.includes(segment)) segment.seal()
-  if (journal.tornBytes > 0) {
-    reportTornTail(`${directory}/${names.journalName}`, journal.bytes, journal.tornBytes, end, '')
-    journal.removeTornTail()
+  if (controlLog.tornBytes > 0) {
+    reportTornTail(`${directory}/${names.journalName}`, controlLog.bytes, controlLog.tornBytes, end, '')
+    controlLog.removeTornTail()
   }
-  journal.truncate(journal.controlEntries.positionOf(end))
-  journal.write()
+  controlLog.truncate(controlLog.controlEntries.positionOf(end))
+  controlLog.write()
   snapshots.removeAbove(end)
   if (fileNames.length === 0) return [] // the log is new
   onEvent({
@@ -304,13 +304,13 @@ function setAside({ disk, directory, onEvent }: LogContext, baseOffset: number, 
 function readCleanMarker(
   context: LogContext,
   fileNames: readonly string[],
-  journal: Journal,
+  controlLog: ControlLog,
   baseOffsets: readonly number[],
 ): CleanState | null {
   if (!fileNames.includes(names.cleanName)) return null
   const { disk, directory } = context
   const state = decodeCleanMarker(readExistingFile(context, `${directory}/${names.cleanName}`))
-  if (state === null || state.journalBytes !== journal.bytes || journal.tornBytes > 0) return null
+  if (state === null || state.controlLogBytes !== controlLog.bytes || controlLog.tornBytes > 0) return null
   const isSame =
     baseOffsets.length === state.segments.length &&
     state.segments.every(({ baseOffset, bytes }, index) => {

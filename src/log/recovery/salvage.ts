@@ -5,7 +5,7 @@
  *     missing at the start     the log starts at the first segment that is left
  *     missing further on       empty batches take the place of the records, as after compaction
  *     missing marker           written again in the gap (lost-markers.ts)
- *     missing journal          rebuilt from the epochs of the batches
+ *     missing control log          rebuilt from the epochs of the batches
  *     missing, but uploaded    the local log starts after the gap, and the object store serves what lies below
  *
  * A state machine cannot skip changes, so its log ends at the first gap after its image. Nothing is deleted:
@@ -22,8 +22,8 @@ import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { ControlEntry } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
+import { ControlLog } from '../state/control-log.ts'
 import { ImageFiles } from '../state/images.ts'
-import { Journal } from '../state/journal.ts'
 import { disowningControlEntry, uploadedEnd } from '../state/manifest.ts'
 import { RecoveryPoint } from '../state/recovery-point.ts'
 import { continuationOf, lastWrittenEnd, type WalRecords } from '../wal/replay.ts'
@@ -118,19 +118,19 @@ class Salvage {
   /** The log's recovery point; null if it is damaged. */
   #recoveryPoint: RecoveryPoint | null
   readonly #clean: CleanState | null
-  #journal: Journal
-  /** Whether the journal is known to have lost no control entry. */
-  readonly #wasJournalComplete: boolean
+  #controlLog: ControlLog
+  /** Whether the control log is known to have lost no control entry. */
+  readonly #wasControlLogComplete: boolean
 
   constructor(options: SalvageOptions, fileNames: readonly string[]) {
     this.#options = options
     this.#fileNames = fileNames
     this.#recoveryPoint = openRecoveryPoint(options)
     this.#clean = decodeCleanMarker(readWholeFile(options, `${options.directory}/${names.cleanName}`))
-    this.#journal = Journal.load(options)
-    const { controlEntries } = this.#journal
+    this.#controlLog = ControlLog.load(options)
+    const { controlEntries } = this.#controlLog
     const durable = this.#clean ?? (this.#recoveryPoint?.exists === true ? this.#recoveryPoint.durable : null)
-    this.#wasJournalComplete =
+    this.#wasControlLogComplete =
       durable !== null && controlEntries.positionOf(durable.offset) >= durable.position
     // An only replica commits everything in its log.
     controlEntries.commit(Infinity)
@@ -146,7 +146,7 @@ class Salvage {
 
   async plan(): Promise<Plan> {
     const { hasMachine, endOffsetMin } = this.#options
-    const { controlEntries } = this.#journal
+    const { controlEntries } = this.#controlLog
     const written = await this.#walRecords()
     let segments = await this.#survey()
     if (await this.#replay(segments, written)) segments = await this.#survey()
@@ -196,9 +196,9 @@ class Salvage {
     const keptRuns = new Set(kept)
     for (const segment of segments)
       await this.#reduce({ ...segment, runs: segment.runs.filter((run) => keptRuns.has(run)) })
-    if (hasMachine) this.#truncateJournal(end)
+    if (hasMachine) this.#truncateControlLog(end)
     const first = Math.min(kept[0]?.from ?? end, this.#uploadedEnd ?? Infinity)
-    if (first > this.#journal.controlEntries.base.offset) this.#journal.advanceLogStart(first, first)
+    if (first > this.#controlLog.controlEntries.base.offset) this.#controlLog.advanceLogStart(first, first)
     const markerAt = new Map(markers.map(({ offset, bytes }) => [offset, bytes]))
     for (const gap of gapsIn(kept, { from: first, to: end })) await this.#fill(gap, markerAt)
     await this.#commit(end)
@@ -211,7 +211,7 @@ class Salvage {
   }
 
   close(): void {
-    this.#journal.close()
+    this.#controlLog.close()
     this.#recoveryPoint?.close()
   }
 
@@ -222,7 +222,7 @@ class Salvage {
   /** @param from the index of the first segment, which counts from the end if it is negative */
   #survey(from = 0): Promise<SurveyedSegment[]> {
     const durable = this.#clean ?? this.#recoveryPoint?.durable ?? { offset: 0, position: 0 }
-    const survey = new Survey({ ...this.#options, journal: this.#journal, durable })
+    const survey = new Survey({ ...this.#options, controlLog: this.#controlLog, durable })
     return survey.segments(names.offsetsIn(this.#fileNames, names.segmentSuffixes.batches).slice(from))
   }
 
@@ -239,9 +239,9 @@ class Salvage {
 
   /** Appends the batches that continue `run` to its file, durably, as far as they leave the `next` run intact. */
   async #extend(run: IntactRun, next: IntactRun | undefined, written: WalRecords): Promise<boolean> {
-    const { controlEntries } = this.#journal
+    const { controlEntries } = this.#controlLog
     const { to: offset, lastCrc, path } = run
-    const position = this.#wasJournalComplete ? controlEntries.positionOf(offset) : null
+    const position = this.#wasControlLogComplete ? controlEntries.positionOf(offset) : null
     const endPositionMax = next?.path === path ? next.position : Infinity
     const file = this.#options.files.open(path, 'write')
     let end = run.endPosition
@@ -292,17 +292,17 @@ class Salvage {
   }
 
   #appendControlEntry(controlEntry: ControlEntry, offset: number, epoch: number): void {
-    this.#journal.append({
+    this.#controlLog.append({
       controlEntry,
       offset,
-      position: this.#journal.controlEntries.positionOf(offset),
+      position: this.#controlLog.controlEntries.positionOf(offset),
       epoch,
     })
   }
 
   /** The highest offset that any file says the log has reached. */
   #knownEnd(intact: readonly OffsetRange[]): number {
-    const { controlEntries } = this.#journal
+    const { controlEntries } = this.#controlLog
     const suffixes = [...Object.values(names.segmentSuffixes), names.snapshotSuffix]
     return Math.max(
       this.#uploadedEnd ?? controlEntries.start,
@@ -316,7 +316,7 @@ class Salvage {
 
   /** The end of what is in the object store; null if nothing is. */
   get #uploadedEnd(): number | null {
-    const { manifest } = this.#journal.controlEntries
+    const { manifest } = this.#controlLog.controlEntries
     return manifest.entries.length > 0 ? uploadedEnd(manifest) : null
   }
 
@@ -333,7 +333,7 @@ class Salvage {
     if (this.#fileNames.length === 0) return { kept: [], end: 0 }
     let end = new ImageFiles(this.#options).newest()?.offset ?? 0
     const kept: IntactRun[] = []
-    for (const run of this.#journal.controlEntries.start <= end ? intact : []) {
+    for (const run of this.#controlLog.controlEntries.start <= end ? intact : []) {
       if (run.from > end) break
       kept.push(run)
       end = Math.max(end, run.to)
@@ -341,20 +341,20 @@ class Salvage {
     return { kept, end }
   }
 
-  #truncateJournal(end: number): void {
+  #truncateControlLog(end: number): void {
     const { disk, directory } = this.#options
-    if (this.#journal.controlEntries.start <= end) {
-      this.#journal.truncate(this.#journal.controlEntries.positionOf(end))
+    if (this.#controlLog.controlEntries.start <= end) {
+      this.#controlLog.truncate(this.#controlLog.controlEntries.positionOf(end))
       return
     }
-    this.#journal.close()
+    this.#controlLog.close()
     disk.remove(`${directory}/${names.journalName}`)
-    this.#journal = Journal.load(this.#options)
+    this.#controlLog = ControlLog.load(this.#options)
   }
 
   /** Writes a segment of markers, followed by empty batches. A batch has one epoch, and never spans a control entry. */
   async #fill({ from, to }: OffsetRange, markerAt: ReadonlyMap<number, Buffer>): Promise<void> {
-    const { controlEntries } = this.#journal
+    const { controlEntries } = this.#controlLog
     const batches: Buffer[] = []
     for (let offset = from; offset < to; ) {
       // Split a long gap into several segments, because an index holds 32-bit offsets relative to the first one.
@@ -377,11 +377,11 @@ class Salvage {
   /** Starts an epoch in which this broker is the only voter, and makes everything durable. */
   async #commit(end: number): Promise<void> {
     const { disk, clock, directory, member } = this.#options
-    const journal = this.#journal
-    const epoch = epochAfterRepair(journal.controlEntries.lastEpoch, clock.now())
-    const { manifest } = journal.controlEntries
+    const controlLog = this.#controlLog
+    const epoch = epochAfterRepair(controlLog.controlEntries.lastEpoch, clock.now())
+    const { manifest } = controlLog.controlEntries
     // Lost control entries may have named objects, which would now count as garbage.
-    const mayLackObjects = manifest.revision > 0 && !this.#wasJournalComplete
+    const mayLackObjects = manifest.revision > 0 && !this.#wasControlLogComplete
     this.#appendControlEntry({ kind: 'epochStart', leaderId: brokerOf(member) }, end, epoch)
     if (mayLackObjects) this.#appendControlEntry(disowningControlEntry(manifest, epoch), end, epoch)
     this.#appendControlEntry(
@@ -390,13 +390,13 @@ class Salvage {
       epoch,
     )
     await disk.syncFolder(directory)
-    journal.removeTornTail()
-    journal.write()
-    await journal.sync()
+    controlLog.removeTornTail()
+    controlLog.write()
+    await controlLog.sync()
     if (this.#recoveryPoint === null) disk.remove(`${directory}/${names.barrierName}`)
     this.#recoveryPoint ??= new RecoveryPoint(this.#options)
     await this.#recoveryPoint.create(
-      { offset: end, position: journal.controlEntries.positionOf(end) },
+      { offset: end, position: controlLog.controlEntries.positionOf(end) },
       clock.now(),
     )
     await disk.syncFolder(directory)

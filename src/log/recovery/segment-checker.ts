@@ -308,7 +308,7 @@ export class SegmentChecker {
     return { ...segment, firstAppendMs: lastAppendMs, lastAppendMs }
   }
 
-  /** What contradicts the journal in an intact batch; null if nothing does. */
+  /** What contradicts the control log in an intact batch; null if nothing does. */
   #misplaced(buffer: Buffer, at: number): string | null {
     const { controlEntries } = this.#options
     const offset = batch.baseOffset(buffer, at)

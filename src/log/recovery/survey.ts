@@ -6,7 +6,7 @@ import * as names from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { scanFile } from '../segment/scan.ts'
-import type { Journal } from '../state/journal.ts'
+import type { ControlLog } from '../state/control-log.ts'
 import type { DurableEnd } from '../state/recovery-point.ts'
 
 /** The offsets in [from, to). */
@@ -34,21 +34,21 @@ export interface SurveyedSegment {
 
 export interface SurveyOptions extends Pick<LogContext, 'files' | 'directory'> {
   readonly member: number
-  /** The log's journal. The survey adds the epoch starts that it has lost, in memory only. */
-  readonly journal: Journal
+  /** The log's control log. The survey adds the epoch starts that it has lost, in memory only. */
+  readonly controlLog: ControlLog
   readonly durable: DurableEnd
 }
 
 export class Survey {
   readonly #options: SurveyOptions
-  /** Below this offset the journal has lost no control entry. */
-  readonly #journalEnd: number
+  /** Below this offset the control log has lost no control entry. */
+  readonly #controlLogEnd: number
 
   constructor(options: SurveyOptions) {
-    const { journal, durable } = options
+    const { controlLog, durable } = options
     this.#options = options
-    this.#journalEnd =
-      journal.controlEntries.positionOf(durable.offset) >= durable.position ? durable.offset : 0
+    this.#controlLogEnd =
+      controlLog.controlEntries.positionOf(durable.offset) >= durable.position ? durable.offset : 0
   }
 
   /** @throws Faulted */
@@ -67,7 +67,7 @@ export class Survey {
   }
 
   async #segment(baseOffset: number, nextBase: number): Promise<SurveyedSegment> {
-    const { files, directory, journal } = this.#options
+    const { files, directory, controlLog } = this.#options
     const path = `${directory}/${names.offsetName(baseOffset, names.segmentSuffixes.batches)}`
     const file = files.open(path, 'read')
     try {
@@ -80,13 +80,13 @@ export class Survey {
         const { position, nextOffset } = await scanFile(file, {
           ...start,
           fileSize,
-          misplaced: (buffer, at) => (this.#fitsJournal(buffer, at) ? null : 'it contradicts the journal'),
+          misplaced: (buffer, at) => (this.#fitsControlLog(buffer, at) ? null : 'it contradicts the journal'),
           onBatch: (buffer, at) => {
             lastCrc = batch.crc(buffer, at)
             this.#startEpoch(buffer, at)
           },
         })
-        if (nextOffset > Math.max(start.offset, journal.controlEntries.base.offset))
+        if (nextOffset > Math.max(start.offset, controlLog.controlEntries.base.offset))
           runs.push({
             from: start.offset,
             to: nextOffset,
@@ -106,29 +106,29 @@ export class Survey {
   }
 
   /**
-   * Whether a batch agrees with the journal. After the last control entry a newer epoch is allowed: its control entry
-   * may be lost.
+   * Whether a batch agrees with the control log. After the last control entry a newer epoch is allowed: its control
+   * entry may be lost.
    */
-  #fitsJournal(buffer: Buffer, at: number): boolean {
-    const { controlEntries } = this.#options.journal
+  #fitsControlLog(buffer: Buffer, at: number): boolean {
+    const { controlEntries } = this.#options.controlLog
     const [offset, next] = [batch.baseOffset(buffer, at), batch.nextOffset(buffer, at)]
     if (offset < controlEntries.base.offset) return next <= controlEntries.base.offset
     const [epoch, nextControlEntry] = [
       batch.leaderEpoch(buffer, at),
       controlEntries.nextControlEntryOffset(offset),
     ]
-    return nextControlEntry === Infinity && offset >= this.#journalEnd
+    return nextControlEntry === Infinity && offset >= this.#controlLogEnd
       ? epoch >= controlEntries.lastEpoch
       : epoch === controlEntries.epochAt(offset) && next <= nextControlEntry
   }
 
   #startEpoch(buffer: Buffer, at: number): void {
-    const { journal, member } = this.#options
-    const { controlEntries } = journal
+    const { controlLog, member } = this.#options
+    const { controlEntries } = controlLog
     const [offset, epoch] = [batch.baseOffset(buffer, at), batch.leaderEpoch(buffer, at)]
     if (offset < controlEntries.base.offset || epoch <= controlEntries.lastEpoch) return
     const controlEntry = { kind: 'epochStart', leaderId: brokerOf(member) } as const
-    journal.append({ controlEntry, offset, position: controlEntries.positionOf(offset), epoch })
+    controlLog.append({ controlEntry, offset, position: controlEntries.positionOf(offset), epoch })
   }
 }
 

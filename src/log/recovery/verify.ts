@@ -1,5 +1,5 @@
 /**
- * Checks logs offline, for `lograft log verify`. It reads every segment, the journal, the recovery point and the
+ * Checks logs offline, for `lograft log verify`. It reads every segment, the control log, the recovery point and the
  * write-ahead log, changes nothing, and reports with each finding how a broker would treat it at its next start.
  */
 import { Faulted, Refused } from '../../base/errors.ts'
@@ -10,7 +10,7 @@ import { checkStoredRecords } from '../../records/record-scan.ts'
 import { FilePool } from '../files/file-pool.ts'
 import * as names from '../files/names.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
-import { Journal } from '../state/journal.ts'
+import { ControlLog } from '../state/control-log.ts'
 import { type DurableEnd, RecoveryPoint } from '../state/recovery-point.ts'
 import { type BatchSummary, batchesOf, type SegmentFile, segmentFiles } from './dump.ts'
 import { OfflineWal, type OfflineWalOptions } from './offline-wal.ts'
@@ -62,7 +62,7 @@ export async function verify(options: VerifyOptions): Promise<VerifyReport> {
   const wal = new OfflineWal(options)
   try {
     if (disk.stat(path)?.isFolder === false) {
-      // A single segment is checked without the journal and the recovery point.
+      // A single segment is checked without the control log and the recovery point.
       await new DirectoryCheck(options, wal, nothingKnown, counts).run(all, () => onProgress?.(total, total))
     } else {
       for (const dataDir of options.dataDirs ?? [path]) await wal.open(dataDir)
@@ -109,7 +109,7 @@ function isReplaced(disk: Disk, { path, bytes, nextBaseOffset }: SegmentFile): b
   return nextBaseOffset === undefined ? size < bytes : size !== bytes
 }
 
-/** What the journal and the recovery point say about the segments; null if they are missing or damaged. */
+/** What the control log and the recovery point say about the segments; null if they are missing or damaged. */
 interface Context {
   readonly controlEntries: ControlEntries | null
   readonly durable: DurableEnd | null
@@ -129,15 +129,15 @@ function contextOf(disk: Disk, directory: string, findings: Finding[]): Context 
       return null
     }
   }
-  const journal = orFinding(names.journalName, () => Journal.load({ disk, files, directory }))
+  const controlLog = orFinding(names.journalName, () => ControlLog.load({ disk, files, directory }))
   const recoveryPoint = orFinding(names.barrierName, () => new RecoveryPoint({ disk, files, directory }))
   const durable = recoveryPoint?.exists === true ? recoveryPoint.durable : null
-  if (journal !== null && journal.tornBytes > 0) {
-    const detail = `${journal.tornBytes} bytes after the last complete control entry`
+  if (controlLog !== null && controlLog.tornBytes > 0) {
+    const detail = `${controlLog.tornBytes} bytes after the last complete control entry`
     findings.push({ kind: 'torn', path: `${directory}/${names.journalName}`, position: null, detail })
   }
   recoveryPoint?.close()
-  return { controlEntries: journal?.controlEntries ?? null, durable }
+  return { controlEntries: controlLog?.controlEntries ?? null, durable }
 }
 
 interface Counts {

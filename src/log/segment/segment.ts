@@ -501,7 +501,7 @@ export function headerProblem(buffer: Buffer, at: number, expectedOffset: number
   return offset === expectedOffset ? null : `offset ${offset} where ${expectedOffset} should be`
 }
 
-/** What is wrong with a batch whose header is intact, or null. `epoch` -1: the journal no longer knows it. */
+/** What is wrong with a batch whose header is intact, or null. `epoch` -1: the control log no longer knows it. */
 export function contentProblem(buffer: Buffer, at: number, epoch: number): string | null {
   const found = batch.leaderEpoch(buffer, at)
   const size = batch.batchSize(buffer, at)

@@ -12,7 +12,7 @@
  * The producer states are part of the marker, because a snapshot file (producer-snapshots.ts) would have to
  * be synced.
  *
- *     uint32 crc32c of the rest, uint8 version, int64 end offset, int64 end position, int64 journal bytes,
+ *     uint32 crc32c of the rest, uint8 version, int64 end offset, int64 end position, int64 control log bytes,
  *     uint32 count, segments: int64 base, int64 end, int64 bytes, int64 max timestamp,
  *                             int64 first append ms, int64 last append ms,
  *     producers and aborted transactions at the end, see producer-snapshots.ts
@@ -38,7 +38,7 @@ export interface CleanState {
   /** The end of the log. */
   readonly offset: number
   readonly position: number
-  readonly journalBytes: number
+  readonly controlLogBytes: number
   readonly segments: readonly CleanSegment[]
   /** The producer states at the end of the log. */
   readonly producers: readonly ProducerEntry[]
@@ -97,7 +97,7 @@ function encode(state: CleanState): Buffer[] {
   writer.int8(version)
   writer.int64(state.offset)
   writer.int64(state.position)
-  writer.int64(state.journalBytes)
+  writer.int64(state.controlLogBytes)
   writer.uint32(state.segments.length)
   for (const segment of state.segments) {
     writer.int64(segment.baseOffset)
@@ -119,7 +119,7 @@ export function decodeCleanMarker(bytes: Buffer): CleanState | null {
   try {
     const offset = reader.int64('end offset')
     const position = reader.int64('end position')
-    const journalBytes = reader.int64('journal bytes')
+    const controlLogBytes = reader.int64('journal bytes')
     const segments: CleanSegment[] = []
     for (let left = reader.uint32('count'); left > 0; left--) {
       segments.push({
@@ -132,7 +132,7 @@ export function decodeCleanMarker(bytes: Buffer): CleanState | null {
       })
     }
     const producers = decodeProducers(reader)
-    return { offset, position, journalBytes, segments, producers, aborted: decodeAborted(reader) }
+    return { offset, position, controlLogBytes, segments, producers, aborted: decodeAborted(reader) }
   } catch (error) {
     if (error instanceof Malformed) return null
     throw error

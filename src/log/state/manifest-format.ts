@@ -1,5 +1,5 @@
 /**
- * The bytes of a manifest and of its control entries, in the journal and between brokers.
+ * The bytes of a manifest and of its control entries, in the control log and between brokers.
  *
  *     state    int64 revision, manifest
  *     manifest int64 start, int64 local start, int32 owned epoch, ranges, epochs, and snapshots if there are any

@@ -50,9 +50,13 @@ export class ProducerCheckpoints {
 
   /** The producer states at the end of the log. */
   capture(): ProducerSnapshot {
-    const { journal, producers, positions } = this.#parts
+    const { controlLog, producers, positions } = this.#parts
     const end = positions.endOffset
-    return { offset: end, epoch: journal.controlEntries.epochAt(end - 1), entries: [...producers.entries()] }
+    return {
+      offset: end,
+      epoch: controlLog.controlEntries.epochAt(end - 1),
+      entries: [...producers.entries()],
+    }
   }
 
   /** Writes a checkpoint for the next sync, unless it lies outside the active segment or the disk is full. @throws Faulted */

@@ -9,7 +9,7 @@ import { damaged } from '../segment/segment.ts'
  */
 export function rebuildProducers(parts: LogParts, queued: Iterable<Buffer>, end: number): void {
   const { producers, snapshots, segments } = parts
-  const { controlEntries } = parts.journal
+  const { controlEntries } = parts.controlLog
   const snapshot = snapshots.newest(end, controlEntries)
   const from = snapshot?.offset ?? segments.list[0]?.baseOffset ?? controlEntries.base.offset
   producers.restore(snapshot?.entries ?? [], from, snapshot?.aborted)

@@ -81,7 +81,7 @@ export class RecoveryPoint {
 
   /**
    * Whether a power loss could reset the recovery point to 0, or to `offset` or below. Recovery would then miss the loss of
-   * the journal, or of the records from `offset` on.
+   * the control log, or of the records from `offset` on.
    */
   needsSyncFor(offset: number): boolean {
     const [now, synced] = [this.#durable, this.#synced]

@@ -25,12 +25,12 @@ export function sealActive(
 
 /** @throws Faulted */
 export function writeSnapshot(
-  { journal, snapshots, producers, durability }: LogParts,
+  { controlLog, snapshots, producers, durability }: LogParts,
   offset: number,
   entries: readonly ProducerEntry[] | null,
   lastAppendMs?: number,
 ): void {
-  const epoch = journal.controlEntries.epochAt(offset - 1)
+  const epoch = controlLog.controlEntries.epochAt(offset - 1)
   snapshots.write({ offset, epoch, entries: entries ?? [...producers.entries()], lastAppendMs })
   durability.markDirectoryDirty()
 }

@@ -8,10 +8,10 @@ export type TailState =
   /** A new segment, or a large write behind a backlog, has to wait. It ends with the flush in progress. */
   | 'awaitingFlush'
   /**
-   * The next batch follows a control entry that is not durable (`Journal.blocksBatches`). It ends with a sync of the
-   * journal.
+   * The next batch follows a control entry that is not durable (`ControlLog.blocksBatches`). It ends with a sync of the
+   * control log.
    */
-  | 'awaitingJournalSync'
+  | 'awaitingControlLogSync'
   /** The files still hold truncated entries. It ends when truncations.ts has removed them. */
   | 'awaitingTruncation'
   /** A write stall: disk space or a file descriptor is lacking. Each `sync` retries, and the first to succeed ends it. */
@@ -21,8 +21,8 @@ export type TailState =
   | 'closed'
 
 export type TailAction =
-  /** Writes the journal's new entries to its file. */
-  | 'writeJournal'
+  /** Writes the control log's new entries to its file. */
+  | 'writeControlLog'
   /** Seals the active segment and begins the next. */
   | 'roll'
   /** Stages the next write as a copy in the ring, which a commit round of the write-ahead log makes durable. */
@@ -39,7 +39,7 @@ export interface TailFacts {
   readonly isClosed: boolean
   readonly isStalled: boolean
   readonly hasTruncation: boolean
-  /** Whether the journal has entries to write, or control entries are not readable yet. */
+  /** Whether the control log has entries to write, or control entries are not readable yet. */
   readonly hasUnstagedControlEntries: boolean
   /** 'pending' if staged batches are only in memory, and no flush is running. */
   readonly flushStatus: 'done' | 'pending' | 'running'
@@ -66,9 +66,9 @@ export function nextTailStep(facts: TailFacts, isStaging: boolean): TailAction |
   if (isStalled) return 'stalled'
   if (facts.hasTruncation) return 'awaitingTruncation'
   if (!isStaging) return 'idle'
-  if (facts.hasUnstagedControlEntries) return 'writeJournal'
+  if (facts.hasUnstagedControlEntries) return 'writeControlLog'
   if (!facts.hasQueuedWrite) return 'idle'
-  if (facts.followsUnsyncedControlEntry) return 'awaitingJournalSync'
+  if (facts.followsUnsyncedControlEntry) return 'awaitingControlLogSync'
   if (!facts.hasDiskSpace) return 'stall'
   const flushFirst = flushStatus === 'running' ? 'awaitingFlush' : 'flush'
   if (facts.beginsSegment) return flushStatus === 'done' ? 'roll' : flushFirst

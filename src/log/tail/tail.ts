@@ -167,8 +167,8 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     return this.truncations.pending.length > 0
   }
   get hasUnstagedControlEntries(): boolean {
-    const { journal, positions } = this.#parts
-    return journal.hasPending || positions.readable < (this.queue.first?.position ?? positions.end)
+    const { controlLog, positions } = this.#parts
+    return controlLog.hasPending || positions.readable < (this.queue.first?.position ?? positions.end)
   }
   get flushStatus(): TailFacts['flushStatus'] {
     if (this.#flushing !== null) return 'running'
@@ -187,7 +187,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     return this.queue.first !== null
   }
   get followsUnsyncedControlEntry(): boolean {
-    return this.#next.followsControlEntry && this.#parts.journal.blocksBatches
+    return this.#next.followsControlEntry && this.#parts.controlLog.blocksBatches
   }
   /** The disk space is reserved before the batches can be acknowledged. */
   get hasDiskSpace(): boolean {
@@ -241,7 +241,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     const step = nextTailStep(this, isStaging)
     if (step === 'stageInRing' || step === 'stageDirectly') this.#stageNext(step === 'stageInRing')
     else if (step === 'flush') this.#beginFlush(this.#poolBytesMin)
-    else if (step === 'writeJournal') this.#writeJournal()
+    else if (step === 'writeControlLog') this.#writeControlLog()
     else if (step === 'roll') this.#roll()
     else if (step === 'stall') {
       const reason = 'the remaining disk space is reserved for deletions'
@@ -260,7 +260,10 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     } else if (state === 'faulted') {
       this.queue.clear()
       this.#leaveRing(null)
-    } else if (state !== this.#state && (state === 'awaitingTruncation' || state === 'awaitingJournalSync'))
+    } else if (
+      state !== this.#state &&
+      (state === 'awaitingTruncation' || state === 'awaitingControlLogSync')
+    )
       this.#parts.diskQueue.enqueueInBackground(() => this.#endWaits(false))
   }
 
@@ -276,16 +279,16 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
 
   /**
    * Ends each state that holds up the entries appended so far, except a write stall. It runs in the disk queue, because
-   * a truncation or a sync of the journal must not overlap another sync. @throws Faulted
+   * a truncation or a sync of the control log must not overlap another sync. @throws Faulted
    */
   async #endWaits(stages: boolean): Promise<void> {
-    const { positions, diskQueue, journal } = this.#parts
+    const { positions, diskQueue, controlLog } = this.#parts
     const { end } = positions
     try {
       for (this.#resume(stages); ; this.#resume()) {
         const state = this.#state
         if (state === 'awaitingTruncation') await this.applyTruncations()
-        else if (state === 'awaitingJournalSync') await diskQueue.guard(() => journal.sync())
+        else if (state === 'awaitingControlLogSync') await diskQueue.guard(() => controlLog.sync())
         else if (state === 'awaitingRing' && positions.readable < end) await this.#ringWait
         else if (state === 'awaitingFlush' && positions.readable < end) await this.#flushing
         else return
@@ -313,10 +316,10 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
 
   // The actions
 
-  #writeJournal(): void {
-    const { cleanMarker, journal, positions } = this.#parts
+  #writeControlLog(): void {
+    const { cleanMarker, controlLog, positions } = this.#parts
     cleanMarker.remove()
-    journal.write()
+    controlLog.write()
     positions.stagedTo(positions.readableOffset)
   }
 

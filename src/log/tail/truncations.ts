@@ -3,7 +3,7 @@
  *
  * 1. The recovery point is lowered. Otherwise recovery after a power loss would report the missing bytes as damage.
  * 2. The files are truncated.
- * 3. If a control entry other than an epoch start was removed, the truncated files are synced before the journal
+ * 3. If a control entry other than an epoch start was removed, the truncated files are synced before the control log
  *    records the truncation. Otherwise a power loss could bring back the batches after the control entry without it,
  *    one position lower. After a removed epoch start, such batches are recognized by their epoch.
  */

@@ -15,7 +15,7 @@ const chunkRecordsMax = 16_384
 
 export interface LogEnd {
   readonly offset: number
-  /** null if the journal is lost. */
+  /** null if the control log is lost. */
   readonly position: number | null
   readonly epoch: number
   readonly lastCrc: number

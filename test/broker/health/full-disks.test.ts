@@ -14,7 +14,7 @@ import { SimulatedCluster, type SimulatedClusterOptions } from '../../support/si
 const reserveBytes = 200_000
 /** Below the reserve, but with space for what was accepted before. */
 const low = reserveBytes - 20_000
-/** Only journals may still be written. */
+/** Only control logs may still be written. */
 const exhausted = reserveBytes / 4
 const record = 'x'.repeat(20_000)
 

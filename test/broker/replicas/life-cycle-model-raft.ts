@@ -117,10 +117,10 @@ export class AbstractRaft {
     const first = leader.log.prefixes.findIndex(({ members }) => this.#includes(members, member))
     const missing = leader.log.prefixes.slice(first).filter((prefix) => !follower.log.startsWith(prefix))
     return missing.map((log) => {
-      const isStandIn = follower.role === 'standingIn' && log !== leader.log
-      const role = isStandIn ? 'standingIn' : 'following'
+      const isNonElectable = follower.role === 'standingIn' && log !== leader.log
+      const role = isNonElectable ? 'standingIn' : 'following'
       const sent = withReplicas(state, [{ ...follower, role, epoch: leader.epoch, log }])
-      const hasCaughtUp = follower.role === 'standingIn' && !isStandIn
+      const hasCaughtUp = follower.role === 'standingIn' && !isNonElectable
       const destroyed = hasCaughtUp ? state.destroyed.filter((one) => one !== member) : state.destroyed
       const label = (): string =>
         `${formatMember(leader.member)} sends ${log.length} entries to ${formatMember(follower.member)}`

@@ -1,7 +1,7 @@
 /**
- * A broker on a data directory in which one file has changed: a segment, an index, the journal, an image, a snapshot
- * of producers, or one of the small files. It starts and serves what it can, or refuses with a typed error, and
- * so do `lograft log verify` and `dump`. Unless the checksum was forged too, it never serves a changed record.
+ * A broker on a data directory in which one file has changed: a segment, an index, the control log, an image, a
+ * snapshot of producers, or one of the small files. It starts and serves what it can, or refuses with a typed error,
+ * and so do `lograft log verify` and `dump`. Unless the checksum was forged too, it never serves a changed record.
  */
 
 import assert from 'node:assert/strict'

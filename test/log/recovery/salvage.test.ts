@@ -24,12 +24,15 @@ t.test(
   'a log that has lost a durable control entry opens only after a salvage, with all its records',
   async (t) => {
     const { bench, log, records } = await fiveRecords()
-    const journal = bench.disk.bytesOf(`${directory}/journal`)
+    const controlLog = bench.disk.bytesOf(`${directory}/journal`)
     startEpoch(log)
     await flush(log)
     await log.close()
-    bench.disk.damage(`${directory}/journal`, () => journal)
-    await t.rejects(bench.open(), { source: 'bytes', message: /journal ends at position 6, but .* up to 7/ })
+    bench.disk.damage(`${directory}/journal`, () => controlLog)
+    await t.rejects(bench.open(), {
+      source: 'bytes',
+      message: /controlLog ends at position 6, but .* up to 7/,
+    })
     t.strictSame((await salvage(bench)).lost, [])
     const salvaged = await bench.open()
     t.strictSame(await readAll(salvaged), records)

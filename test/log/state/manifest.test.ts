@@ -1,6 +1,6 @@
 import t from 'tap'
 import { Reader } from '../../../src/base/bytes.ts'
-import { decodeEntry, encodeEntry, needsLevel4 } from '../../../src/log/state/journal-format.ts'
+import { decodeEntry, encodeEntry, needsLevel4 } from '../../../src/log/state/control-log-format.ts'
 import {
   applyControlEntry,
   emptyManifest,

@@ -46,7 +46,7 @@ const isFlushDue = (facts: Case) =>
 
 /** What makes an action safe, and what shows that something will end a state. */
 const preconditions: Record<Step, (facts: Case) => boolean> = {
-  writeJournal: (facts) => mayChangeFiles(facts) && facts.hasUnstagedControlEntries,
+  writeControlLog: (facts) => mayChangeFiles(facts) && facts.hasUnstagedControlEntries,
   roll: (facts) => mayTakeWrite(facts) && facts.beginsSegment && facts.flushStatus === 'done',
   stageInRing: (facts) => mayStage(facts) && facts.isForWal && facts.fitsRing,
   stageDirectly: (facts) =>
@@ -60,7 +60,7 @@ const preconditions: Record<Step, (facts: Case) => boolean> = {
     !(facts.isStaging && (facts.hasUnstagedControlEntries || facts.hasQueuedWrite)),
   awaitingRing: (facts) => mayStage(facts) && facts.isForWal && !facts.fitsRing,
   awaitingFlush: (facts) => needsFlush(facts) && facts.flushStatus === 'running',
-  awaitingJournalSync: (facts) => hasNextWrite(facts) && facts.followsUnsyncedControlEntry,
+  awaitingControlLogSync: (facts) => hasNextWrite(facts) && facts.followsUnsyncedControlEntry,
   awaitingTruncation: (facts) => isOpen(facts) && !facts.isStalled && facts.hasTruncation,
   stalled: (facts) => isOpen(facts) && facts.isStalled,
   faulted: (facts) => facts.isFaulted,

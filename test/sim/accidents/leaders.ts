@@ -79,7 +79,7 @@ function describe({ key, members, revision, replicas }: Outage): string {
     if (replica === undefined) return 'closed'
     const { voters, outgoing } = replica.membership
     const sets = [voters, outgoing].filter((set) => set.length > 0).map(formatMembers)
-    return `${replica.isStandIn ? 'a stand-in of ' : ''}${sets.join(' and ')} at ${replica.log.end}`
+    return `${replica.isNonElectable ? 'a stand-in of ' : ''}${sets.join(' and ')} at ${replica.log.end}`
   })
   return `${key} has none on ${formatMembers(members)}, revision ${revision}: ${logs.join(', ')}`
 }

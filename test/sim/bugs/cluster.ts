@@ -267,7 +267,7 @@ export const clusterBugs: readonly Bug[] = [
     edits: [
       edit(
         'replica/quorum-member',
-        'return isSingleVoter(this.membership, this.member) && !this.isStandIn',
+        'return isSingleVoter(this.membership, this.member) && !this.isNonElectable',
         'return String(this.membership.voters) === String(this.member)',
       ),
     ],

@@ -8,8 +8,8 @@ import { LogWriter } from '../../../src/log/log-writer.ts'
 import { LogReader } from '../../../src/log/read/log-reader.ts'
 import { Segment } from '../../../src/log/segment/segment.ts'
 import { SegmentedLog } from '../../../src/log/segmented-log.ts'
+import { ControlLog } from '../../../src/log/state/control-log.ts'
 import { ImageFiles } from '../../../src/log/state/images.ts'
-import { Journal } from '../../../src/log/state/journal.ts'
 import { ProducerSnapshots } from '../../../src/log/state/producer-snapshots.ts'
 import { Producers } from '../../../src/log/state/producers.ts'
 import { RecoveryPoint } from '../../../src/log/state/recovery-point.ts'
@@ -194,7 +194,7 @@ export const singleBrokerBugs: readonly Bug[] = [
     caughtBy: /does not start: .* where the journal has|were durable, and after a restart/,
     seed: 1,
     faults: powerFailures,
-    plant: method(Journal.prototype, 'sync', () => async () => {}),
+    plant: method(ControlLog.prototype, 'sync', () => async () => {}),
   },
   {
     name: 'records are removed before the decision is durable',
@@ -214,8 +214,8 @@ export const singleBrokerBugs: readonly Bug[] = [
               await original.call(this, offset).finally(() => advancing--)
             },
         ),
-        getter(Journal.prototype, 'isDirty', (original) => advancing === 0 && original()),
-        getter(Journal.prototype, 'isWorthCompacting', (original) => advancing === 0 && original()),
+        getter(ControlLog.prototype, 'isDirty', (original) => advancing === 0 && original()),
+        getter(ControlLog.prototype, 'isWorthCompacting', (original) => advancing === 0 && original()),
       )()
     },
   },

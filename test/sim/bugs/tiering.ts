@@ -84,7 +84,7 @@ export const tieringBugs: readonly Bug[] = [
     scenario: tiered(oneBroker({ kind: 'kill', atMs: 2000, node: 1, downMs: 50 })),
     edits: [
       edit(
-        'log/state/journal',
+        'log/state/control-log',
         'controlEntries.manifest = entry.manifest',
         'controlEntries.manifest = { ...entry.manifest, start: entry.manifest.localStart }',
       ),

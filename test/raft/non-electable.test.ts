@@ -4,10 +4,10 @@ import { Raft } from '../../src/raft/raft.ts'
 import { emptyMember } from './empty-member.ts'
 
 t.test(
-  'a stand-in does not campaign from a part of the log, although that names it as the only voter',
+  'a non-electable voter does not campaign from a part of the log, although that names it as the only voter',
   async (t) => {
     const memberships = [{ voters: [1], outgoing: [], revision: 0, position: -1 }]
-    const raft = new Raft<object>({ ...emptyMember, id: 1, memberships, isStandIn: true })
+    const raft = new Raft<object>({ ...emptyMember, id: 1, memberships, isNonElectable: true })
     const copy = (from: number, until: number): void => {
       const request = { epoch: 2, from, fromEpoch: from === 0 ? 0 : 2, highWatermark: 9, attempt: 0 }
       const message = {
@@ -25,7 +25,7 @@ t.test(
     t.equal(raft.role, 'follower')
     t.equal(raft.deadlineMs, Infinity)
     copy(8, 9)
-    t.equal(raft.isStandIn, false)
+    t.equal(raft.isNonElectable, false)
     t.equal(raft.role, 'leader')
   },
 )

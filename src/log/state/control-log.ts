@@ -14,21 +14,21 @@ import { journalName, temporarySuffix } from '../files/names.ts'
 import { readExistingFile, readWholeFile } from '../files/whole-file.ts'
 import type { NewStart, PlacedControlEntry } from '../log.ts'
 import { ControlEntries } from './control-entries.ts'
-import { decodeEntry, encodeEntry, type JournalEntry } from './journal-format.ts'
+import { type ControlLogRecord, decodeEntry, encodeEntry } from './control-log-format.ts'
 import type { ManifestState } from './manifest.ts'
 
-/** Smaller journals are not compacted. */
+/** Smaller control logs are not compacted. */
 const compactBytesMin = 4096
 
-export interface JournalOptions {
+export interface ControlLogOptions {
   readonly disk: Disk
   readonly files: FilePool
   readonly directory: string
 }
 
-export class Journal {
+export class ControlLog {
   readonly controlEntries: ControlEntries
-  readonly #options: JournalOptions
+  readonly #options: ControlLogOptions
   readonly #path: string
   #file: File
   /**
@@ -44,7 +44,7 @@ export class Journal {
   #isDirty: boolean
 
   private constructor(
-    options: JournalOptions,
+    options: ControlLogOptions,
     controlEntries: ControlEntries,
     bytes: number,
     readonly tornBytes: number,
@@ -63,18 +63,18 @@ export class Journal {
   }
 
   /**
-   * Reads the journal in a directory without changing it. Without a file the journal is empty.
+   * Reads the control log in a directory without changing it. Without a file the control log is empty.
    * @param fileNames the files in the directory, if the caller has listed them
    * @throws Faulted
    */
-  static load(options: JournalOptions, fileNames: readonly string[] = []): Journal {
+  static load(options: ControlLogOptions, fileNames: readonly string[] = []): ControlLog {
     const path = `${options.directory}/${journalName}`
     const bytes = fileNames.includes(journalName)
       ? readExistingFile(options, path)
       : readWholeFile(options, path)
     try {
       const { controlEntries, at, end } = replayAll(bytes)
-      return new Journal(options, controlEntries, at, bytes.length - at, end)
+      return new ControlLog(options, controlEntries, at, bytes.length - at, end)
     } catch (cause) {
       // `ControlEntries` asserts what must hold between entries. Here they come from a file, so a violation is damage.
       if (!(cause instanceof Malformed || cause instanceof AssertionFailed)) throw cause
@@ -272,7 +272,7 @@ export class Journal {
     return bytes
   }
 
-  /** The entries of the shortest journal with the same meaning. */
+  /** The entries of the shortest control log with the same meaning. */
   #compactedEntries(): Buffer[] {
     return [
       encodeEntry({ kind: 'base', base: this.controlEntries.base }),
@@ -282,7 +282,7 @@ export class Journal {
   }
 }
 
-/** A partition that was never tiered stores no manifest, so that earlier releases can read its journal. */
+/** A partition that was never tiered stores no manifest, so that earlier releases can read its control log. */
 function manifestEntries(manifest: ManifestState | undefined): Buffer[] {
   return manifest === undefined || manifest.revision === 0
     ? []
@@ -290,7 +290,7 @@ function manifestEntries(manifest: ManifestState | undefined): Buffer[] {
 }
 
 /**
- * Builds the control entries from the bytes of a journal. `at` is the end of the last complete entry; `end` is
+ * Builds the control entries from the bytes of a control log. `at` is the end of the last complete entry; `end` is
  * `loadedEnd`.
  */
 function replayAll(bytes: Buffer): { controlEntries: ControlEntries; at: number; end: number } {
@@ -322,7 +322,7 @@ function checkLogStart({ controlEntry, offset }: PlacedControlEntry): void {
     )
 }
 
-function replay(controlEntries: ControlEntries, entry: JournalEntry): void {
+function replay(controlEntries: ControlEntries, entry: ControlLogRecord): void {
   if (entry.kind === 'controlEntry') controlEntries.append(entry.placed)
   else if (entry.kind === 'truncate') controlEntries.truncate(entry.position)
   else if (entry.kind === 'committed') controlEntries.manifest = entry.manifest

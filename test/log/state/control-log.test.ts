@@ -1,11 +1,11 @@
 import t from 'tap'
-import { decodeEntry, encodeEntry, type JournalEntry } from '../../../src/log/state/journal-format.ts'
+import { type ControlLogRecord, decodeEntry, encodeEntry } from '../../../src/log/state/control-log-format.ts'
 import { append, Bench, directory, flush, startEpoch } from '../fixture.ts'
 
 t.test('the format of the journal', async (t) => {
   const place = { offset: 90, position: 97, epoch: 3 }
   const disks = ['', '11111111-2222-4333-8444-555555555555']
-  const golden: [string, JournalEntry][] = [
+  const golden: [string, ControlLogRecord][] = [
     [
       '0000001d 4e16f227 00 000000000000005a 0000000000000061 00000003 000000000000005b',
       { kind: 'base', base: { ...place, start: 91 } },

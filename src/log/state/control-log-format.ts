@@ -1,5 +1,5 @@
 /**
- * The file format of the journal: a sequence of entries, to which new ones are appended until the journal is
+ * The file format of the control log: a sequence of entries, to which new ones are appended until the control log is
  * compacted.
  *
  *     entry: uint32 size of the body, uint32 crc32c of the body, body
@@ -16,7 +16,7 @@
  *       manifest    int64 offset, int64 position, int32 epoch, a change of the manifest (manifest-format.ts)
  *       committed   the whole manifest, with at least those control entries applied that the next `base` deletes
  *
- * A truncation is an entry instead of a shorter file, so that what a crash leaves of a journal is always a
+ * A truncation is an entry instead of a shorter file, so that what a crash leaves of a control log is always a
  * prefix of it.
  */
 
@@ -36,7 +36,7 @@ import {
   encodeManifestState,
 } from './manifest-format.ts'
 
-export type JournalEntry =
+export type ControlLogRecord =
   | { kind: 'base'; base: Base }
   | { kind: 'truncate'; position: number }
   | { kind: 'controlEntry'; placed: PlacedControlEntry }
@@ -72,7 +72,7 @@ export function needsLevel4(controlEntry: ControlEntry): boolean {
   )
 }
 
-export function encodeEntry(entry: JournalEntry): Buffer {
+export function encodeEntry(entry: ControlLogRecord): Buffer {
   const bytes = Buffer.alloc(prefixSize + bodySize(entry))
   const body = bytes.subarray(prefixSize)
   switch (entry.kind) {
@@ -104,7 +104,7 @@ export function encodeEntry(entry: JournalEntry): Buffer {
  * Decodes the entry at `at`; null if it is incomplete or fails its checksum. `next` is the position after it.
  * @throws UpgradeRequired, Malformed
  */
-export function decodeEntry(bytes: Buffer, at: number): { entry: JournalEntry; next: number } | null {
+export function decodeEntry(bytes: Buffer, at: number): { entry: ControlLogRecord; next: number } | null {
   if (bytes.length - at < prefixSize) return null
   const size = bytes.readUInt32BE(at)
   if (size === 0 || size > bytes.length - at - prefixSize) return null
@@ -119,7 +119,7 @@ function kindOf(controlEntry: ControlEntry): number {
     : kinds[controlEntry.kind]
 }
 
-function bodySize(entry: JournalEntry): number {
+function bodySize(entry: ControlLogRecord): number {
   if (entry.kind === 'truncate') return 9
   if (entry.kind === 'base') return bodyHeaderSize + 8
   if (entry.kind === 'committed') return 1 + encodeManifestState(entry.manifest).length
@@ -203,7 +203,7 @@ function readMembers(body: Reader): VotersControlEntry {
  * Decodes a body whose checksum was valid, so an unknown kind comes from a newer version and not from damage.
  * @throws UpgradeRequired, Malformed
  */
-function decodeBody(body: Reader): JournalEntry {
+function decodeBody(body: Reader): ControlLogRecord {
   const kind = body.int8('kind') & 0xff
   if (!Object.values<number>(kinds).includes(kind))
     throw new UpgradeRequired(`a journal entry of kind ${kind}`)
