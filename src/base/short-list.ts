@@ -1,5 +1,8 @@
-/** An empty list that is shared, and that nobody changes. */
-export const noItems: never[] = []
+/**
+ * An empty list that is shared, and that nobody changes. V8 types `[]` as a list of integers. A loop that sees both
+ * such a list and lists of objects allocates its iterator, so this list is derived from a list of objects.
+ */
+export const noItems = [{}].slice(1) as never[]
 
 /**
  * Appends to a list that usually has one or two items, and returns the list to use from now on. An empty list is

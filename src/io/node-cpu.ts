@@ -7,6 +7,9 @@ export interface CpuTime {
   readonly waitedMs: number
 }
 
+const space = 0x20
+const zero = 0x30
+
 let read: (() => CpuTime) | undefined
 
 /** The CPU time of this thread on Linux, and that of the process elsewhere. One call takes 10 us. */
@@ -22,10 +25,16 @@ function cpuClock(): () => CpuTime {
   return () => {
     // The fields are nanoseconds on a CPU, nanoseconds in the run queue, and time slices (Linux,
     // Documentation/scheduler/sched-stats).
-    const bytes = readSync(file, text, 0, text.length, 0)
-    const [used, waited] = text.toString('latin1', 0, bytes).split(' ').map(Number)
-    return { usedMs: (used ?? 0) / 1e6, waitedMs: (waited ?? 0) / 1e6 }
+    readSync(file, text, 0, text.length, 0)
+    return { usedMs: integerAt(text, 0) / 1e6, waitedMs: integerAt(text, text.indexOf(space) + 1) / 1e6 }
   }
+}
+
+/** Parses the digits from `start` on. A busy broker does this 200 times a second, so no string is created. */
+function integerAt(text: Buffer, start: number): number {
+  let value = 0
+  for (let at = start; (text[at] ?? 0) >= zero; at++) value = value * 10 + ((text[at] as number) - zero)
+  return value
 }
 
 function openSchedule(): number | null {

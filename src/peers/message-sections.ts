@@ -5,6 +5,7 @@
 
 import { Malformed, Reader, sizeOf } from '../base/bytes.ts'
 import { brokerOf, incarnationMax, incarnationOf, memberOf } from '../base/member.ts'
+import { noItems } from '../base/short-list.ts'
 import { putUuid } from '../base/uuid.ts'
 import type { Writer } from '../base/writer.ts'
 import type { ControlEntry, PlacedControlEntry } from '../log/log.ts'
@@ -73,7 +74,6 @@ function section<M, In, Out>(
 }
 
 const kinds = wire.sectionKinds
-const none: readonly never[] = []
 
 /**
  * Three messages share the released layout of a conflict. The two of a leader have attempt 0, which no append of this
@@ -167,10 +167,10 @@ function appendFields(message: AppendRequest<LogEntries>): AppendIn {
     epochRanges,
     controlEntries:
       entries === null || entries.controlEntries.length === 0
-        ? none
+        ? noItems
         : entries.controlEntries.map(controlEntryFields),
     batchesBytes: batchesBytes(message),
-    appendTimes: entries?.appendTimes ?? none,
+    appendTimes: entries?.appendTimes ?? noItems,
   }
 }
 
@@ -186,8 +186,8 @@ function appendOf(message: AppendOut, payload: Reader): AppendRequest<LogEntries
     batchesBytes,
     appendTimes,
   } = message
-  const batches = batchesBytes === 0 ? none : [payload.take(batchesBytes, 'batches')]
-  const placed = controlEntries.length === 0 ? none : controlEntries.map(controlEntryOf)
+  const batches = batchesBytes === 0 ? noItems : [payload.take(batchesBytes, 'batches')]
+  const placed = controlEntries.length === 0 ? noItems : controlEntries.map(controlEntryOf)
   // A request without epoch ranges is a probe: see AppendRequest.
   const entries = epochRanges.length === 0 ? null : { controlEntries: placed, batches, appendTimes }
   return { type: 'appendRequest', epoch, from, fromEpoch, epochRanges, entries, highWatermark, attempt }

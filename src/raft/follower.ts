@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts'
 import { FollowerLag, type FollowerSync } from './follower-lag.ts'
 import { isVoter } from './membership.ts'
-import type { AppendRequest, HeartbeatRequest, InstallRequest, Message } from './message.ts'
+import type { AppendRequest, EpochRange, HeartbeatRequest, InstallRequest, Message } from './message.ts'
 import type { Role, Transitions } from './role.ts'
 import type { State } from './state.ts'
 
@@ -256,7 +256,7 @@ export class Follower<Entries> implements Role<Entries> {
   #agreesAtStart({ from, fromEpoch, epochRanges }: AppendRequest<Entries>): boolean {
     const { log } = this.#state
     if (from > log.start) return fromEpoch >= log.startEpoch
-    const range = epochRanges.find(({ until }) => until >= log.start) ?? epochRanges.at(-1)
+    const range = rangeUpTo(epochRanges, log.start)
     if (from === log.start || range === undefined) return this.#agrees(from, fromEpoch)
     return this.#agrees(Math.min(range.until, log.start), range.epoch)
   }
@@ -357,4 +357,9 @@ export class Follower<Entries> implements Role<Entries> {
     if (state.isNonElectable !== isNonElectable || this.#lag.keepsUp !== keepsUp)
       state.output.statusMayChange = true
   }
+}
+
+/** The range of the entry before `position`, or the last range if they all end earlier. */
+function rangeUpTo(ranges: readonly EpochRange[], position: number): EpochRange | undefined {
+  return ranges.find(({ until }) => until >= position) ?? ranges.at(-1)
 }

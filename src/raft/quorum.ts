@@ -24,9 +24,11 @@ function reachedBy(voters: readonly number[], of: (voter: number) => number): nu
   if (voters.length === 1 && only !== undefined) return of(only)
   if (voters.length === 3)
     return medianOf(of(voters[0] as number), of(voters[1] as number), of(voters[2] as number))
-  const values = voters.map(of).sort((a, b) => b - a)
+  const values = voters.map(of).sort(descending)
   return values[majority(voters.length) - 1] ?? 0
 }
+
+const descending = (a: number, b: number): number => b - a
 
 /** Three voters are the usual case, and a sort would cost more than the rest of a reply. */
 function medianOf(a: number, b: number, c: number): number {

@@ -20,7 +20,7 @@ export function membershipsIn(controlEntries: readonly PlacedControlEntry[]): Pl
 
 /**
  * All configurations that still matter: the control log also keeps the one that was in force at the log
- * start (log/state/marks.ts).
+ * start (log/state/control-entries.ts).
  */
 export function membershipsOf(log: Log, initial: Membership): PlacedMembership[] {
   return [{ position: -1, ...initial }, ...membershipsIn(log.controlEntriesBetween(0, log.endPosition))]

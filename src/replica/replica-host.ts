@@ -443,19 +443,9 @@ export class ReplicaHost implements MemberHost {
     this.#isProcessing = true
     const nowMs = this.nowMs()
     try {
-      for (const member of dirty) {
-        if (member.due !== 'stageProposals') continue
-        member.stageProposals()
-        // The member may have marked itself as dirty.
-        if (member.due === 'stageProposals') member.due = 'nothing'
-      }
-      const awaitingWrite = dirty.filter((member) => member.awaitsWrite)
-      if (awaitingWrite.length <= flushesPerTurnMax) for (const member of awaitingWrite) member.flushLog()
-      for (const member of dirty) {
-        if (member.due !== 'processReady') continue
-        member.due = 'nothing'
-        member.processReady(nowMs)
-      }
+      stageProposals(dirty)
+      flushIfFew(dirty)
+      processReady(dirty, nowMs)
     } catch (error) {
       // A callback has thrown. The remaining members are processed in the next turn.
       for (const member of dirty.filter(({ due }) => due !== 'nothing')) {
@@ -494,5 +484,27 @@ export class ReplicaHost implements MemberHost {
     }
     this.#ticker.endTick()
     this.#maybeStartTimer()
+  }
+}
+
+function stageProposals(members: readonly HostedMember[]): void {
+  for (const member of members) {
+    if (member.due !== 'stageProposals') continue
+    member.stageProposals()
+    // The member may have marked itself as dirty.
+    if (member.due === 'stageProposals') member.due = 'nothing'
+  }
+}
+
+function flushIfFew(members: readonly HostedMember[]): void {
+  const awaitingWrite = members.filter((member) => member.awaitsWrite)
+  if (awaitingWrite.length <= flushesPerTurnMax) for (const member of awaitingWrite) member.flushLog()
+}
+
+function processReady(members: readonly HostedMember[], nowMs: number): void {
+  for (const member of members) {
+    if (member.due !== 'processReady') continue
+    member.due = 'nothing'
+    member.processReady(nowMs)
   }
 }

@@ -93,8 +93,11 @@ export class ReplicationThrottle implements FollowerThrottle {
 
   /** Returns the throttles that apply to this follower. */
   #debtsOf(replica: string, follower: number): readonly Throttle[] {
-    const listed = this.#listedThrottles(replica, follower)
-    if (this.#options.image.topics.reassigning.size === 0) return listed
+    const { image, settings } = this.#options
+    const mayBeListed =
+      image.brokerConfigs.size > 0 || settings.get('leader.replication.throttled.rate') < unlimited
+    const listed = mayBeListed ? this.#listedThrottles(replica, follower) : none
+    if (image.topics.reassigning.size === 0) return listed
     return [...listed, ...this.#balancerThrottles(replica, follower)]
   }
 
@@ -113,7 +116,6 @@ export class ReplicationThrottle implements FollowerThrottle {
   #listedThrottles(replica: string, follower: number): readonly Throttle[] {
     const { image, nodeId, settings } = this.#options
     const leaderRate = settings.get('leader.replication.throttled.rate')
-    if (leaderRate >= unlimited && image.brokerConfigs.size === 0) return none
     const followerRate = this.#followerRate(follower)
     if (leaderRate >= unlimited && followerRate >= unlimited) return none
     const at = replica.lastIndexOf('-')

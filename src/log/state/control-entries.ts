@@ -12,6 +12,7 @@
  * kept below it; S and V lie above.
  */
 import { assert } from '../../base/assert.ts'
+import { noItems } from '../../base/short-list.ts'
 import type { Base, ControlEntry, PlacedControlEntry } from '../log.ts'
 import {
   applyControlEntry,
@@ -20,8 +21,6 @@ import {
   logStartOf,
   type ManifestState,
 } from './manifest.ts'
-
-const noControlEntries: readonly PlacedControlEntry[] = []
 
 export class ControlEntries {
   #base: Base
@@ -156,7 +155,7 @@ export class ControlEntries {
   /** The control entries in [fromPosition, toPosition), in order. */
   between(fromPosition: number, toPosition: number): readonly PlacedControlEntry[] {
     const from = lowerBound(this.#list, 0, 'position', fromPosition)
-    if (from === this.#list.length) return noControlEntries
+    if (from === this.#list.length) return noItems
     const to = lowerBound(this.#list, from, 'position', toPosition)
     return this.#list.slice(from, to)
   }
