@@ -112,6 +112,7 @@ export const faults: Readonly<Record<string, Fault>> = {
     context.cluster.stepClock(node.id, 0)
   },
   wipe: async (context) => {
+    await untilRepaired(context)
     const node = anybody(context)
     const other = pick(othersOf(context, node))
     context.print(`brokers ${node.id} and ${other.id} are killed, and ${node.id} starts with an empty disk`)
@@ -131,6 +132,7 @@ export const faults: Readonly<Record<string, Fault>> = {
     context.print(`it was admitted: ${replaced.msg}`)
   },
   damage: async (context) => {
+    await untilRepaired(context)
     const node = anybody(context)
     context.print(`kill -9 of broker ${node.id}`)
     context.leaderLost(node.id)
@@ -145,6 +147,7 @@ export const faults: Readonly<Record<string, Fault>> = {
 /** How long replicas may take to catch up. They must do so without a restart. */
 const catchUpTimeoutMs = 30_000
 const admissionTimeoutMs = 30_000
+const repairTimeoutMs = 120_000
 
 const needNamespaces: readonly string[] = ['isolate', 'cut', 'deaf', 'mute', 'disk-full']
 
@@ -175,6 +178,22 @@ function controllerOf({ cluster, leaders }: FaultContext): BrokerProcess {
 
 function othersOf({ cluster }: FaultContext, node: BrokerProcess): BrokerProcess[] {
   return cluster.nodes.filter((other) => other !== node)
+}
+
+/** A fault that destroys replicas waits for the repair of earlier losses, or the two would destroy a majority. */
+async function untilRepaired({ leaders, print }: FaultContext): Promise<void> {
+  const startMs = performance.now()
+  let degraded = await leaders.findDegraded()
+  if (degraded.length === 0) return
+  await until(
+    () => `all replicas are repaired; ${degraded.length} quorums are not: ${degraded.slice(0, 3).join(', ')}`,
+    async () => {
+      degraded = await leaders.findDegraded()
+      return degraded.length === 0
+    },
+    repairTimeoutMs,
+  )
+  print(`all replicas were in sync after a wait of ${Math.round(performance.now() - startMs)} ms`)
 }
 
 async function killed(context: FaultContext, node: BrokerProcess): Promise<void> {

@@ -1,7 +1,8 @@
 /** The leaders of a topic, as a client of its own sees them. */
 
-import { ClientClosed } from '../../client/base/errors.ts'
+import { ClientClosed, KafkaError } from '../../client/base/errors.ts'
 import type { Cluster } from '../../client/connection/cluster.ts'
+import { Admin, partitionName, partitionsOf } from '../../client/internal.ts'
 import type { NemesisCluster } from './cluster.ts'
 
 export class Leaders {
@@ -30,6 +31,24 @@ export class Leaders {
       // During a fault there may be no answer.
     }
     return this
+  }
+
+  /** Returns the names of the quorums that lack a replica in sync. Internal topics and the metadata log count too. */
+  async findDegraded(): Promise<string[]> {
+    const admin = new Admin(this.#client, {})
+    try {
+      const partitions = partitionsOf(await admin.listTopics({ internal: true }))
+      const { voters, observers } = await admin.describeQuorum()
+      // The replacement of a lost controller is an observer until it has caught up.
+      const isWhole = voters.every(
+        ({ nodeId, logEnd }) => logEnd >= 0 && !observers.some((observer) => observer.nodeId === nodeId),
+      )
+      const degraded = partitions.filter(({ replicas, inSync }) => inSync.length < replicas.length)
+      return [...degraded.map(partitionName), ...(isWhole ? [] : ['the metadata log'])]
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      return [`unknown (${error.code})`]
+    }
   }
 
   /** Returns the partitions that a broker leads. */
