@@ -513,6 +513,7 @@ export class LocalBroker implements Broker {
       settings,
       partitions,
       stateOf,
+      isOutOfSpace: (id) => this.isOutOfSpace(id),
       onFailed,
       metadata: clusterLog.executor,
       mayLead: (id) => this.membership.leadership.mayLead(id),

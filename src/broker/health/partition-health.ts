@@ -5,12 +5,13 @@
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
-import { hasProblem, type PartitionProblem, partitionProblems } from './partition-problems.ts'
+import { countSpace, hasProblem, type PartitionProblem, partitionProblems } from './partition-problems.ts'
 
 export interface PartitionHealthOptions {
   readonly image: Readonly<ClusterState>
   readonly settings: Settings
   stateOf(topic: Topic, index: number): { readonly leaderId: number; readonly isr: readonly number[] }
+  readonly isOutOfSpace: (broker: number) => boolean
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -32,6 +33,11 @@ const reports: Readonly<Record<PartitionProblem, { event: string; meaning: strin
     meaning:
       'with fewer in-sync replicas than min.insync.replicas, so they reject acks=all: start or add replicas',
   },
+  withoutSpace: {
+    event: 'partitions.space.low',
+    meaning:
+      'that reject records, because no majority of their replicas is in sync and has disk space: free some, or start the missing brokers',
+  },
 }
 const namesMax = 3
 
@@ -46,11 +52,12 @@ export class PartitionHealth {
   }
 
   survey(): UnhealthyPartitions {
-    const { image, settings, stateOf } = this.#options
+    const { image, settings, stateOf, isOutOfSpace } = this.#options
     const found = {
       leaderless: new Set<string>(),
       underReplicated: new Set<string>(),
       underMinInSync: new Set<string>(),
+      withoutSpace: new Set<string>(),
     }
     const defaultMinInSync = settings.get('min.insync.replicas')
     for (const topic of image.topics.all()) {
@@ -59,7 +66,15 @@ export class PartitionHealth {
         const { leaderId, isr } = stateOf(topic, index)
         const move = topic.reassignments.get(index)
         const replicas = move === undefined ? placement.length : Math.min(move.from.length, move.to.length)
-        const counts = { hasLeader: leaderId >= 0, inSync: isr.length, replicas, minInSync }
+        const { full, inSyncWithSpace } = countSpace({ replicas: placement, inSync: isr }, isOutOfSpace)
+        const counts = {
+          hasLeader: leaderId >= 0,
+          inSync: isr.length,
+          replicas,
+          minInSync,
+          full,
+          inSyncWithSpace,
+        }
         for (const problem of partitionProblems)
           if (hasProblem(counts, problem)) found[problem].add(`${topic.name}-${index}`)
       }

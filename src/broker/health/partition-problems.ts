@@ -1,6 +1,6 @@
 /** What can be wrong with a partition. The broker's metrics and events and `cluster status` share these rules. */
 
-export const partitionProblems = ['leaderless', 'underReplicated', 'underMinInSync'] as const
+export const partitionProblems = ['leaderless', 'underReplicated', 'underMinInSync', 'withoutSpace'] as const
 export type PartitionProblem = (typeof partitionProblems)[number]
 
 export interface ReplicaCounts {
@@ -9,13 +9,27 @@ export interface ReplicaCounts {
   /** The expected number of replicas. During a reassignment, it is the smaller of the old and the new number. */
   readonly replicas: number
   readonly minInSync: number
+  /** How many of the replicas are on brokers that are out of disk space, and how many of the others are in sync. */
+  readonly full: number
+  readonly inSyncWithSpace: number
+}
+
+export function countSpace(
+  { replicas, inSync }: { readonly replicas: readonly number[]; readonly inSync: readonly number[] },
+  isOutOfSpace: (broker: number) => boolean,
+): Pick<ReplicaCounts, 'full' | 'inSyncWithSpace'> {
+  return {
+    full: replicas.filter(isOutOfSpace).length,
+    inSyncWithSpace: inSync.filter((broker) => !isOutOfSpace(broker)).length,
+  }
 }
 
 /** Whether the partition has `problem`. A leaderless one has no other, as only a leader knows who is in sync. */
 export function hasProblem(
-  { hasLeader, inSync, replicas, minInSync }: ReplicaCounts,
+  { hasLeader, inSync, replicas, minInSync, full, inSyncWithSpace }: ReplicaCounts,
   problem: PartitionProblem,
 ): boolean {
   if (problem === 'leaderless') return !hasLeader
+  if (problem === 'withoutSpace') return hasLeader && full > 0 && inSyncWithSpace <= replicas / 2
   return hasLeader && inSync < (problem === 'underReplicated' ? replicas : minInSync)
 }

@@ -36,6 +36,12 @@ const healthMetrics: readonly Metric<ClusterHealth>[] = [
     'Partitions of the cluster with a leader and fewer in-sync replicas than `min.insync.replicas`. Take the maximum over the brokers.',
     ({ unhealthy }) => unhealthy.underMinInSync.size,
   ),
+  gauge(
+    'lograft_partitions_without_space',
+    [],
+    'Partitions of the cluster that reject records, because no majority of their replicas is in sync and has disk space. Take the maximum over the brokers.',
+    ({ unhealthy }) => unhealthy.withoutSpace.size,
+  ),
 ]
 
 const outOfSpaceMetric: Metric<HttpContext> = gauge(

@@ -21,7 +21,7 @@ import {
 } from '../../../../client/internal.ts'
 import { sharingHost } from '../../../base/hosts.ts'
 import { groupBy } from '../../../base/maps.ts'
-import { hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
+import { countSpace, hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
 import { CommandError } from '../errors.ts'
 import { findFailingUploads, printFailingUploads } from '../failing-uploads.ts'
 import { brokerNames, count, nullIfUnknown } from '../format.ts'
@@ -160,6 +160,7 @@ function toStatus({
       Math.max(move.adding.length, move.removing.length),
     ]),
   )
+  const full = new Set(balancer?.brokers.filter((one) => one.isOutOfSpace).map(({ nodeId }) => nodeId))
   const having = (problem: PartitionProblem) =>
     partitions.filter(({ topic, partition, leader, replicas, inSync }) => {
       const counts = {
@@ -167,6 +168,7 @@ function toStatus({
         inSync: inSync.length,
         replicas: replicas.length - (moving.get(`${topic}-${partition}`) ?? 0),
         minInSync: configs.get(topic)?.minInSync ?? 1,
+        ...countSpace({ replicas, inSync }, (broker) => full.has(broker)),
       }
       return hasProblem(counts, problem)
     })
@@ -202,6 +204,7 @@ function toStatus({
     leaderless: having('leaderless'),
     underReplicated: having('underReplicated'),
     underMinInSync: having('underMinInSync'),
+    withoutSpace: having('withoutSpace'),
     sharingHost: partitions.filter((one) => {
       const staying = one.replicas.filter((id) => removing.get(partitionName(one))?.includes(id) !== true)
       return sharingHost(registered, staying).length > 0
@@ -219,6 +222,7 @@ function problemsOf({
   leaderless,
   underReplicated,
   underMinInSync,
+  withoutSpace,
   sharingHost,
   controllersSharingHost,
 }: Status): string[] {
@@ -233,6 +237,7 @@ function problemsOf({
     ...some(leaderless, 'without a leader'),
     ...some(underReplicated, 'under-replicated'),
     ...some(underMinInSync, 'below min.insync.replicas'),
+    ...some(withoutSpace, 'without a majority that has disk space'),
     ...some(sharingHost, 'with two replicas on one host'),
     ...(controllersSharingHost.length === 0
       ? []
@@ -269,7 +274,7 @@ function describeStart(
 }
 
 async function printStatus(status: Status): Promise<void> {
-  const { leaderless, underReplicated, underMinInSync } = status
+  const { leaderless, underReplicated, underMinInSync, withoutSpace } = status
   const verdict =
     leaderless.length > 0
       ? `${leaderless.length} WITHOUT A LEADER`
@@ -277,6 +282,8 @@ async function printStatus(status: Status): Promise<void> {
         ? `all have a leader, ${underReplicated.length} under-replicated`
         : 'all have a leader, all replicas are in sync'
   const below = underMinInSync.length === 0 ? '' : `, ${underMinInSync.length} BELOW min.insync.replicas`
+  const readOnly =
+    withoutSpace.length === 0 ? '' : `, ${withoutSpace.length} READ-ONLY FOR LACK OF DISK SPACE`
   if (status.controllerId === null) {
     await print(
       'NO CONTROLLER: the majority of the controllers cannot be reached. Topics, groups and brokers cannot be ' +
@@ -285,7 +292,7 @@ async function printStatus(status: Status): Promise<void> {
   }
   await print([
     `cluster ${status.clusterId ?? '?'}  controller ${status.controllerId ?? 'unknown'}${describeLevel(status)}`,
-    `${count(status.topics, 'topic')}, ${count(status.partitions, 'partition')}: ${verdict}${below}`,
+    `${count(status.topics, 'topic')}, ${count(status.partitions, 'partition')}: ${verdict}${below}${readOnly}`,
     '',
   ])
   await printTable(
@@ -303,6 +310,10 @@ async function printStatus(status: Status): Promise<void> {
   if (status.quorum !== null) await printQuorum(status.quorum)
   await printHosts(status)
   await printPartitions('without a leader', leaderless)
+  await printPartitions(
+    'that reject records until a majority of their replicas is in sync and has disk space',
+    withoutSpace,
+  )
   await printPartitions('that are under-replicated', underReplicated)
   await printPartitions('below min.insync.replicas', status.underMinInSync)
   await printPartitions(

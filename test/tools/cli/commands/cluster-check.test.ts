@@ -62,3 +62,26 @@ t.test('cluster status --check, the readiness probe and a metric name a full dis
     stderr: /not healthy: broker 2 is out of disk space/,
   })
 })
+
+t.test('cluster status and a metric name a partition without a majority that has disk space', async (t) => {
+  await using cluster = await startCluster({
+    nodes: 3,
+    http: true,
+    topics: [{ name: 'orders', replicationFactor: 3 }],
+  })
+  const [one, , three] = cluster.brokers
+  const status = (...flags: string[]) =>
+    lograft(['cluster', 'status', '--bootstrap', one!.bootstrap, ...flags])
+  const untilMetric = (line: string) =>
+    until(line, async () => (await (await fetch(`${one!.http}/metrics`)).text()).includes(`\n${line}\n`))
+  cluster.faults.fillDisk({ broker: 2 })
+  await until('broker 2 is full', async () => /OUT OF DISK SPACE/.test((await status()).stdout))
+  t.same(JSON.parse((await status('--json')).stdout).withoutSpace, [], 'two of three replicas have space')
+  await three!.stop()
+  await untilMetric('lograft_partitions_without_space 1')
+  const { code, stdout, stderr } = await status('--check')
+  t.equal(code, 1)
+  t.match(stdout, /1 READ-ONLY FOR LACK OF DISK SPACE/)
+  t.match(stdout, /partitions that reject records until .*\n.*\norders/)
+  t.match(stderr, /1 partition without a majority that has disk space/)
+})
