@@ -19,6 +19,7 @@ export {
 export { failuresOf, MoveExecutor } from './admin/move-executor.ts'
 export { countTargets, type Disks, planBrokers, readDisks } from './admin/move-planning.ts'
 export { partitionNames } from './admin/polling.ts'
+export { forecastOf, type RetentionForecast } from './admin/retention-forecast.ts'
 export { planTransfers, type TransferPlan } from './admin/transfer-plan.ts'
 export { type Address, formatAddress, parseBootstrap } from './base/address.ts'
 export { CancellationScope } from './base/cancellation-scope.ts'

@@ -6,6 +6,7 @@ import { checkOptions } from '../base/options.ts'
 import { checkTopic, partitionName } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { alterConfigs, describeConfigs, plainConfigs, type WithConfigValues } from './admin-configs.ts'
+import { describeRetention, type PartitionRetention } from './admin-retention.ts'
 import { createTopics, describeTopics } from './admin-topics.ts'
 import {
   checkHistoryChoice,
@@ -14,6 +15,7 @@ import {
   type RemoteHistory,
 } from './history-choice.ts'
 import { requestFromLeaders } from './leader-requests.ts'
+import { expiryOf, type RestoreExpiry } from './restore-expiry.ts'
 
 /** What the object store holds of a partition. */
 export interface RemotePartition {
@@ -57,6 +59,11 @@ export interface RestoreTopicOptions {
   readonly configs?: { readonly [name: string]: string } | undefined
   /** Leaves partitions with a damaged manifest empty. Otherwise the topic is not restored. */
   readonly skipDamaged?: boolean | undefined
+  /**
+   * Records keep their age. If retention deletes some at once or within an hour, this is called before the topic opens.
+   * An error that it throws leaves the restore interrupted, and no record is deleted. Defaults to logging a warning.
+   */
+  readonly onExpiry?: ((expiry: RestoreExpiry) => void) | undefined
 }
 
 export interface RestoredTopic {
@@ -149,9 +156,19 @@ export async function restoreTopic(
   name: string,
   options: WithConfigValues<RestoreTopicOptions, 'configs'>,
 ): Promise<RestoredTopic> {
-  const known = ['clusterId', 'topicId', 'history', 'as', 'replicationFactor', 'configs', 'skipDamaged']
+  const known = [
+    'clusterId',
+    'topicId',
+    'history',
+    'as',
+    'replicationFactor',
+    'configs',
+    'skipDamaged',
+    'onExpiry',
+  ]
   checkOptions('restoreTopic', options, known)
-  const { as: topic = name, configs: given = {} } = options
+  const { as: topic = name, configs: given = {}, onExpiry = logExpiry(cluster, topic) } = options
+  if (typeof onExpiry !== 'function') throw new InvalidArgument('onExpiry must be a function')
   checkTopic(name)
   checkTopic(topic)
   const configs = plainConfigs(given)
@@ -175,8 +192,44 @@ export async function restoreTopic(
     const round = chosen.slice(from, Math.min(count, from + partitionsPerRound))
     partitions.push(...(await restorePartitions(cluster, topic, sourceOf(source), round)))
   }
-  await alterConfigs(cluster, { type: 'topic', name: topic }, { ...configs, [restoreSourceConfig]: null }, {})
+  await openTopic(cluster, topic, partitions, configs, onExpiry)
   return { name: topic, topicId, source, partitions }
+}
+
+/** Ends the restore, which starts retention. What that deletes soon is reported first. */
+async function openTopic(
+  cluster: Cluster,
+  topic: string,
+  restored: readonly RemotePartition[],
+  configs: Readonly<Record<string, string>>,
+  onExpiry: (expiry: RestoreExpiry) => void,
+): Promise<void> {
+  const partitions = restored.map(({ partition }) => ({ topic, partition }))
+  const settings = { ...configs, [restoreSourceConfig]: '' }
+  const report = (described: readonly PartitionRetention[]): void => {
+    const expiry = expiryOf(restored, described)
+    if (expiry !== null) onExpiry(expiry)
+  }
+  const preview = await describeRetention(cluster, partitions, { settings }).catch(nullIfUndescribed)
+  if (preview !== null) report(preview)
+  await alterConfigs(cluster, { type: 'topic', name: topic }, { ...configs, [restoreSourceConfig]: null }, {})
+  // Brokers of earlier releases describe a topic only after its restore.
+  if (preview === null) await describeRetention(cluster, partitions, {}).then(report, nullIfUndescribed)
+}
+
+/** A restore succeeds even if the retention of its topic cannot be described. */
+function nullIfUndescribed(error: unknown): null {
+  if (error instanceof KafkaError) return null
+  throw error
+}
+
+function logExpiry(cluster: Cluster, topic: string): (expiry: RestoreExpiry) => void {
+  return ({ records, inMs, configs }) =>
+    cluster.settings.logger.warn(
+      { topic, records, inMs },
+      `the records of the restored topic ${topic} keep their age, so retention deletes ${records} of them within an hour. ` +
+        `To keep them, delete the topic and restore it with -1 for ${configs.join(' and ')}`,
+    )
 }
 
 const sourceOf = ({ clusterId, topicId }: RemoteTopic): string => `${clusterId}/${topicId}`

@@ -21,6 +21,8 @@ export interface SegmentRetention {
   readonly rule: string | null
   /** Why it stays although it exceeds a limit, such as 'high watermark'; null when the next check removes it. */
   readonly heldBy: string | null
+  /** What would hold it back if it exceeded a limit, such as 'unfinished jobs'. Absent if nothing would. */
+  readonly holdAtExpiry?: string
   /** How long until retention.ms removes it, if nothing is appended to it; null: never. */
   readonly expiresInMs: number | null
   /** The bytes that can be appended before retention.bytes removes the segment; null: it never does. */
@@ -95,6 +97,8 @@ export interface PartitionRetention extends TopicPartition {
   readonly isUploadFailing?: true
   /** For how long that has lasted on the present leader. Absent from brokers of older releases. */
   readonly uploadFailingMs?: number
+  /** Why the topic cannot have the assumed settings. Absent if it can, and from brokers of older releases. */
+  readonly settingsRefusal?: string
 }
 
 export interface RetentionOptions {
@@ -152,10 +156,12 @@ function toRetention({ topic, partition }: TopicPartition, row: Row, timeMs: num
         maxTimestamp,
         tier,
         eviction,
+        holdAtExpiry,
         ...segment
       }) => ({
         ...segment,
         ...(maxTimestamp >= 0 && { maxTimestamp }),
+        ...(holdAtExpiry !== null && { holdAtExpiry }),
         bytes: sizeBytes,
         ageMs: timeMs - lastAppendMs,
         ...(firstAppendMs >= 0 && { oldestAgeMs: timeMs - firstAppendMs }),
@@ -170,6 +176,7 @@ function toRetention({ topic, partition }: TopicPartition, row: Row, timeMs: num
       ? {}
       : { tombstones: { removalOffset: row.removalOffset, heldBy: row.removalHeldBy } }),
     ...(row.tiers !== null && { tiers: row.tiers }),
+    ...(row.settingsRefusal !== null && { settingsRefusal: row.settingsRefusal }),
     ...(row.isUploadFailing && { isUploadFailing: true }),
     ...(row.uploadFailingMs >= 0 && { uploadFailingMs: row.uploadFailingMs }),
   }

@@ -84,7 +84,7 @@ export interface Broker {
   readonly tieredSnapshots: Pick<TieredSnapshots, 'restore'>
   readonly snapshots: Pick<Snapshots, 'publish'>
   readonly directWrites: DirectWrites
-  readonly retention: Pick<Retention, 'decide' | 'untilSweepMs'>
+  readonly retention: Pick<Retention, 'decide' | 'timeOf' | 'untilSweepMs'>
   readonly logCleaner: Pick<LogCleaner, 'totals'>
   readonly removalOffsets: Pick<RemovalOffsets, 'of'>
   /** The broker that leads the cluster; -1 while that is not known. */

@@ -398,7 +398,7 @@ export class LocalBroker implements Broker {
     })
     this.logCleaner = new LogCleaner({
       clock, loopBudget, settings, memoryBytes, partitions, removalOffsets, recompressionThread, onEvent,
-      timeOf: ({ replica }) => this.agreedClock.rangeOf(replica.membership.voters),
+      timeOf: (partition) => this.retention.timeOf(partition),
     })
     this.snapshots = new Snapshots({
       clock, loopBudget, settings, image, partitions, offsets, space, onEvent,

@@ -49,6 +49,7 @@ import type {
   CompactionOptions,
   CompactionResult,
 } from './compaction/options.ts'
+import type { SegmentSummary } from './segment/summary.ts'
 import type { ManifestControlEntry, ManifestState } from './state/manifest.ts'
 
 /** What anyone may ask of a log. Nothing here changes it. */
@@ -398,16 +399,7 @@ export interface AppendTime {
   readonly appendedMs: number
 }
 
-export interface SegmentSummary {
-  readonly baseOffset: number
-  readonly endOffset: number
-  readonly bytes: number
-  /** The time of the first append, or a later one after a crash or a copy. Objects in the store have none. */
-  readonly firstAppendMs?: number | undefined
-  /** The time of the last append. Retention uses it, because timestamps of clients may be wrong. */
-  readonly lastAppendMs: number
-  readonly maxTimestamp: number
-}
+export type { SegmentSummary }
 
 /** An aborted transaction: the producer's records from `firstOffset` up to its next marker. */
 export interface AbortedTransaction {

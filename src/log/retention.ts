@@ -1,4 +1,5 @@
 import type { LogView, SegmentSummary } from './log.ts'
+import type { AgedSegment } from './segment/summary.ts'
 import { uploadedEnd } from './state/manifest.ts'
 
 export interface RetentionLimits {
@@ -16,13 +17,6 @@ export interface ReadableEnds {
   readonly lastStableOffset: number
   /** The oldest unfinished job of a declared queue. */
   readonly unfinishedFrom?: number
-}
-
-/** A segment whose times have been checked against the clocks of all replicas. */
-export interface AgedSegment extends SegmentSummary {
-  readonly firstAppendMs: number
-  /** The age of its last append on which a majority of the clocks agrees; -Infinity if too few are known. */
-  readonly agreedAgeMs: number
 }
 
 /** What retention does with one segment, and why. */
@@ -105,7 +99,7 @@ export function decideRetention<Segment extends SegmentSummary & Partial<Pick<Ag
   })
 }
 
-function whyNeeded({ endOffset }: SegmentSummary, ends: ReadableEnds): SegmentRetention['heldBy'] {
+export function whyNeeded({ endOffset }: SegmentSummary, ends: ReadableEnds): SegmentRetention['heldBy'] {
   if (endOffset > ends.highWatermark) return 'high watermark'
   if (endOffset > ends.lastStableOffset) return 'open transaction'
   return endOffset > (ends.unfinishedFrom ?? Infinity) ? 'unfinished jobs' : null

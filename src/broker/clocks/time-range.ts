@@ -7,6 +7,10 @@ export interface TimeRange {
   readonly latestMs: number
 }
 
+export interface Present extends TimeRange {
+  readonly monotonicMs: number
+}
+
 /**
  * Combines the known clocks of `count` replicas. A majority has reached the earliest time, and a majority has not passed
  * the latest, so a minority of wrong clocks cannot move either to the unsafe side. Returns null without a majority.

@@ -14,10 +14,11 @@ import { Semaphore } from '../../io/waiting.ts'
 import type { WorkerThread } from '../../io/worker-thread.ts'
 import type { Clock } from '../../io/world.ts'
 import type { CompactionBacklog, CompactionLimits, MalformedBatches } from '../../log/compaction/options.ts'
-import type { SegmentSummary } from '../../log/log.ts'
+import type { AgedSegment } from '../../log/segment/summary.ts'
 import { describeHolders } from '../../protocol/compaction-holders.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../records/recompression-thread.ts'
-import type { TimeRange } from '../clocks/time-range.ts'
+import { HorizonClock } from '../clocks/horizon-clock.ts'
+import { isAgeInDoubt, type PartitionTime } from '../clocks/segment-ages.ts'
 import type { CompactionTotals } from './compaction-totals.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
 import { isInternalTopic } from './internal-topics.ts'
@@ -28,8 +29,7 @@ export type RecompressionThread = Pick<WorkerThread<RecompressionTask, Recompres
 
 export interface LogCleanerOptions {
   readonly clock: Clock
-  /** The present by the clocks of a partition's replicas. */
-  readonly timeOf: (partition: Partition) => TimeRange
+  readonly timeOf: (partition: Partition) => PartitionTime
   readonly loopBudget: LoopBudget
   readonly settings: Settings
   /** The memory that this process may use. */
@@ -58,6 +58,7 @@ export class LogCleaner extends BackgroundLoop {
   readonly #held = new Map<Partition, boolean>()
   /** The offset of the malformed batch that was reported last, so that later rounds do not report it again. */
   readonly #reportedMalformed = new WeakMap<Partition, number>()
+  readonly #horizonClocks = new WeakMap<Partition, HorizonClock>()
   #bytesRemoved = 0
   #recordsRemoved = 0
   #dirtyRatioMax = 0
@@ -135,17 +136,25 @@ export class LogCleaner extends BackgroundLoop {
     if (replica.log.fault !== null || clock.monotonic() < (this.#failed.get(partition) ?? 0)) return null
     try {
       replica.maintenance.maybeRoll()
-      const backlog = replica.log.compactionBacklog(compactionLimitsOf(partition, settings))
+      const time = this.#options.timeOf(partition)
+      this.#horizonClockOf(partition).observe(time)
+      const backlog = replica.log.compactionBacklog(compactionLimitsOf(partition, settings, time))
       this.#dirtyRatioMax = Math.max(this.#dirtyRatioMax, backlog.dirtyRatio)
       const isReleased = (backlog.heldOffset ?? Infinity) < this.#options.removalOffsets.of(partition).offset
       this.#noteHeld(partition, backlog)
-      const isDue = backlog.dirtyRatio > 0 && isCompactionDue(backlog, settings, clock.now())
+      const isDue = backlog.dirtyRatio > 0 && isCompactionDue(backlog, settings, time.latestMs)
       return isDue || isReleased ? backlog.dirtyRatio : null
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
       this.#compactionFailed(partition, error)
       return null
     }
+  }
+
+  #horizonClockOf(partition: Partition): HorizonClock {
+    const horizonClock = this.#horizonClocks.get(partition) ?? new HorizonClock()
+    this.#horizonClocks.set(partition, horizonClock)
+    return horizonClock
   }
 
   /**
@@ -180,14 +189,17 @@ export class LogCleaner extends BackgroundLoop {
     const { clock, loopBudget, settings, memoryBytes, recompressionThread, onEvent } = this.#options
     const { name, replica } = partition
     const startMs = clock.monotonic()
-    const { earliestMs, latestMs } = this.#options.timeOf(partition)
-    const nowMs = Math.max(0, earliestMs)
+    const { deleteRetentionMs } = partition.settings
+    const time = this.#options.timeOf(partition)
+    const horizonClock = this.#horizonClockOf(partition)
+    horizonClock.observe(time)
+    const nowMs = horizonClock.nowMs(time, deleteRetentionMs)
     try {
       const { bytesBefore, bytesAfter, recordsRemoved, malformed } = await replica.maintenance.compact({
-        ...compactionLimitsOf(partition, partition.settings),
+        ...compactionLimitsOf(partition, partition.settings, time),
         nowMs,
-        // A tombstone expires by the earliest time, and its retention counts from the latest.
-        deleteRetentionMs: partition.settings.deleteRetentionMs + (latestMs - nowMs),
+        // The retention of a tombstone counts from the latest time, even if horizons expire by the earliest.
+        deleteRetentionMs: deleteRetentionMs + (time.latestMs - nowMs),
         removalOffset: this.#options.removalOffsets.of(partition).offset,
         keyMapBytesMax: settings.getWithin('log.cleaner.dedupe.buffer.size', memoryBytes * memoryShare),
         budget: loopBudget,
@@ -277,8 +289,9 @@ export function isCompactionDue(
 export function compactionLimitsOf(
   { lastStableOffset }: Partition,
   { minCompactionLagMs }: TopicSettings,
+  { aged }: PartitionTime,
 ): CompactionLimits {
-  return { boundOffset: lastStableOffset, minLagMs: minCompactionLagMs }
+  return { boundOffset: lastStableOffset, minLagMs: minCompactionLagMs, aged }
 }
 
 /**
@@ -289,11 +302,12 @@ export function compactionLimitsOf(
 export function compactionStatus(
   partition: Partition,
   settings: TopicSettings,
-  { nowMs, isEnabled }: { readonly nowMs: number; readonly isEnabled: boolean },
-): (segment: SegmentSummary) => string | null {
+  { time, isEnabled }: { readonly time: PartitionTime; readonly isEnabled: boolean },
+): (segment: AgedSegment) => string | null {
   const { log, highWatermark } = partition.replica
   if (!settings.isCompacted) return () => null
-  const limits = compactionLimitsOf(partition, settings)
+  const nowMs = time.latestMs
+  const limits = compactionLimitsOf(partition, settings, time)
   const { from, end } = log.compactionRange(limits)
   const due = isCompactionDue(log.compactionBacklog(limits), settings, nowMs)
     ? 'due'
@@ -307,6 +321,8 @@ export function compactionStatus(
     if (segment.endOffset > limits.boundOffset) return 'open transaction'
     const isYoung = nowMs - segment.lastAppendMs < limits.minLagMs
     if (isYoung) return 'min.compaction.lag.ms'
+    if (limits.minLagMs > 0 && isAgeInDoubt(segment, nowMs) && segment.agreedAgeMs < limits.minLagMs)
+      return 'clocks'
     return segment.endOffset === active?.endOffset ? 'active segment' : 'earlier segment'
   }
 }

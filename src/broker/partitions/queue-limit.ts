@@ -32,8 +32,8 @@ export function knowsQueueStart({ queueStart, replica }: QueuePartition): boolea
 }
 
 /** The offset from which retention must keep all records. That is all of a queue while its progress is unknown. */
-export function unfinishedFrom(partition: QueuePartition): number {
-  if (!partition.settings.isQueue) return Infinity
+export function unfinishedFrom(partition: QueuePartition, settings = partition.settings): number {
+  if (!settings.isQueue) return Infinity
   return knowsQueueStart(partition) ? (partition.queueStart?.offset ?? 0) : 0
 }
 

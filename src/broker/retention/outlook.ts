@@ -1,11 +1,19 @@
 /** What retention's decisions mean for a partition as a whole. The broker schedules by this, and operators see it. */
 import { graceMsOf } from '../../config/retention-schedule.ts'
-import type { AgedSegment, RetentionLimits, SegmentRetention } from '../../log/retention.ts'
+import {
+  type ReadableEnds,
+  type RetentionLimits,
+  type SegmentRetention,
+  whyNeeded,
+} from '../../log/retention.ts'
+import type { AgedSegment } from '../../log/segment/summary.ts'
+import { isAgeInDoubt } from '../clocks/segment-ages.ts'
 
 /** The segments of a partition, and what retention does with each at `nowMs`. */
 export interface RetentionPlan {
   readonly nowMs: number
   readonly limits: RetentionLimits
+  readonly ends: ReadableEnds
   readonly decisions: readonly SegmentRetention<AgedSegment>[]
 }
 
@@ -33,6 +41,13 @@ export function holdOf(plan: RetentionPlan): Hold | null {
   const { retentionMs } = plan.limits
   const isLate = first.expiresMs - first.segment.firstAppendMs > retentionMs + graceMsOf(retentionMs)
   return isLate ? 'newer records' : null
+}
+
+/** What would hold a segment back if it expired now. The high watermark is left out, because it passes in a moment. */
+export function holdAtExpiryOf({ nowMs, ends }: RetentionPlan, segment: AgedSegment): Hold | null {
+  if (segment.bytes === 0) return null
+  const endOffset = Math.min(segment.endOffset, ends.highWatermark)
+  return whyNeeded({ ...segment, endOffset }, ends) ?? (isAgeInDoubt(segment, nowMs) ? 'clocks' : null)
 }
 
 /** The time until the clocks agree that the oldest segment has expired; Infinity if time alone changes nothing. */

@@ -8,6 +8,7 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
+import type { TopicSettings } from '../../config/topic-settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
@@ -21,6 +22,8 @@ import {
 } from '../../log/retention.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import type { AgreedClock } from '../clocks/agreed-clock.ts'
+import { type PartitionTime, SegmentAges } from '../clocks/segment-ages.ts'
+import type { Present } from '../clocks/time-range.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { isInternalTopic } from '../partitions/internal-topics.ts'
 import { limitEvents } from '../partitions/limit-events.ts'
@@ -29,7 +32,6 @@ import { unfinishedFrom } from '../partitions/queue-limit.ts'
 import type { QueueHolds } from '../share/queue-holds.ts'
 import { DeadlineQueue } from './deadline-queue.ts'
 import { type RetentionPlan, untilExpiryMs } from './outlook.ts'
-import { type Present, SegmentAges } from './segment-ages.ts'
 
 export interface RetentionOptions {
   readonly clock: Clock
@@ -86,22 +88,31 @@ export class Retention extends BackgroundLoop {
 
   /**
    * Decides for each segment or object of a partition whether retention removes it. The schema registry's topic is exempt
-   * from `limits`, even from those that it inherits from the brokers.
+   * from the limits, even from those that it inherits from the brokers.
    * @param segments those of both tiers, in which index objects may be replaced by what they list
    */
   decide(
     partition: Partition,
-    limits: RetentionLimits = partition.settings,
+    settings: TopicSettings = partition.settings,
     segments: readonly SegmentSummary[] = segmentsOfBothTiers(partition.replica.log),
   ): RetentionPlan {
-    const effective = partition.topic.name === schemasTopicName ? unlimited : limits
+    const effective = partition.topic.name === schemasTopicName ? unlimited : settings
+    const { latestMs: nowMs, aged } = this.timeOf(partition)
+    const { highWatermark, lastStableOffset } = partition
+    const ends = { highWatermark, lastStableOffset, unfinishedFrom: unfinishedFrom(partition, settings) }
+    return {
+      nowMs,
+      limits: effective,
+      ends,
+      decisions: decideRetention(segments.map(aged), effective, nowMs, ends),
+    }
+  }
+
+  /** Compaction goes by the same ages as retention. */
+  timeOf(partition: Partition): PartitionTime {
     const ages = this.#watched.get(partition)?.ages ?? new SegmentAges()
     const present = this.#presentOf(partition)
-    const aged = segments.map((segment) => ages.of(segment, present))
-    const nowMs = present.latestMs
-    const { highWatermark, lastStableOffset } = partition
-    const ends = { highWatermark, lastStableOffset, unfinishedFrom: unfinishedFrom(partition) }
-    return { nowMs, limits: effective, decisions: decideRetention(aged, effective, nowMs, ends) }
+    return { ...present, aged: (segment) => ages.of(segment, present) }
   }
 
   /** The time until the first periodic check that is at least `delayMs` away. */

@@ -2,13 +2,10 @@
 import { Faulted } from '../../base/errors.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { SegmentSummary } from '../../log/log.ts'
-import {
-  type AgedSegment,
-  decideRetention,
-  type SegmentRetention,
-  segmentsOfBothTiers,
-} from '../../log/retention.ts'
+import { decideRetention, type SegmentRetention, segmentsOfBothTiers } from '../../log/retention.ts'
+import type { AgedSegment } from '../../log/segment/summary.ts'
 import { type RemoteRange, uploadedEnd } from '../../log/state/manifest.ts'
+import { soonMs } from '../../protocol/apis/describe-retention.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { RetentionPlan } from './outlook.ts'
 
@@ -56,8 +53,8 @@ export type DecideRetention = (segments: readonly SegmentSummary[]) => Retention
 export type ListedObjects = ReadonlyMap<string, readonly RemoteRange[]>
 
 /**
- * Downloads the index objects within which retention would stop, so that a preview is exact to one object. Without the
- * store it is exact to one index object.
+ * Downloads the index objects within which retention would stop, now or soon, so that a preview is exact to one object.
+ * Without the store it is exact to one index object.
  */
 export async function listAtBoundary(
   partition: Partition,
@@ -67,8 +64,14 @@ export async function listAtBoundary(
   const listed = new Map<string, RemoteRange[]>()
   for (;;) {
     const segments = segmentsOf(partition, listed)
-    const kept = segments[decide(segments).decisions.findIndex(({ rule }) => rule === null)]
-    if (kept === undefined || !isIndex(kept)) return listed
+    const { nowMs, decisions } = decide(segments)
+    const kept = [
+      decisions.findIndex(({ rule }) => rule === null),
+      decisions.findIndex((decision) => !isDueSoon(decision, nowMs)),
+    ]
+      .flatMap((at) => segments[at] ?? [])
+      .find(isIndex)
+    if (kept === undefined) return listed
     try {
       listed.set(kept.key, await readIndex(kept))
     } catch (error) {
@@ -100,8 +103,11 @@ export function decideForTiers(
     const holding = local[at]
     return { ...decision, tier, eviction: holding === undefined ? null : evictionOf(holding, uploaded) }
   })
-  return joinRemote(rows)
+  return joinRemote(rows, nowMs)
 }
+
+const isDueSoon = ({ rule, expiresMs }: SegmentRetention, nowMs: number): boolean =>
+  rule !== null || expiresMs - nowMs <= soonMs
 
 const isIndex = (segment: SegmentSummary): segment is RemoteRange =>
   'kind' in segment && segment.kind === 'index'
@@ -129,7 +135,7 @@ function evictionOf(
 }
 
 /** A joined row has the limits of its last part. The first row stays alone, because retention removes it next. */
-function joinRemote(rows: readonly TieredRetention[]): TieredRetention[] {
+function joinRemote(rows: readonly TieredRetention[], nowMs: number): TieredRetention[] {
   const remoteBytes = rows.reduce(
     (sum, { tier, segment }) => sum + (tier === 'remote' ? segment.bytes : 0),
     0,
@@ -138,7 +144,11 @@ function joinRemote(rows: readonly TieredRetention[]): TieredRetention[] {
   const joined: TieredRetention[] = []
   for (const row of rows) {
     const last = joined.length > 1 && !isFew ? joined.at(-1) : undefined
-    const isAlike = row.tier === 'remote' && last?.rule === row.rule && last.heldBy === row.heldBy
+    const isAlike =
+      row.tier === 'remote' &&
+      last?.rule === row.rule &&
+      last.heldBy === row.heldBy &&
+      isDueSoon(last, nowMs) === isDueSoon(row, nowMs)
     if (!isAlike || last.segment.bytes >= remoteBytes / remoteRowsMax) {
       joined.push(row)
       continue
@@ -148,6 +158,7 @@ function joinRemote(rows: readonly TieredRetention[]): TieredRetention[] {
       endOffset: row.segment.endOffset,
       bytes: last.segment.bytes + row.segment.bytes,
       lastAppendMs: Math.max(last.segment.lastAppendMs, row.segment.lastAppendMs),
+      agreedAgeMs: Math.min(last.segment.agreedAgeMs, row.segment.agreedAgeMs),
       maxTimestamp: Math.max(last.segment.maxTimestamp, row.segment.maxTimestamp),
     }
     joined[joined.length - 1] = { ...row, segment }

@@ -4,7 +4,13 @@ import type { Broker } from '../../broker/broker.ts'
 import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
 import { compactionStatus } from '../../broker/partitions/log-cleaner.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
-import { holdOf, oldestAgeMsOf, overdueMsOf, type RetentionPlan } from '../../broker/retention/outlook.ts'
+import {
+  holdAtExpiryOf,
+  holdOf,
+  oldestAgeMsOf,
+  overdueMsOf,
+  type RetentionPlan,
+} from '../../broker/retention/outlook.ts'
 import {
   type DecideRetention,
   decideForTiers,
@@ -12,7 +18,14 @@ import {
   segmentsOf,
   tierExtentsOf,
 } from '../../broker/retention/tiers.ts'
-import { type TopicSettings, topicConfigOf, topicSettings } from '../../config/topic-settings.ts'
+import { checkTieredConfigs, isTiered } from '../../config/tiered-configs.ts'
+import {
+  checkTopicConfigs,
+  type TopicSettings,
+  topicConfigOf,
+  topicSettings,
+} from '../../config/topic-settings.ts'
+import { checkTiering } from '../../machines/cluster/tiered-topics.ts'
 import { DescribeRetention } from '../../protocol/apis/describe-retention.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { findPartition } from '../find-partition.ts'
@@ -64,17 +77,17 @@ async function describe(broker: Broker, topic: string, index: number, assumed: A
   }
   const partition = findPartition(broker, topic, index)
   if (typeof partition === 'string') throw new Refused(partition)
-  checkServes(partition)
   const configs = new Map(partition.topic.configs)
   for (const { name, value } of assumed) configs.set(name, topicConfigOf(name, value))
   const settings = topicSettings(broker.settings, configs, partition.topic.hasPromptDefault)
+  checkServes(partition, settings)
   const { remoteTier, retention } = broker
   const decide: DecideRetention = (segments) => retention.decide(partition, settings, segments)
   const listed =
     remoteTier === null
       ? new Map()
       : await listAtBoundary(partition, decide, (range) => remoteTier.readIndex(range))
-  checkServes(partition)
+  checkServes(partition, settings)
   const plan = decide(segmentsOf(partition, listed))
   const { nowMs } = plan
   const times: ResponseTimes = {
@@ -88,7 +101,8 @@ async function describe(broker: Broker, topic: string, index: number, assumed: A
   }
   const tiers = tierExtentsOf(partition, settings)
   const isEnabled = broker.settings.get('log.cleaner.enable')
-  const compactionOf = orRefused(() => compactionStatus(partition, settings, { nowMs, isEnabled }))
+  const time = retention.timeOf(partition)
+  const compactionOf = orRefused(() => compactionStatus(partition, settings, { time, isEnabled }))
   const failingMs = remoteTier?.failingMs(partition) ?? null
   const { offset, heldBy } = broker.removalOffsets.of(partition)
   return {
@@ -99,11 +113,13 @@ async function describe(broker: Broker, topic: string, index: number, assumed: A
     isUploadFailing: failingMs !== null,
     uploadFailingMs: Math.round(failingMs ?? -1),
     outlook: outlookOf(plan, settings, times),
+    settingsRefusal:
+      assumed.length === 0 ? null : settingsRefusalOf(broker, partition.topic.configs, configs),
     segments:
       tiers === null
-        ? plan.decisions.map((one) => ({ ...toRow(one, times), compaction: compactionOf(one.segment) }))
+        ? plan.decisions.map((one) => ({ ...toRow(one, plan, times), compaction: compactionOf(one.segment) }))
         : decideForTiers(partition, settings, plan).map(({ tier, eviction, ...one }) => ({
-            ...toRow(one, times),
+            ...toRow(one, plan, times),
             compaction: null,
             tier,
             eviction: eviction && {
@@ -132,16 +148,34 @@ function outlookOf(plan: RetentionPlan, settings: TopicSettings, times: Response
   }
 }
 
-/** @throws Refused */
-function checkServes(partition: Partition): void {
-  if (partition.isBeingRestored) {
+/** Why a change of a topic's configs would be refused; null if the new configs are consistent. */
+function settingsRefusalOf(
+  broker: Broker,
+  before: ReadonlyMap<string, string>,
+  after: ReadonlyMap<string, string>,
+): string | null {
+  try {
+    checkTopicConfigs(after)
+    checkTiering(broker.image, before, after)
+    if (isTiered(after)) checkTieredConfigs(broker.settings, before, after)
+    return null
+  } catch (error) {
+    if (error instanceof Refused) return error.detail
+    throw error
+  }
+}
+
+/** A restore previews its own end, by assuming an empty `lograft.restore.source`. @throws Refused */
+function checkServes(partition: Partition, settings: TopicSettings): void {
+  if (settings.restoreSource !== null) {
     throw new Refused(
       'INVALID_REQUEST',
       `topic '${partition.topic.name}' is being restored: if that was interrupted, run \`lograft topic restore\` again`,
     )
   }
-  const refusal = partition.refusal(-1) ?? (partition.isReady ? null : 'NOT_LEADER_OR_FOLLOWER')
-  if (refusal !== null) throw new Refused(refusal)
+  const { replica, isClosed } = partition
+  if (replica.fault !== null) throw new Refused('KAFKA_STORAGE_ERROR')
+  if (isClosed || replica.role !== 'leader' || !replica.isReady) throw new Refused('NOT_LEADER_OR_FOLLOWER')
 }
 
 /** @throws Refused KAFKA_STORAGE_ERROR for a fault */
@@ -156,11 +190,13 @@ function orRefused<Result>(read: () => Result): Result {
 
 function toRow(
   { segment, rule, heldBy, expiresMs, bytesLeft }: RetentionPlan['decisions'][number],
+  plan: RetentionPlan,
   times: ResponseTimes,
 ) {
   const { baseOffset, endOffset, bytes: sizeBytes } = segment
   return {
     ...{ baseOffset, endOffset, sizeBytes, rule, heldBy },
+    holdAtExpiry: holdAtExpiryOf(plan, segment),
     firstAppendMs: times.of(segment.firstAppendMs),
     lastAppendMs: times.of(segment.lastAppendMs),
     maxTimestamp: orNever(segment.maxTimestamp),

@@ -20,13 +20,14 @@ export interface DirtyRange {
 export function dirtyRange(
   segments: readonly SegmentSummary[],
   firstDirtyOffset: number,
-  { boundOffset, minLagMs }: CompactionLimits,
+  { boundOffset, minLagMs, aged }: CompactionLimits,
   nowMs: number,
 ): DirtyRange {
   let end = firstDirtyOffset
   for (const segment of segments) {
     if (segment.endOffset <= firstDirtyOffset) continue
-    const isTooYoung = minLagMs > 0 && nowMs - segment.lastAppendMs < minLagMs
+    const isTooYoung =
+      minLagMs > 0 && (aged?.(segment).agreedAgeMs ?? nowMs - segment.lastAppendMs) < minLagMs
     if (isTooYoung || segment.endOffset > boundOffset) break
     end = segment.endOffset
   }
@@ -37,6 +38,7 @@ export function dirtyRange(
 export function backlogOf(
   segments: readonly (SegmentSummary & { readonly firstAppendMs: number })[],
   { from, end }: DirtyRange,
+  { aged }: CompactionLimits,
 ): CompactionBacklog {
   let cleanBytes = 0
   let dirtyBytes = 0
@@ -48,7 +50,7 @@ export function backlogOf(
       continue
     }
     dirtyBytes += segment.bytes
-    dirtySinceMs ??= segment.firstAppendMs
+    dirtySinceMs ??= (aged?.(segment) ?? segment).firstAppendMs
   }
   const dirtyRatio = dirtyBytes === 0 ? 0 : dirtyBytes / (cleanBytes + dirtyBytes)
   return { dirtyBytes, dirtyRatio, dirtySinceMs }

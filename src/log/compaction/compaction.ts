@@ -50,7 +50,7 @@ export class LogCompaction {
 
   /** See Log.compactionBacklog. @throws Faulted */
   backlog(limits: CompactionLimits): CompactionBacklog {
-    const backlog = backlogOf(this.#log.closedSegments, this.dirtyRange(limits))
+    const backlog = backlogOf(this.#log.closedSegments, this.dirtyRange(limits), limits)
     return this.#heldOffset === null ? backlog : { ...backlog, heldOffset: this.#heldOffset }
   }
 
@@ -98,12 +98,7 @@ export class LogCompaction {
 
   /** See Log.compactionRange. @throws Faulted */
   dirtyRange(limits: CompactionLimits): DirtyRange {
-    return dirtyRange(
-      this.#log.closedSegments,
-      this.cleanOffset,
-      limits,
-      limits.nowMs ?? this.#options.clock.now(),
-    )
+    return dirtyRange(this.#log.closedSegments, this.cleanOffset, limits, this.#options.clock.now())
   }
 
   /** See Log.removalOffset. @throws Faulted */

@@ -2,6 +2,7 @@
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { WorkerThread } from '../../io/worker-thread.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../records/recompression-thread.ts'
+import type { AgedSegment, SegmentSummary } from '../segment/summary.ts'
 
 /** Which records may be cleaned. The active segment never is. */
 export interface CompactionLimits {
@@ -9,8 +10,8 @@ export interface CompactionLimits {
   readonly boundOffset: number
   /** `min.compaction.lag.ms`: segments stay as they are for this long after the last append to them. */
   readonly minLagMs: number
-  /** The time by which segments and tombstones are old enough. Absent: this broker's wall clock. */
-  readonly nowMs?: number
+  /** Checks the times of a segment against the clocks of all replicas. Absent: this broker's wall clock decides. */
+  readonly aged?: (segment: SegmentSummary) => AgedSegment
 }
 
 export interface CompactionBacklog {
@@ -32,6 +33,8 @@ export interface CompactionBacklog {
 }
 
 export interface CompactionOptions extends CompactionLimits {
+  /** The time by which delete horizons expire. Absent: this broker's wall clock. */
+  readonly nowMs?: number
   /** `delete.retention.ms`: how long records without a value stay after their first cleaning (KIP-534). */
   readonly deleteRetentionMs: number
   /**

@@ -1,5 +1,8 @@
 import { api, array, bool, int16, int32, int64, string, struct } from '../notation.ts'
 
+/** A preview counts the records that expire within this time. No row of a response spans that boundary. */
+export const soonMs = 3_600_000
+
 /**
  * What retention does with each segment of a partition, and why: now, or with other settings. Only the leader
  * of the partition decides this.
@@ -62,6 +65,8 @@ export const DescribeRetention = api({
             .tag(2),
           /** -1: unknown. */
           firstAppendMs: int64.or(-1).tag(3),
+          /** What would hold the segment back if it exceeded a limit, apart from earlier segments. */
+          holdAtExpiry: string.nullable.or(null).tag(4),
         }).or([]),
         /** In a compacted topic: tombstones and transaction markers from this offset on stay. Else -1. */
         removalOffset: int64.or(-1).tag(0),
@@ -89,6 +94,8 @@ export const DescribeRetention = api({
         })
           .nullable.or(null)
           .tag(5),
+        /** Why the topic cannot have the assumed settings. */
+        settingsRefusal: string.nullable.or(null).tag(6),
       }),
     }),
   },

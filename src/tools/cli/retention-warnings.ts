@@ -1,16 +1,19 @@
-/** The warnings of `topic retention --set`: who would lose records that they have not processed. */
+/** The warnings of `topic retention --set`: what is deleted when, and who has not processed those records. */
 import type { Client, GroupListing, PartitionRetention, Snapshot } from '../../../client/client.ts'
+import type { RetentionForecast } from '../../../client/internal.ts'
 import { messageOf } from '../../base/errors.ts'
+import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
 import {
   delayedJobsOf,
-  deletionOf,
-  logStartBySnapshots,
   pinnedGroups,
+  previewOf,
+  settingsRefusalOf,
   shortensRetention,
   type TopicConfigs,
 } from '../../services/http/admin/retention-preview.ts'
-import { count } from './format.ts'
+import { describeHold } from '../../services/http/operations/retention-holds.ts'
+import { count, duration } from './format.ts'
 
 export interface RetentionPreview {
   readonly topic: string
@@ -20,37 +23,23 @@ export interface RetentionPreview {
   readonly snapshots: readonly Snapshot[]
 }
 
-/** The offsets that a partition would lose. */
-interface DeletedRange {
-  readonly from: number
-  readonly to: number
-}
+/** By partition. */
+type Forecasts = ReadonlyMap<number, RetentionForecast>
 
 const concurrentGroups = 16
 
-/** A group that cannot be read gets a warning of its own, and does not fail the others. */
+/** What is deleted is reported even if the groups cannot be read, which needs more rights and all brokers. */
 export async function previewWarnings(client: Client, preview: RetentionPreview): Promise<string[]> {
-  const deleted = await deletedRanges(client, preview)
-  const records = sumOf([...deleted.values()], ({ from, to }) => to - from)
-  const isShorter = shortensRetention(preview.present, preview.proposed)
-  if (records === 0 && !isShorter) return []
-  const groups = (await client.admin().listGroups()).filter(({ type }) => records > 0 || type === 'share')
-  const warnings: string[] = []
-  const queue = groups.values()
-  const work = async (): Promise<void> => {
-    for (const group of queue) {
-      try {
-        warnings.push(...(await lossesOf(client, group, preview.topic, deleted, isShorter)))
-      } catch (error) {
-        warnings.push(`it is unknown what group ${group.groupId} would lose: ${messageOf(error)}`)
-      }
-    }
-  }
-  await Promise.all(Array.from({ length: concurrentGroups }, work))
-  return [...(records > 0 ? [`this would delete ${count(records, 'record')} now`] : []), ...warnings.sort()]
+  const refusal = settingsRefusalOf(preview.partitions)
+  if (refusal !== null) return [`this change would be refused: ${refusal}`]
+  const forecasts = await forecastsOf(client, preview)
+  const losses = await groupWarnings(client, preview, forecasts).catch((error: unknown) => [
+    `it is unknown who would lose records: ${messageOf(error)}`,
+  ])
+  return [...deletionWarnings(preview, [...forecasts.values()]), ...losses]
 }
 
-async function deletedRanges(client: Client, preview: RetentionPreview): Promise<Map<number, DeletedRange>> {
+async function forecastsOf(client: Client, preview: RetentionPreview): Promise<Forecasts> {
   const { topic, proposed, partitions, snapshots } = preview
   const pinned = snapshots.length === 0 ? [] : pinnedGroups(proposed)
   const commits = await Promise.all(pinned.map((groupId) => client.admin().committedOffsets(groupId)))
@@ -60,31 +49,90 @@ async function deletedRanges(client: Client, preview: RetentionPreview): Promise
       const pins = commits.map(
         (offsets) => offsets.find((one) => one.topic === topic && isOwn(one))?.offset ?? -1,
       )
-      const { logStart } = deletionOf(retention, logStartBySnapshots(snapshots.filter(isOwn), proposed, pins))
-      return [retention.partition, { from: retention.logStart, to: logStart }]
+      return [retention.partition, previewOf(retention, proposed, snapshots.filter(isOwn), pins)]
     }),
   )
+}
+
+function deletionWarnings(
+  { present, proposed }: RetentionPreview,
+  forecasts: readonly RetentionForecast[],
+): string[] {
+  const warnings: string[] = []
+  const warn = (deletions: readonly { readonly records: number }[], when: string): void => {
+    const records = sumOf(deletions, (deletion) => deletion.records)
+    if (records > 0) warnings.push(`this would delete ${count(records, 'record')} ${when}`)
+  }
+  const inMs = forecasts.reduce((most, { soon }) => Math.max(most, soon.inMs), 0)
+  warn(
+    forecasts.map(({ now }) => now),
+    'now',
+  )
+  warn(
+    forecasts.map(({ soon }) => soon),
+    `in the next ${duration(inMs)}`,
+  )
+  for (const [heldBy, held] of groupBy(
+    forecasts.map((one) => one.held),
+    (one) => one.heldBy ?? '',
+  ))
+    warn(held, `after the hold by ${describeHold(heldBy)}`)
+  const isCompacted = (configs: TopicConfigs) => configs['cleanup.policy']?.includes('compact') === true
+  if (isCompacted(proposed) && !isCompacted(present))
+    warnings.push('compaction would remove every record that has no key, or whose key has a newer record')
+  return warnings
+}
+
+/** A group that cannot be read gets a warning of its own, and does not fail the others. */
+async function groupWarnings(
+  client: Client,
+  preview: RetentionPreview,
+  forecasts: Forecasts,
+): Promise<string[]> {
+  const records = sumOf([...forecasts.values()], ({ now, soon }) => now.records + soon.records)
+  const isShorter = shortensRetention(preview.present, preview.proposed)
+  if (records === 0 && !isShorter) return []
+  const groups = (await client.admin().listGroups()).filter(({ type }) => records > 0 || type === 'share')
+  const warnings: string[] = []
+  const queue = groups.values()
+  const work = async (): Promise<void> => {
+    for (const group of queue) {
+      try {
+        warnings.push(...(await lossesOf(client, group, preview.topic, forecasts, isShorter)))
+      } catch (error) {
+        warnings.push(`it is unknown what group ${group.groupId} would lose: ${messageOf(error)}`)
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: concurrentGroups }, work))
+  return warnings.sort()
 }
 
 async function lossesOf(
   client: Client,
   { groupId, type }: GroupListing,
   topic: string,
-  deleted: ReadonlyMap<number, DeletedRange>,
+  forecasts: Forecasts,
   isShorter: boolean,
 ): Promise<string[]> {
   const isQueue = type === 'share'
   const all = await client.admin().groupOffsets({ groupId, members: [], ...(isQueue && { type }) })
   const offsets = all.filter((one) => one.topic === topic && one.committed >= 0)
-  const unread = sumOf(offsets, ({ partition, committed, lag }) => {
-    const { from = 0, to = 0 } = deleted.get(partition) ?? {}
-    return Math.min(Math.max(0, to - Math.max(from, committed)), lag < 0 ? Infinity : lag)
-  })
-  if (!isQueue) return unread > 0 ? [`group ${groupId} would lose ${count(unread, 'unread record')}`] : []
-  const delayed = isShorter && offsets.length > 0 ? await delayedJobsOf(client, groupId, topic) : 0
+  const lossOf = (when: 'now' | 'soon', condition: string): string[] => {
+    const unread = sumOf(offsets, ({ partition, committed, lag }) => {
+      const { logStart: to = 0, records = 0 } = forecasts.get(partition)?.[when] ?? {}
+      return Math.min(Math.max(0, to - Math.max(to - records, committed)), lag < 0 ? Infinity : lag)
+    })
+    if (unread === 0) return []
+    // The offsets of a share group do not tell which records above its start offset are done.
+    return isQueue
+      ? [`share group ${groupId} would lose up to ${count(unread, 'waiting job')}${condition}`]
+      : [`group ${groupId} would lose ${count(unread, 'unread record')}${condition}`]
+  }
+  const delayed = isQueue && isShorter && offsets.length > 0 ? await delayedJobsOf(client, groupId, topic) : 0
   return [
-    // The offsets do not tell which records above the start offset are done.
-    ...(unread > 0 ? [`share group ${groupId} would lose up to ${count(unread, 'waiting job')}`] : []),
+    ...lossOf('now', ''),
+    ...lossOf('soon', ' unless it catches up in time'),
     ...(delayed > 0
       ? [
           `share group ${groupId} has ${count(delayed, 'delayed job')}; any that is not due within the new retention is lost`,

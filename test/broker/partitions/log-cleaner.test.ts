@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap'
 import { Faulted, OutOfResources } from '../../../src/base/errors.ts'
 import type { BrokerEvent } from '../../../src/base/event.ts'
+import { SegmentAges } from '../../../src/broker/clocks/segment-ages.ts'
 import { LogCleaner } from '../../../src/broker/partitions/log-cleaner.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { Removal } from '../../../src/broker/partitions/removal-offset.ts'
@@ -78,7 +79,10 @@ function startCleaner(t: Test, partitions: readonly DirtyPartition[], settings: 
   const held = settingsOf({ 'log.cleaner.backoff.ms': 1000, ...settings })
   const cleaner = new LogCleaner({
     clock,
-    timeOf: () => ({ earliestMs: clock.now(), latestMs: clock.now() }),
+    timeOf: () => {
+      const present = { earliestMs: clock.now(), latestMs: clock.now(), monotonicMs: clock.monotonic() }
+      return { ...present, aged: (segment) => new SegmentAges().of(segment, present) }
+    },
     loopBudget: { yieldIfSpent: async () => {} } as never,
     settings: held,
     memoryBytes: 64 * 2 ** 20,

@@ -147,3 +147,96 @@ t.test('one clock that is ahead removes no tombstone', (t) =>
     t.strictSame(await cluster.consume('orders'), ['0 null', '1 a', '2 b'])
   }),
 )
+
+const hour = day / 24
+const quickCleaner = { 'log.cleaner.backoff.ms': 200 }
+const compacted = {
+  'cleanup.policy': 'compact',
+  'min.compaction.lag.ms': '1s',
+  'max.compaction.lag.ms': '2s',
+}
+
+const write = (cluster: SimulatedCluster, ...records: (readonly [key: string, value: string | null])[]) =>
+  cluster.withClient((client) =>
+    client.producer().sendAll(records.map(([key, value]) => ({ topic: 'orders', key, value }))),
+  )
+
+for (const [situation, brokers, byMs] of [
+  ['the only replica has slept', 1, 8 * hour],
+  ['the clock of the only replica has gone back', 1, -8 * hour],
+  ['one of two clocks has jumped forward', 2, 8 * hour],
+  ['one of two clocks has gone back', 2, -8 * hour],
+] as const) {
+  const afterJump = (configs: Record<string, string>, test: (cluster: SimulatedCluster) => Promise<void>) =>
+    SimulatedCluster.run(
+      { brokers, settings: { ...quickCleaner, 'log.message.timestamp.after.max.ms': day } },
+      async (cluster) => {
+        await cluster.start()
+        await cluster.createTopic('orders', brokers, configs)
+        cluster.machine(1).jumpClock(byMs)
+        await cluster.pass(3000)
+        await test(cluster)
+      },
+    )
+
+  t.test(`new records expire in time after ${situation}`, (t) =>
+    afterJump(tenSeconds, async (cluster) => {
+      await cluster.produce('orders', ['new'])
+      await cluster.pass(9000)
+      t.strictSame(await cluster.consume('orders'), ['0 new'])
+      await cluster.pass(5500)
+      t.strictSame(await cluster.consume('orders'), [])
+    }),
+  )
+
+  t.test(`new records are compacted, and new tombstones expire, after ${situation}`, (t) =>
+    afterJump(
+      { ...compacted, 'delete.retention.ms': '20s', 'min.cleanable.dirty.ratio': '1' },
+      async (cluster) => {
+        await write(cluster, ['tea', '3'], ['cake', '5'], ['tea', '2'], ['cake', null])
+        await cluster.pass(4000)
+        t.strictSame(await cluster.consume('orders'), ['2 2', '3 null'])
+        await write(cluster, ['tea', '1'])
+        await cluster.pass(4000)
+        t.strictSame(await cluster.consume('orders'), ['3 null', '4 1'], 'the tombstone has not expired')
+        await cluster.pass(20_000)
+        await write(cluster, ['tea', '0'])
+        await cluster.pass(4000)
+        t.strictSame(await cluster.consume('orders'), ['5 0'])
+      },
+    ),
+  )
+}
+
+t.test('a jump shortens neither min.compaction.lag.ms nor the retention of an earlier tombstone', (t) =>
+  SimulatedCluster.run({ brokers: 1, settings: quickCleaner }, async (cluster) => {
+    await cluster.start()
+    const lags = { 'min.compaction.lag.ms': '10s', 'max.compaction.lag.ms': '10s', 'segment.ms': '1s' }
+    await cluster.createTopic('orders', 1, { ...compacted, ...lags, 'delete.retention.ms': '1min' })
+    await write(cluster, ['cake', null])
+    await cluster.pass(30_000)
+    await write(cluster, ['tea', '3'], ['tea', '2'])
+    cluster.machine(1).jumpClock(8 * hour)
+    await cluster.pass(3000)
+    t.strictSame(await cluster.consume('orders'), ['0 null', '1 3', '2 2'])
+    t.equal((await retentionOf(cluster))?.segments[1]?.compaction, 'clocks')
+    await cluster.pass(10_000)
+    t.strictSame(await cluster.consume('orders'), ['0 null', '2 2'])
+  }),
+)
+
+t.test('a long check interval keeps the expired records of old volume snapshots', (t) =>
+  SimulatedCluster.run(
+    { brokers: 3, settings: { 'log.retention.check.interval.ms': 7 * day } },
+    async (cluster) => {
+      await cluster.start()
+      await cluster.createTopic('orders', 3)
+      await cluster.produce('orders', ['kept'])
+      await cluster.stop()
+      for (const machine of cluster.machines) machine.jumpClock(30 * day)
+      await cluster.start()
+      await cluster.pass(10_000)
+      t.match(await retentionOf(cluster), { logStart: 0, outlook: { heldBy: 'check interval' } })
+    },
+  ),
+)

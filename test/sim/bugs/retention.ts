@@ -99,7 +99,7 @@ export const retentionBugs: readonly Bug[] = [
     caughtBy: late,
     seed: 0,
     scenario: expiring(1, wrongClock(1, weekMs, 2000, 4000)),
-    edits: [edit('broker/retention/segment-ages', 'lastAppendMs > nowMs', 'false')],
+    edits: [edit('broker/clocks/segment-ages', 'lastAppendMs > nowMs', 'false')],
   },
   {
     name: 'segments expire by the timestamps of their records',
@@ -108,7 +108,7 @@ export const retentionBugs: readonly Bug[] = [
     scenario: expiring(1, [], { timestampSkewMs: -weekMs }),
     edits: [
       edit(
-        'broker/retention/segment-ages',
+        'broker/clocks/segment-ages',
         'const seenMs =',
         'segment = { lastAppendMs: maxTimestamp }; const seenMs =',
       ),

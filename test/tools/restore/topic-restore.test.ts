@@ -28,6 +28,7 @@ interface Planted {
   readonly offset?: number
   readonly epoch?: number
   readonly value?: string
+  readonly ageMs?: number
 }
 
 /** Stores what a cluster leaves of a partition with one record, whose value is its cluster id. Returns the copy's key. */
@@ -41,7 +42,7 @@ function plant(store: SimObjectStore, planted: Planted = {}): string {
     index,
     batches: [batch],
     aborted: [],
-    lastAppendMs: Date.now(),
+    lastAppendMs: Date.now() - (planted.ageMs ?? 0),
   })
   const name = { kind: 'records', baseOffset: offset, epoch, id: 'a' } as const
   const key = objectKey(partitionPrefix(planted.ownerId ?? clusterId, topicId, index), name)
@@ -355,4 +356,31 @@ t.test('a share group that waits for the topic gets its old records only if it a
     await worker.close()
   }
   t.strictSame(handled, { end: ['new'], beginning: ['old', 'new'] })
+})
+
+t.test('a restore warns of expiring records before retention can delete them', async (t) => {
+  const { store, site, admin } = await start(t)
+  plant(store, { offset: 100, ageMs: 2 * 3_600_000 })
+  const expired = { 'retention.ms': '1h' }
+  const interrupt = (expiry: unknown): never => {
+    t.strictSame(expiry, { records: 1, inMs: 0, configs: ['retention.ms'] })
+    throw new RangeError('too old')
+  }
+  await t.rejects(admin.restoreTopic('orders', { configs: expired, onExpiry: interrupt }), /too old/)
+  await admin.restoreTopic('orders', { configs: { 'retention.ms': '-1' }, onExpiry: interrupt })
+  t.strictSame(await consume(site, 'orders'), ['0@100 =old'], 'the record was still there')
+
+  const { run } = commandsFor(site.cluster.bootstrap.join(','))
+  const warnings = async (as: string, config: string, ...flags: string[]) =>
+    (await run('topic', 'restore', 'orders', '--as', as, '--config', config, ...flags)).stderr
+  t.match(
+    await warnings('now', 'retention.ms=1h', '--json'),
+    /deletes 1 of them, beginning now.* --config retention.ms=-1\n/,
+  )
+  t.match(await warnings('soon', 'retention.ms=150min'), /deletes 1 of them, beginning in 2\d min/)
+  t.match(
+    await warnings('large', 'retention.bytes=0', '--config', 'local.retention.bytes=0'),
+    /with --config retention.bytes=-1\n/,
+  )
+  t.notMatch(await warnings('later', 'retention.ms=1d'), 'keep their age')
 })

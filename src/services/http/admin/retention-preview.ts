@@ -1,6 +1,6 @@
-/** What a topic's configs delete now, and what snapshots add to a leader's report. The command line shows the same. */
+/** What a topic's configs delete now and soon, and what snapshots add to a leader's report. The command line shows the same. */
 import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../../client/client.ts'
-import { sumOf } from '../../../base/sum.ts'
+import { forecastOf, type RetentionForecast } from '../../../../client/internal.ts'
 import { snapshotLogStart } from '../../../broker/snapshots/snapshot-log-start.ts'
 import { listItems } from '../../../config/values.ts'
 
@@ -30,7 +30,7 @@ export async function snapshotsOf(
  * Returns the log start offset that the snapshots of one partition allow; 0 unless the policy is `snapshot`.
  * @param pins the committed offsets of the pinned groups; -1 for none
  */
-export function logStartBySnapshots(
+function logStartBySnapshots(
   snapshots: readonly Snapshot[],
   configs: TopicConfigs,
   pins: readonly number[],
@@ -63,19 +63,26 @@ export function describeSnapshots(
   return { ...retention, snapshots, outlook: { ...outlook, heldBy: holdOf() } }
 }
 
-/** Returns what the next retention check deletes, by the leader's own verdicts (`rule`, `heldBy`) and by snapshots. */
-export function deletionOf({ logStart: before, segments }: PartitionRetention, bySnapshots: number) {
-  const byRules = segments.findLast(({ rule, heldBy }) => rule !== null && heldBy === null)?.endOffset ?? 0
-  const logStart = Math.max(before, byRules, bySnapshots)
-  const deleted = segments.filter(
-    ({ endOffset, bytes }) => logStart > before && bytes > 0 && endOffset <= logStart,
-  )
-  return {
-    logStart,
-    records: logStart - before,
-    segments: deleted.length,
-    bytes: sumOf(deleted, ({ bytes }) => bytes),
-  }
+/**
+ * Returns what a partition loses with these configs, by the leader's own verdicts and by snapshots.
+ * @param snapshots those of this partition
+ * @param pins the committed offsets of the pinned groups; -1 for none
+ */
+export function previewOf(
+  retention: PartitionRetention,
+  configs: TopicConfigs,
+  snapshots: readonly Snapshot[],
+  pins: readonly number[],
+): RetentionForecast {
+  // Turning tiering off deletes the records that are only in the object store.
+  const isTiered = configs['remote.storage.enable']?.toLowerCase() === 'true'
+  const byTiering = isTiered ? 0 : (retention.tiers?.localStart ?? 0)
+  return forecastOf(retention, Math.max(byTiering, logStartBySnapshots(snapshots, configs, pins)))
+}
+
+/** Why the change that was previewed would be refused; null if no leader knows a reason. */
+export function settingsRefusalOf(described: readonly PartitionRetention[]): string | null {
+  return described.find(({ settingsRefusal }) => settingsRefusal !== undefined)?.settingsRefusal ?? null
 }
 
 /** Whether records would expire sooner, so that a delayed job may be deleted before it is due. */

@@ -16,10 +16,10 @@ import { describable, groupTypeOf } from './groups.ts'
 import { fromLeaders, partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
 import {
   delayedJobsOf,
-  deletionOf,
   describeSnapshots,
-  logStartBySnapshots,
   pinnedGroups,
+  previewOf,
+  settingsRefusalOf,
   shortensRetention,
   snapshotsOf,
   type TopicConfigs,
@@ -62,28 +62,30 @@ export function retentionRoutes(
       delayedJobs.push({ groupId, jobs: await delayedJobsOf(brokerClient, groupId, topic.name) })
     return {
       timeMs,
+      refusal: settingsRefusalOf(described),
       delayedJobs: delayedJobs.filter(({ jobs }) => jobs > 0),
       partitions: described.map((retention) => {
         const own = snapshots.filter(({ partition }) => partition === retention.partition)
         const pins = pinsOf(configs, groups.items, retention.partition)
-        const deletion = deletionOf(retention, logStartBySnapshots(own, configs, pins))
+        const { now, soon, held } = previewOf(retention, configs, own, pins)
         return {
           ...withSnapshots(retention, own, configs),
           groups: visible.flatMap((group) => {
             const position = positionOf(group, retention.partition)
             if (position === undefined) return []
-            const unreadDeleted = lagOf(position, {
-              logStart: retention.logStart,
-              highWatermark: deletion.logStart,
-            })
+            const unreadBetween = (logStart: number, highWatermark: number) =>
+              lagOf(position, { logStart, highWatermark })
             return {
               groupId: group.groupId,
               type: groupTypeOf(group),
               offset: startOffsetOf(position),
-              unreadDeleted,
+              unreadDeleted: unreadBetween(retention.logStart, now.logStart),
+              unreadSoon: unreadBetween(now.logStart, soon.logStart),
             }
           }),
-          deletion,
+          deletion: now,
+          deletionSoon: soon,
+          deletionHeld: held,
         }
       }),
       unavailablePartitions: partitions

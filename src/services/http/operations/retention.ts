@@ -34,6 +34,7 @@ const Segment = Type.Object({
     description: 'the setting whose limit the segment exceeds; null while it exceeds none',
   }),
   heldBy: nullableString({ description: 'why it stays nevertheless; null when the next check removes it' }),
+  holdAtExpiry: Type.Optional(Type.String({ description: 'what would hold it back if it exceeded a limit' })),
   expiresInMs: nullableInteger({ description: 'until retention.ms removes it; null: never' }),
   compaction: nullableString({
     description:
@@ -107,6 +108,16 @@ const partitionRetention = {
   snapshots: Type.Optional(Snapshots),
   tombstones: Type.Optional(Tombstones),
   tiers: Type.Optional(Tiers),
+  settingsRefusal: Type.Optional(
+    Type.String({ description: 'why the topic cannot have the configs of `set`' }),
+  ),
+}
+
+const deletion = {
+  logStart: Type.Integer({ description: 'the log start offset afterwards' }),
+  records: Type.Integer({ description: 'offsets; a compacted log holds fewer records' }),
+  segments: Type.Integer({ description: 'this many of the oldest are deleted' }),
+  bytes: Type.Integer(),
 }
 
 const PartitionTimeline = Type.Object({
@@ -120,16 +131,19 @@ const PartitionTimeline = Type.Object({
       unreadDeleted: Type.Integer({
         description: 'the records in `deletion` that the group has not processed',
       }),
+      unreadSoon: Type.Integer({ description: 'the same for `deletionSoon`' }),
     }),
   ),
-  deletion: Type.Object(
-    {
-      logStart: Type.Integer({ description: 'the log start offset afterwards' }),
-      records: Type.Integer({ description: 'offsets; a compacted log holds fewer records' }),
-      segments: Type.Integer({ description: 'this many of the oldest are deleted' }),
-      bytes: Type.Integer(),
-    },
-    { description: 'what the next retention check deletes, with the configs of `set` applied' },
+  deletion: Type.Object(deletion, {
+    description: 'what the next retention check deletes, with the configs of `set` applied',
+  }),
+  deletionSoon: Type.Object(
+    { ...deletion, inMs: Type.Integer({ description: 'until the last of these records expires' }) },
+    { description: 'what expires after `deletion` and within an hour, if nothing is appended' },
+  ),
+  deletionHeld: Type.Object(
+    { ...deletion, heldBy: nullableString({ description: 'null without such records' }) },
+    { description: 'what exceeds a limit within that hour too, but stays until `heldBy` ends' },
   ),
 })
 
@@ -153,6 +167,9 @@ export const retentionApi = operations('topics', {
     responses: {
       200: Type.Object({
         timeMs: Type.Integer({ description: 'the present, for `ageMs` and `expiresInMs`' }),
+        refusal: nullableString({
+          description: 'why the topic cannot have the configs of `set`; null if it can',
+        }),
         partitions: Type.Array(PartitionTimeline),
         delayedJobs: Type.Array(Type.Object({ groupId: Type.String(), jobs: Type.Integer() }), {
           description:

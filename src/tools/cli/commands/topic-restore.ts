@@ -5,12 +5,12 @@ import type {
   RemoteHistory,
   RemotePartition,
   RemoteTopic,
-  RestoredTopic,
+  RestoreExpiry,
 } from '../../../../client/client.ts'
 import { hasHistories } from '../../../../client/internal.ts'
 import { UsageError } from '../errors.ts'
-import { byteSize, count } from '../format.ts'
-import { print, printJson, printMessage, printTable } from '../terminal.ts'
+import { byteSize, count, duration } from '../format.ts'
+import { print, printJson, printMessage, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
 interface RestoreFlags extends ClientFlags {
@@ -80,7 +80,7 @@ function toRow({ name, topicId, clusterId, partitions }: RemoteTopic) {
 async function restore(admin: Admin, name: string, flags: RestoreFlags): Promise<void> {
   const { clusterId, topicId, history, as, replicationFactor, config: configs, skipDamaged } = flags
   const options = { clusterId, topicId, history, as, replicationFactor, configs, skipDamaged }
-  const restored = await admin.restoreTopic(name, options)
+  const restored = await admin.restoreTopic(name, { ...options, onExpiry: warnOfExpiry })
   if (history === undefined && hasHistories(restored.source))
     printMessage(
       'The topic has several histories, and the longest was restored. For a different one, repeat the command with --history and --as.',
@@ -99,18 +99,13 @@ async function restore(admin: Admin, name: string, flags: RestoreFlags): Promise
         ? 'until their history is discarded, which is refused while this topic needs them.'
         : 'where this cluster never deletes. Whenever the old cluster runs, it deletes them by its retention, and with its topic.'),
   )
-  await warnOfExpiry(admin, restored)
 }
 
-async function warnOfExpiry(admin: Admin, { name: topic, partitions }: RestoredTopic): Promise<void> {
-  const described = await admin.describeRetention(partitions.map(({ partition }) => ({ topic, partition })))
-  const due = described
-    .flatMap(({ segments }) => segments)
-    .filter(({ tier, rule, heldBy }) => tier === 'remote' && rule !== null && heldBy === null)
-  if (due.length === 0) return
-  printMessage(
-    `The records keep their age, and the next retention check removes ${byteSize(bytesOf(due))} of them, by ` +
-      `${due[0]?.rule}. To keep them, delete the topic and restore it with --config ${due[0]?.rule}=-1.`,
+function warnOfExpiry({ records, inMs, configs }: RestoreExpiry): void {
+  const flags = configs.map((config) => `--config ${config}=-1`).join(' ')
+  printWarning(
+    `the records keep their age, so retention deletes ${records} of them, beginning ` +
+      `${inMs === 0 ? 'now' : `in ${duration(inMs)}`}. To keep them, delete the topic and restore it with ${flags}`,
   )
 }
 

@@ -42,7 +42,7 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
     else await printRetention(name, found, proposed, Object.keys(assumed))
     if (flags.set === undefined) return
     const preview = { topic: name, present, proposed, partitions: described, snapshots: snapshots ?? [] }
-    // The groups need more rights than the rest of the command, and all brokers.
+    // The offsets of pinned groups need more rights than the rest of the command.
     const warnings = await previewWarnings(client, preview).catch((error: unknown) => [
       `it is unknown who would lose records: ${messageOf(error)}`,
     ])

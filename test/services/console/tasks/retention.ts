@@ -1,4 +1,6 @@
 import type { Test } from 'tap'
+import { Client } from '../../../../client/client.ts'
+import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { openTab, type TaskContext } from './context.ts'
 
 export function retentionTasks(t: Test, context: TaskContext): void {
@@ -14,7 +16,7 @@ export function retentionTasks(t: Test, context: TaskContext): void {
     await tab.go('topics/orders?tab=retention')
     const row = tab.page.locator('.timeline').first()
     t.match(await row.textContent(), /Log start 0.*High watermark 250,000.*analytics50,000billing225,000/)
-    t.ok((await row.locator('.segment').count()) > 10)
+    t.match(await row.locator('.segment').last().getAttribute('title'), /to 249,999, .* written .* ago/)
 
     await tab.go('topics/stock?tab=retention')
     await tab.page.locator('[title="Snapshot at 8"]').waitFor()
@@ -34,11 +36,53 @@ export function retentionTasks(t: Test, context: TaskContext): void {
     const deleted = partitions.reduce((sum, { deletion }) => sum + deletion.records, 0)
     await tab.sees(`would delete ${deleted.toLocaleString('en')} records`)
     await tab.sees(`Group analytics has not read ${(deleted - 200_000).toLocaleString('en')} of them`)
-    t.ok((await tab.page.locator('.timeline .deleted').count()) > 4)
+    t.equal(await tab.page.locator('.timeline:has(.deleted)').count(), partitions.length)
     await tab.button('Discard').click()
     await tab.page.locator('.timeline .deleted').first().waitFor({ state: 'detached' })
     t.equal(await tab.field('Keep per partition').inputValue(), '')
   })
+
+  t.test(
+    'the timeline is scaled by time, and a preview tells what goes soon and what is held back',
+    async (t) => {
+      await using cluster = await startCluster({ http: true })
+      await using client = new Client({ bootstrap: cluster.bootstrap })
+      await client
+        .admin()
+        .createTopics([{ name: 'clicks', partitions: 2, configs: { 'segment.ms': '25min' } }])
+      const producer = client.producer()
+      const transactional = client.producer({ transactionalId: 'slow', transactionTimeoutMs: 900_000 })
+      // The first of three segments has most offsets, but each was written in 20 minutes.
+      for (const length of [100, 1, 1]) {
+        for (const pause of ['20min', '10min']) {
+          await producer.sendAll(
+            Array.from({ length }, () => ({ topic: 'clicks', partition: 0, value: 'x' })),
+          )
+          await cluster.clock.advance(pause)
+        }
+      }
+      await client.admin().resetOffsets('audit', { partitions: [{ topic: 'clicks', partition: 0 }], to: 201 })
+      await transactional.transaction(async (transaction) => {
+        await transaction.send({ topic: 'clicks', partition: 1, value: 'open' })
+        await cluster.clock.advance('5min')
+        const tab = await openTab(t, { ...context, url: cluster.brokers[0]?.http ?? '' })
+        await tab.go('topics/clicks?tab=retention&retention.ms=3600000')
+        await tab.sees('would delete 200 records now')
+        await tab.sees('would delete 4 records in the next 4')
+        await tab.sees('1 record after the hold by open transaction')
+        await tab.sees('Group audit has not read 3 of them')
+        const widthOf = async (selector: string) =>
+          (await tab.page.locator(selector).first().boundingBox())?.width ?? 0
+        const axisMinutes = 120
+        for (const state of ['deleted', 'soon']) {
+          const share = (await widthOf(`.timeline-bar .${state}`)) / (await widthOf('.timeline-bar'))
+          t.equal(Math.round(share * axisMinutes), 20, `the first segment that is ${state}`)
+        }
+        await tab.go('topics/clicks?tab=retention&retention.ms=60000')
+        await tab.page.locator('.timeline-bar .held[title*="held back"]').waitFor()
+      })
+    },
+  )
 
   t.test('a policy is applied only after a confirmation', async (t) => {
     const tab = await openTab(t, context)

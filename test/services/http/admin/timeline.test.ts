@@ -85,6 +85,47 @@ t.test('snapshots and pinned groups', async (t) => {
   t.hasStrict((await previewAndApply('events', keepOne(''))).deletion, { logStart: 5, segments: 3 })
 })
 
+t.test('a preview tells what goes soon, and those records then go on time', async (t) => {
+  await client.admin().createTopics([{ name: 'clicks', partitions: 2 }])
+  for (const pause of ['50min', '30min', '50min', '0s']) {
+    await producer.send({ topic: 'clicks', partition: 1, value: 'x'.repeat(1024) })
+    await cluster.clock.advance(pause)
+  }
+  await client.admin().resetOffsets('audit', { partitions: [{ topic: 'clicks', partition: 1 }], to: 2 })
+  // The records are 130, 80, 50 and 0 minutes old.
+  const { deletionSoon, ...preview } = await previewAndApply('clicks', { 'retention.ms': '100min' })
+  t.hasStrict(preview, { deletion: { logStart: 1 }, groups: [{ unreadDeleted: 0, unreadSoon: 1 }] })
+  t.hasStrict(deletionSoon, { logStart: 3, records: 2, segments: 2 })
+  await cluster.clock.advance(deletionSoon.inMs - 60_000)
+  await until('the first is deleted', async () => (await timeline('clicks')).logStart === 2)
+  await cluster.clock.advance(61_000)
+  await until('both are deleted', async () => (await timeline('clicks')).logStart === deletionSoon.logStart)
+})
+
+t.test('what a queue holds back is told apart, and goes when the topic is no longer a queue', async (t) => {
+  await filled('mails', { 'lograft.queue': 'true' })
+  const none = { records: 0 }
+  const held = { deletion: none, deletionSoon: none, deletionHeld: { records: 6, heldBy: 'unfinished jobs' } }
+  t.hasStrict(await timeline('mails', { 'retention.ms': '1min' }), held)
+  await cluster.clock.advance('2min')
+  t.hasStrict(await previewAndApply('mails', { 'retention.ms': '1min' }), held)
+  t.hasStrict(await previewAndApply('mails', { 'lograft.queue': 'false' }), { deletion: { records: 6 } })
+})
+
+t.test('a preview gives the reason for which the change is then refused', async (t) => {
+  await filled('jobs', { 'lograft.queue': 'true' })
+  for (const [name, value] of [
+    ['cleanup.policy', 'compact'],
+    ['remote.storage.enable', 'true'],
+  ] as const) {
+    const { body } = await send(url, 'GET', `/api/topics/jobs/timeline?set=${name}=${value}`)
+    const { refusal } = body as ResponseFrom<'GET /api/topics/:topic/timeline'>
+    t.type(refusal, 'string')
+    const change = await send(url, 'PATCH', '/api/topics/jobs/configs', { body: { [name]: value } })
+    t.match(change.body, { status: 400, detail: refusal })
+  }
+})
+
 t.test('an unknown partition and an invalid config are named', async (t) => {
   const get = async (query: string) => (await send(url, 'GET', `/api/topics/orders/timeline?${query}`)).body
   t.match(await get('partition=2'), { status: 404, detail: /has 2 partitions/ })

@@ -121,9 +121,27 @@ t.test('a preview warns of unread records, waiting jobs and delayed jobs', async
     delayed,
     'share group workers would lose up to 1 waiting job',
   ])
+  t.match(await warnings('retention.ms=150min'), [
+    /^this would delete 3 records in the next 2\d min$/,
+    'group billing would lose 2 unread records unless it catches up in time',
+    delayed,
+    'share group workers would lose up to 1 waiting job unless it catches up in time',
+  ])
+  t.match(await warnings('cleanup.policy=compact'), [/^compaction would remove every record that has no key/])
   t.strictSame(await warnings('retention.ms=1d'), [delayed])
   t.strictSame(await warnings('retention.ms=30d'), [])
   t.match((await send(url, 'GET', '/api/topics/jobs/timeline?set=retention.ms=1d')).body, {
     delayedJobs: [{ groupId: 'workers', jobs: 1 }],
   })
+})
+
+t.test('a preview of a queue tells what its jobs hold back, and what would be refused', async (t) => {
+  await run('queue', 'create', 'mails')
+  await write('mails', 'a', 'b')
+  const warnings = async (set: string) => (await run('topic', 'retention', 'mails', '--set', set)).stderr
+  t.match(await warnings('retention.ms=1min'), /delete 2 records after the hold by unfinished jobs/)
+  t.match(
+    await warnings('cleanup.policy=compact'),
+    /this change would be refused: .*must be delete in a queue/,
+  )
 })

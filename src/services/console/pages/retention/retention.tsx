@@ -2,12 +2,13 @@
 import { linkWith, navigate, parameter } from '../../address.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { defaultPollMs, reloadQueries } from '../../api/use-query.ts'
-import { formatCount, formatSize, plural, sum } from '../../text/format.ts'
+import { plural } from '../../text/format.ts'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
 import { Card } from '../../ui/page.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { Text } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
+import { Consequences } from './consequences.tsx'
 import { type PolicyConfig, policyConfigs } from './policy.ts'
 import { type Policy, PolicyForm } from './policy-form.tsx'
 import { Timelines } from './timeline.tsx'
@@ -46,19 +47,25 @@ function Retention({ topic, current }: { topic: string; current: Policy }) {
           <PolicyForm current={current} proposed={{ ...current, ...Object.fromEntries(changes) }}>
             {previewed !== null && (
               <>
-                <Consequences timeline={previewed} changes={changes} />
+                <Consequences timeline={previewed} compacts={compacts(changes)} />
                 <div class="actions">
-                  <DialogButton label="Apply policy" route="PATCH /api/topics/:topic/configs" class="primary">
-                    {(close) => (
-                      <ApplyPolicy
-                        topic={topic}
-                        current={current}
-                        changes={changes}
-                        timeline={previewed}
-                        onClose={close}
-                      />
-                    )}
-                  </DialogButton>
+                  {previewed.refusal === null && (
+                    <DialogButton
+                      label="Apply policy"
+                      route="PATCH /api/topics/:topic/configs"
+                      class="primary"
+                    >
+                      {(close) => (
+                        <ApplyPolicy
+                          topic={topic}
+                          current={current}
+                          changes={changes}
+                          timeline={previewed}
+                          onClose={close}
+                        />
+                      )}
+                    </DialogButton>
+                  )}
                   <button type="button" onClick={endPreview}>
                     Discard
                   </button>
@@ -96,61 +103,8 @@ function Retention({ topic, current }: { topic: string; current: Policy }) {
 const endPreview = (): void =>
   navigate(linkWith(Object.fromEntries(policyConfigs.map((name) => [name, null]))))
 
-const groupsListedMax = 10
-
-function Consequences({ timeline, changes }: { timeline: Timeline; changes: readonly Change[] }) {
-  const { partitions, unavailablePartitions, delayedJobs } = timeline
-  const total = (field: 'records' | 'bytes' | 'segments'): number =>
-    sum(partitions.map(({ deletion }) => deletion[field]))
-  const unread = new Map<string, number>()
-  for (const { groupId, unreadDeleted } of partitions.flatMap(({ groups }) => groups))
-    if (unreadDeleted > 0) unread.set(groupId, (unread.get(groupId) ?? 0) + unreadDeleted)
-  const queues = new Set(
-    partitions
-      .flatMap(({ groups }) => groups.filter(({ type }) => type === 'share'))
-      .map(({ groupId }) => groupId),
-  )
-  const compacts = changes.some(([name, value]) => name === 'cleanup.policy' && value.includes('compact'))
-  return (
-    <Notice tone={total('records') > 0 || compacts || delayedJobs.length > 0 ? 'warning' : 'info'}>
-      {total('records') === 0 ? (
-        <p>This policy would delete no segment now.</p>
-      ) : (
-        <p>
-          This policy would delete <b>{plural(total('records'), 'record')}</b> now:{' '}
-          {formatSize(total('bytes'))} in {plural(total('segments'), 'segment')}.
-        </p>
-      )}
-      {compacts && (
-        <p>Compaction removes every record whose key has a newer one. Those are not counted here.</p>
-      )}
-      {unavailablePartitions.length > 0 && <p>Partitions without a leader are not counted.</p>}
-      {[...unread].slice(0, groupsListedMax).map(([groupId, records]) => (
-        <p key={groupId}>
-          Group{' '}
-          <b>
-            <Text value={groupId} lengthMax={80} />
-          </b>{' '}
-          {queues.has(groupId)
-            ? `would lose ${plural(records, 'waiting job')}.`
-            : `has not read ${formatCount(records)} of them.`}
-        </p>
-      ))}
-      {unread.size > groupsListedMax && (
-        <p>{formatCount(unread.size - groupsListedMax)} more groups would lose unread records.</p>
-      )}
-      {delayedJobs.slice(0, groupsListedMax).map(({ groupId, jobs }) => (
-        <p key={groupId}>
-          Group{' '}
-          <b>
-            <Text value={groupId} lengthMax={80} />
-          </b>{' '}
-          has {plural(jobs, 'delayed job')}. Any that is not due within the new retention is lost.
-        </p>
-      ))}
-    </Notice>
-  )
-}
+const compacts = (changes: readonly Change[]): boolean =>
+  changes.some(([name, value]) => name === 'cleanup.policy' && value.includes('compact'))
 
 interface ApplyProps {
   readonly topic: string
@@ -182,7 +136,7 @@ function ApplyPolicy({ topic, current, changes, timeline, onClose }: ApplyProps)
           </p>
         ))}
       </div>
-      <Consequences timeline={timeline} changes={changes} />
+      <Consequences timeline={timeline} compacts={compacts(changes)} />
       <p>Deleted records cannot be restored.</p>
     </FormDialog>
   )

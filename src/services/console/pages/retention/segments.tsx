@@ -1,16 +1,14 @@
 /** The timeline of one partition as tables: its positions, and what removes each of its segments. */
 import { linkWith, navigate } from '../../address.ts'
-import type { ResponseFrom } from '../../api/call.ts'
 import { asSentence, formatCount, formatDuration, formatSize, formatTime } from '../../text/format.ts'
 import { Dialog } from '../../ui/dialog.tsx'
 import { Card } from '../../ui/page.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { currentPaging, PagedTable } from '../../ui/table.tsx'
 import { NameLink, Size } from '../../ui/text.tsx'
+import type { PartitionTimeline, Segment } from './bar-layout.ts'
 
-export type PartitionTimeline = ResponseFrom<'GET /api/topics/:topic/timeline'>['partitions'][number]
-type Segment = PartitionTimeline['segments'][number]
-export type Tier = NonNullable<Segment['tier']>
+type Tier = NonNullable<Segment['tier']>
 
 export const tierTitles: Readonly<Record<Tier, string>> = {
   remote: 'Remote',

@@ -1,4 +1,4 @@
-/** Each partition as a bar of segments from its log start to its high watermark, with snapshots and groups. */
+/** Each partition as a bar of segments on one axis of time, with snapshots and groups. */
 
 import { describeHold } from '../../../http/operations/retention-holds.ts'
 import { integerParameter, linkWith } from '../../address.ts'
@@ -6,12 +6,12 @@ import { formatCount, formatDuration, formatSize, plural, sum } from '../../text
 import { Card } from '../../ui/page.tsx'
 import { currentPaging, Pager, pageRows } from '../../ui/table.tsx'
 import { NameLink } from '../../ui/text.tsx'
-import { PartitionDialog, type PartitionTimeline, type Tier, tierTitles } from './segments.tsx'
+import { type Block, blocksOf, type PartitionTimeline, positionOfOffset } from './bar-layout.ts'
+import { PartitionDialog, tierTitles } from './segments.tsx'
+import { ageTicks } from './ticks.ts'
 import { TimeAxis } from './time-axis.tsx'
 
 const groupsShownMax = 3
-/** The most blocks in a bar. More would be narrower than the gaps between them, so neighbours are drawn as one. */
-const blocksMax = 80
 const tierLegend = Object.entries(tierTitles)
 
 export function Timelines({
@@ -23,6 +23,13 @@ export function Timelines({
 }) {
   const paging = currentPaging({ limit: 12 })
   const opened = partitions.find(({ partition }) => partition === integerParameter('segments'))
+  const ticks = ageTicks(
+    partitions.reduce(
+      (most, { outlook, segments }) =>
+        Math.max(most, outlook === undefined ? (segments[0]?.ageMs ?? 0) : (outlook.oldestAgeMs ?? 0)),
+      0,
+    ),
+  )
   const legend = (
     <ul class="legend">
       {(partitions.some(({ tiers }) => tiers !== undefined) ? tierLegend : [['', 'Kept']]).map(
@@ -39,6 +46,9 @@ export function Timelines({
         <span class="swatch segment deleted" /> {isPreview ? 'Would be deleted' : 'Deleted next'}
       </li>
       <li>
+        <span class="swatch segment soon" /> Expires within an hour
+      </li>
+      <li>
         <span class="swatch snapshot" /> Snapshot
       </li>
       <li>
@@ -49,7 +59,7 @@ export function Timelines({
   return (
     <Card title="Timeline" aside={legend}>
       {pageRows(partitions, paging).map((timeline) => (
-        <TimelineRow key={timeline.partition} timeline={timeline} />
+        <TimelineRow key={timeline.partition} timeline={timeline} ticks={ticks} />
       ))}
       <Pager paging={paging} total={partitions.length} />
       {opened !== undefined && <PartitionDialog timeline={opened} />}
@@ -57,45 +67,23 @@ export function Timelines({
   )
 }
 
-interface Block {
-  readonly state: 'kept' | 'held' | 'deleted'
-  readonly tier: Tier | undefined
-  readonly from: number
-  to: number
-  bytes: number
-  segments: number
-}
-
-function blocksOf({ segments, deletion, logStart, highWatermark }: PartitionTimeline): Block[] {
-  const offsetsMin = segments.length > blocksMax ? (highWatermark - logStart) / blocksMax : 0
-  const blocks: Block[] = []
-  segments.forEach(({ baseOffset, endOffset, bytes, heldBy, tier }, at) => {
-    const state = at < deletion.segments ? 'deleted' : heldBy === null ? 'kept' : 'held'
-    const last = blocks.at(-1)
-    if (last?.state === state && last.tier === tier && last.to - last.from < offsetsMin)
-      Object.assign(last, { to: endOffset, bytes: last.bytes + bytes, segments: last.segments + 1 })
-    else if (endOffset > baseOffset)
-      blocks.push({ state, tier, from: baseOffset, to: endOffset, bytes, segments: 1 })
-  })
-  return blocks
-}
-
-function titleOf({ tier, from, to, bytes, segments }: Block): string {
+function titleOf({ state, tier, baseOffset, endOffset, oldestAgeMs, ageMs, bytes, segments }: Block): string {
   const what = tier === 'remote' ? tierTitles.remote : plural(segments, 'segment')
-  return `${what}: offsets ${formatCount(from)} to ${formatCount(to - 1)}, ${formatSize(bytes)}`
+  return (
+    `${what}${state === 'held' ? ', held back' : ''}: offsets ${formatCount(baseOffset)} to ${formatCount(endOffset - 1)}, ` +
+    `${formatSize(bytes)}, written ${formatDuration(oldestAgeMs)} to ${formatDuration(ageMs)} ago`
+  )
 }
 
-function TimelineRow({ timeline }: { timeline: PartitionTimeline }) {
+function TimelineRow({ timeline, ticks }: { timeline: PartitionTimeline; ticks: readonly number[] }) {
   const { partition, logStart, highWatermark, segments, snapshots, groups, deletion, tiers } = timeline
-  const fraction = (offset: number): number =>
-    Math.min(1, Math.max(0, (offset - logStart) / (highWatermark - logStart || 1)))
+  const blocks = blocksOf(timeline, ticks[0] ?? 1)
+  const fraction = (offset: number): number => positionOfOffset(blocks, offset)
   const percent = (part: number): string => `${part * 100}%`
   const slowest = groups.toSorted((a, b) => a.offset - b.offset).slice(0, groupsShownMax)
   const details = linkWith({ segments: partition })
+  const held = sum(blocks.map(({ state, segments }) => (state === 'held' ? segments : 0)))
   const isEmpty = highWatermark === logStart
-  const oldestAgeMs = timeline.outlook?.oldestAgeMs ?? segments[0]?.ageMs ?? 0
-  const age = (ms: number | undefined) =>
-    !isEmpty && <span class="optional"> · {formatDuration(ms)} ago</span>
   return (
     <div class="timeline">
       <div class="timeline-name">
@@ -111,10 +99,9 @@ function TimelineRow({ timeline }: { timeline: PartitionTimeline }) {
         )}
       </div>
       <div class="timeline-plot">
-        <div class="timeline-ends">
+        <div class="timeline-offsets">
           <span>
             Log start <b>{formatCount(logStart)}</b>
-            {age(oldestAgeMs)}
           </span>
           {tiers !== undefined && tiers.localStart > logStart && (
             <span class="optional">
@@ -123,22 +110,22 @@ function TimelineRow({ timeline }: { timeline: PartitionTimeline }) {
           )}
           <span>
             High watermark <b>{formatCount(highWatermark)}</b>
-            {age(segments.at(-1)?.ageMs)}
           </span>
         </div>
+        <TimeAxis ticks={ticks} />
         <div
           class="timeline-bar"
           role="img"
-          aria-label={`${formatCount(deletion.segments)} of ${plural(segments.length, 'segment')} to delete, ${plural(snapshots.length, 'snapshot')}`}
+          aria-label={`${formatCount(deletion.segments)} of ${plural(segments.length, 'segment')} to delete, ${formatCount(held)} held back, ${plural(snapshots.length, 'snapshot')}`}
         >
           {isEmpty && 'No records'}
-          {blocksOf(timeline).map((block) => (
+          {blocks.map((block) => (
             <span
-              key={block.from}
+              key={block.baseOffset}
               class={`segment ${block.tier ?? ''} ${block.state}`}
               style={{
-                left: percent(fraction(block.from)),
-                width: percent(fraction(block.to) - fraction(block.from)),
+                left: percent(block.left),
+                width: percent(block.right - block.left),
               }}
               title={titleOf(block)}
             />
@@ -170,7 +157,6 @@ function TimelineRow({ timeline }: { timeline: PartitionTimeline }) {
         {groups.length > slowest.length && (
           <a href={details}>{plural(groups.length - slowest.length, 'more group')}</a>
         )}
-        {!isEmpty && <TimeAxis timeline={timeline} oldestAgeMs={oldestAgeMs} />}
         <Outlook timeline={timeline} />
       </div>
     </div>

@@ -4,8 +4,9 @@
  */
 import { partitionPoint } from '../../base/binary-search.ts'
 import type { SegmentSummary } from '../../log/log.ts'
-import type { AgedSegment } from '../../log/retention.ts'
-import type { TimeRange } from '../clocks/time-range.ts'
+import type { AgedSegment } from '../../log/segment/summary.ts'
+import { clockToleranceMs } from './steady-clock.ts'
+import type { Present } from './time-range.ts'
 
 /** The records below `endOffset` were appended by the monotonic time `atMs`. */
 interface Sighting {
@@ -13,8 +14,9 @@ interface Sighting {
   readonly atMs: number
 }
 
-export interface Present extends TimeRange {
-  readonly monotonicMs: number
+/** The present by the clocks of a partition's replicas, and the ages of its segments at that time. */
+export interface PartitionTime extends Present {
+  readonly aged: (segment: SegmentSummary) => AgedSegment
 }
 
 export class SegmentAges {
@@ -55,4 +57,9 @@ export class SegmentAges {
       partitionPoint(sightings.length, (at) => (sightings[at] as Sighting).endOffset < endOffset)
     ]
   }
+}
+
+/** Whether a majority of the clocks finds a segment younger than the latest time does. */
+export function isAgeInDoubt({ lastAppendMs, agreedAgeMs }: AgedSegment, latestMs: number): boolean {
+  return latestMs - lastAppendMs - agreedAgeMs > clockToleranceMs
 }

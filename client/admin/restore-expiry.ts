@@ -1,0 +1,48 @@
+/** The records of a restored topic that retention deletes soon, because they keep their age. */
+import { sumOf } from '../../src/base/sum.ts'
+import type { PartitionRetention } from './admin-retention.ts'
+import { forecastOf } from './retention-forecast.ts'
+
+export interface RestoreExpiry {
+  /** The number of offsets that retention deletes at once or within an hour. */
+  readonly records: number
+  /** The time until the first of them expires; 0 if some have expired already. */
+  readonly inMs: number
+  /** The topic configs that delete them. With -1 for each, the records stay. */
+  readonly configs: readonly string[]
+}
+
+interface RestoredRange {
+  readonly partition: number
+  readonly logStart: number
+  readonly endOffset: number
+}
+
+const limitNames = ['retention.ms', 'retention.bytes']
+
+/** Returns null if no restored record is deleted soon. Retention may have acted before `described` was read. */
+export function expiryOf(
+  restored: readonly RestoredRange[],
+  described: readonly PartitionRetention[],
+): RestoreExpiry | null {
+  const ranges = new Map(restored.map((range) => [range.partition, range]))
+  const expiries = described.flatMap((retention): RestoreExpiry[] => {
+    const { logStart = 0, endOffset = 0 } = ranges.get(retention.partition) ?? {}
+    const expiredEnd = Math.min(endOffset, forecastOf(retention).held.logStart)
+    if (expiredEnd <= logStart) return []
+    const records = expiredEnd - logStart
+    // A deleted segment no longer tells which limit it has exceeded.
+    if (retention.logStart > logStart) return [{ records, inMs: 0, configs: limitNames }]
+    const due = retention.segments.filter(({ baseOffset }) => baseOffset < expiredEnd)
+    const isTooLarge = due.some(({ bytesLeft }) => bytesLeft === 0)
+    const isTooOld = due.some(({ rule }) => rule !== 'retention.bytes')
+    const configs = [...(isTooOld ? ['retention.ms'] : []), ...(isTooLarge ? ['retention.bytes'] : [])]
+    return [{ records, inMs: due[0]?.rule === null ? (due[0].expiresInMs ?? 0) : 0, configs }]
+  })
+  if (expiries.length === 0) return null
+  return {
+    records: sumOf(expiries, ({ records }) => records),
+    inMs: expiries.reduce((least, { inMs }) => Math.min(least, inMs), Infinity),
+    configs: limitNames.filter((name) => expiries.some(({ configs }) => configs.includes(name))),
+  }
+}
