@@ -184,6 +184,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/services/notation',
     'src/services/registry',
     // The rules that the command line shares with the console.
+    'src/services/http/admin/full-brokers.ts',
     'src/services/http/admin/retention-preview.ts',
     'src/services/http/operations/emptying-obstacle.ts',
     'src/services/http/operations/retention-holds.ts',

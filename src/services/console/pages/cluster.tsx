@@ -8,6 +8,7 @@ import { Badge, Loaded, Message, Notice, type Tone } from '../ui/states.tsx'
 import { Table } from '../ui/table.tsx'
 import { Count, Size, Text } from '../ui/text.tsx'
 import { DiskSpace, useBrokers } from './broker.tsx'
+import { FullBrokers } from './full-brokers.tsx'
 import { failoverPollMs, Leadership } from './leadership.tsx'
 
 const polled = { pollMs: defaultPollMs }
@@ -40,6 +41,7 @@ export function ClusterPage() {
       <Loaded query={cluster}>
         {({ controllerId }) => (
           <>
+            <FullBrokers />
             <Card title="Brokers">
               <Table
                 label="Brokers"

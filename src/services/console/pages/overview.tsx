@@ -67,6 +67,7 @@ function ClusterOverview() {
 
 function healthOf({ brokers, controllerId, leaderlessPartitions, underReplicatedPartitions }: ClusterStats) {
   const unreachable = brokers.filter(({ isReachable }) => !isReachable)
+  const full = brokers.filter(({ isOutOfSpace }) => isOutOfSpace)
   const problems = [
     controllerId < 0 && {
       text: 'There is no controller, so topics and configs cannot be changed.',
@@ -78,6 +79,10 @@ function healthOf({ brokers, controllerId, leaderlessPartitions, underReplicated
     },
     unreachable.length > 0 && {
       text: `${plural(unreachable.length, 'broker')} cannot be reached: ${unreachable.map(({ nodeId }) => nodeId).join(', ')}.`,
+      link: linkTo('cluster'),
+    },
+    full.length > 0 && {
+      text: `Out of disk space: ${full.map(({ nodeId }) => `broker ${nodeId}`).join(', ')}.`,
       link: linkTo('cluster'),
     },
     underReplicatedPartitions > 0 && {

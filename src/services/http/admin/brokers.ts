@@ -1,5 +1,6 @@
 /** /api/brokers: the version, disk and configs of each broker, whichever one is asked. */
 import type { FastifyInstance } from 'fastify'
+import { formatAddress } from '../../../../client/internal.ts'
 import { isSettingName } from '../../../config/settings.ts'
 import { table } from '../../../config/table.ts'
 import { callerOf } from '../access/caller.ts'
@@ -8,7 +9,10 @@ import type { HttpContext } from '../context.ts'
 import { clusterApi } from '../operations/cluster.ts'
 import { HttpProblem } from '../problem.ts'
 import { serve } from '../serve.ts'
+import { describeFullBrokers } from './full-brokers.ts'
 import { leaderTimeoutMs, noneIfUnavailable, readerOf } from './leaders.ts'
+
+const addressesMax = 3
 
 export function brokerRoutes(app: FastifyInstance, { status, reports }: HttpContext): void {
   serve(app, clusterApi['GET /api/brokers'], needsCluster('Describe'), (request) => {
@@ -28,6 +32,15 @@ export function brokerRoutes(app: FastifyInstance, { status, reports }: HttpCont
       }
     }
     return Promise.all(status.brokerIds().map(describe))
+  })
+
+  serve(app, clusterApi['GET /api/cluster/full-brokers'], needsCluster('Describe'), async (request) => {
+    const full = status.brokerIds().filter((nodeId) => status.isOutOfSpace(nodeId))
+    if (full.length === 0) return []
+    // Without an address, a command that is pasted into a shell could delete the records of a different cluster.
+    const { brokers } = await readerOf(request).describeCluster()
+    const bootstrap = brokers.slice(0, addressesMax).map(formatAddress).join(',')
+    return await describeFullBrokers(callerOf(request).client, full, ['--bootstrap', bootstrap])
   })
 
   serve(

@@ -46,6 +46,7 @@ export function statsRoutes(
         return {
           nodeId,
           isReachable: status.isAlive(nodeId),
+          isOutOfSpace: status.isOutOfSpace(nodeId),
           replicas: partitions.filter(({ replicas }) => replicas.includes(nodeId)).length,
           leaders: partitions.filter(({ leader }) => leader === nodeId).length,
           bytes: load?.logBytes ?? null,

@@ -82,6 +82,21 @@ const Placement = Type.Object({
   inSync: Type.Array(Type.Integer()),
 })
 
+const FullBroker = Type.Object({
+  nodeId: Type.Integer(),
+  logBytes: nullableInteger({ description: 'of all its replicas; null if it has not described its disk' }),
+  otherBytes: nullableInteger({ description: 'of all other files on that disk' }),
+  topics: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      bytes: Type.Integer({ description: 'on this broker' }),
+      command: nullableString({ description: 'for a POSIX shell; null if no command frees the space' }),
+      explanation: Type.String({ description: 'what the command does, or why there is none' }),
+    }),
+    { description: 'the five largest' },
+  ),
+})
+
 export const clusterApi = operations('cluster', {
   'GET /api/cluster': {
     id: 'getCluster',
@@ -109,6 +124,13 @@ export const clusterApi = operations('cluster', {
     id: 'getClusterBalancer',
     summary: 'Describe hosts, drains and what the balancer is doing',
     responses: { 200: Balancer },
+  },
+  'GET /api/cluster/full-brokers': {
+    id: 'listFullBrokers',
+    summary: 'List the brokers that are out of disk space, with the commands that free their largest topics',
+    description:
+      'It names only the topics with Describe, and has commands only for those with DescribeConfigs.',
+    responses: { 200: Type.Array(FullBroker) },
   },
   'GET /api/brokers': {
     id: 'listBrokers',

@@ -41,6 +41,7 @@ const ClusterStats = Type.Object({
     Type.Object({
       nodeId: Type.Integer(),
       isReachable: Type.Boolean({ description: 'from the broker that responds' }),
+      isOutOfSpace: Type.Boolean(),
       replicas: Type.Integer(),
       leaders: Type.Integer(),
       bytes: nullableInteger({ description: 'of its replicas; null when it has not reported' }),

@@ -1,6 +1,7 @@
 /** `lograft cluster status` */
 import {
   type BalancerDescription,
+  type ClientOptions,
   type ClusterDescription,
   type FeatureDescription,
   KafkaError,
@@ -25,6 +26,7 @@ import { countSpace, hasProblem, type PartitionProblem } from '../../../broker/h
 import { CommandError } from '../errors.ts'
 import { findFailingUploads, printFailingUploads } from '../failing-uploads.ts'
 import { brokerNames, count, nullIfUnknown } from '../format.ts'
+import { findFullBrokers, printFullBrokers } from '../full-brokers.ts'
 import { explainReassignments, printReassignments } from '../reassignment-waits.ts'
 import {
   printThrottledTopics,
@@ -40,8 +42,9 @@ type StatusFlags = ClientFlags & { readonly check?: boolean }
 
 export function runClusterStatus(flags: StatusFlags): Promise<void> {
   return withClientOptions(flags, async (options) => {
-    const connections = new Cluster(settingsOf({ ...options, logger: waitingLogger() }))
-    await reportStatus(connections, flags).finally(() => connections.close())
+    const quiet = { ...options, logger: waitingLogger() }
+    const connections = new Cluster(settingsOf(quiet))
+    await reportStatus(connections, quiet, flags).finally(() => connections.close())
   })
 }
 
@@ -58,7 +61,7 @@ function waitingLogger(): Logger {
   return { debug: () => {}, info: () => {}, warn, error: warn }
 }
 
-async function reportStatus(connections: Cluster, flags: StatusFlags): Promise<void> {
+async function reportStatus(connections: Cluster, options: ClientOptions, flags: StatusFlags): Promise<void> {
   const admin = new Admin(connections, {})
   const controller = new Admin(connections, { timeoutMs: controllerTimeoutMs })
   // Reach a broker first, or the short waits for the controller would end while the cluster is still starting.
@@ -92,10 +95,17 @@ async function reportStatus(connections: Cluster, flags: StatusFlags): Promise<v
   const problems = problemsOf(status)
   const tiered = topics.filter(({ name }) => configs.get(name)?.isTiered)
   const failingUploads = await findFailingUploads(controller, partitionsOf(tiered))
+  const full = status.brokers.filter(({ isOutOfSpace }) => isOutOfSpace).map(({ nodeId }) => nodeId)
+  const fullBrokers = await findFullBrokers(options, full, flags)
   const summary = process.stdout.isTTY ? describeStart(status, balancer) : null
-  if (flags.json === true) await printJson({ ...status, failingUploads, isHealthy: problems.length === 0 })
+  if (flags.json === true)
+    await printJson({ ...status, failingUploads, fullBrokers, isHealthy: problems.length === 0 })
   else if (summary !== null) await print(summary)
-  else await printStatus(status).then(() => printFailingUploads(failingUploads))
+  else {
+    await printStatus(status)
+    await printFailingUploads(failingUploads)
+    await printFullBrokers(fullBrokers)
+  }
   if (flags.check === true && problems.length > 0)
     throw new CommandError(`the cluster is not healthy: ${problems.join(', ')}`)
 }
@@ -336,9 +346,7 @@ async function printHosts({ brokers, controllersSharingHost, balancer }: Status)
     ...(controllersSharingHost.length === 0
       ? []
       : [`CONTROLLERS ${controllersSharingHost.join(', ')} SHARE A HOST, and fail together`]),
-    ...(full.length === 0
-      ? []
-      : [`OUT OF DISK SPACE: ${idsOf(full)}. Free some, shorten the retention of topics, or delete one`]),
+    ...(full.length === 0 ? [] : [`OUT OF DISK SPACE: ${idsOf(full)}`]),
     ...(draining.length === 0 ? [] : [`draining: ${idsOf(draining)}`]),
     ...(isBalancing ? [`balancer ${balancer.state}: ${balancer.explanation}`] : []),
   ]

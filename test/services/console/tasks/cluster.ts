@@ -1,4 +1,5 @@
 import type { Test } from 'tap'
+import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { openTab, type TaskContext } from './context.ts'
 
@@ -32,6 +33,26 @@ export function clusterTasks(t: Test, context: TaskContext): void {
     t.equal((await tab.rows('Leaders and followers', 'Leader')).length, 20)
     await tab.fill({ 'Filter by topic': 'tenant-1234' })
     t.match(await tab.rows('Leaders and followers', 'tenant-1234'), [['tenant-1234.events', '0', 'Leader']])
+  })
+
+  t.test('a full broker is named, with the command that frees its largest topic', async (t) => {
+    await using cluster = await startCluster({ http: true })
+    await using client = new Client({ bootstrap: cluster.bootstrap })
+    await client.admin().createTopics([{ name: 'orders', configs: { 'segment.bytes': 1024 } }])
+    const producer = client.producer()
+    for (let n = 0; n < 4; n++) await producer.send({ topic: 'orders', value: 'x'.repeat(900) })
+    cluster.faults.fillDisk()
+    const tab = await openTab(t, { ...context, url: cluster.brokers[0]?.http ?? '' })
+    await tab.go('overview')
+    await tab.sees('Out of disk space: broker 1')
+    await tab.link('Show').click()
+    t.match(await tab.rows('Largest topics of broker 1'), [
+      [
+        'orders',
+        /kB|KiB/,
+        `lograft topic alter orders --config retention.bytes=1900 --bootstrap ${cluster.bootstrap.join()}`,
+      ],
+    ])
   })
 
   t.test('the cluster page shows a failover, and the return of the broker', async (t) => {

@@ -1,0 +1,96 @@
+/** Finds the largest topics of the brokers that are out of disk space, with the rights of the client's user. */
+import {
+  type Admin,
+  type Client,
+  KafkaError,
+  type LogDir,
+  type TopicMetadata,
+} from '../../../../client/client.ts'
+import { groupBy } from '../../../base/maps.ts'
+import { sumOf } from '../../../base/sum.ts'
+import { isSnapshotsTopic, topicOfSnapshots } from '../../../protocol/snapshot-format.ts'
+import type { TopicConfigs } from './retention-preview.ts'
+import { adviseOnSpace, type SpaceAdvice, type TopicOnDisk } from './space-advice.ts'
+
+export interface FullBroker {
+  readonly nodeId: number
+  /** What the volume holds besides replicas, such as the write-ahead log and the files of other programs. */
+  readonly otherBytes: number | null
+  /** The size of all replicas. This and `otherBytes` are null if the broker has not described its disk. */
+  readonly logBytes: number | null
+  /** The largest of the topics that the user may describe, in descending order of their size on this broker. */
+  readonly topics: ({ readonly name: string; readonly bytes: number } & SpaceAdvice)[]
+}
+
+const topicsMax = 5
+/** The advice is of use without the responses of stalled brokers. */
+const timeoutMs = 3000
+
+/** @param clusterFlags the flags with which the advised commands reach the cluster */
+export async function describeFullBrokers(
+  client: Client,
+  nodeIds: readonly number[],
+  clusterFlags: readonly string[],
+): Promise<FullBroker[]> {
+  if (nodeIds.length === 0) return []
+  const admin = client.admin({ timeoutMs })
+  const listed = await orNull(admin.listTopics({ internal: true }))
+  const visible = new Map(listed?.map((topic) => [topic.name, topic]))
+  const describe = async (nodeId: number): Promise<FullBroker> => {
+    const [disk] = (await orNull(admin.describeLogDirs([nodeId]))) ?? []
+    if (disk === undefined) return { nodeId, otherBytes: null, logBytes: null, topics: [] }
+    const topics = largestTopics(disk, visible).map(async ({ topic, bytes, partition }) => ({
+      name: topic.name,
+      bytes,
+      ...adviseOnSpace(await inspect(client, admin, topic, partition), clusterFlags),
+    }))
+    const logBytes = sumOf(disk.partitions, ({ bytes }) => bytes)
+    const otherBytes = Math.max(0, disk.totalBytes - disk.usableBytes - logBytes)
+    return { nodeId, otherBytes, logBytes, topics: await Promise.all(topics) }
+  }
+  return await Promise.all(nodeIds.map(describe))
+}
+
+/** Each topic comes with the index of its largest partition. */
+function largestTopics({ partitions }: LogDir, visible: ReadonlyMap<string, TopicMetadata>) {
+  const filled = partitions.filter(({ bytes }) => bytes > 0).sort((a, b) => b.bytes - a.bytes)
+  return [...groupBy(filled, ({ topic }) => topic)]
+    .flatMap(([name, replicas]) => {
+      const topic = visible.get(name)
+      const partition = replicas[0]?.partition ?? 0
+      return topic === undefined ? [] : { topic, partition, bytes: sumOf(replicas, ({ bytes }) => bytes) }
+    })
+    .sort((a, b) => b.bytes - a.bytes)
+    .slice(0, topicsMax)
+}
+
+async function inspect(
+  client: Client,
+  admin: Admin,
+  { name, isInternal }: TopicMetadata,
+  partition: number,
+): Promise<TopicOnDisk> {
+  const snapshotsOf = isSnapshotsTopic(name) ? topicOfSnapshots(name) : null
+  const [entries, described] = await Promise.all([
+    orNull(admin.describeConfigs({ type: 'topic', name: snapshotsOf ?? name })),
+    isInternal ? null : orNull(admin.describeRetention([{ topic: name, partition }])),
+  ])
+  const configs: TopicConfigs | null =
+    entries && Object.fromEntries(entries.map((entry) => [entry.name, entry.value ?? '']))
+  const snapshots =
+    !isInternal && configs?.['cleanup.policy'] === 'snapshot'
+      ? await orNull(client.snapshots.list(name, { partitions: [partition], timeoutMs }))
+      : null
+  const snapshotOffset = snapshots?.at(-1)?.offset ?? null
+  return { name, isInternal, snapshotsOf, configs, largest: described?.[0] ?? null, snapshotOffset }
+}
+
+/** Resolves with null if a request is refused or gets no response. */
+async function orNull<Result>(response: Promise<Result>): Promise<Result | null> {
+  try {
+    return await response
+  } catch (error) {
+    if (error instanceof KafkaError) return null
+    throw error
+  }
+}

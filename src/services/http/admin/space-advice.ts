@@ -1,0 +1,230 @@
+/** Decides which command frees the disk space of a topic. `cluster status` and the console show the result. */
+import type { PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
+import { sumOf } from '../../../base/sum.ts'
+import { listItems } from '../../../config/values.ts'
+import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
+import { pinnedGroups, type TopicConfigs } from './retention-preview.ts'
+
+export interface TopicOnDisk {
+  readonly name: string
+  readonly isInternal: boolean
+  /** The topic whose snapshots this one stores; null for any other topic. */
+  readonly snapshotsOf: string | null
+  /** The configs of the topic, or of `snapshotsOf`; null if they could not be read. */
+  readonly configs: TopicConfigs | null
+  /** The topic's largest partition on the broker, as its leader describes it; null if no leader does. */
+  readonly largest: PartitionRetention | null
+  /** The offset of that partition's newest snapshot; null if none is known. */
+  readonly snapshotOffset: number | null
+}
+
+export interface SpaceAdvice {
+  /** A command line for a POSIX shell; null if no command frees the topic's space. */
+  readonly command: string | null
+  /** What the command does and what it costs, or why there is no command. */
+  readonly explanation: string
+}
+
+/** A command without the flags that select the cluster. */
+interface Remedy {
+  readonly words: readonly string[] | null
+  readonly topic?: string
+  readonly explanation: string
+}
+
+/** A time limit that acts while the operator waits, without causing a round of work for every record. */
+const shortMs = 10_000
+/** Compaction is advised if at least this share of a partition has not been compacted. */
+const dirtyShareMin = 0.1
+const otherWays = 'Enlarge the disk, or move replicas to other brokers.'
+const restoreLater = 'Restore the old configs afterwards.'
+
+/** @param clusterFlags the flags with which the command reaches the cluster */
+export function adviseOnSpace(topic: TopicOnDisk, clusterFlags: readonly string[]): SpaceAdvice {
+  const { words, topic: name, explanation } = remedyOf(topic)
+  if (words === null) return { command: null, explanation }
+  const [group = '', action = '', ...flags] = words
+  const operands = name === undefined ? [] : [name]
+  // A name that starts with a hyphen would be read as a flag.
+  const rest = name?.startsWith('-')
+    ? [...flags, ...clusterFlags, '--', ...operands]
+    : [...operands, ...flags, ...clusterFlags]
+  return { command: ['lograft', group, action, ...rest].map(shellWord).join(' '), explanation }
+}
+
+function shellWord(word: string): string {
+  return /^\w[\w.,:/=@-]*$|^[-./][\w.,:/=@-]*$/.test(word)
+    ? word
+    : `'${word.replaceAll("'", String.raw`'\''`)}'`
+}
+
+function remedyOf(topic: TopicOnDisk): Remedy {
+  const { name, configs, largest } = topic
+  if (name === schemasTopicName) return none(`The schema registry keeps all of its records. ${otherWays}`)
+  if (topic.isInternal && topic.snapshotsOf === null)
+    return none('The brokers trim this internal topic by themselves.')
+  if (configs === null)
+    return none(
+      'The way to free its space depends on its configs, which need DescribeConfigs and a response.',
+    )
+  if (topic.snapshotsOf !== null) return forStoredSnapshots(topic.snapshotsOf, configs)
+  if (largest === null)
+    return none('No leader has described its largest partition. Restore a majority of the replicas.')
+  const [oldest] = localSegments(largest)
+  if (oldest?.holdAtExpiry === 'open transaction')
+    return {
+      words: ['transaction', 'list'],
+      explanation:
+        'An open transaction keeps its records. This lists the transactions; `lograft transaction abort` ends one.',
+    }
+  if (configs['remote.storage.enable'] === 'true') return forTiered(name, configs, largest)
+  if (configs['lograft.queue'] === 'true') return forQueue(name, largest)
+  const policies = listItems(configs['cleanup.policy'] ?? '')
+  if (policies.includes('snapshot')) return forSnapshotted(topic, configs, largest)
+  if (policies.includes('compact') && dirtyShareOf(largest) >= dirtyShareMin)
+    return byCompaction(name, configs)
+  if (policies.includes('delete')) return byDeletion(name, largest)
+  if (!policies.includes('compact')) return byEmptying(name)
+  return none(`It is compacted already, so any deletion would lose the latest values of keys. ${otherWays}`)
+}
+
+function byDeletion(name: string, largest: PartitionRetention): Remedy {
+  const limit = halvingLimitOf(largest)
+  if (limit === null) return byEmptying(name)
+  const delay = largest.outlook?.isPrompt === true ? '' : ', at the next retention check'
+  return alter(
+    name,
+    { 'retention.bytes': limit },
+    `Deletes the oldest records, about half of the largest partition${delay}.`,
+  )
+}
+
+function byEmptying(name: string): Remedy {
+  return {
+    words: ['topic', 'empty'],
+    topic: name,
+    explanation:
+      'Deletes all records. Only whole segments free space, and no retention limit would remove just a part.',
+  }
+}
+
+function byCompaction(name: string, configs: TopicConfigs): Remedy {
+  const waitsLonger = Number(configs['min.compaction.lag.ms']) > shortMs
+  return alter(
+    name,
+    { 'max.compaction.lag.ms': shortMs, ...(waitsLonger && { 'min.compaction.lag.ms': 0 }) },
+    `Compacts the topic within a minute, and keeps the latest value of each key. ${restoreLater}`,
+  )
+}
+
+function forQueue(name: string, largest: PartitionRetention): Remedy {
+  if (localSegments(largest)[0]?.holdAtExpiry !== 'unfinished jobs')
+    return alter(
+      name,
+      { 'retention.ms': shortMs },
+      `Deletes finished jobs, and keeps all others. ${restoreLater}`,
+    )
+  return {
+    words: ['topic', 'empty'],
+    topic: name,
+    explanation:
+      'The oldest segment has unfinished jobs, and this gives up all jobs. To keep them, let workers finish them first.',
+  }
+}
+
+function forTiered(name: string, configs: TopicConfigs, largest: PartitionRetention): Remedy {
+  if (largest.isUploadFailing === true)
+    return none(
+      "Its records leave the disk only after their upload, which fails. See remote.upload.failed in the leader's log.",
+    )
+  const total = Number(configs['retention.bytes'])
+  const limit = Math.min(halvingLimitOf(largest) ?? 0, total < 0 ? Infinity : total)
+  const resumes = configs['remote.log.copy.disable'] === 'true' && { 'remote.log.copy.disable': 'false' }
+  return alter(
+    name,
+    { 'local.retention.bytes': limit, ...resumes },
+    'Removes records from the disk once the object store has them. No record is lost.',
+  )
+}
+
+function forSnapshotted(
+  { name, snapshotOffset }: TopicOnDisk,
+  configs: TopicConfigs,
+  largest: PartitionRetention,
+): Remedy {
+  const keepsSeveral = Number(configs['lograft.snapshot.keep']) > 1
+  const isPinned = pinnedGroups(configs).length > 0
+  const coversSegment = (localSegments(largest)[0]?.endOffset ?? Infinity) <= (snapshotOffset ?? 0)
+  if (coversSegment && (keepsSeveral || isPinned))
+    return alter(
+      name,
+      {
+        ...(keepsSeveral && { 'lograft.snapshot.keep': 1 }),
+        ...(isPinned && { 'lograft.snapshot.pin.groups': '' }),
+      },
+      `Deletes the records that the newest snapshot covers${isPinned ? ', even those that pinned groups have not read' : ''}.`,
+    )
+  const { partition, highWatermark } = largest
+  const file = `./${name}-${partition}.snapshot`
+  const later = keepsSeveral || isPinned ? ' Older snapshots and pinned groups may still keep them.' : ''
+  return {
+    words: [
+      'snapshot',
+      'save',
+      '--partition',
+      `${partition}`,
+      '--offset',
+      `${highWatermark}`,
+      '--file',
+      file,
+    ],
+    topic: name,
+    explanation: `Deletes the records of partition ${partition} below offset ${highWatermark}. First write the application's state at that offset to ${file}.${later}`,
+  }
+}
+
+function forStoredSnapshots(owner: string, configs: TopicConfigs): Remedy {
+  if (Number(configs['lograft.snapshot.keep']) <= 1)
+    return none(`It holds only the newest snapshots of ${owner}. ${otherWays}`)
+  return alter(
+    owner,
+    { 'lograft.snapshot.keep': 1 },
+    `Deletes all snapshots of ${owner} but the newest, and the records that the newest covers.`,
+  )
+}
+
+/**
+ * A limit on the bytes of a partition that removes about half of them. Returns null if the oldest segment alone has more
+ * than three quarters, because a limit that removes that segment would keep next to nothing from then on.
+ */
+function halvingLimitOf(partition: PartitionRetention): number | null {
+  const segments = localSegments(partition)
+  const total = bytesOf(segments)
+  const withoutOldest = total - (segments[0]?.bytes ?? 0)
+  if (withoutOldest === 0 || withoutOldest < total / 4) return null
+  const limit = Math.floor(Math.min(total / 2, withoutOldest))
+  // Two significant digits are easier to read.
+  return limit - (limit % 10 ** Math.max(0, String(limit).length - 2))
+}
+
+function dirtyShareOf(partition: PartitionRetention): number {
+  const segments = localSegments(partition)
+  return bytesOf(segments.filter(({ compaction }) => compaction !== 'compacted')) / (bytesOf(segments) || 1)
+}
+
+function localSegments({ segments }: PartitionRetention): SegmentRetention[] {
+  return segments.filter(({ tier, bytes }) => tier !== 'remote' && bytes > 0)
+}
+
+const bytesOf = (segments: readonly SegmentRetention[]): number => sumOf(segments, ({ bytes }) => bytes)
+
+function alter(
+  topic: string,
+  configs: Readonly<Record<string, string | number>>,
+  explanation: string,
+): Remedy {
+  const flags = Object.entries(configs).flatMap(([name, value]) => ['--config', `${name}=${value}`])
+  return { words: ['topic', 'alter', ...flags], topic, explanation }
+}
+
+const none = (explanation: string): Remedy => ({ words: null, explanation })

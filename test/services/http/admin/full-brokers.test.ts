@@ -1,0 +1,77 @@
+/** What a user learns about a full broker. cluster-status-space.test.ts runs the advised commands. */
+import t from 'tap'
+import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
+import { adviseOnSpace, type TopicOnDisk } from '../../../../src/services/http/admin/space-advice.ts'
+import { until } from '../../../support/until.ts'
+import { SecuredBrokers } from '../access/secured.ts'
+
+t.test('a user sees only the topics and configs that they may describe', async (t) => {
+  const secured = await SecuredBrokers.start(t)
+  const names = ['secret', 'named', 'open']
+  await secured.client.admin().createTopics(names.map((name) => ({ name })))
+  await secured.client
+    .producer()
+    .sendAll(names.map((topic, at) => ({ topic, value: 'x'.repeat(300 - 100 * at) })))
+  await secured.allow('alice', [
+    onCluster('Describe'),
+    onTopic('Describe', 'named'),
+    onTopic('Describe', 'open'),
+    onTopic('DescribeConfigs', 'open'),
+  ])
+  secured.brokers.diskOf(1).fill(1_000_000)
+  const ask = () => secured.as('alice')('GET', '/api/cluster/full-brokers')
+  await until('the broker is full', async () => (await ask()).text !== '[]')
+  const { body, text } = await ask()
+  t.match(body, [
+    {
+      nodeId: 1,
+      topics: [
+        { name: 'named', command: null, explanation: /DescribeConfigs/ },
+        { name: 'open', command: /^lograft topic empty open --bootstrap / },
+      ],
+    },
+  ])
+  t.notMatch(text, 'secret')
+  t.equal((await secured.as('bob')('GET', '/api/cluster/full-brokers')).status, 403)
+})
+
+const segment = {
+  ...{ baseOffset: 0, endOffset: 1, bytes: 100, ageMs: 0 },
+  ...{ rule: null, heldBy: null, expiresInMs: null, bytesLeft: null, compaction: null },
+}
+const largest = { topic: 'orders', partition: 0, logStart: 0, highWatermark: 1, segments: [segment] }
+const orders: TopicOnDisk = {
+  ...{ name: 'orders', isInternal: false, snapshotsOf: null, snapshotOffset: null },
+  configs: { 'cleanup.policy': 'delete' },
+  largest,
+}
+
+t.test('the words of a command are quoted for the shell', async (t) => {
+  t.equal(
+    adviseOnSpace(orders, ['--command-config', "ann's $HOME/a.properties", '--bootstrap', '[::1]:9092'])
+      .command,
+    String.raw`lograft topic empty orders --command-config 'ann'\''s $HOME/a.properties' --bootstrap '[::1]:9092'`,
+  )
+})
+
+t.test('no deletion is advised where it would be refused or would free nothing', async (t) => {
+  const tiered = { 'remote.storage.enable': 'true', 'retention.bytes': '-1' }
+  const cases: [Partial<TopicOnDisk>, string | null, RegExp][] = [
+    [{ name: '_schemas' }, null, /schema registry/],
+    [{ name: '__consumer_offsets', isInternal: true }, null, /by themselves/],
+    [{ largest: null }, null, /No leader/],
+    [{ configs: tiered, largest: { ...largest, isUploadFailing: true } }, null, /upload, which fails/],
+    [
+      { largest: { ...largest, segments: [{ ...segment, holdAtExpiry: 'open transaction' }] } },
+      'lograft transaction list',
+      /open transaction/,
+    ],
+    [
+      { configs: { ...tiered, 'remote.log.copy.disable': 'true' } },
+      'lograft topic alter orders --config local.retention.bytes=0 --config remote.log.copy.disable=false',
+      /No record is lost/,
+    ],
+  ]
+  for (const [topic, command, explanation] of cases)
+    t.match(adviseOnSpace({ ...orders, ...topic }, []), { command, explanation })
+})
