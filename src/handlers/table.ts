@@ -42,6 +42,7 @@ import { deleteRecordsHandler } from './records/delete-records.ts'
 import { describeProducersHandler } from './records/describe-producers.ts'
 import { describeRetentionHandler } from './records/describe-retention.ts'
 import { fetchHandler } from './records/fetch.ts'
+import { importRecordsHandler } from './records/import-records.ts'
 import { listOffsetsHandler } from './records/list-offsets.ts'
 import { offsetForLeaderEpochHandler } from './records/offset-for-leader-epoch.ts'
 import { produceHandler } from './records/produce.ts'
@@ -78,6 +79,7 @@ export const apiHandlers: readonly ApiHandler[] = [
   // records
   produceHandler,
   conditionalProduceHandler,
+  importRecordsHandler,
   fetchHandler,
   listOffsetsHandler,
   offsetForLeaderEpochHandler,

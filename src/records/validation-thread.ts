@@ -2,11 +2,14 @@
 import { parentPort } from 'node:worker_threads'
 import { crc } from './batch.ts'
 import type { BatchFault, ProduceRules } from './validate.ts'
+import { validateImport } from './validate-import.ts'
 import { type ValidBatch, validateRecords, validateRecordsIfSmall } from './validate-records.ts'
 
 export interface ValidationTask {
   readonly records: Uint8Array
   readonly rules: ProduceRules
+  /** Whether `records` are the batches of ImportRecords. */
+  readonly isImport?: boolean
 }
 
 export type ValidationOutcome =
@@ -45,10 +48,10 @@ function validateGroup({ records, batches, workBytesMax }: GroupTask): GroupOutc
   })
 }
 
-function validateLarge({ records, rules }: ValidationTask): ValidationOutcome {
+function validateLarge({ records, rules, isImport }: ValidationTask): ValidationOutcome {
   const bytes = Buffer.from(records.buffer, records.byteOffset, records.byteLength)
   const sentCrc = crc(bytes, 0)
-  const verdict = validateRecords(bytes, rules)
+  const verdict = (isImport ? validateImport : validateRecords)(bytes, rules)
   if ('code' in verdict) return verdict
   const { schemaIds } = verdict
   if (verdict.records === bytes && crc(bytes, 0) === sentCrc) return { changed: null, schemaIds }

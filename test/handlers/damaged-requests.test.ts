@@ -13,6 +13,7 @@ import { DeleteRecords } from '../../src/protocol/apis/delete-records.ts'
 import { DescribeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts'
 import { DescribeProducers } from '../../src/protocol/apis/describe-producers.ts'
 import { Fetch } from '../../src/protocol/apis/fetch.ts'
+import { ImportRecords } from '../../src/protocol/apis/import-records.ts'
 import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
 import { ListOffsets } from '../../src/protocol/apis/list-offsets.ts'
 import { OffsetForLeaderEpoch } from '../../src/protocol/apis/offset-for-leader-epoch.ts'
@@ -58,6 +59,20 @@ const requests: readonly (readonly [AnyApi, object])[] = [
     { topics: [{ name: 'events', partitions: [{ partitionIndex: 1, offset: 0 }] }], timeoutMs: 5 },
   ],
   [ConditionalProduce, { topicId, index: 1, expectedEnd: 0, timeoutMs: 5, records: batchOf(['a']) }],
+  [
+    ImportRecords,
+    {
+      timeoutMs: 5,
+      topics: [
+        {
+          topicId,
+          partitions: [
+            { index: 1, expectedEnd: 0, endOffset: 2, logStartOffset: 0, records: [batchOf(['a'])] },
+          ],
+        },
+      ],
+    },
+  ],
   [InitProducerId, { transactionalId: null, transactionTimeoutMs: 5 }],
   [DescribeProducers, { topics: [{ name: 'events', partitionIndexes: [0, 1] }] }],
   [DescribeLogDirs, { topics: [{ topic: 'events', partitions: [0] }] }],

@@ -85,6 +85,29 @@ export class Appender {
     }
   }
 
+  /** See `Partition.appendImported`. */
+  appendImported(batches: readonly Buffer[], expectedEnd: number): void {
+    const partition = this.#partition
+    const { replica, name } = partition
+    const code = partition.refusal(-1) ?? (replica.isReady ? null : 'NOT_LEADER_OR_FOLLOWER')
+    if (code !== null) throw new Refused(code)
+    if (replica.log.end !== expectedEnd)
+      throw new Refused(
+        'OFFSET_OUT_OF_RANGE',
+        `${name} ends at offset ${replica.log.end}, not at ${expectedEnd}`,
+      )
+    // An import without batches only deletes records, which a full disk must allow.
+    if (batches.length === 0) return
+    const refusal = inSyncRefusal(partition) ?? this.#options.space?.refusal() ?? replica.space.refusal(name)
+    if (refusal) throw refusal
+    for (const bytes of batches) {
+      const { baseOffset, epoch } = replica.propose(bytes)
+      // The meter counts offsets, so it gets only as many as the batch has records.
+      const endOffset = baseOffset + batch.recordCount(bytes, 0)
+      if (endOffset > baseOffset) this.uncommitted?.add({ baseOffset, endOffset, epoch }, bytes.length)
+    }
+  }
+
   /** Returns the validated batch. @throws Refused when it is invalid, or this broker does not lead */
   #validated(records: Buffer, options: AppendOptions): ValidBatch {
     const code = this.#partition.refusal(-1)

@@ -16,6 +16,7 @@ import type { Clock } from '../../io/world.ts'
 import { codecOf } from '../../records/batch.ts'
 import { mayBeDelayed } from '../../records/deliver-at.ts'
 import { type ProduceRules, validateHeader } from '../../records/validate.ts'
+import { validateImport } from '../../records/validate-import.ts'
 import {
   looksLarge,
   type Verdict,
@@ -36,10 +37,13 @@ export interface BatchValidatorOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-interface QueuedBatch {
+interface BatchToValidate {
   readonly partition: Partition
   readonly records: Buffer
   readonly rules: ProduceRules
+}
+
+interface QueuedBatch extends BatchToValidate {
   /** The verdict that was known on arrival, or that the batch's group will find; null if there is none. */
   readonly verdict: Verdict | null | Promise<Verdict | null>
   /** Whether the batch is already known to be too large to validate on the event loop. */
@@ -109,6 +113,12 @@ export class BatchValidator {
     else this.#enqueue({ partition, records, rules, verdict, isLarge: isTried }, onVerdict)
   }
 
+  /** Validates the batches of ImportRecords for one partition. `run` must stay valid until this resolves. */
+  validateImport(partition: Partition, run: Buffer, allowsDelays: boolean): Promise<Verdict> {
+    const rules = produceRules(partition, { version: 0, nowMs: 0, allowsDelays })
+    return this.#slots.run(() => this.#validateLarge({ partition, records: run, rules }, true))
+  }
+
   /** Completes the waiting batches, refuses those that take too long, and ends the threads. */
   async close(): Promise<void> {
     const { clock, threads } = this.#options
@@ -173,21 +183,23 @@ export class BatchValidator {
     }
     if (verdict !== null) return { verdict, holdsSlot: false }
     await this.#slots.acquire()
-    return { verdict: this.#validateLarge(queued), holdsSlot: true }
+    return { verdict: this.#validateLarge(queued, false), holdsSlot: true }
   }
 
-  async #validateLarge(queued: QueuedBatch): Promise<Verdict> {
+  async #validateLarge(queued: BatchToValidate, isImport: boolean): Promise<Verdict> {
     const { partition, records, rules } = queued
     const { loopBudget } = this.#options
-    const verdict = this.#serves(partition) ? await this.#validateOnThread(records, rules) : notLeader
+    const verdict = this.#serves(partition)
+      ? await this.#validateOnThread(records, rules, isImport)
+      : notLeader
     if (verdict !== null) return verdict
     do await loopBudget.nextTurn()
     while (loopBudget.isSpent)
-    return this.#onEventLoop(queued, () => validateRecords(records, rules))
+    return this.#onEventLoop(queued, () => (isImport ? validateImport : validateRecords)(records, rules))
   }
 
   /** Turns a failure, such as a lack of memory, into a refusal of this batch, so that later ones are not blocked. */
-  #onEventLoop<Result>({ partition }: QueuedBatch, validate: () => Result): Result | Verdict {
+  #onEventLoop<Result>({ partition }: BatchToValidate, validate: () => Result): Result | Verdict {
     try {
       return this.#serves(partition) ? validate() : notLeader
     } catch (error) {
@@ -203,11 +215,11 @@ export class BatchValidator {
   }
 
   /** Resolves with null when there is no thread, or it has ended. */
-  async #validateOnThread(records: Buffer, rules: ProduceRules): Promise<Verdict | null> {
+  async #validateOnThread(records: Buffer, rules: ProduceRules, isImport: boolean): Promise<Verdict | null> {
     const { threads } = this.#options
     if (threads.length === 0) return null
     const copy = new Uint8Array(records)
-    const outcome = await leastLoaded(threads).run({ records: copy, rules }, [copy.buffer])
+    const outcome = await leastLoaded(threads).run({ records: copy, rules, isImport }, [copy.buffer])
     if (outcome === null || Array.isArray(outcome)) return null
     if ('code' in outcome) return outcome
     const { changed, schemaIds } = outcome

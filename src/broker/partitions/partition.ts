@@ -28,7 +28,7 @@ import type { Topic } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import type { EndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import type { ValidBatch } from '../../records/validate-records.ts'
-import type { Replica } from '../../replica/replica.ts'
+import { type Replica, whenCommitted } from '../../replica/replica.ts'
 import { acceptLossName } from '../storage/accepted-losses.ts'
 import { Appender, type AppenderOptions, type AppendOptions, type AppendResult } from './appender.ts'
 import {
@@ -216,6 +216,15 @@ export class Partition {
    */
   append(records: Buffer, options: AppendOptions): AppendResult {
     return this.#appender.append(records, options)
+  }
+
+  /**
+   * Appends the validated batches of ImportRecords, without the rules for producers. Resolves at their commit.
+   * @throws Refused, possibly after some of the batches; OFFSET_OUT_OF_RANGE unless the log ends at `expectedEnd`
+   */
+  async appendImported(batches: readonly Buffer[], expectedEnd: number): Promise<void> {
+    this.#appender.appendImported(batches, expectedEnd)
+    await whenCommitted(this.replica, { endOffset: this.replica.log.end, epoch: this.replica.epoch })
   }
 
   /** If this returns false, the batch has to pass `loadSchemas` before it is appended; see schema-validation.ts. */

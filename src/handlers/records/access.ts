@@ -9,6 +9,7 @@ import { DeleteRecords } from '../../protocol/apis/delete-records.ts'
 import { DescribeProducers } from '../../protocol/apis/describe-producers.ts'
 import { DescribeRetention } from '../../protocol/apis/describe-retention.ts'
 import { Fetch } from '../../protocol/apis/fetch.ts'
+import { ImportRecords } from '../../protocol/apis/import-records.ts'
 import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
 import { OffsetForLeaderEpoch } from '../../protocol/apis/offset-for-leader-epoch.ts'
 import { Produce } from '../../protocol/apis/produce.ts'
@@ -64,6 +65,22 @@ export const conditionalProduceAccess = accessTo(ConditionalProduce).whole(
       : onRequestedTopic('Write', { name: '', topicId }, context, 0),
   (error) => ({ ...error, logAppendTimeMs: -1 }),
 )
+
+/** An import skips offsets and bypasses the topic's rules, so it needs the right with which Kafka's brokers replicate. */
+export const importRecordsAccess = accessTo(ImportRecords)
+  .whole(
+    () => onCluster('ClusterAction'),
+    (error) => ({ ...error, topics: [] }),
+  )
+  .each(
+    'topics',
+    'topics',
+    ({ topicId }, context) => onRequestedTopic('Write', { name: '', topicId }, context, 0),
+    (error, { topicId, partitions }) => ({
+      topicId,
+      partitions: partitions.map(({ index }) => ({ index, ...error })),
+    }),
+  )
 
 type FetchedTopic = ResponseInput<typeof Fetch>['responses'][number]
 

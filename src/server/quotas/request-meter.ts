@@ -15,6 +15,7 @@ import type { RequestQuota, WhenExceeded } from '../../handlers/request-context.
 import type { ResponsePart } from '../../io/deferred-bytes.ts'
 import type { Clock } from '../../io/world.ts'
 import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
+import { ImportRecords } from '../../protocol/apis/import-records.ts'
 import { Produce } from '../../protocol/apis/produce.ts'
 import type { AnyApi } from '../../protocol/notation.ts'
 import type { Account, ClientAccounts } from './quota-ledger.ts'
@@ -51,7 +52,7 @@ export class RequestMeter implements RequestQuota {
     this.#mute = mute
     this.#clock = clock
     this.#startedMs = clock.monotonic()
-    if (api === Produce || api === ConditionalProduce) {
+    if (api === Produce || api === ConditionalProduce || api === ImportRecords) {
       accounts.producer_byte_rate?.take(bytes)
       mute.muteWhileInDebt(accounts.producer_byte_rate)
     }

@@ -48,6 +48,7 @@ import { Fetch } from '../../../src/protocol/apis/fetch.ts'
 import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { Heartbeat } from '../../../src/protocol/apis/heartbeat.ts'
 import { HoldCommits } from '../../../src/protocol/apis/hold-commits.ts'
+import { ImportRecords } from '../../../src/protocol/apis/import-records.ts'
 import { IncrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { JoinGroup } from '../../../src/protocol/apis/join-group.ts'
@@ -189,6 +190,13 @@ export const accessCases: readonly AccessCase[] = [
     expectedEnd: 3,
     timeoutMs,
     records: batchOf(['value']),
+  })),
+  of(ImportRecords, ({ topics }) => ({
+    timeoutMs,
+    topics: topics.map(({ topicId }) => ({
+      topicId,
+      partitions: [{ index: 0, expectedEnd: 3, endOffset: 5, logStartOffset: 0, records: [] }],
+    })),
   })),
   of(Fetch, (targets) => ({
     maxWaitMs: 0,

@@ -12,6 +12,7 @@ import { DescribeShareGroupOffsets } from '../../../src/protocol/apis/describe-s
 import { DescribeTopicPartitions } from '../../../src/protocol/apis/describe-topic-partitions.ts'
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
+import { ImportRecords } from '../../../src/protocol/apis/import-records.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
@@ -188,6 +189,20 @@ t.test('the topic of snapshots follows the ACLs of its topic', async (t) => {
   t.strictSame(await attempts(), [true, true, false])
   await grant(admin, { resourceName: 'carts', operation: 'Delete' })
   t.strictSame(await attempts(), [true, true, true])
+})
+
+t.test('ImportRecords needs ClusterAction as well as Write', async (t) => {
+  const [own, other] = [await admin.createTopic('imported'), await admin.createTopic('not-imported')]
+  const partitions = [{ index: 0, expectedEnd: 0, endOffset: 5, logStartOffset: 0, records: [] }]
+  const importInto = async (topicId: string) =>
+    errorsOf(await ann.ask(ImportRecords, { timeoutMs: 1000, topics: [{ topicId, partitions }] }))
+  await grant(admin, { resourceName: 'imported', operation: 'All' })
+  t.strictSame(await importInto(own), ['CLUSTER_AUTHORIZATION_FAILED'])
+  await grant(admin, { resourceType: 'Cluster', resourceName: 'kafka-cluster', operation: 'ClusterAction' })
+  t.strictSame([await importInto(own), await importInto(other)], [[], [denied]])
+  await admin.ask(DeleteAcls, {
+    filters: [encodeAclFilter({ operation: 'ClusterAction', principal: 'User:ann' })],
+  })
 })
 
 t.test(

@@ -1,0 +1,43 @@
+import { api, array, int16, int32, int64, records, string, uuid } from '../notation.ts'
+
+/**
+ * Appends batches from a different cluster at the offsets that they had there, and leaves the offsets between them
+ * empty. A partition that does not end at `expectedEnd` gets the error OFFSET_OUT_OF_RANGE. The response is sent when the
+ * batches are committed. After any other error, the partition may have a part of them.
+ *
+ * Kafka has no such API.
+ */
+export const ImportRecords = api({
+  key: 30_013,
+  name: 'ImportRecords',
+  versions: [0, 0],
+  flexible: 0,
+  request: {
+    timeoutMs: int32,
+    topics: array({
+      topicId: uuid,
+      partitions: array({
+        index: int32,
+        expectedEnd: int64,
+        /** The log end offset after the import. It may lie after the last batch. */
+        endOffset: int64,
+        /** The records below this offset are deleted afterwards. */
+        logStartOffset: int64,
+        /** Any number of batches in the order of their offsets, without a producer id. */
+        records,
+      }),
+    }),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16.or(0),
+    errorMessage: string.nullable.or(null),
+    topics: array({
+      topicId: uuid,
+      partitions: array({ index: int32, errorCode: int16, errorMessage: string.nullable }),
+    }),
+  },
+})
+
+/** The most offsets that one request may add to a partition. Every 2^31 of them take a segment. */
+export const importedOffsetsMax = 2 ** 38

@@ -1,0 +1,41 @@
+/** Fills the offsets between imported batches, because the offsets of a log are dense. */
+import { Refused } from '../base/errors.ts'
+import * as batch from './batch.ts'
+import { emptyBatch, emptyBatchOffsetsMax } from './empty-batch.ts'
+import { BatchBuilder } from './records.ts'
+import { batchPositions } from './scan.ts'
+
+/**
+ * Returns the batches of `run`, with empty batches between them, so that they cover [from, end) exactly. A gap at the
+ * end closes with a control batch, as in the source. An empty batch cannot be last: kafkajs would fetch it again and
+ * again, and kafka-go would go back to offset 1.
+ * @throws Refused INVALID_RECORD if the batches overlap or lie outside the range
+ */
+export function fillGaps(run: Buffer, from: number, end: number): Buffer[] {
+  const batches: Buffer[] = []
+  let offset = from
+  const skipTo = (to: number): void => {
+    for (; offset < to; offset = Math.min(to, offset + emptyBatchOffsetsMax))
+      batches.push(emptyBatch(offset, Math.min(to, offset + emptyBatchOffsetsMax), -1))
+  }
+  for (const at of batchPositions(run)) {
+    const baseOffset = batch.baseOffset(run, at)
+    if (baseOffset < offset || batch.nextOffset(run, at) > end) {
+      const detail = `the batch at offset ${baseOffset} does not lie between offsets ${offset} and ${end}`
+      throw new Refused('INVALID_RECORD', detail)
+    }
+    skipTo(baseOffset)
+    batches.push(run.subarray(at, at + batch.batchSize(run, at)))
+    offset = batch.nextOffset(run, at)
+  }
+  if (offset === end) return batches
+  skipTo(end - 1)
+  return [...batches, gapMarker()]
+}
+
+/** A commit marker without a producer. Every client skips it, and it changes no producer state. */
+function gapMarker(): Buffer {
+  const builder = new BatchBuilder({ codec: 'none', isControl: true })
+  builder.append({ timestamp: -1, key: Buffer.from([0, 0, 0, 1]), value: Buffer.alloc(6) })
+  return builder.build()
+}
