@@ -98,6 +98,8 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/tools/recovery',
     'client',
   ],
+  // Copies a cluster as a client of both sides.
+  'src/tools/migrate': ['src/base', 'src/io', 'src/protocol', 'src/records', 'client'],
   // Runs the brokers of one host as child processes.
   'src/tools/supervisor': ['src/base', 'src/io', 'src/broker', 'src/main.ts'],
   // Handlers speak the protocol and ask the broker; settings they only show and check.
@@ -231,6 +233,7 @@ const pure = [
 const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/security/authentication/hashing.ts': ['node:crypto'],
   'src/tools/backup/format/documents.ts': ['node:crypto'],
+  'src/tools/migrate/records/legacy-messages.ts': ['node:zlib'],
   'src/base/koffi.ts': ['node:os'],
   'src/base/native.ts': ['node:module'],
   'src/peers/proof.ts': ['node:crypto'],

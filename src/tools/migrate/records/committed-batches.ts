@@ -1,0 +1,98 @@
+/** Finds the batches with committed records in the response to a fetch. Only an unusual batch is decompressed. */
+import { type AbortedTransaction, AbortedTransactions } from '../../../../client/internal.ts'
+import * as batch from '../../../records/batch.ts'
+import { expand } from '../../../records/codecs.ts'
+import { MalformedRecords } from '../../../records/errors.ts'
+import { withRecords } from '../../../records/recompress.ts'
+import { checkBatch } from '../../../records/scan.ts'
+import { RecordCursor, varintSize, writeVarint } from '../../../records/varints.ts'
+import { convertLegacyMessage } from './legacy-messages.ts'
+
+export interface CommittedBatches {
+  /** Each has a record and a valid checksum, and is in format 2. */
+  readonly batches: readonly Buffer[]
+  /** The offset for the next fetch. */
+  readonly nextOffset: number
+  /** Whether the log lacks offsets below `nextOffset`, as it does after compaction. */
+  readonly hasHole: boolean
+}
+
+export const decompressedBytesMax = 256 * 1024 * 1024
+/** The size of the shortest message in format 0. Offset, size and magic byte are at the same place in all formats. */
+const messageSizeMin = 26
+
+/** A broker may end a response anywhere. */
+export function hasWholeBatch(records: Buffer, at = 0): boolean {
+  return records.length - at >= messageSizeMin && batch.batchSize(records, at) <= records.length - at
+}
+
+/** @param from the offset of the fetch, which may lie inside the first batch @throws Refused for a damaged batch */
+export function committedBatches(
+  records: Buffer,
+  from: number,
+  abortedTransactions: readonly AbortedTransaction[],
+): CommittedBatches {
+  const aborted = new AbortedTransactions(abortedTransactions)
+  const batches: Buffer[] = []
+  let nextOffset = from
+  let hasHole = false
+  for (let at = 0; hasWholeBatch(records, at); at += batch.batchSize(records, at)) {
+    const bytes = intactBatch(records, at)
+    const [baseOffset, count] = [batch.baseOffset(bytes, 0), batch.recordCount(bytes, 0)]
+    const isCommitted = !aborted.includes(bytes, 0) && !batch.isControl(bytes, 0) && count > 0
+    if (batch.nextOffset(bytes, 0) <= nextOffset) continue
+    hasHole ||= baseOffset > nextOffset || count <= batch.lastOffsetDelta(bytes, 0)
+    const rest = isCommitted && baseOffset < nextOffset ? recordsFrom(bytes, nextOffset) : bytes
+    if (isCommitted && rest !== null) batches.push(rest)
+    nextOffset = batch.nextOffset(bytes, 0)
+  }
+  if (nextOffset === from && hasWholeBatch(records))
+    throw new MalformedRecords(`the fetch at offset ${from} has returned only earlier batches`)
+  return { batches, nextOffset, hasHole }
+}
+
+function intactBatch(records: Buffer, at: number): Buffer {
+  const size = batch.batchSize(records, at)
+  const bytes = records.subarray(at, at + size)
+  if (size >= messageSizeMin && batch.magic(bytes, 0) < batch.currentMagic)
+    return convertLegacyMessage(bytes, decompressedBytesMax)
+  const check = checkBatch(records, at, records.length)
+  if (check.ok) return bytes
+  throw new MalformedRecords(
+    `the batch at offset ${batch.baseOffset(records, at)} is damaged: ${check.detail}`,
+  )
+}
+
+/** A batch that begins at `offset`, without the records before it; null if none is left. */
+function recordsFrom(bytes: Buffer, offset: number): Buffer | null {
+  const codec = batch.codecOf(bytes, 0)
+  const records = expand(codec, bytes.subarray(batch.batchHeaderSize), decompressedBytesMax)
+  const shift = offset - batch.baseOffset(bytes, 0)
+  const isDense = batch.recordCount(bytes, 0) > batch.lastOffsetDelta(bytes, 0)
+  const kept = Buffer.allocUnsafe(records.length + (isDense ? 5 * batch.recordCount(bytes, 0) : 0))
+  let [end, count] = [0, 0]
+  for (
+    let cursor = new RecordCursor(records, 0, records.length), index = 0;
+    cursor.at < cursor.end;
+    index++
+  ) {
+    const body = cursor.bytes(cursor.varint())
+    const fields = new RecordCursor(body, 1, body.length)
+    fields.varlong() // The timestamp delta stays, and the broker corrects the maximum in the header.
+    const deltaAt = fields.at
+    const storedDelta = fields.varint()
+    // Some producers send wrong deltas. Until compaction removes a record, each has the next offset.
+    const delta = (isDense ? index : storedDelta) - shift
+    if (delta < 0) continue
+    end = writeVarint(kept, end, deltaAt + varintSize(delta) + body.length - fields.at)
+    end = writeVarint(kept, end + body.copy(kept, end, 0, deltaAt), delta)
+    end += body.copy(kept, end, fields.at)
+    count++
+  }
+  if (count === 0) return null
+  const header = Buffer.from(bytes.subarray(0, batch.batchHeaderSize))
+  batch.setBaseOffset(header, 0, offset)
+  header.writeInt32BE(batch.lastOffsetDelta(bytes, 0) - shift, 23)
+  header.writeInt32BE(count, 57)
+  return withRecords(header, kept.subarray(0, end), { codec, level: undefined })
+}

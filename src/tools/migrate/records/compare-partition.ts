@@ -1,0 +1,53 @@
+/** Decides whether both sides of a partition agree. */
+import type { TopicPartition } from '../../../../client/client.ts'
+import { compareContents, type LogPair } from './compare-records.ts'
+import { type CopyContext, openLogs, Retries } from './copy-context.ts'
+import { CopyProblem, type PartitionComparison } from './reports.ts'
+import { verifyCopy, verifyStart } from './verify-copy.ts'
+
+/** @throws Aborted, ClientClosed */
+export async function comparePartition(
+  context: CopyContext,
+  { topic, partition }: TopicPartition,
+  depth: 'ends' | 'contents',
+): Promise<PartitionComparison> {
+  let offsets = { sourceStart: -1, sourceEnd: -1, targetStart: -1, targetEnd: -1 }
+  const compare = async (): Promise<void> => {
+    const logs = await openLogs(context, { topic, partition })
+    const { source, target } = logs
+    offsets = {
+      sourceStart: source.start,
+      sourceEnd: source.end,
+      targetStart: target.start,
+      targetEnd: target.end,
+    }
+    await verifyCopy(logs)
+    await verifyStart(logs, target.start < target.end)
+    if (depth === 'contents') await compareContents(logs)
+    await compareEnds(logs)
+  }
+  const turns = depth === 'contents' ? context.comparisons : context.verifications
+  const retries = new Retries(context, context.source.cluster.settings.callTimeoutMs)
+  return { topic, partition, problem: await retries.run(() => turns.run(compare)), ...offsets }
+}
+
+async function compareEnds({ source, target }: LogPair): Promise<void> {
+  if (target.end < source.end) {
+    const { readableEnd } = await source.client.fetch(source, source.end, 1)
+    if (readableEnd <= target.end) throw openTransaction(readableEnd, source.end)
+    throw new CopyProblem(
+      'behind',
+      `the target ends at offset ${target.end}, and the source at ${source.end}`,
+    )
+  }
+  if (target.start < source.start)
+    throw new CopyProblem('behind', `the source has deleted the records below offset ${source.start}`)
+}
+
+export function openTransaction(firstOffset: number, end: number): CopyProblem {
+  return new CopyProblem(
+    'open-transaction',
+    `a transaction is open in the source from offset ${firstOffset} on, so the offsets up to ${end} cannot be copied ` +
+      'yet. Stop its producer, and run again when the transaction has ended or timed out',
+  )
+}

@@ -1,0 +1,187 @@
+/** Compares the records that both sides of a partition have below the target's end. */
+import { crc32c } from '../../../base/crc32c.ts'
+import { xxh32 } from '../../../base/xxh32.ts'
+import * as batch from '../../../records/batch.ts'
+import { type RecordView, readRecords } from '../../../records/records.ts'
+import { decompressedBytesMax } from './committed-batches.ts'
+import type { OpenedLog } from './log-client.ts'
+import { CopyProblem } from './reports.ts'
+
+export interface LogPair {
+  readonly source: OpenedLog
+  readonly target: OpenedLog
+}
+
+/** The records at one offset. At least one side has one. */
+interface RecordPair {
+  readonly offset: number
+  readonly source: RecordView | undefined
+  readonly target: RecordView | undefined
+}
+
+const fetchBytesMax = 1024 * 1024
+/** Bounds the memory for keys. Each time that this many are in doubt, both logs are read once more. */
+const doubtfulKeysMax = 250_000
+
+/**
+ * Checks that every record is on both sides, unless compaction explains its absence and its key has the same last value
+ * on both sides.
+ * @throws CopyProblem, KafkaError
+ */
+export async function compareContents(logs: LogPair): Promise<void> {
+  const from = Math.max(logs.source.start, logs.target.start)
+  /** The keys whose last record so far is only on one side. */
+  const doubtful = new Set<number>()
+  for await (const pairs of recordPairs(logs, from, fetchBytesMax, () => doubtful.size > 0)) {
+    const difference = await findDifference(logs, pairs)
+    if (difference !== null) throw new CopyProblem('different-records', difference)
+    for (const { source, target } of pairs) {
+      const key = (source ?? target)?.key
+      if (key == null) continue
+      if (source === undefined || target === undefined) doubtful.add(hashOf(key))
+      else if (doubtful.size > 0) doubtful.delete(hashOf(key))
+    }
+    if (doubtful.size < doubtfulKeysMax) continue
+    await compareLastValues(logs, from, doubtful)
+    doubtful.clear()
+  }
+  if (doubtful.size > 0) await compareLastValues(logs, from, doubtful)
+}
+
+/** Describes the first pair whose records differ, or that lacks a record on a side that is not compacted. */
+export async function findDifference(logs: LogPair, pairs: readonly RecordPair[]): Promise<string | null> {
+  for (const side of ['source', 'target'] as const) {
+    const lacking = pairs.find((pair) => pair[side] === undefined)
+    if (lacking !== undefined && !(await logs[side].client.cleanup(logs[side].topic)).isCompacted)
+      return `the ${side} lacks the record at offset ${lacking.offset}`
+  }
+  const different = pairs.find(({ source, target }) => source && target && !isSameRecord(source, target))
+  return different === undefined ? null : `the records at offset ${different.offset} differ`
+}
+
+/**
+ * Pairs the records from `from` to the target's end by offset, about one batch at a time. Equal batches are skipped
+ * without being decompressed, unless `wantsEqual` returns true.
+ */
+export async function* recordPairs(
+  logs: LogPair,
+  from: number,
+  bytesMax: number,
+  wantsEqual = (): boolean => false,
+): AsyncGenerator<RecordPair[], void> {
+  const source = new RecordQueue(logs.source, from, logs.target.end, bytesMax)
+  const target = new RecordQueue(logs.target, from, logs.target.end, bytesMax)
+  while (!source.isAtEnd || !target.isAtEnd) {
+    const [sourceBatch, targetBatch] = await Promise.all([source.nextBatch(), target.nextBatch()])
+    if (sourceBatch && targetBatch && !wantsEqual() && isSameBatch(sourceBatch, targetBatch)) continue
+    source.open(sourceBatch)
+    target.open(targetBatch)
+    const pairs: RecordPair[] = []
+    for (let offset = Math.min(source.offset, target.offset); Number.isFinite(offset); ) {
+      pairs.push({ offset, source: source.take(offset), target: target.take(offset) })
+      offset = Math.min(source.offset, target.offset)
+    }
+    yield pairs
+  }
+}
+
+/** The records of a log in [from, end), of which one batch is open. */
+class RecordQueue {
+  isAtEnd = false
+  readonly #batches: AsyncGenerator<Buffer, void>
+  readonly #end: number
+  /** In reverse order. */
+  #records: RecordView[] = []
+
+  constructor(log: OpenedLog, from: number, end: number, bytesMax: number) {
+    this.#batches = log.client.batches(log, from, end, bytesMax)
+    this.#end = end
+  }
+
+  /** The offset of the next record: Infinity at the end, and -Infinity if the next batch has to be opened first. */
+  get offset(): number {
+    return this.#records.at(-1)?.offset ?? (this.isAtEnd ? Infinity : -Infinity)
+  }
+
+  /** Resolves with null while records are left, and at the end. */
+  async nextBatch(): Promise<Buffer | null> {
+    if (this.#records.length > 0) return null
+    const { done, value } = await this.#batches.next()
+    this.isAtEnd = done === true
+    return value ?? null
+  }
+
+  open(bytes: Buffer | null): void {
+    if (bytes === null) return
+    this.#records = recordsOf(bytes)
+      .filter(({ offset }) => offset < this.#end)
+      .reverse()
+  }
+
+  take(offset: number): RecordView | undefined {
+    return this.offset === offset ? this.#records.pop() : undefined
+  }
+}
+
+/** A key agrees if the source has a record for it that is still to be copied, or both sides end with the same value. */
+async function compareLastValues({ source, target }: LogPair, from: number, keys: ReadonlySet<number>) {
+  const inTarget = await lastOffsets(target, from, target.end, keys)
+  const inSource = await lastOffsets(source, from, Infinity, keys)
+  for (const key of keys) {
+    const [sourceLast, targetLast] = [inSource.get(key) ?? -1, inTarget.get(key) ?? -1]
+    const isSuperseded = (sourceLast < 0 ? -2 - sourceLast : sourceLast) >= target.end
+    if (isSuperseded || Math.max(sourceLast, -1) === Math.max(targetLast, -1)) continue
+    if (sourceLast >= 0)
+      throw new CopyProblem('different-records', `the target lacks the record at offset ${sourceLast}`)
+    throw new CopyProblem(
+      'missed-tombstone',
+      `the source has deleted the key of the record at offset ${targetLast}, and has removed the tombstone before it ` +
+        "was copied. Raise the source's delete.retention.ms, delete the topic in the target, and copy it again",
+    )
+  }
+}
+
+/** The offset of the last record of each key. A tombstone is stored as -2 - offset, which saves an object for each key. */
+async function lastOffsets(log: OpenedLog, from: number, end: number, keys: ReadonlySet<number>) {
+  const offsets = new Map<number, number>()
+  for await (const bytes of log.client.batches(log, from, end, fetchBytesMax)) {
+    for (const { key, value, offset } of recordsOf(bytes)) {
+      const hash = key === null ? -1 : hashOf(key)
+      if (offset < end && keys.has(hash)) offsets.set(hash, value === null ? -2 - offset : offset)
+    }
+  }
+  return offsets
+}
+
+const recordsOf = (bytes: Buffer): RecordView[] =>
+  readRecords(bytes, 0, { maxExpandedBytes: decompressedBytesMax })
+
+/** 53 bits. A collision can hide a difference in one of two keys, but never invents one. */
+const hashOf = (key: Buffer): number => (crc32c(key) >>> 11) * 2 ** 32 + (xxh32(key) >>> 0)
+
+/** Compares everything but the leader epoch, the producer and what follows from them. */
+function isSameBatch(one: Buffer, other: Buffer): boolean {
+  const { codec, logAppendTime } = batch.attributeBits
+  return (
+    batch.baseOffset(one, 0) === batch.baseOffset(other, 0) &&
+    ((batch.attributes(one, 0) ^ batch.attributes(other, 0)) & (codec | logAppendTime)) === 0 &&
+    one.compare(other, 23, 43, 23, 43) === 0 &&
+    one.compare(other, 57, other.length, 57) === 0
+  )
+}
+
+function isSameRecord(one: RecordView, other: RecordView): boolean {
+  return (
+    one.timestamp === other.timestamp &&
+    isSameBytes(one.key, other.key) &&
+    isSameBytes(one.value, other.value) &&
+    one.headers.length === other.headers.length &&
+    one.headers.every(({ key, value }, at) => {
+      const header = other.headers[at]
+      return key === header?.key && isSameBytes(value, header.value)
+    })
+  )
+}
+
+const isSameBytes = (one: Buffer | null, other: Buffer | null): boolean =>
+  one === null || other === null ? one === other : one.equals(other)

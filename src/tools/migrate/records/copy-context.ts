@@ -1,0 +1,79 @@
+/** What the copies and comparisons of all partitions share, and how they repeat a failed attempt. */
+import { KafkaError, type TopicPartition } from '../../../../client/client.ts'
+import { Refused } from '../../../base/errors.ts'
+import type { Semaphore } from '../../../io/waiting.ts'
+import type { LogPair } from './compare-records.ts'
+import type { Fetcher } from './fetcher.ts'
+import type { Importer } from './importer.ts'
+import type { LogClient } from './log-client.ts'
+import { CopyProblem } from './reports.ts'
+
+export interface CopyContext {
+  readonly source: LogClient
+  readonly target: LogClient
+  /** Fetches the records to copy. */
+  readonly fetcher: Fetcher
+  readonly importer: Importer
+  /** These bound the memory of `verifyCopy` and `compareContents`. */
+  readonly verifications: Semaphore
+  readonly comparisons: Semaphore
+}
+
+/** Opens the target first, so that a second copier cannot make it look longer than the source. */
+export async function openLogs(context: CopyContext, partition: TopicPartition): Promise<LogPair> {
+  const target = await context.target.open(partition)
+  return { target, source: await context.source.open(partition) }
+}
+
+export class Retries {
+  readonly #context: CopyContext
+  readonly #timeoutMs: number
+  #failures = 0
+  #firstFailureMs = 0
+
+  /** @param timeoutMs how long attempts may fail without progress */
+  constructor(context: CopyContext, timeoutMs: number) {
+    this.#context = context
+    this.#timeoutMs = timeoutMs
+  }
+
+  /** Resolves with null when `attempt` succeeds, and otherwise with the final problem. @throws Aborted, ClientClosed */
+  async run(
+    attempt: () => Promise<void>,
+    onRetry?: (problem: CopyProblem) => void,
+  ): Promise<CopyProblem | null> {
+    const [source, target] = [this.#context.source.cluster, this.#context.target.cluster]
+    for (;;) {
+      try {
+        await attempt()
+        return null
+      } catch (error) {
+        source.scope.throwIfCancelled()
+        target.scope.throwIfCancelled()
+        const problem = problemOf(error)
+        if (this.#failures === 0) this.#firstFailureMs = source.clock.monotonic()
+        const isOverdue = source.clock.monotonic() - this.#firstFailureMs >= this.#timeoutMs
+        if (!isTransient(error) || isOverdue) return problem
+        onRetry?.(problem)
+        source.dropStaleMetadata(error)
+        target.dropStaleMetadata(error)
+        await source.scope.sleep(source.retryDelayMs(error, this.#failures++))
+      }
+    }
+  }
+
+  progressed(): void {
+    this.#failures = 0
+  }
+}
+
+/** An offset is out of range after retention, a truncation or the append of a second copier. The next attempt tells. */
+const isTransient = (error: unknown): error is KafkaError =>
+  error instanceof KafkaError && (error.retriable || error.code === 'OFFSET_OUT_OF_RANGE')
+
+function problemOf(error: unknown): CopyProblem {
+  if (error instanceof CopyProblem) return error
+  if (error instanceof KafkaError) return new CopyProblem('failed', error.message, { cause: error })
+  if (error instanceof Refused) return new CopyProblem('failed', error.detail, { cause: error })
+  return new CopyProblem('failed', String(error), { cause: error })
+}

@@ -1,0 +1,165 @@
+/** Fetches the committed batches of many partitions, within a limit on memory. */
+import { BrokerRefused, type KafkaError } from '../../../../client/client.ts'
+import { type Cluster, type Isolation, readError, refused } from '../../../../client/internal.ts'
+import { sizeOf } from '../../../base/bytes.ts'
+import { groupBy } from '../../../base/maps.ts'
+import { sumOf } from '../../../base/sum.ts'
+import { zeroUuid } from '../../../base/uuid.ts'
+import { WaitList } from '../../../io/waiting.ts'
+import { Fetch } from '../../../protocol/apis/fetch.ts'
+import type { ResponseOf } from '../../../protocol/notation.ts'
+import { type CommittedBatches, committedBatches, hasWholeBatch } from './committed-batches.ts'
+import { LeaderQueue, type PartitionRoute, type Query, type QueryOutcome } from './leader-queue.ts'
+
+export interface FetchOutcome extends CommittedBatches {
+  readonly startOffset: number
+  /** The offset up to which the fetcher's isolation level can read. */
+  readonly readableEnd: number
+  readonly highWatermark: number
+  /** Returns the memory of the batches to the fetcher's limit. */
+  release(): void
+}
+
+interface FetchQuery extends Query {
+  readonly offset: number
+  readonly bytesMax: number
+  /** The time in ms for which responses have had no records at all, although the partition has some. */
+  stalledMs: number
+}
+
+type Row = ResponseOf<typeof Fetch>['responses'][number]['partitions'][number]
+
+interface FetchedRow {
+  readonly row: Row
+  readonly release: () => void
+}
+
+export const responseBytesMax = 4 * 1024 * 1024
+/** The pause after a response that a quota or a download from an object store has left empty. */
+const stallMs = 50
+const topicIdsSince = 13
+const noRecords = Buffer.alloc(0)
+
+export class Fetcher {
+  readonly #cluster: Cluster
+  readonly #isolation: Isolation
+  readonly #queue: LeaderQueue<FetchQuery, FetchedRow>
+  readonly #connectionId: number
+  readonly #untilReleased = new WaitList()
+  #freeBytes: number
+
+  /** @param heldBytesMax the limit on the responses that are awaited, or not released yet */
+  constructor(cluster: Cluster, isolation: Isolation, heldBytesMax = Infinity) {
+    this.#cluster = cluster
+    this.#isolation = isolation
+    this.#freeBytes = heldBytesMax
+    this.#connectionId = cluster.nextId()
+    this.#queue = new LeaderQueue(cluster.scope, (leader, queries) => this.#send(leader, queries))
+  }
+
+  /**
+   * Makes one attempt, and does not wait for new records. The result advances unless `offset` is the readable end.
+   * @throws KafkaError; Refused for a damaged batch
+   */
+  async fetch(route: PartitionRoute, offset: number, bytesMax: number): Promise<FetchOutcome> {
+    const { row, release } = await this.#queue.request({ route, offset, bytesMax, stalledMs: 0 })
+    try {
+      return {
+        ...committedBatches(recordsOf(row), offset, row.abortedTransactions ?? []),
+        startOffset: row.logStartOffset,
+        readableEnd: this.#readableEnd(row),
+        highWatermark: row.highWatermark,
+        release,
+      }
+    } catch (error) {
+      release()
+      throw error
+    }
+  }
+
+  #readableEnd({ lastStableOffset, highWatermark }: Row): number {
+    return this.#isolation === 'read_committed' && lastStableOffset >= 0 ? lastStableOffset : highWatermark
+  }
+
+  async #send(leader: number, queries: readonly FetchQuery[]): Promise<QueryOutcome<FetchedRow>[]> {
+    while (this.#freeBytes <= 0) await this.#cluster.scope.race(this.#untilReleased.wait())
+    this.#freeBytes -= responseBytesMax
+    const rows = await this.#request(leader, queries).finally(() => this.#free(responseBytesMax))
+    // The rows share the memory of their response, which is free when the last holder has released it.
+    const bytes = sumOf(rows, (row) => sizeOf(row?.records ?? []))
+    let holders = 1
+    const release = (): void => {
+      if (--holders === 0) this.#free(bytes)
+    }
+    this.#freeBytes -= bytes
+    const isStalled = !rows.some((row) => row !== undefined && hasWholeBatch(recordsOf(row)))
+    const outcomes = queries.map((query, at): QueryOutcome<FetchedRow> => {
+      const row = rows[at]
+      if (row !== undefined && row.errorCode !== 0)
+        return readError(row.errorCode, `fetch at ${query.offset}`)
+      if (row === undefined || (!hasWholeBatch(recordsOf(row)) && query.offset < this.#readableEnd(row)))
+        return isStalled ? this.#stall(query) : null
+      holders++
+      return { row, release }
+    })
+    release()
+    if (isStalled && outcomes.includes(null)) await this.#cluster.scope.sleep(stallMs)
+    return outcomes
+  }
+
+  #stall(query: FetchQuery): KafkaError | null {
+    query.stalledMs += stallMs
+    if (query.stalledMs < this.#cluster.settings.requestTimeoutMs) return null
+    return new BrokerRefused(
+      'OFFSET_NOT_AVAILABLE',
+      `fetch at ${query.offset}`,
+      'the broker returns no records',
+    )
+  }
+
+  #free(bytes: number): void {
+    this.#freeBytes += bytes
+    this.#untilReleased.resolveAll()
+  }
+
+  /** Returns the row of each query. A quota may leave rows out. */
+  async #request(leader: number, queries: readonly FetchQuery[]): Promise<(Row | undefined)[]> {
+    const hasIds = queries.every(({ route }) => route.topicId !== zeroUuid)
+    const byTopic = groupBy(queries, ({ route }) => `${route.topic} ${route.topicId}`)
+    const topics = [...byTopic.values()].map((own) => {
+      const { topic, topicId } = (own[0] as FetchQuery).route
+      const partitions = own.map(({ route, offset, bytesMax }) => ({
+        partition: route.partition,
+        // A new leader refuses the old epoch, so that the copy is verified again after each election.
+        currentLeaderEpoch: route.leaderEpoch,
+        fetchOffset: offset,
+        partitionMaxBytes: bytesMax,
+      }))
+      return { topic, topicId, partitions }
+    })
+    const isolationLevel = this.#isolation === 'read_committed' ? 1 : 0
+    const response = await this.#cluster.request(
+      leader,
+      Fetch,
+      {
+        maxWaitMs: 0,
+        minBytes: 0,
+        maxBytes: responseBytesMax,
+        isolationLevel,
+        topics,
+        forgottenTopicsData: [],
+      },
+      { purpose: `fetch-${this.#connectionId}`, ...(!hasIds && { maxVersion: topicIdsSince - 1 }) },
+    )
+    if (response.errorCode !== 0) throw refused(response.errorCode, `fetch from broker ${leader}`)
+    const rows = new Map<string, Row>()
+    for (const { topic, topicId, partitions } of response.responses)
+      for (const row of partitions) rows.set(`${topic || topicId} ${row.partitionIndex}`, row)
+    return queries.map(
+      ({ route }) =>
+        rows.get(`${route.topicId} ${route.partition}`) ?? rows.get(`${route.topic} ${route.partition}`),
+    )
+  }
+}
+
+const recordsOf = (row: Row): Buffer => row.records[0] ?? noRecords

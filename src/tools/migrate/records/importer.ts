@@ -1,0 +1,76 @@
+/** Sends the batches of many partitions to the target's leaders. */
+import { KafkaError } from '../../../../client/client.ts'
+import { type Cluster, refused } from '../../../../client/internal.ts'
+import { sizeOf } from '../../../base/bytes.ts'
+import { groupBy } from '../../../base/maps.ts'
+import { ImportRecords } from '../../../protocol/apis/import-records.ts'
+import { LeaderQueue, type PartitionRoute, type Query, type QueryOutcome } from './leader-queue.ts'
+
+/** See ImportRecords. */
+export interface Import {
+  readonly expectedEnd: number
+  readonly endOffset: number
+  readonly logStartOffset: number
+  readonly records: readonly Buffer[]
+}
+
+interface ImportQuery extends Query {
+  readonly part: Import
+}
+
+/** One request is sent while a second is validated and a third is committed. */
+const inFlightMax = 3
+
+export class Importer {
+  readonly #cluster: Cluster
+  readonly #queue: LeaderQueue<ImportQuery, true>
+  readonly #connectionId: number
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+    this.#connectionId = cluster.nextId()
+    this.#queue = new LeaderQueue(
+      cluster.scope,
+      (leader, queries) => this.#send(leader, queries),
+      inFlightMax,
+    )
+  }
+
+  /** See `RecordCopier.checkTarget`. */
+  async checkBrokers(): Promise<void> {
+    await this.#cluster.retryAtAllBrokers('the check of the target', async (nodeId) => {
+      if (await this.#cluster.supports(nodeId, ImportRecords)) return await this.#send(nodeId, [])
+      const message = `broker ${nodeId} of the target cannot append records at given offsets`
+      throw new KafkaError('UNSUPPORTED_VERSION', message, {
+        advice: 'every broker of the target must run lograft 0.7 or later',
+      })
+    })
+  }
+
+  /** Makes one attempt, and resolves when the import is committed. @throws KafkaError */
+  async import(route: PartitionRoute, part: Import): Promise<void> {
+    await this.#queue.request({ route, part, bytes: sizeOf(part.records) })
+  }
+
+  async #send(leader: number, queries: readonly ImportQuery[]): Promise<QueryOutcome<true>[]> {
+    const topics = [...groupBy(queries, ({ route }) => route.topicId)].map(([topicId, own]) => ({
+      topicId,
+      partitions: own.map(({ route, part }) => ({ index: route.partition, ...part })),
+    }))
+    // The timeout is short, because a partition that cannot commit delays the others of its request.
+    const timeoutMs = Math.ceil(this.#cluster.settings.requestTimeoutMs / 6)
+    const purpose = `fetch-${this.#connectionId}` as const
+    const response = await this.#cluster.request(leader, ImportRecords, { timeoutMs, topics }, { purpose })
+    if (response.errorCode !== 0) throw refused(response.errorCode, 'import', response.errorMessage)
+    const rows = new Map(
+      response.topics.flatMap(({ topicId, partitions }) =>
+        partitions.map((row) => [`${topicId} ${row.index}`, row] as const),
+      ),
+    )
+    return queries.map(({ route, part }) => {
+      const row = rows.get(`${route.topicId} ${route.partition}`)
+      const what = `import at ${part.expectedEnd}`
+      return row?.errorCode === 0 || refused(row?.errorCode ?? -1, what, row?.errorMessage)
+    })
+  }
+}

@@ -1,0 +1,159 @@
+/** Reads the logs of one cluster. Each call makes one attempt, and shares its requests with other partitions. */
+import { BrokerRefused, type TopicPartition } from '../../../../client/client.ts'
+import {
+  type Cluster,
+  type Isolation,
+  partitionName,
+  readError,
+  refused,
+} from '../../../../client/internal.ts'
+import { groupBy } from '../../../base/maps.ts'
+import { DescribeConfigs } from '../../../protocol/apis/describe-configs.ts'
+import { ListOffsets } from '../../../protocol/apis/list-offsets.ts'
+import { OffsetForLeaderEpoch } from '../../../protocol/apis/offset-for-leader-epoch.ts'
+import { baseOffset } from '../../../records/batch.ts'
+import { Fetcher, type FetchOutcome } from './fetcher.ts'
+import { LeaderQueue, type PartitionRoute, type Query, type QueryOutcome } from './leader-queue.ts'
+
+/** A partition of one cluster, with the offsets that it had when it was opened. */
+export interface OpenedLog extends PartitionRoute {
+  readonly client: LogClient
+  readonly start: number
+  /** The high watermark. */
+  readonly end: number
+}
+
+/** How a topic removes records. A limit that it does not have is Infinity. */
+export interface Cleanup {
+  readonly isCompacted: boolean
+  readonly tombstoneMs: number
+  readonly retentionMs: number
+  readonly retentionBytes: number
+}
+
+interface OffsetQuery extends Query {
+  readonly timestamp: number
+}
+
+const timestampOf = { end: -1, start: -2 } as const
+const topicResource = 2
+const cleanupMaxAgeMs = 5000
+
+export class LogClient {
+  readonly cluster: Cluster
+  readonly #fetcher: Fetcher
+  readonly #offsets: LeaderQueue<OffsetQuery, number>
+  readonly #cleanups = new Map<string, Promise<Cleanup>>()
+
+  constructor(cluster: Cluster, isolation: Isolation) {
+    this.cluster = cluster
+    this.#fetcher = new Fetcher(cluster, isolation)
+    this.#offsets = new LeaderQueue(cluster.scope, (leader, queries) => this.#listOffsets(leader, queries))
+  }
+
+  async open(partition: TopicPartition): Promise<OpenedLog> {
+    const { scope } = this.cluster
+    scope.throwIfCancelled()
+    const route = await scope.race(this.#route(partition))
+    const start = await this.offsetAt(route, timestampOf.start)
+    return { ...route, client: this, start, end: await this.offsetAt(route, timestampOf.end) }
+  }
+
+  async #route({ topic, partition }: TopicPartition): Promise<PartitionRoute> {
+    const { metadata } = this.cluster
+    const { leader, leaderEpoch } = await metadata.leader(topic, partition)
+    return { topic, partition, topicId: (await metadata.topic(topic)).topicId, leader, leaderEpoch }
+  }
+
+  /** The offset of the first record with this timestamp or a later one; -1 if there is none. */
+  offsetAt(route: PartitionRoute, timestamp: number): Promise<number> {
+    return this.#offsets.request({ route, timestamp })
+  }
+
+  /** The caller bounds the memory, and need not release the result. */
+  fetch(route: PartitionRoute, offset: number, bytesMax: number): Promise<FetchOutcome> {
+    return this.#fetcher.fetch(route, offset, bytesMax)
+  }
+
+  /** The committed batches that begin in [from, end). With Infinity, they end where the log was readable at first. */
+  async *batches(
+    route: PartitionRoute,
+    from: number,
+    end: number,
+    bytesMax: number,
+  ): AsyncGenerator<Buffer, void> {
+    for (let offset = from, until = end; offset < until; ) {
+      const { batches, nextOffset, readableEnd } = await this.fetch(route, offset, bytesMax)
+      if (until === Infinity) until = readableEnd
+      else if (nextOffset === offset)
+        throw new BrokerRefused('OFFSET_NOT_AVAILABLE', `fetch at ${offset}`, 'the offset is not stable')
+      for (const bytes of batches) if (baseOffset(bytes, 0) < until) yield bytes
+      offset = nextOffset
+    }
+  }
+
+  /** The offset at which a leader epoch has ended (KIP-320); Infinity if the broker does not know. */
+  async epochEnd({ topic, partition, leader, leaderEpoch }: PartitionRoute, epoch: number): Promise<number> {
+    if (epoch < 0 || !(await this.cluster.supports(leader, OffsetForLeaderEpoch))) return Infinity
+    const response = await this.cluster.request(leader, OffsetForLeaderEpoch, {
+      replicaId: -1,
+      topics: [{ topic, partitions: [{ partition, currentLeaderEpoch: leaderEpoch, leaderEpoch: epoch }] }],
+    })
+    const row = response.topics[0]?.partitions[0]
+    if (row?.errorCode !== 0) throw refused(row?.errorCode ?? -1, `the end of epoch ${epoch}`)
+    return row.endOffset < 0 ? Infinity : row.endOffset
+  }
+
+  cleanup(topic: string): Promise<Cleanup> {
+    const known = this.#cleanups.get(topic)
+    if (known !== undefined) return known
+    const described = this.#describeCleanup(topic)
+    this.#cleanups.set(topic, described)
+    const forget = (): void => void this.#cleanups.delete(topic)
+    described.then(() => this.cluster.scope.setTimer(cleanupMaxAgeMs, forget).setAwaited?.(false), forget)
+    return described
+  }
+
+  async #describeCleanup(topic: string): Promise<Cleanup> {
+    const configurationKeys = ['cleanup.policy', 'delete.retention.ms', 'retention.ms', 'retention.bytes']
+    const { results } = await this.cluster.request('any', DescribeConfigs, {
+      resources: [{ resourceType: topicResource, resourceName: topic, configurationKeys }],
+    })
+    const [result] = results
+    if (result?.errorCode !== 0)
+      throw refused(result?.errorCode ?? -1, `the configs of topic ${topic}`, result?.errorMessage)
+    const configs = new Map(result.configs.map(({ name, value }) => [name, value]))
+    const policy = configs.get('cleanup.policy') ?? 'delete'
+    const limit = (name: string): number => {
+      const value = Number(configs.get(name) ?? -1)
+      return policy.includes('delete') && value >= 0 ? value : Infinity
+    }
+    return {
+      isCompacted: policy.includes('compact'),
+      tombstoneMs: Number(configs.get('delete.retention.ms') ?? 0),
+      retentionMs: limit('retention.ms'),
+      retentionBytes: limit('retention.bytes'),
+    }
+  }
+
+  async #listOffsets(leader: number, queries: readonly OffsetQuery[]): Promise<QueryOutcome<number>[]> {
+    const topics = [...groupBy(queries, ({ route }) => route.topic)].map(([name, own]) => ({
+      name,
+      partitions: own.map(({ route, timestamp }) => ({
+        partitionIndex: route.partition,
+        currentLeaderEpoch: route.leaderEpoch,
+        timestamp,
+      })),
+    }))
+    const response = await this.cluster.request(leader, ListOffsets, { replicaId: -1, topics })
+    const rows = new Map(
+      response.topics.flatMap(({ name: topic, partitions }) =>
+        partitions.map((row) => [partitionName({ topic, partition: row.partitionIndex }), row] as const),
+      ),
+    )
+    return queries.map(({ route }) => {
+      const row = rows.get(partitionName(route))
+      return row?.errorCode === 0 ? row.offset : readError(row?.errorCode ?? -1, 'the look-up of an offset')
+    })
+  }
+}

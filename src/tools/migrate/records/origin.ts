@@ -1,0 +1,32 @@
+/**
+ * A copied batch loses its producer, and names its origin in the two fields that this frees. Clients and brokers ignore
+ * them in a batch without a producer id. The origin therefore needs no other state, and lasts as long as the records.
+ *
+ *     producer epoch   the leader epoch of the batch in the source; -1 if it is unknown or too large
+ *     base sequence    a hash of the source topic's id: an even number below 0, which no producer sends
+ */
+import { crc32c } from '../../../base/crc32c.ts'
+import * as batch from '../../../records/batch.ts'
+
+export interface BatchOrigin {
+  readonly topicHash: number
+  readonly leaderEpoch: number
+}
+
+export const topicHashOf = (topicId: string): number => (crc32c(Buffer.from(topicId)) | (1 << 31)) & ~1
+
+/** Changes a batch of the source in place. */
+export function stampOrigin(bytes: Buffer, topicHash: number): void {
+  const leaderEpoch = batch.leaderEpoch(bytes, 0)
+  bytes.writeInt16BE(batch.attributes(bytes, 0) & ~batch.attributeBits.transactional, 21)
+  bytes.writeInt16BE(leaderEpoch >= 0 && leaderEpoch < 2 ** 15 ? leaderEpoch : -1, 51)
+  bytes.writeInt32BE(topicHash, 53)
+  batch.setProducerId(bytes, 0, -1)
+}
+
+/** Returns null for a batch that a producer has written. */
+export function originOf(bytes: Buffer): BatchOrigin | null {
+  const topicHash = batch.baseSequence(bytes, 0)
+  if (batch.producerId(bytes, 0) !== -1 || topicHash >= -1) return null
+  return { topicHash, leaderEpoch: batch.producerEpoch(bytes, 0) }
+}

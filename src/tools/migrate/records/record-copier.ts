@@ -1,0 +1,132 @@
+/**
+ * Copies the committed records of partitions to the same offsets of a lograft cluster, and compares both sides.
+ * The source is only read. The target's logs are the only state, so any number of copiers may run, and be killed.
+ *
+ *     const copier = new RecordCopier({ source, target, signal })
+ *     await copier.checkTarget()
+ *     copier.add(partitions)
+ *     await copier.finished()
+ *     const comparisons = await copier.compare(partitions, 'ends')
+ *
+ * The source's user needs Read and DescribeConfigs on the topics. The target's user needs Read, Write and
+ * DescribeConfigs on the topics, and ClusterAction on the cluster. Internal topics and `_schemas` cannot be copied.
+ */
+import { Aborted, type TopicPartition } from '../../../../client/client.ts'
+import { CancellationScope, type Cluster, partitionName } from '../../../../client/internal.ts'
+import { Semaphore } from '../../../io/waiting.ts'
+import { comparePartition } from './compare-partition.ts'
+import type { CopyContext } from './copy-context.ts'
+import { Fetcher } from './fetcher.ts'
+import { Importer } from './importer.ts'
+import { LogClient } from './log-client.ts'
+import { PartitionMirror } from './partition-mirror.ts'
+import type { PartitionComparison, PartitionProgress } from './reports.ts'
+
+export * from './reports.ts'
+
+export interface RecordCopierOptions {
+  /** The caller closes both clusters. */
+  readonly source: Cluster
+  readonly target: Cluster
+  /**
+   * Keeps copying until `signal` aborts, and retries for as long as a cluster is unavailable. Otherwise a partition is
+   * copied up to the end that it has when it is added, and stops after `callTimeoutMs` without progress.
+   */
+  readonly follow?: boolean
+  readonly signal?: AbortSignal
+}
+
+/** The limit on records that are fetched and not yet committed in the target. */
+const heldBytesMax = 24 * 1024 * 1024
+/** A verification holds one batch of each side. */
+const verificationsMax = 32
+/** A comparison of contents holds a fetch of each side, and a table of keys. */
+const comparisonsMax = 4
+
+export class RecordCopier {
+  readonly #context: CopyContext
+  readonly #follow: boolean
+  readonly #copies = new Map<string, PartitionMirror>()
+
+  constructor({ source, target, follow = false, signal }: RecordCopierOptions) {
+    const [from, to] = [untilAborted(source, signal), untilAborted(target, signal)]
+    this.#follow = follow
+    this.#context = {
+      source: new LogClient(from, 'read_committed'),
+      // The target has no transactions of its own, and those of a different producer must not stay hidden.
+      target: new LogClient(to, 'read_uncommitted'),
+      fetcher: new Fetcher(from, 'read_committed', heldBytesMax),
+      importer: new Importer(to),
+      verifications: new Semaphore(verificationsMax),
+      comparisons: new Semaphore(comparisonsMax),
+    }
+  }
+
+  /**
+   * Checks that every broker of the target can import records, and that the user may. Writes nothing.
+   * @throws KafkaError: UNSUPPORTED_VERSION for Kafka and for lograft before 0.7, CLUSTER_AUTHORIZATION_FAILED
+   */
+  checkTarget(): Promise<void> {
+    return this.#context.importer.checkBrokers()
+  }
+
+  /** Starts to copy partitions that exist on both sides. Ignores those that were added before. */
+  add(partitions: Iterable<TopicPartition>): void {
+    const added = [...partitions].filter((partition) => !this.#copies.has(partitionName(partition)))
+    if (added.length > 0) this.#forgetTopics()
+    for (const partition of added)
+      this.#copies.set(partitionName(partition), new PartitionMirror(this.#context, partition, this.#follow))
+  }
+
+  /** The present state of all added partitions. */
+  progress(): PartitionProgress[] {
+    return [...this.#copies.values()].map(({ progress }) => ({ ...progress }))
+  }
+
+  /** Resolves when all added partitions are in a final state, or `signal` has aborted. Problems do not reject it. */
+  async finished(): Promise<void> {
+    // The iterator also yields the partitions that are added meanwhile.
+    for (const { finished } of this.#copies.values()) await finished
+  }
+
+  /**
+   * Compares partitions, which need not have been added. Writes nothing. 'ends' compares the start and end offsets and
+   * the last copied batch, and 'contents' also compares every record.
+   * @param onCompared called for each partition as soon as its result is known
+   * @throws Aborted
+   */
+  compare(
+    partitions: readonly TopicPartition[],
+    depth: 'ends' | 'contents',
+    onCompared?: (comparison: PartitionComparison) => void,
+  ): Promise<PartitionComparison[]> {
+    this.#forgetTopics()
+    return Promise.all(
+      partitions.map(async (partition) => {
+        const comparison = await comparePartition(this.#context, partition, depth)
+        onCompared?.(comparison)
+        return comparison
+      }),
+    )
+  }
+
+  /** The cached id of a topic would hide that it was re-created. */
+  #forgetTopics(): void {
+    this.#context.source.cluster.metadata.markStale()
+    this.#context.target.cluster.metadata.markStale()
+  }
+}
+
+/** Access to a cluster that ends when `signal` aborts or the cluster is closed. */
+function untilAborted(cluster: Cluster, signal: AbortSignal | undefined): Cluster {
+  const scope = new CancellationScope(cluster.clock)
+  const abort = (): void => scope.cancel(new Aborted('the copy of records', signal?.reason))
+  signal?.addEventListener('abort', abort)
+  const unlink = cluster.scope.onCancel((reason) => scope.cancel(reason))
+  scope.onCancel(() => {
+    signal?.removeEventListener('abort', abort)
+    unlink()
+  })
+  if (signal?.aborted === true) abort()
+  return cluster.within(scope)
+}

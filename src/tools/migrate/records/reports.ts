@@ -1,0 +1,72 @@
+/** What the copier reports about a partition. */
+
+import type { TopicPartition } from '../../../../client/client.ts'
+
+export type ProblemKind =
+  /** The target has records that were not copied from the source. */
+  | 'foreign-records'
+  /** The target's records come from a different topic of this name. */
+  | 'source-recreated'
+  /** The source has lost or replaced records that were copied. */
+  | 'source-truncated'
+  /** The source has removed a tombstone before it was copied, so the target still has the deleted key. */
+  | 'missed-tombstone'
+  /** An open transaction in the source hides the records after its first offset. */
+  | 'open-transaction'
+  /** The source has offsets that are not copied yet, or has deleted records that the target still has. */
+  | 'behind'
+  /** The target has deleted records that the source still has, and its retention does not explain that. */
+  | 'missing-records'
+  /** The records at an offset differ. */
+  | 'different-records'
+  /** A request was refused or kept failing, or a batch is damaged. */
+  | 'failed'
+
+/** Why a partition is not copied, or why its two sides disagree. The message does not name the partition. */
+export class CopyProblem extends Error {
+  override name = 'CopyProblem'
+  constructor(
+    readonly kind: ProblemKind,
+    message: string,
+    options?: ErrorOptions,
+  ) {
+    super(message, options)
+  }
+}
+
+export type CopyState =
+  /** The copier checks that the target's records come from the source. */
+  | 'verifying'
+  | 'copying'
+  /** The last attempt has failed with `problem`, and another follows. */
+  | 'retrying'
+  /** The target has all that was asked for. Without `follow`, this state is final. */
+  | 'caught-up'
+  /** The copy has ended with `problem`. This state is final. */
+  | 'stopped'
+
+/** The offsets are -1 until the partition has been verified. */
+export interface PartitionProgress extends TopicPartition {
+  readonly state: CopyState
+  readonly problem: CopyProblem | null
+  /** The source's log start offset and high watermark, as last seen. */
+  readonly sourceStart: number
+  readonly sourceEnd: number
+  /** Everything below this offset is committed in the target, so a group's offset up to it may be copied. */
+  readonly targetEnd: number
+  /** What this copier has appended. */
+  readonly copiedRecords: number
+  readonly copiedBytes: number
+  /** The number of offsets that the source deleted after the copy had begun, and before the copy reached them. */
+  readonly expiredOffsets: number
+}
+
+export interface PartitionComparison extends TopicPartition {
+  /** null if both sides agree. */
+  readonly problem: CopyProblem | null
+  /** The log start offsets and high watermarks; -1 if they could not be read. */
+  readonly sourceStart: number
+  readonly sourceEnd: number
+  readonly targetStart: number
+  readonly targetEnd: number
+}

@@ -1,0 +1,83 @@
+/** Checks that the target's log is the beginning of the source's, so that a copy may continue at its end. */
+import { zeroUuid } from '../../../base/uuid.ts'
+import { baseOffset, nextOffset } from '../../../records/batch.ts'
+import { findDifference, type LogPair, recordPairs } from './compare-records.ts'
+import type { OpenedLog } from './log-client.ts'
+import { type BatchOrigin, originOf, topicHashOf } from './origin.ts'
+import { CopyProblem } from './reports.ts'
+
+const fetchBytesMax = 32 * 1024
+const remedy = 'Delete the topic in the target to copy it again'
+
+/**
+ * Reads only the last batch. The batches before it were verified when that batch was appended.
+ * @throws CopyProblem, KafkaError
+ */
+export async function verifyCopy(logs: LogPair): Promise<void> {
+  const { source, target } = logs
+  const last = await lastBatch(target)
+  const origin = last && verifyOrigin(last, source)
+  if (target.end > source.end)
+    throw truncated(`it ends at offset ${source.end}, and the target at ${target.end}`)
+  if (last === null) await verifyStart(logs, false)
+  const from = Math.max(source.start, last === null ? target.start : baseOffset(last, 0))
+  let lastRemoved = -1
+  for await (const pairs of recordPairs(logs, from, fetchBytesMax)) {
+    const difference = await findDifference(logs, pairs)
+    if (difference !== null) throw truncated(difference)
+    lastRemoved = pairs.findLast((pair) => pair.source === undefined)?.offset ?? lastRemoved
+  }
+  if (origin === null || lastRemoved < 0) return
+  // Compaction keeps the boundaries of leader epochs, so they show whether a truncation has removed the record instead.
+  const epochEnd = await source.client.epochEnd(source, origin.leaderEpoch)
+  if (epochEnd <= lastRemoved) throw truncated(`it has lost the records from offset ${epochEnd} on`)
+}
+
+/** @throws CopyProblem unless the batch was copied from this topic, which need not have the batch any more */
+function verifyOrigin(last: Buffer, source: OpenedLog): BatchOrigin {
+  const origin = originOf(last)
+  if (origin === null) {
+    const what = `the target has records that were not copied from the source, up to offset ${nextOffset(last, 0) - 1}`
+    throw new CopyProblem('foreign-records', what)
+  }
+  // Topics have no id before Kafka 2.8, and get one at the upgrade.
+  if ([source.topicId, zeroUuid].map(topicHashOf).includes(origin.topicHash)) return origin
+  const what = "the source topic was re-created, or the target's records come from a different cluster"
+  throw new CopyProblem('source-recreated', `${what}. ${remedy}`)
+}
+
+/**
+ * Checks that the target starts no later than the source, unless its own retention has deleted the records between.
+ * @param hasRecords whether the target has any. A limit on the size never deletes the last one
+ * @throws CopyProblem, KafkaError
+ */
+export async function verifyStart({ source, target }: LogPair, hasRecords: boolean): Promise<void> {
+  const end = Math.min(target.start, source.end)
+  const first = await source.client.batches(source, source.start, end, fetchBytesMax).next()
+  if (first.done === true) return
+  const { retentionMs, retentionBytes } = await target.client.cleanup(target.topic)
+  if (hasRecords && retentionBytes < Infinity) return
+  const expiredMs = source.client.cluster.clock.now() - retentionMs
+  const retained = expiredMs > 0 ? await source.client.offsetAt(source, expiredMs) : source.start
+  if (retained < 0 || retained >= target.start) return
+  const what = `the target starts at offset ${target.start}, and the source has records from offset ${retained} on`
+  throw new CopyProblem('missing-records', `${what}. ${remedy}`)
+}
+
+/** Finds the last batch with records. A long gap may follow it, so the search doubles its step and then bisects. */
+async function lastBatch(log: OpenedLog): Promise<Buffer | null> {
+  let last: Buffer | null = null
+  // No later batch with records lies outside [low, high).
+  let [low, high] = [log.start, log.end]
+  for (let step = 1; low < high; step *= 2) {
+    const offset = Math.max(high - step, low + Math.floor((high - low) / 2))
+    const { value } = await log.client.batches(log, offset, high, fetchBytesMax).next()
+    if (value === undefined) high = offset
+    else [last, low] = [value, nextOffset(value, 0)]
+  }
+  return last
+}
+
+function truncated(evidence: string): CopyProblem {
+  return new CopyProblem('source-truncated', `the source was truncated: ${evidence}. ${remedy}`)
+}

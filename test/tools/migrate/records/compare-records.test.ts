@@ -1,0 +1,97 @@
+import t from 'tap'
+import { BatchBuilder } from '../../../../src/records/records.ts'
+import { stampOrigin, topicHashOf } from '../../../../src/tools/migrate/records/origin.ts'
+import { compacted, compare, copierFor, copy, expectSame, first, startSides } from './fixture.ts'
+
+t.test('compacted logs agree although either has superseded records or tombstones', async (t) => {
+  const sides = await startSides(t, { configs: compacted })
+  await sides.source.send(['a=1', 'b=1', 'c=1', 'a=2'])
+  await sides.source.send(['b=', 'd=1'])
+  await copy(sides)
+  await sides.from.clock.advance('3h')
+  await sides.source.send(['c=2'])
+  await sides.from.clock.advance('2m')
+  t.strictSame(await sides.source.offsets(), [3, 5, 6])
+  t.strictSame(
+    await compare(sides, 'contents'),
+    ['behind'],
+    'a record that is not copied yet explains a hole',
+  )
+  await sides.source.send(['c=3', 'd=', 'e=1'])
+  await copy(sides)
+  t.strictSame(await compare(sides, 'contents'), [null])
+  await sides.to.clock.advance('3h')
+  await sides.source.send(['f=1'])
+  await copy(sides)
+  await sides.to.clock.advance('2m')
+  t.strictSame([await sides.target.offsets(), await compare(sides, 'contents')], [[3, 7, 9, 10], [null]])
+})
+
+t.test('batches with holes are copied as they are', async (t) => {
+  const sides = await startSides(t, { configs: compacted })
+  await sides.source.send(['a=1', 'b=1', 'c=', 'a=2', 'd=1'], 0, { compression: 'lz4' })
+  await sides.source.send(['e=1'])
+  await sides.source.send(['d=2', 'e=2'])
+  await sides.from.clock.advance('2m')
+  await copy(sides)
+  t.strictSame(await sides.target.offsets(), [1, 2, 3, 6, 7])
+  await expectSame(t, sides)
+})
+
+t.test('a tombstone that the source has removed before the copy saw it stops every run', async (t) => {
+  const sides = await startSides(t, { configs: compacted })
+  await sides.source.send(['a=1', 'b=1'])
+  await copy(sides)
+  await sides.source.send(['a=', 'c=1'])
+  await sides.from.clock.advance('3h')
+  await sides.source.send(['d=1'])
+  await sides.from.clock.advance('2m')
+  t.strictSame(await sides.source.offsets(), [1, 3, 4])
+  const stopped = {
+    state: 'stopped',
+    problem: { kind: 'missed-tombstone', message: /at offset 0/ },
+    targetEnd: 2,
+  }
+  t.match([await copy(sides), await copy(sides)], [[stopped], [stopped]])
+  t.strictSame(
+    [await compare(sides, 'ends'), await compare(sides, 'contents')],
+    [['behind'], ['missed-tombstone']],
+  )
+})
+
+t.test('only the comparison of contents finds a difference before the last batch', async (t) => {
+  const original = { key: Buffer.from('a'), value: Buffer.from('1'), timestamp: 1 }
+  const variants = {
+    'the records at offset 0 differ': [
+      { ...original, value: null },
+      { ...original, key: Buffer.from('b') },
+      { ...original, timestamp: 2 },
+      { ...original, headers: [{ key: 'trace', value: null }] },
+    ],
+    'the target lacks the record at offset 0': [null],
+  }
+  const sides = await startSides(t)
+  await sides.source.client.producer().send({ ...first, ...original })
+  await sides.source.send(['last'])
+  const [{ topicId = '' } = {}] = await sides.source.admin.describeTopics([first.topic])
+  const empty = await sides.to.checkpoint()
+  for (const [message, records] of Object.entries(variants)) {
+    for (const record of records) {
+      const builder = new BatchBuilder({ codec: 'none' })
+      builder.append(record ?? original)
+      const bytes = builder.build()
+      stampOrigin(bytes, topicHashOf(topicId))
+      await empty.restore()
+      await sides.target.import(record === null ? [] : [bytes], 1)
+      // The copier would refuse this target, so the last batch is imported without it.
+      const log = await sides.source.open()
+      const { batches } = await log.client.fetch(log, 1, 1000)
+      for (const one of batches) stampOrigin(one, topicHashOf(topicId))
+      await sides.target.import([...batches], 2)
+      t.strictSame(await compare(sides, 'ends'), [null])
+      t.match(await copierFor(sides).compare([first], 'contents'), [
+        { problem: { kind: 'different-records', message } },
+      ])
+    }
+  }
+})
