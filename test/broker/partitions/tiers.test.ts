@@ -1,5 +1,6 @@
 /** How DescribeRetention and the HTTP routes show both tiers. */
 import t from 'tap'
+import { forecastOf } from '../../../client/internal.ts'
 import type { RemoteRange } from '../../../src/log/state/manifest.ts'
 import { copyKey, encodeCopy } from '../../../src/remote/manifest-copy.ts'
 import { buildIndexObject } from '../../../src/remote/object-format.ts'
@@ -8,7 +9,7 @@ import { until } from '../../support/until.ts'
 import { run, send, values } from '../../tools/backup/site.ts'
 import { newStore, retentionOf, tiered, withStore } from '../../tools/tiered-site.ts'
 
-/** Stores the manifest and index objects of 100,000 objects, each with 10 offsets and 1,000 bytes. */
+/** Stores the manifest and index objects of 100,000 objects, one for each minute, with 10 offsets and 1,000 bytes. */
 function plantLarge(store: SimObjectStore): void {
   const name = { clusterId: 'old', topicId: '00000000-0000-4000-8000-000000000001', index: 0 }
   const fixed = {
@@ -18,9 +19,15 @@ function plantLarge(store: SimObjectStore): void {
     objectBytes: 1100,
     maxTimestamp: 1,
   } as const
+  const nowMs = Date.now()
   let entries: RemoteRange[] = []
   for (let n = 0; n < 100_000; n++)
-    entries.push({ ...fixed, baseOffset: 10 * n, endOffset: 10 * n + 10, lastAppendMs: 1 })
+    entries.push({
+      ...fixed,
+      baseOffset: 10 * n,
+      endOffset: 10 * n + 10,
+      lastAppendMs: nowMs - (100_000 - n) * 60_000,
+    })
   for (const depth of [1, 2]) {
     const listed = entries
     entries = Array.from({ length: listed.length / 20 }, (_, n) => {
@@ -93,5 +100,24 @@ t.test('100,000 objects make a few rows, and a preview is exact to one object', 
     await (await fetch(url)).json(),
     { partitions: [{ deletion: { logStart: 876_000 } }] },
     'coarser in an outage',
+  )
+})
+
+t.test('what a preview expects within an hour is exact to one object, and is then deleted', async (t) => {
+  const store = newStore()
+  plantLarge(store)
+  const site = await run(t, withStore(store))
+  const admin = site.client.admin()
+  await admin.restoreTopic('large')
+  // The hour ends in a later index object than the expired records.
+  const settings = { 'retention.ms': '50010.99min' }
+  const [described] = await admin.describeRetention([{ topic: 'large', partition: 0 }], { settings })
+  const { now, soon } = forecastOf(described!)
+  t.match({ now, soon }, { now: { logStart: 499_900 }, soon: { records: 600, bytes: 60_000 } })
+  await admin.alterConfigs({ type: 'topic', name: 'large' }, settings)
+  await site.cluster.clock.advance(soon.inMs)
+  await until(
+    'those records are deleted',
+    async () => (await retentionOf(site, 'large')).logStart === soon.logStart,
   )
 })
