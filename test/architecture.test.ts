@@ -235,6 +235,8 @@ const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/tools/backup/format/documents.ts': ['node:crypto'],
   'src/tools/migrate/records/legacy-messages.ts': ['node:zlib'],
   'src/base/koffi.ts': ['node:os'],
+  'src/base/system-errors.ts': ['node:os'],
+  'src/testkit/world/sim-directory.ts': ['node:os'],
   'src/base/native.ts': ['node:module'],
   'src/peers/proof.ts': ['node:crypto'],
   'src/protocol/scram.ts': ['node:crypto'],

@@ -15,7 +15,6 @@ const settings: LogSettings = {
   segmentBytesMax: 1 << 30,
   segmentMs: Number.POSITIVE_INFINITY,
   preallocatedBytesMax: 0,
-  preallocatedBytesMin: 0,
   indexIntervalBytes: 4096,
   indexBytesMax: 10 << 20,
   expandedBytesMax: 1 << 20,

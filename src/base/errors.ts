@@ -8,6 +8,7 @@
  * | assert  | a bug of lograft              | stop; see assert.ts                                 |
  */
 import type { ErrorName } from './error-codes.ts'
+import { withErrnoName } from './system-errors.ts'
 
 const messageLengthMax = 4000
 
@@ -73,6 +74,11 @@ export class OutOfResources extends Faulted {
   }
 }
 
+/** Whether `error` says that the file system has refused space. */
+export function isDiskFull(error: unknown): boolean {
+  return error instanceof OutOfResources && error.isDiskFull
+}
+
 /**
  * Intact data in a format that only a newer release knows. This is never damage: nothing may be repaired,
  * quarantined or removed because of it.
@@ -89,6 +95,7 @@ const shortageCodes = new Set<unknown>(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'])
 
 /** The error for an operation of the disk that failed with `cause`, and that may have been anything but a sync. */
 export function diskFault(operation: string, cause: unknown): Faulted {
+  withErrnoName(cause)
   const isShortage = isError(cause) && 'code' in cause && shortageCodes.has(cause.code)
   return new (isShortage ? OutOfResources : Faulted)('disk', operation, { cause })
 }

@@ -50,10 +50,11 @@ import { BatchValidator } from './partitions/batch-validator.ts'
 import { hostSettings } from './partitions/component-settings.ts'
 import { DirectWrites } from './partitions/direct-writes.ts'
 import { HostedPartitions } from './partitions/hosted-partitions.ts'
-import { groupsTopicName, transactionsTopicName } from './partitions/internal-topics.ts'
+import { groupsTopicName, logKindOfDirectory, transactionsTopicName } from './partitions/internal-topics.ts'
 import { LogCleaner, type RecompressionThread } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import { Purgatory } from './partitions/purgatory.ts'
+import { Reclaimer } from './partitions/reclaimer.ts'
 import { RefusedSequences } from './partitions/refused-sequences.ts'
 import { RemovalOffsets } from './partitions/removal-offsets.ts'
 import type { RegisteredSchemas } from './partitions/schema-validation.ts'
@@ -74,6 +75,7 @@ import { DataDirectory } from './storage/data-directory.ts'
 import { DiskSpace } from './storage/disk-space.ts'
 import { checkStartable } from './storage/fence.ts'
 import { DataFolderRefused, type Voter, withDisks } from './storage/identity.ts'
+import { ReserveDisk } from './storage/reserve-disk.ts'
 import { openRemoteTier, serveHistories, startWithoutStore, tieredCluster } from './tiering.ts'
 import { Completions } from './transactions/completions.ts'
 import { InterruptedTransactions } from './transactions/interrupted-transactions.ts'
@@ -164,6 +166,7 @@ export class LocalBroker implements Broker {
   readonly #groups: GroupsTopic
   readonly replicas: Pick<LocalReplicas, 'walMetrics' | 'ringBytes'>
   readonly logCleaner: LogCleaner
+  readonly #reclaimer: Reclaimer
   readonly removalOffsets: RemovalOffsets
   readonly #transactionsTopic: TransactionsTopic
   readonly #completions: Completions
@@ -183,9 +186,11 @@ export class LocalBroker implements Broker {
   #closing: Promise<void> | null = null
 
   /** @throws DataFolderRefused, Faulted */
-  static async open(options: LocalBrokerOptions): Promise<LocalBroker> {
+  static async open(given: LocalBrokerOptions): Promise<LocalBroker> {
+    const disk = new ReserveDisk(given.world.disk)
+    const options = { ...given, world: { ...given.world, disk } }
     const { world, nodeId, dataDir, settings, onEvent, openFilesMax, logMemory, voters, join, peer } = options
-    const { clock, disk } = world
+    const { clock } = world
     checkStartable(disk, dataDir)
     checkExpectedCluster(disk, options)
     const freshUuid = () => uuidOf(world.random.bytes(16))
@@ -226,16 +231,18 @@ export class LocalBroker implements Broker {
     })
     const files = new FilePool({ disk, openMax: openFilesMax })
     try {
-      remoteTier = await openRemoteTier({ ...options, files, clusterId: dataDirectory.identity.clusterId })
-      const freeBytesMin = settings.get('lograft.disk.free.bytes.min')
       const space = new DiskSpace({
         clock,
-        disk,
-        path: dataDir,
-        freeBytesMin,
+        disk: given.world.disk,
+        dataDir,
+        freeBytesMin: settings.get('lograft.disk.free.bytes.min'),
+        reserveBytesMax: settings.knobs.reserveBytesMax,
         brokers: options.brokersOnHost,
+        logKinds: (name) => logKindOfDirectory(name, (id) => image.topics.byId(id)?.name),
         onEvent,
       })
+      disk.source = space
+      remoteTier = await openRemoteTier({ ...options, files, clusterId: dataDirectory.identity.clusterId })
       const walFiles = await openWalFiles({ disk, files, dataDir, inventory: dataDirectory.standings })
       const replicas = new LocalReplicas({
         world,
@@ -400,6 +407,9 @@ export class LocalBroker implements Broker {
       clock, loopBudget, settings, memoryBytes, partitions, removalOffsets, recompressionThread, onEvent,
       timeOf: (partition) => this.retention.timeOf(partition),
     })
+    this.#reclaimer = new Reclaimer({
+      clock, loopBudget, files: opened.files, partitions, logCleaner: this.logCleaner, onEvent,
+    })
     this.snapshots = new Snapshots({
       clock, loopBudget, settings, image, partitions, offsets, space, onEvent,
     })
@@ -476,6 +486,8 @@ export class LocalBroker implements Broker {
     await reconciler.start()
     space.start({
       diskHasSpace: () => reconciler.diskHasSpace(),
+      diskLacksSpace: () => this.#reclaimer.reclaim(),
+      stored: () => partitions.stored,
       unwrittenBytes: () => partitions.unwrittenBytes,
       isWriteRefused: () => partitions.isWriteRefused,
     })
@@ -596,7 +608,7 @@ export class LocalBroker implements Broker {
       await this.releaseWaiting()
       clusterLog.executor.close()
       // Close the logs while waiting for the cleaner, because a compaction ends only when its log is closed.
-      await Promise.all([this.membership.reconciler.close(), this.logCleaner.stop()])
+      await Promise.all([this.membership.reconciler.close(), this.logCleaner.stop(), this.#reclaimer.stop()])
       await closeClusterLog(clusterLog, replicas, this.membership.peers)
       await host.close()
       await replicas.closeWal()

@@ -20,6 +20,8 @@ export const defaultKnobs = {
   recoveryPointBytes: 67_108_864,
   /** The pause between two passes of the checkpointer. Linux writes dirty pages back after the same time. */
   checkpointIntervalMs: 30_000,
+  /** A further limit for the reserve on the disk. With 0 a broker has none, like one whose disk had no space for it. */
+  reserveBytesMax: Number.POSITIVE_INFINITY,
   /** The memory for records that were downloaded from the object store. */
   remoteCacheBytes: 134_217_728,
   /** What one partition may hold uncommitted before producers have to wait. */

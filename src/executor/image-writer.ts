@@ -10,6 +10,12 @@ export interface ImageSettings {
   readonly imageEveryChanges: number
 }
 
+/**
+ * Without disk space, an image is due after this many bytes of changes, or after as many as the image has. The log would
+ * otherwise use up its share of the reserve.
+ */
+const shortLogBytes = 8192
+
 export class ImageWriter {
   readonly #settings: ImageSettings
   readonly #replica: Replica
@@ -31,6 +37,7 @@ export class ImageWriter {
   get isDue(): boolean {
     if (this.#isWriting) return false
     const { imageEveryChanges, imageEveryBytes } = this.#settings
+    if (this.#bytes >= Math.max(shortLogBytes, this.#imageBytes) && this.#replica.space.isShort) return true
     // Delay the image of a large state until the log has grown by about half its size. That keeps the cost per change
     // constant (Raft dissertation, section 5.1.2).
     if (this.#bytes < (this.#imageBytes - imageEveryBytes) / 2) return false
@@ -72,6 +79,8 @@ export class ImageWriter {
     this.#changes = 0
     this.#bytes = 0
     try {
+      // Only whole segments are deleted.
+      if (this.#replica.space.isShort) this.#replica.maintenance.maybeRoll(offset)
       const image = Buffer.isBuffer(encoded) ? encoded : await runInTurns(encoded, this.#clock, isCancelled)
       if (image === null) return false
       this.#imageBytes = image.length

@@ -5,6 +5,7 @@
  */
 
 import * as fs from 'node:fs'
+import { withErrnoName } from '../base/system-errors.ts'
 import { closeDescriptor } from './close-descriptor.ts'
 
 const pageBytes = 4096
@@ -43,7 +44,7 @@ export class DirectWriter {
     fs.write(this.#fd, bytes, 0, bytes.length, position, (error, written) => {
       const isWritten = error === null && written === bytes.length
       if (error?.code === 'EINVAL') this.#isAvailable = false
-      done(declines.includes(error?.code) ? null : error, isWritten)
+      done(declines.includes(withErrnoName(error)?.code) ? null : error, isWritten)
     })
   }
 

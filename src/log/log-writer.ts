@@ -39,6 +39,11 @@ export class LogWriter {
     this.#deletedStart = parts.controlLog.controlEntries.start
   }
 
+  /** Whether the log start is durable, and the segments below it are deleted. */
+  get isTrimmed(): boolean {
+    return this.#deletedStart >= this.#parts.controlLog.controlEntries.start
+  }
+
   /** Syncs what recovery has found: after a crash it may exist in the page cache only, and consensus counts it as durable. */
   async finishRecovery({ obsolete }: Recovered): Promise<void> {
     const { context, cleanMarker, recoveryPoint, controlLog, durability, positions, segments } = this.#parts

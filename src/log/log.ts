@@ -195,6 +195,13 @@ export interface LogMaintenance {
    * something left to do. Ends early when the log is closed. @throws Faulted
    */
   compact(options: CompactionOptions): Promise<CompactionResult>
+  /**
+   * Frees the space of the deleted records in the first segment by copying the others, if that frees enough and the copy
+   * fits on the disk. Returns the bytes that are freed.
+   * @param boundOffset the last stable offset
+   * @throws Faulted
+   */
+  reclaimDeleted(boundOffset: number, budget: CompactionOptions['budget']): Promise<number>
   /** Images of the replicated machine that lives on this log. */
   readonly images: Images
   /** Applies new settings. */
@@ -420,8 +427,6 @@ export interface LogSettings {
   readonly rollWindows?: RollWindows | undefined
   /** The most zeros that are written at a time ahead of small batches (preallocation.ts). 0: none. */
   readonly preallocatedBytesMax: number
-  /** Zeros that are always kept ahead of the batches, so that batches still fit on a full disk. */
-  readonly preallocatedBytesMin: number
   /** Whether every write must become durable at once. Small ones are then copied to the write-ahead log. */
   readonly syncsEveryWrite?: boolean
   /** Smaller writes to a segment run on the event loop. Without it all do. */

@@ -3,6 +3,7 @@ import { Faulted, type OutOfResources } from '../base/errors.ts'
 import { withItem } from '../base/short-list.ts'
 import type { World } from '../io/world.ts'
 import { LogCompaction } from './compaction/compaction.ts'
+import { isWorthCopying } from './compaction/deleted-records.ts'
 import type {
   CompactionBacklog,
   CompactionLimits,
@@ -458,6 +459,14 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
 
   compact(options: CompactionOptions): Promise<CompactionResult> {
     return this.#compaction.compact(options)
+  }
+
+  async reclaimDeleted(boundOffset: number, budget: CompactionOptions['budget']): Promise<number> {
+    const [first] = this.segments.list
+    if (first === undefined || first.endOffset > boundOffset || !this.writer.isTrimmed) return 0
+    if (this.#closing !== null || !isWorthCopying(this, first, this.#parts.context)) return 0
+    if (first === this.segments.active && !this.maybeRoll(this.start)) return 0
+    return await this.#compaction.reclaimDeleted(first, this.base.offset, budget)
   }
 
   configure(settings: face.LogSettings): void {

@@ -49,6 +49,11 @@ export class ReplicaSpace {
     return outOfSpace.size === 0 || !outOfSpace.has(brokerOf(member))
   }
 
+  /** Whether this member is out of space, or leads a quorum that needs members which are. */
+  get isShort(): boolean {
+    return this.state !== 'available' || this.lacksMajority
+  }
+
   // On the leader
 
   /** Whether a record can be committed only with the help of a voter that is out of space. */
@@ -65,12 +70,15 @@ export class ReplicaSpace {
     return reachedByMajority(membership, (voter) => Number(hasSpace(voter) && keepsUp(voter))) === 0
   }
 
-  /** The refusal for new records while they could not be committed; else null. */
-  refusal(partition: string): Refused | null {
+  /**
+   * The refusal for new records while they could not be committed; else null.
+   * @param mayUseReserve whether voters that are out of space store these records in their reserve
+   */
+  refusal(partition: string, mayUseReserve = false): Refused | null {
     const { writeStall } = this.#context.log
     if (writeStall !== null)
       return new Refused('KAFKA_STORAGE_ERROR', `${partition} cannot be written now: ${writeStall.message}`)
-    if (!this.lacksMajority) return null
+    if (mayUseReserve || !this.lacksMajority) return null
     const full = members(this.#context.raft.membership).filter((voter) => !this.hasSpace(voter))
     return new Refused(
       'KAFKA_STORAGE_ERROR',

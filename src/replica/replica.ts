@@ -51,7 +51,7 @@ export interface Replica {
   readonly highWatermark: number
   /** Set when the disk has failed: the partition is offline until a restart, or until a full disk has space. */
   readonly fault: Faulted | null
-  readonly space: Pick<ReplicaSpace, 'state' | 'refusal' | 'deletionFor' | 'accept'>
+  readonly space: Pick<ReplicaSpace, 'state' | 'isShort' | 'refusal' | 'deletionFor' | 'accept'>
 
   /**
    * Appends one batch on the leader: writes its base offset and epoch into `batch` (both outside its CRC).

@@ -32,7 +32,13 @@ export class FakeReplica implements Replica {
   followerSync: Replica['followerSync'] = 'out-of-sync'
   highWatermark = 0
   fault: Faulted | null = null
-  readonly space = { state: 'available', refusal: () => null, deletionFor: () => null, accept() {} } as const
+  readonly space = {
+    state: 'available',
+    isShort: false,
+    refusal: () => null,
+    deletionFor: () => null,
+    accept() {},
+  } as const
   start = 0
   manifest = emptyManifest
   /** [epoch, its first offset], in order. */

@@ -124,6 +124,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'clock.skew': ['warn', "The clocks of two brokers differ by more than two seconds. Retention follows the majority of each partition's replicas.", 'Synchronize the clocks. The wrong one is that of the broker which all others name.'],
     'clock.skew.ended': ['info', 'The clocks that `clock.skew` reported agree again.'],
     'clock.jumped': ['warn', 'The clock has jumped, or the broker was down for over an hour. Retention of partitions with one replica ignores that time for `lograft.clock.jump.wait.ms`.', 'Correct the clock if it is wrong. See [clocks](retention.md#wrong-clocks).'],
+    'log.reclaimed': ['info', 'A broker that is out of disk space has copied a segment without its deleted records.'],
     'log.compacted': ['info', 'A round of compaction is complete.'],
     'log.compaction.failed': ['warn, error', 'A log could not be compacted, and keeps its old records. The broker retries.', 'Check the disk and its free space.'],
     'log.compaction.held': ['warn', 'Expired tombstones and transaction markers are kept, because another replica may still need them.', 'Start or upgrade the broker that the message names, or reassign the partition.'],

@@ -20,7 +20,6 @@ export const smallSettings: LogSettings = {
   segmentBytesMax: 1500,
   segmentMs: Number.POSITIVE_INFINITY,
   preallocatedBytesMax: 4096,
-  preallocatedBytesMin: 0,
   recoveryPointBytes: 400,
   indexIntervalBytes: 150,
   indexBytesMax: 1 << 20,

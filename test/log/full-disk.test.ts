@@ -62,34 +62,26 @@ t.test(
   },
 )
 
-t.test('the reserve of a log can be written on a full disk, however busy that was before', async (t) => {
-  const settings = { preallocatedBytesMin: 1000 }
-  const made = new Bench({ threadPoolWriteBytesMin: 1, settings })
-  const log = await made.open()
-  startEpoch(log)
-  append(log)
-  await flush(log)
-  made.disk.fill(0)
-  for (let i = 0; i < 5; i++) append(log)
-  t.equal(await flush(log), log.endPosition)
-  t.equal(log.writeStall, null)
-})
-
 t.test('records wait while the rest of the disk is kept for deletions', async (t) => {
   const made = new Bench()
-  let isForRecords = true
-  made.space = { spareBytes: 0, take: () => {}, isForRecords: () => isForRecords }
+  let isAllowed = true
+  made.space = {
+    spareBytes: 0,
+    take: () => {},
+    allowsAppend: () => isAllowed,
+    rewriteBytesMax: () => Infinity,
+  }
   const log = await made.open()
   startEpoch(log)
   append(log)
   await flush(log)
-  isForRecords = false
+  isAllowed = false
   append(log)
   await flush(log)
   t.match(log.writeStall?.message, /reserved for deletions/)
   await log.advanceLogStart(1)
   t.equal(log.start, 1, 'a deletion does not wait')
-  isForRecords = true
+  isAllowed = true
   t.equal(await log.sync(), log.endPosition)
   t.equal((await readAll(log)).length, 1)
 })

@@ -212,7 +212,12 @@ for (const code of ['ENOSPC', 'EIO']) {
 t.test('the disk space of batches in memory is not given to others', async (t) => {
   const store = new Store({ partitions: 2, ringBytes: mebibyte })
   const asked: number[] = []
-  store.bench.space = { spareBytes: Infinity, take: () => {}, isForRecords: (bytes) => asked.push(bytes) > 0 }
+  store.bench.space = {
+    spareBytes: Infinity,
+    take: () => {},
+    allowsAppend: (_, bytes) => asked.push(bytes) > 0,
+    rewriteBytesMax: () => Infinity,
+  }
   await store.prepare()
   const bytes = store.first.log.sizeBytes
   asked.length = 0

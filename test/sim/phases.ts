@@ -83,16 +83,17 @@ export class Phases {
   }
 
   /**
-   * What brokers reserve must still be free on disks that only they have filled (R-46). Records that other brokers
-   * have accepted may use half of it.
+   * On disks that only brokers have filled, the space that deletions need must be free or in the reserve (R-46). Records
+   * that other brokers have accepted, and the changes of coordinators, may use most of it.
    */
   #makeRoom(): void {
     const { plan, recorder } = this.#context
     if (plan.freeBytes === undefined) return
     const reservedBytes = Number(plan.settings['lograft.disk.free.bytes.min'])
-    const keptBytes = reservedBytes * (plan.brokers.length === 1 ? 0.75 : 0.25)
+    const keptBytes = reservedBytes * (plan.brokers.length === 1 ? 0.75 : 0.1)
     for (const machine of this.#cluster.machines) {
-      const { nodeId, freeBytes } = machine
+      const { nodeId } = machine
+      const freeBytes = machine.freeBytes + machine.reserveBytes
       if (freeBytes < keptBytes)
         recorder.violate(`n${nodeId} has used up its reserve: ${freeBytes} bytes are free`)
       machine.fillDisk(null)

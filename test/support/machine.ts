@@ -255,6 +255,11 @@ export class Machine {
     this.#disk.syncAll()
   }
 
+  /** The size of the broker's reserve. */
+  get reserveBytes(): number {
+    return this.#disk.mount().stat(`${this.dataDir}/reserve`)?.size ?? 0
+  }
+
   get freeBytes(): number {
     return this.#disk.freeBytes()
   }

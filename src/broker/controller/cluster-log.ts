@@ -52,9 +52,6 @@ const configs = new Map([
 
 const title = 'the metadata log'
 
-/** Preallocated disk space for hundreds of changes, so that topics can still be deleted on a full disk. */
-const reservedBytes = 65_536
-
 /**
  * Resolves when the log is open. If this broker is the only voter it leads by then; else it follows until an
  * election.
@@ -134,7 +131,6 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
     isOnlyReplica: isOnlyController(dataDirectory),
     settings: topicSettings(settings, configs),
     hasMachine: true,
-    reservedBytes,
   })
   replica.onChange(reportFault(options))
   if (!isOnlyController(dataDirectory) || replica.voters.length > 1) replica.onChange(reportLeader(options))

@@ -10,7 +10,9 @@ import { validateHeader } from '../../records/validate.ts'
 import { type ValidBatch, type Verdict, validateRecords } from '../../records/validate-records.ts'
 import type { Proposed } from '../../replica/replica.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
+import { purposesOfLogs, type WritePurpose } from '../storage/write-purposes.ts'
 import { produceRules } from './component-settings.ts'
+import { logKindOf } from './internal-topics.ts'
 import { type QueuePartition, queueLimitRefusal } from './queue-limit.ts'
 import { type TrafficMeter, UncommittedBatches } from './traffic.ts'
 import { checkTransaction, type TransactionVerification } from './transactions.ts'
@@ -59,11 +61,13 @@ interface AppendTarget extends QueuePartition {
 export class Appender {
   readonly #partition: AppendTarget
   readonly #options: AppenderOptions
+  readonly #purpose: WritePurpose
   readonly uncommitted: UncommittedBatches | undefined
 
   constructor(partition: AppendTarget, options: AppenderOptions) {
     this.#partition = partition
     this.#options = options
+    this.#purpose = purposesOfLogs[logKindOf(partition.topic.name)].produce
     this.uncommitted = options.meter && new UncommittedBatches(options.meter)
   }
 
@@ -156,8 +160,8 @@ export class Appender {
     const partition = this.#partition
     const refusal =
       (options.isForAll === true ? inSyncRefusal(partition) : null) ??
-      this.#options.space?.refusal() ??
-      partition.replica.space.refusal(partition.name) ??
+      this.#options.space?.refusal(this.#purpose, records.length) ??
+      partition.replica.space.refusal(partition.name, this.#purpose !== 'data') ??
       options.refusal ??
       options.overtaking ??
       (partition.settings.isQueue ? queueLimitRefusal(partition) : null)

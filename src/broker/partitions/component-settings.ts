@@ -36,22 +36,13 @@ export function expandedBytesMaxOf(topic: TopicSettings): number {
   return Math.max(expandedBytesMax, topic.maxMessageBytes)
 }
 
-/**
- * @param key names the partition in the same way on all replicas (partition-table.ts)
- * @param reservedBytes the zeros that keep the log writable on a full disk
- */
-export function logSettings(
-  topic: TopicSettings,
-  settings: Settings,
-  key = '',
-  reservedBytes = 0,
-): LogSettings {
+/** @param key names the partition in the same way on all replicas (partition-table.ts) */
+export function logSettings(topic: TopicSettings, settings: Settings, key = ''): LogSettings {
   return {
     segmentBytesMax: topic.segmentBytes,
     segmentMs: topic.segmentMs,
     rollWindows: rollWindowsOf(topic, key),
     preallocatedBytesMax: topic.flushMessages === 1 ? settings.get('lograft.preallocate.bytes.max') : 0,
-    preallocatedBytesMin: reservedBytes,
     syncsEveryWrite: topic.flushMessages === 1,
     threadPoolWriteBytesMin: settings.knobs.threadPoolWriteBytesMin,
     recoveryPointBytes: settings.knobs.recoveryPointBytes,

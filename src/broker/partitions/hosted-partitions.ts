@@ -42,6 +42,16 @@ export class HostedPartitions {
     return bytes
   }
 
+  /** The number of open logs, and the size of their segments. */
+  get stored(): { logs: number; bytes: number } {
+    const stored = { logs: 0, bytes: 0 }
+    for (const { replica } of this.all()) {
+      stored.logs++
+      stored.bytes += replica.log.sizeBytes
+    }
+    return stored
+  }
+
   /** Whether a log is waiting, or cannot be opened, because the file system has refused it space. */
   get isWriteRefused(): boolean {
     for (const { replica } of this.all()) if (replica.log.writeStall?.isDiskFull === true) return true

@@ -4,7 +4,8 @@
  * the first client looks for a coordinator; and the topics that hold the snapshots of applications.
  */
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
-import { keyOf } from './partition-table.ts'
+import type { LogKind } from '../storage/write-purposes.ts'
+import { keyOf, parseDirectory } from './partition-table.ts'
 
 /** The topic id of the metadata log, the same as in Kafka. */
 export const clusterTopicId = '00000000-0000-0000-0000-000000000001'
@@ -32,6 +33,20 @@ export function isInternalTopic(name: string): boolean {
 /** Whether clients may neither append nor delete records. */
 export function isClosedToClients(name: string): boolean {
   return hasMachine(name) || name === shareStateTopicName
+}
+
+export function logKindOf(topic: string): LogKind {
+  if (hasMachine(topic)) return 'coordinator'
+  return isSnapshotsTopic(topic) ? 'snapshots' : 'records'
+}
+
+/** The kind of the log in a replica's directory. @param nameOf returns the name of a topic by its id */
+export function logKindOfDirectory(
+  directoryName: string,
+  nameOf: (id: string) => string | undefined,
+): LogKind {
+  const topicId = parseDirectory(directoryName)?.topicId ?? ''
+  return topicId === clusterTopicId ? 'metadata' : logKindOf(nameOf(topicId) ?? '')
 }
 
 /** Whether the records of the topic are the changes of a replicated state machine, which only brokers write. */

@@ -17,6 +17,7 @@ import type { CompactionBacklog, CompactionLimits, MalformedBatches } from '../.
 import type { AgedSegment } from '../../log/segment/summary.ts'
 import { describeHolders } from '../../protocol/compaction-holders.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../records/recompression-thread.ts'
+import type { SpaceState } from '../../replica/replica-space.ts'
 import { HorizonClock } from '../clocks/horizon-clock.ts'
 import { isAgeInDoubt, type PartitionTime } from '../clocks/segment-ages.ts'
 import type { CompactionTotals } from './compaction-totals.ts'
@@ -45,6 +46,8 @@ export interface LogCleanerOptions {
 const retryMs = 300_000
 /** After a shortage of disk space or descriptors, the delay is this many times `log.cleaner.backoff.ms`. */
 const shortageBackoffs = 4
+/** A roll takes a few blocks, so a smaller segment is not closed to free space. */
+const urgentRollBytesMin = 16_384
 const memoryShare = 1 / 16
 /** The throttle accumulates shorter delays, because a timer for each would cost more than the delay itself. */
 const pauseMsMin = 10
@@ -52,8 +55,11 @@ const pauseMsMin = 10
 export class LogCleaner extends BackgroundLoop {
   readonly #options: LogCleanerOptions
   readonly #rounds = new Semaphore(1)
-  /** The partitions whose compaction has failed, each with the monotonic time of its next attempt. */
-  readonly #failed = new Map<Partition, number>()
+  /**
+   * The partitions whose compaction has failed, each with the monotonic time of its next attempt. That attempt comes
+   * at once if the replica runs out of space, because it may then use the reserve.
+   */
+  readonly #failed = new Map<Partition, { readonly retryAtMs: number; readonly space: SpaceState }>()
   /** The partitions that keep expired tombstones or markers, and whether that has been reported. */
   readonly #held = new Map<Partition, boolean>()
   /** The offset of the malformed batch that was reported last, so that later rounds do not report it again. */
@@ -133,16 +139,21 @@ export class LogCleaner extends BackgroundLoop {
     // Internal topics are never compacted, whatever the broker's default policy: they are trimmed below their images.
     if (isInternalTopic(topic.name)) return null
     if (!settings.isCompacted || partition.isClosed || replica.fault !== null) return null
-    if (replica.log.fault !== null || clock.monotonic() < (this.#failed.get(partition) ?? 0)) return null
+    const failed = this.#failed.get(partition)
+    const isWaiting = failed?.space === replica.space.state && clock.monotonic() < failed.retryAtMs
+    if (replica.log.fault !== null || isWaiting) return null
     try {
-      replica.maintenance.maybeRoll()
+      // A broker that is out of space compacts all that it may, including the active segment.
+      const isUrgent = replica.space.state !== 'available'
+      const activeBytes = replica.log.segmentSummaries.at(-1)?.bytes ?? 0
+      replica.maintenance.maybeRoll(isUrgent && activeBytes >= urgentRollBytesMin ? replica.log.end : 0)
       const time = this.#options.timeOf(partition)
       this.#horizonClockOf(partition).observe(time)
       const backlog = replica.log.compactionBacklog(compactionLimitsOf(partition, settings, time))
       this.#dirtyRatioMax = Math.max(this.#dirtyRatioMax, backlog.dirtyRatio)
       const isReleased = (backlog.heldOffset ?? Infinity) < this.#options.removalOffsets.of(partition).offset
       this.#noteHeld(partition, backlog)
-      const isDue = backlog.dirtyRatio > 0 && isCompactionDue(backlog, settings, time.latestMs)
+      const isDue = backlog.dirtyRatio > 0 && (isUrgent || isCompactionDue(backlog, settings, time.latestMs))
       return isDue || isReleased ? backlog.dirtyRatio : null
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
@@ -252,7 +263,10 @@ export class LogCleaner extends BackgroundLoop {
     // Retry sooner after a shortage, because compaction itself frees disk space.
     const shortageMs = Math.min(retryMs, shortageBackoffs * settings.get('log.cleaner.backoff.ms'))
     const delayMs = fault instanceof OutOfResources ? Math.max(1000, shortageMs) : retryMs
-    this.#failed.set(partition, clock.monotonic() + delayMs)
+    this.#failed.set(partition, {
+      retryAtMs: clock.monotonic() + delayMs,
+      space: partition.replica.space.state,
+    })
     onEvent({
       level: fault instanceof OutOfResources ? 'warn' : 'error',
       event: 'log.compaction.failed',

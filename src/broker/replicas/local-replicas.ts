@@ -83,15 +83,13 @@ export interface ReplicaOptions {
   readonly settings: TopicSettings
   /** Whether the log holds the changes of a replicated state machine. It is then trimmed only below an image. */
   readonly hasMachine: boolean
-  /** Disk space that the log preallocates, so that it can still be written when the disk is full. */
-  readonly reservedBytes?: number
   /** Replaces the voters of the log before the replica opens. */
   readonly forced?: ForcedVoters | undefined
 }
 
 export type ReplicaName = Pick<ReplicaOptions, 'name' | 'title' | 'member'>
 
-type LogOptions = Pick<ReplicaOptions, 'name' | 'member' | 'settings' | 'reservedBytes'>
+type LogOptions = Pick<ReplicaOptions, 'name' | 'member' | 'settings'>
 
 export class LocalReplicas {
   readonly #options: LocalReplicasOptions
@@ -258,6 +256,11 @@ export class LocalReplicas {
     }
   }
 
+  /** Whether the replica has a directory here. @throws Faulted */
+  exists(replica: Pick<ReplicaOptions, 'name' | 'member'>): boolean {
+    return this.#options.dataDirectory.hasPartition(directoryFor(replica))
+  }
+
   /** Takes a replica off the list of returned ones when it has met a leader. */
   async #confirmReturn(replica: Replica, directoryName: string): Promise<void> {
     try {
@@ -373,7 +376,7 @@ export class LocalReplicas {
   }
 
   #openLog(options: LogOptions, directory: string, appendTime?: () => number): Promise<Log> {
-    const { name, settings, reservedBytes = 0 } = options
+    const { name, settings } = options
     const { world, files, logMemory, space, onEvent } = this.#options
     return openLog({
       world,
@@ -384,9 +387,9 @@ export class LocalReplicas {
       space,
       appendTime,
       walFiles: this.#options.walFiles,
-      // A log with reserved space (the metadata log) bypasses the write-ahead log, to stay writable on a full disk.
-      ...(reservedBytes === 0 && { wal: this.#wal }),
-      settings: logSettings(settings, this.#options.settings, name, reservedBytes),
+      // The metadata log bypasses the write-ahead log, so that it opens without a replay, which needs disk space.
+      ...(name !== clusterLogName && { wal: this.#wal }),
+      settings: logSettings(settings, this.#options.settings, name),
       onEvent: (event) => onEvent({ partition: name, ...event }),
     })
   }

@@ -1,6 +1,6 @@
 /** Opens and closes partitions, each with its replica and any state machine, a bounded number at a time. */
 
-import { Faulted, Refused } from '../../base/errors.ts'
+import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { brokerOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -12,12 +12,13 @@ import { historyOf, moveOf, type Topic } from '../../machines/cluster/state.ts'
 import { haveSameMembers } from '../../raft/membership.ts'
 import type { ForcedVoters } from '../../replica/force-voters.ts'
 import { sharedTopicSettings } from '../partitions/component-settings.ts'
-import { hasMachine } from '../partitions/internal-topics.ts'
+import { hasMachine, logKindOf } from '../partitions/internal-topics.ts'
 import { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
 import type { RegisteredSchemas } from '../partitions/schema-validation.ts'
 import type { Traffic } from '../partitions/traffic.ts'
-import type { DiskSpace } from '../storage/disk-space.ts'
+import { type DiskSpace, replicaBytes } from '../storage/disk-space.ts'
+import { purposesOfLogs } from '../storage/write-purposes.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import type { LogCopy } from './stranded-quorum.ts'
 
@@ -35,7 +36,7 @@ export interface PartitionOpenerOptions {
   readonly settings: Settings
   readonly loopBudget: LoopBudget
   readonly replicas: LocalReplicas
-  readonly space: Pick<DiskSpace, 'refusal'>
+  readonly space: Pick<DiskSpace, 'refusal' | 'allows'>
   readonly schemas?: RegisteredSchemas | undefined
   readonly traffic?: Traffic | undefined
   readonly remoteReader?: RemoteLogs | undefined
@@ -106,8 +107,14 @@ export class PartitionOpener {
     const { space, schemas, traffic, remoteReader, replicas, onEvent } = this.#options
     const settings = sharedTopicSettings(this.#options.settings, topic)
     const { founders, kept, members, revision } = historyOf(topic, index)
+    const name = keyOf(topic.id, index)
+    if (
+      !space.allows(purposesOfLogs[logKindOf(topic.name)].create, replicaBytes) &&
+      !replicas.exists({ name, member })
+    )
+      throw new OutOfResources('disk', `create ${topic.name}-${index}: the disk is full`)
     const replica = await replicas.open({
-      name: keyOf(topic.id, index),
+      name,
       title: `${topic.name}-${index}`,
       member,
       isRestarted: members.length > 1 && this.#options.isStarting(),

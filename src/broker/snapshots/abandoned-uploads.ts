@@ -29,7 +29,7 @@ export interface AbandonedUploadsOptions {
   readonly clock: Clock
   readonly loopBudget: LoopBudget
   readonly settings: Settings
-  readonly space: Pick<DiskSpace, 'refusal' | 'hasSpaceToReclaim'>
+  readonly space: Pick<DiskSpace, 'allows'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -39,8 +39,8 @@ interface Observation {
   readonly atMs: number
 }
 
-/** The upload timeout on a full disk. It is short, because no upload progresses there and producers need the space. */
-const fullDiskTimeoutMs = 5000
+/** The upload timeout on a full disk. It is short, because a stalled upload holds the reserve that the next one needs. */
+const fullDiskTimeoutMs = 10_000
 /** Snapshots are not copied to free less than this share of their size. */
 const freedShareMin = 0.1
 /** The most active uploads whose ids are tracked in memory. With more, the removal is postponed. */
@@ -61,9 +61,11 @@ export class AbandonedUploads {
    * @throws Refused, Faulted
    */
   async remove(partition: Partition): Promise<void> {
-    const { clock, settings, space } = this.#options
+    const { clock, settings } = this.#options
     const configuredMs = settings.get('lograft.snapshot.upload.timeout.ms')
-    const timeoutMs = space.refusal() === null ? configuredMs : Math.min(configuredMs, fullDiskTimeoutMs)
+    const timeoutMs = partition.replica.space.isShort
+      ? Math.min(configuredMs, fullDiskTimeoutMs)
+      : configuredMs
     const observed = this.#observed.get(partition)
     const nowMs = clock.monotonic()
     if (observed !== undefined && nowMs - observed.atMs < timeoutMs) return
@@ -84,7 +86,7 @@ export class AbandonedUploads {
     const copiedBytes = snapshots.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     if (bytes === 0 || bytes < copiedBytes * freedShareMin) return
     if (await this.#hasActiveUploadBelow(log, horizon)) return
-    if (copiedBytes > 0 && !space.hasSpaceToReclaim(copiedBytes)) {
+    if (copiedBytes > 0 && !space.allows('snapshot', copiedBytes)) {
       throw new Refused(
         'KAFKA_STORAGE_ERROR',
         `a copy of the snapshots needs ${copiedBytes} bytes of disk space`,

@@ -54,7 +54,7 @@ export class SettledLog {
     })
   }
 
-  /** Commits one record. It bypasses `Partition.append`, which refuses to use the disk's reserved space. @throws Refused */
+  /** Commits one record. It bypasses `Partition.append`, which leaves more of the disk's reserve. @throws Refused */
   async append(key: string, value: Buffer, timestamp: number): Promise<void> {
     const builder = new BatchBuilder({ codec: 'none' })
     builder.append({ key: Buffer.from(key), value, timestamp })

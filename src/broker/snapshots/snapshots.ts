@@ -163,15 +163,20 @@ export class Snapshots extends BackgroundLoop {
     }
   }
 
-  /** Repeats the trims that may now get further. It leaves the warnings to the periodic round, or they would flood the log. */
+  /**
+   * Repeats the trims that may now get further, and removes abandoned uploads from a full disk. It leaves the warnings to
+   * the periodic round, or they would flood the log.
+   */
   async #trimPromptly(): Promise<void> {
     await this.scope.sleep(retrimMs)
     for (const [partition, last] of this.#trims) {
       if (this.scope.isCancelled) return
       if (partition.isClosed) this.#trims.delete(partition)
       const settings = partition.isClosed ? undefined : this.#ownerOf(partition)?.settings
-      if (!partition.isReady || settings?.actsAtDeadlines !== true || settings.cleanupPolicy !== 'snapshot')
-        continue
+      if (!partition.isReady || settings?.cleanupPolicy !== 'snapshot') continue
+      const isUrgent = partition.replica.space.isShort
+      if (isUrgent) await this.inTurn(partition, () => failureOf(this.#abandoned.remove(partition)))
+      if (!isUrgent && !settings.actsAtDeadlines) continue
       if (last?.epoch === partition.replica.epoch && last.settings === settings) continue
       await this.inTurn(partition, () => failureOf(this.#trim(partition, () => {})))
       await this.#options.loopBudget.yieldIfSpent()

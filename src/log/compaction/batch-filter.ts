@@ -52,6 +52,7 @@ export class BatchFilter {
    * int64.
    */
   readonly #horizonMs: number
+  #keepsTombstones = false
   /** See `CompactionBacklog.heldOffset`. */
   heldOffset: number | null = null
   malformed: MalformedBatches | null = null
@@ -84,10 +85,16 @@ export class BatchFilter {
     }
   }
 
+  /** Keeps all further tombstones and markers, because an earlier segment keeps records that they cancel. */
+  keepTombstones(): void {
+    this.#keepsTombstones = true
+  }
+
   /** Whether the tombstone or the marker at `offset`, in the batch at `at`, may be removed. */
   mayRemove(buffer: Buffer, at: number, offset: number): boolean {
     const { nowMs, boundOffset, removalOffset = Infinity } = this.#options
-    if (!hasDeleteHorizon(buffer, at) || nowMs < batch.baseTimestamp(buffer, at)) return false
+    if (this.#keepsTombstones || !hasDeleteHorizon(buffer, at) || nowMs < batch.baseTimestamp(buffer, at))
+      return false
     // Keep the last record, because kafka-go goes back to offset 1 after a response with nothing but an empty batch.
     if (offset === boundOffset - 1) return false
     if (offset < removalOffset) return true

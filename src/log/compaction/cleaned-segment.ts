@@ -5,6 +5,7 @@
  * Batches without records are joined, but never across a control entry, an epoch or the base of the log: these lie
  * between two batches on every replica.
  */
+import { sizeOf } from '../../base/bytes.ts'
 import type { Disk, File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { emptyBatch, emptyBatchOffsetsMax } from '../../records/empty-batch.ts'
@@ -42,6 +43,16 @@ export class CleanedSegment {
     this.#controlEntries = options.controlEntries
     this.#store = new TemporaryStore(options)
     this.segment = new Segment(options.baseOffset, this.#store, null)
+  }
+
+  /** The size of the segment with its pending batches. */
+  get bytes(): number {
+    return this.segment.bytes + sizeOf(this.#pending)
+  }
+
+  /** Forgets the pending batches of a segment that will be discarded. */
+  dropPending(): void {
+    this.#pending = []
   }
 
   /** Adds whole batches, which must not change until `write` has resolved. */

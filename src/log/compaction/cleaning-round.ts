@@ -1,6 +1,6 @@
 /** One round of cleaning; see compaction.ts. */
 import type { Chaskey } from '../../base/chaskey.ts'
-import { OutOfResources, Refused } from '../../base/errors.ts'
+import { isDiskFull, OutOfResources, Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 import type { AbortedTransaction, Log, LogSettings } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
@@ -50,6 +50,8 @@ export class CleaningRound {
   readonly #offsets: OffsetMap
   readonly #compression: BatchCompression
   #isStopped = false
+  /** Why the first group has stayed as it was, for lack of disk space; null if none has. */
+  #shortage: OutOfResources | null = null
   readonly #stopped: Promise<void>
   stop: () => void = () => {}
 
@@ -84,10 +86,16 @@ export class CleaningRound {
       ({ baseOffset, endOffset }) => baseOffset < cleanEnd && endOffset <= this.#range.end,
     )
     const transactions = new CleanedTransactions()
-    for (const group of groupsOf(segments, settings())) await this.#cleanGroup(group, filter, transactions)
+    // Join only as many segments as fit on the disk, even if all their records stay.
+    const segmentBytesMax = Math.min(settings().segmentBytesMax, rewriteBytesMax(this.#options))
+    for (const group of groupsOf(segments, { ...settings(), segmentBytesMax }))
+      await this.#cleanGroup(group, filter, transactions)
     this.heldOffset = filter.heldOffset
     this.malformed = filter.malformed
-    return cleanEnd
+    if (this.#shortage === null) return cleanEnd
+    // The next round has the space that this one has freed.
+    if (this.totals.bytesAfter < this.totals.bytesBefore) return this.#range.from
+    throw this.#shortage
   }
 
   /**
@@ -101,7 +109,7 @@ export class CleaningRound {
     const transactions = new CleanedTransactions()
     for (const segment of this.#log.closedSegments) {
       if (segment.endOffset <= from || segment.baseOffset >= end) continue
-      transactions.add(await this.#abortedIn(Math.max(from, segment.baseOffset), segment.endOffset))
+      transactions.add(await abortedIn(this.#log, Math.max(from, segment.baseOffset), segment.endOffset))
       for await (const chunk of chunksOf(segment, from)) {
         for (const at of chunk.positions) {
           await budget.yieldIfSpent()
@@ -139,7 +147,10 @@ export class CleaningRound {
     }
   }
 
-  /** Replaces the segments of `group` by one segment without their obsolete records. */
+  /**
+   * Replaces the segments of `group` by one segment without their obsolete records. If that does not fit on the disk, the
+   * group is only read, because later groups depend on its transactions.
+   */
   async #cleanGroup(
     group: readonly Segment[],
     filter: BatchFilter,
@@ -148,7 +159,8 @@ export class CleaningRound {
     const { segments, controlEntries, swap, producers } = this.#log
     const { baseOffset } = group[0] as Segment
     const bytesBefore = group.reduce((sum, { bytes }) => sum + bytes, 0)
-    this.#checkSpace(bytesBefore)
+    const bytesMax = rewriteBytesMax(this.#options)
+    let shortage: OutOfResources | null = null
     const cleaned = new CleanedSegment({ ...this.#options, segments, controlEntries, baseOffset })
     const openProducers = swap.openProducersAt(baseOffset)
     const cleaner = new SegmentCleaner({
@@ -159,12 +171,19 @@ export class CleaningRound {
       let source: AppendTimes = { firstAppendMs: 0, lastAppendMs: 0 }
       for (const segment of group) {
         source = segment
-        transactions.add(await this.#abortedIn(segment.baseOffset, segment.endOffset))
+        transactions.add(await abortedIn(this.#log, segment.baseOffset, segment.endOffset))
         for await (const chunk of chunksOf(segment)) {
           await cleaner.add(chunk)
-          await cleaned.write(source)
+          shortage ??= await this.#write(cleaned, source, bytesMax)
+          if (shortage !== null) cleaned.dropPending()
           await this.#pause(chunk)
         }
+      }
+      if (shortage !== null) {
+        if (cleaner.recordsRemoved === 0 && !cleaner.hasRebuilt) return
+        this.#shortage ??= shortage
+        filter.keepTombstones()
+        return
       }
       await cleaned.finish(source)
       const bytesAfter = cleaned.segment.bytes
@@ -179,23 +198,23 @@ export class CleaningRound {
     }
   }
 
-  /** The aborted transactions in the range. All others count as committed, so none may be open. @throws LogChanged */
-  async #abortedIn(from: number, to: number): Promise<readonly AbortedTransaction[]> {
-    const aborted = await this.#log.abortedTransactions(from, to)
-    // A truncation during the round may have removed an abort marker, and the list then lacks that transaction.
-    if (this.#log.producers.lastStableOffset(Infinity) < to) throw new LogChanged()
-    return aborted
-  }
-
-  /**
-   * Checks that the old segments and the new one fit on the disk side by side, because a full disk would stop all logs.
-   * @throws OutOfResources
-   */
-  #checkSpace(bytes: number): void {
-    const { disk, directory } = this.#options
-    const free = disk.freeBytes(directory)
-    if (free >= bytes) return
-    throw new OutOfResources('disk', `compact ${directory}: may take ${bytes} bytes, and ${free} are free`)
+  /** Writes the pending batches of `cleaned`. Returns the error if there is no disk space for them. */
+  async #write(
+    cleaned: CleanedSegment,
+    source: AppendTimes,
+    bytesMax: number,
+  ): Promise<OutOfResources | null> {
+    if (cleaned.bytes > bytesMax) {
+      const reason = `the records that stay in one segment need more than ${Math.max(0, Math.floor(bytesMax))} bytes`
+      return new OutOfResources('disk', `compact ${this.#options.directory}: ${reason}`)
+    }
+    try {
+      await cleaned.write(source)
+      return null
+    } catch (error) {
+      if (isDiskFull(error)) return error as OutOfResources
+      throw error
+    }
   }
 
   /** Throttles and yields after each piece of work. `chunk` was read, and at most as much was written. */
@@ -205,6 +224,23 @@ export class CleaningRound {
     if (throttle !== undefined) await Promise.race([throttle.wait(buffer.length), this.#stopped])
     if (this.#isStopped) throw new LogChanged()
   }
+}
+
+/** How large a cleaned segment may become. @throws Faulted */
+export function rewriteBytesMax({ space, disk, directory }: LogContext): number {
+  return space?.rewriteBytesMax() ?? disk.freeBytes(directory)
+}
+
+/** The aborted transactions in the range. All others count as committed, so none may be open. @throws LogChanged */
+export async function abortedIn(
+  log: CompactedLog,
+  from: number,
+  to: number,
+): Promise<readonly AbortedTransaction[]> {
+  const aborted = await log.abortedTransactions(from, to)
+  // A truncation during the round may have removed an abort marker, and the list then lacks that transaction.
+  if (log.producers.lastStableOffset(Infinity) < to) throw new LogChanged()
+  return aborted
 }
 
 /** The largest relative offset in an index. Kafka's tools read it as an int32. */

@@ -17,10 +17,12 @@ import type { Random } from '../../io/world.ts'
 import { cleanerOffsetName, removalOffsetName, uncoordinatedOffsetName } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import type { PageCache } from '../read/page-cache.ts'
+import type { Segment } from '../segment/segment.ts'
 import { backlogOf, type DirtyRange, dirtyRange } from './backlog.ts'
 import { LogChanged } from './chunks.ts'
 import { readCleanerOffset, writeCleanerOffset } from './cleaner-offset.ts'
 import { CleaningRound, type CompactedLog } from './cleaning-round.ts'
+import { copyWithoutDeleted } from './deleted-records.ts'
 import type { CompactionBacklog, CompactionLimits, CompactionOptions, CompactionResult } from './options.ts'
 
 export interface LogCompactionOptions extends LogContext {
@@ -56,7 +58,28 @@ export class LogCompaction {
 
   /** See Log.compact. Calls that overlap run one after the other. */
   compact(options: CompactionOptions): Promise<CompactionResult> {
-    const result = this.#running.then(() => this.#compact(options))
+    return this.#inTurn(() => this.#compact(options))
+  }
+
+  /** See Log.reclaimDeleted. @param end the batches below this offset are deleted, durably */
+  reclaimDeleted(segment: Segment, end: number, budget: CompactionOptions['budget']): Promise<number> {
+    const pause = async (): Promise<void> => {
+      await budget.yieldIfSpent()
+      if (this.#isStopped || segment.isRemoved) throw new LogChanged()
+    }
+    return this.#inTurn(async () => {
+      try {
+        await pause()
+        return await copyWithoutDeleted(this.#log, segment, end, this.#options, pause)
+      } catch (error) {
+        if (error instanceof LogChanged) return 0
+        throw error
+      }
+    })
+  }
+
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#running.then(work)
     this.#running = result.catch(() => {}) // the caller handles the error of `result`
     return result
   }

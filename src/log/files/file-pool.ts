@@ -16,7 +16,7 @@
  * the pool keeps a descriptor for the reader. So few files may be pinned that all of them can have one.
  */
 import { assert } from '../../base/assert.ts'
-import { Faulted, OutOfResources } from '../../base/errors.ts'
+import { Faulted, isDiskFull, OutOfResources } from '../../base/errors.ts'
 import type { Disk, File, RawSocket } from '../../io/world.ts'
 
 export interface FilePoolOptions {
@@ -80,6 +80,14 @@ export class FilePool {
     const prefix = `${directory}/`
     for (const file of [...this.#clean.files, ...this.#dirty.files])
       if (file.isIdle && file.path.startsWith(prefix)) this.release(file)
+  }
+
+  /**
+   * Frees the blocks that XFS has allocated beyond the end of growing files, which can be as many as a file has. A
+   * truncation to the same size does that.
+   */
+  trimAll(): void {
+    for (const file of [...this.#clean.files, ...this.#dirty.files]) file.trim()
   }
 
   /** Whether all of `files` may be pinned. Pins and asynchronous operations leave a descriptor for synchronous ones. */
@@ -251,6 +259,7 @@ class PooledFile implements File {
   isClosed = false
   #writes = 0
   #syncedWrites = 0
+  #trimmedWrites = 0
   #failure: Faulted | null = null
 
   constructor(pool: FilePool, path: string, mode: 'read' | 'write' | 'create') {
@@ -280,6 +289,10 @@ class PooledFile implements File {
         this.#markCreated()
         return handle.writeAsync(buffers, position)
       })
+    } catch (error) {
+      if (!isDiskFull(error) || this.isClosed) throw error
+      // Only a synchronous write can use the disk's reserve (broker/storage/reserve-disk.ts).
+      this.write(buffers, position)
     } finally {
       // Mark the file as dirty again, because a sync that ended during the write may have missed a part of it.
       this.#noteWrite()
@@ -340,6 +353,17 @@ class PooledFile implements File {
 
   truncate(size: number): void {
     this.#acquireForWriting().truncate(size)
+  }
+
+  /** See `FilePool.trimAll`. It changes no byte, so the file needs no sync, and a fault does not matter. */
+  trim(): void {
+    if (!this.isIdle || this.#trimmedWrites === this.#writes) return
+    this.#trimmedWrites = this.#writes
+    try {
+      this.handle?.truncate(this.handle.size())
+    } catch (error) {
+      if (!(error instanceof Faulted)) throw error
+    }
   }
 
   size(): number {

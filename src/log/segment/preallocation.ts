@@ -13,12 +13,6 @@ import { sizeOf } from '../../base/bytes.ts'
 import { OutOfResources } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 
-export interface AheadLimits {
-  /** Zeros that are kept in reserve, for a log that must be writable on a full disk. */
-  readonly bytesMin: number
-  readonly bytesMax: number
-}
-
 /** Zeros are written only if `bytesMax` of them would last for this many writes of the current size. */
 const writesMin = 8
 
@@ -36,18 +30,17 @@ export class Preallocation {
 
   /**
    * Writes `batches` at `position`, the end of the segment. When too few zeros are left there, it writes new ones after
-   * them: as many bytes as the segment holds then, within the limits, and none on a full disk. Returns by how many
+   * them: as many bytes as the segment holds then, up to `bytesMax`, and none on a full disk. Returns by how many
    * zeros the file has grown. @throws Faulted
    */
-  write(batches: readonly Buffer[], position: number, { bytesMin, bytesMax }: AheadLimits): number {
+  write(batches: readonly Buffer[], position: number, bytesMax: number): number {
     const bytes = sizeOf(batches)
     const end = position + bytes
-    const hasEnough = end + bytesMin / 2 <= this.#end
-    if (hasEnough || bytes * writesMin > bytesMax) {
+    if (end <= this.#end || bytes * writesMin > bytesMax) {
       this.#file.write(batches, position)
       return 0
     }
-    const ahead = zerosOf(Math.max(bytesMin, Math.min(bytesMax, end)))
+    const ahead = zerosOf(Math.min(bytesMax, end))
     const before = Math.max(this.#end, end)
     try {
       this.#file.write([...batches, ahead], position)

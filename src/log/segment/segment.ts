@@ -11,7 +11,7 @@ import * as batch from '../../records/batch.ts'
 import type { SegmentSummary } from '../log.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 import { IndexDamaged } from './index-file.ts'
-import { type AheadLimits, Preallocation } from './preallocation.ts'
+import { Preallocation } from './preallocation.ts'
 import { scanFileNow } from './scan.ts'
 import type { SegmentIndex } from './segment-index.ts'
 import { EntryList, type OffsetPosition, type OnIndexEntry, SegmentTotals } from './segment-totals.ts'
@@ -209,10 +209,10 @@ export class Segment implements SegmentSummary {
   }
 
   /** Writes the unflushed batches, and perhaps zeros after them. Returns how many zeros. @throws Faulted */
-  flush(ahead: AheadLimits): number {
+  flush(zerosMax: number): number {
     const unflushed = this.#unflushed
     if (unflushed === null) return 0
-    const zeros = this.#preallocation.write(unflushed.buffers, unflushed.start.position, ahead)
+    const zeros = this.#preallocation.write(unflushed.buffers, unflushed.start.position, zerosMax)
     this.#flushed(unflushed.buffers.length, this.#end)
     return zeros
   }

@@ -35,7 +35,7 @@ interface Flush {
 export class UnwrittenTail implements TailFacts, FlushedLog {
   readonly queue: AppendQueue
   readonly truncations: Truncations
-  /** Whether the batches come from the write-ahead log. They do not return to it, and their disk space was reserved. */
+  /** Whether the batches come from the write-ahead log. They do not return to it. */
   isReplaying = false
   readonly #parts: LogParts
   readonly #flusher: Flusher | undefined
@@ -191,9 +191,8 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   }
   /** The disk space is reserved before the batches can be acknowledged. */
   get hasDiskSpace(): boolean {
-    const { settings, space } = this.#parts.context
-    if (space === undefined || settings().preallocatedBytesMin > 0) return true
-    return space.isForRecords(this.#next.bytes + (this.#flusher?.unflushedBytes ?? 0), this.isReplaying)
+    const { directory, space } = this.#parts.context
+    return space?.allowsAppend(directory, this.#next.bytes + (this.#flusher?.unflushedBytes ?? 0)) !== false
   }
   get beginsSegment(): boolean {
     const { producersBefore, baseOffset } = this.#next
@@ -354,10 +353,8 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.recount()
   }
 
-  /** Only a flush on the event loop renews preallocated zeros, so a log that must keep a reserve of them has no other. */
   get #poolBytesMin(): number {
-    const { preallocatedBytesMin, threadPoolWriteBytesMin = Infinity } = this.#parts.context.settings()
-    return preallocatedBytesMin > 0 ? Infinity : threadPoolWriteBytesMin
+    return this.#parts.context.settings().threadPoolWriteBytesMin ?? Infinity
   }
 
   /** Flushes all staged batches. @param poolBytesMin a smaller flush runs on the event loop */
@@ -374,12 +371,10 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
 
   #flushOnLoop(flush: Flush): void {
     const { context, durability } = this.#parts
-    const { preallocatedBytesMin: bytesMin, preallocatedBytesMax } = context.settings()
     // Zeros only speed up syncs of the segment, so a log that the write-ahead log makes durable gets none.
     const spareBytes = durability.walTail?.isInUse === true ? 0 : (context.space?.spareBytes ?? Infinity)
-    const bytesMax = Math.max(bytesMin, Math.min(preallocatedBytesMax, spareBytes))
     try {
-      const zeros = flush.segment.flush({ bytesMin, bytesMax })
+      const zeros = flush.segment.flush(Math.min(context.settings().preallocatedBytesMax, spareBytes))
       context.space?.take(zeros)
       this.#flushEnded(flush)
     } catch (error) {

@@ -7,8 +7,8 @@ import { fileIdBytes } from './frames.ts'
 import { type StoredRecords, scanWalFile } from './stored-records.ts'
 
 const namePattern = /^(\d{20})-([0-9a-f]{16})\.wal$/
-/** The limits for preallocating zeros ahead of the frames, in a file that is used for the first time. */
-const zerosAhead = { bytesMin: 0, bytesMax: 1_048_576 }
+/** The limit for preallocating zeros ahead of the frames, in a file that is used for the first time. */
+const zerosMax = 1_048_576
 
 /**
  * The id of a file that waits for its next use begins with this many zero bytes. The rest stays random: 0.4 reads such a
@@ -120,10 +120,10 @@ export class WalFile {
     const end = this.#end + frame.length
     const isAllocated = end <= this.#allocatedEnd
     // Zeros ahead spare the next small frames a sync of the file's size. A large frame would use them up.
-    const isPreallocated = !isAllocated && frame.length <= zerosAhead.bytesMax / 8
+    const isPreallocated = !isAllocated && frame.length <= zerosMax / 8
     const isDurable = !isPreallocated && (await this.#file.writeThrough?.(frame, this.#end)) === true
     if (!isDurable) {
-      if (isPreallocated) this.#preallocation.write([frame], this.#end, zerosAhead)
+      if (isPreallocated) this.#preallocation.write([frame], this.#end, zerosMax)
       else this.#file.write([frame], this.#end)
       await this.#file.sync()
     }

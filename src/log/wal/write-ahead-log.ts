@@ -124,8 +124,12 @@ export class WriteAheadLog {
     await this.#running
   }
 
-  /** Frees the files if nothing was written since the last call, so that a start after a crash need not read them. */
+  /**
+   * Frees the files if nothing was written since the last call, so that a start after a crash need not read them. On a
+   * nearly full disk they are removed instead of being kept for reuse.
+   */
   async checkpointIfIdle(): Promise<void> {
+    if (this.#options.space?.spareBytes === 0) this.erase(Infinity)
     const isIdle = this.#running === null && this.#seenRounds === this.#metrics.rounds
     this.#seenRounds = this.#metrics.rounds
     if (isIdle) await this.#options.files.checkpoint()

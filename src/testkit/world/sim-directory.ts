@@ -1,6 +1,7 @@
 /**
  * A directory of the simulated disk: its names as processes see them, and as a loss of power would leave them.
  */
+import { constants } from 'node:os'
 import { diskFault, type Faulted } from '../../base/errors.ts'
 import type { SeededRandom } from './seeded-random.ts'
 import type { SimContent } from './sim-content.ts'
@@ -129,6 +130,15 @@ export function failure(operation: string, code: string): Faulted {
   return diskFault(operation, simulated(code))
 }
 
-export function simulated(code: string): Error {
-  return Object.assign(new Error(`${code}: simulated`), { code })
+/** The errors of a disk for which libuv has no name, so that Node reports only their number. */
+const unnamedErrnos: Readonly<Record<string, number | undefined>> = {
+  EDQUOT: constants.errno.EDQUOT,
+  ESTALE: constants.errno.ESTALE,
+}
+
+export function simulated(name: string): Error {
+  const errno = unnamedErrnos[name]
+  if (errno === undefined) return Object.assign(new Error(`${name}: simulated`), { code: name })
+  const code = `Unknown system error ${-errno}`
+  return Object.assign(new Error(`${code}: simulated`), { code, errno: -errno })
 }

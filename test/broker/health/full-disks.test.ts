@@ -11,11 +11,13 @@ import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { SimObjectStore } from '../../../src/testkit/world/sim-object-store.ts'
 import { SimulatedCluster, type SimulatedClusterOptions } from '../../support/simulated-cluster.ts'
 
-const reserveBytes = 200_000
-/** Below the reserve, but with space for what was accepted before. */
-const low = reserveBytes - 20_000
-/** Only control logs may still be written. */
-const exhausted = reserveBytes / 4
+const minBytes = 200_000
+/** Below the minimum, but with space for what was accepted before. */
+const low = minBytes - 20_000
+/** Far below the minimum. */
+const exhausted = minBytes / 4
+/** Brokers whose disks had no space for a reserve, so that a record in their logs can find none. */
+const withoutReserve = { settings: { reserveBytesMax: 0 } }
 const record = 'x'.repeat(20_000)
 
 class Scene {
@@ -31,7 +33,7 @@ class Scene {
   /** Runs `scenario` with the topic `orders` on all brokers. Broker 1 leads it, and it holds 400 kB in small segments. */
   static run(scenario: (scene: Scene) => Promise<void>, options: Partial<SimulatedClusterOptions> = {}) {
     const settings = {
-      'lograft.disk.free.bytes.min': reserveBytes,
+      'lograft.disk.free.bytes.min': minBytes,
       'lograft.preallocate.bytes.max': 0,
       'log.retention.check.interval.ms': 500,
       'leader.imbalance.check.interval.seconds': 2,
@@ -165,7 +167,7 @@ for (const walRecordBytesMax of [0, 131_072]) {
         t.ok(cluster.clock.monotonic() - startMs < 2000)
         await cluster.until(() => scene.broker(2).isOutOfSpace(1))
         t.not(scene.leader, 1)
-        t.equal(scene.replica(1).space.state, 'blocked')
+        t.equal(scene.replica(1).space.state, 'stalled')
         cluster.machine(1).onDisk = null
         await scene.untilRecovered()
         t.equal((await cluster.consume('orders')).length, 51)
@@ -271,7 +273,7 @@ for (const [brokers, full] of [
         await scene.untilRecovered()
         t.equal(scene.replica(1).log.start, 19)
       },
-      { brokers },
+      { brokers, ...withoutReserve },
     ),
   )
 }
@@ -288,7 +290,7 @@ t.test(
         await t.rejects(leader.advanceLogStart(1), { code: 'REQUEST_TIMED_OUT' })
       t.equal(leader.log.endPosition, endPosition + 1)
       t.equal(await leader.advanceLogStart(19), 19)
-    }),
+    }, withoutReserve),
 )
 
 t.test('a repeated deletion is not acknowledged while only the full leader has carried it out', (t) =>
@@ -300,7 +302,7 @@ t.test('a repeated deletion is not acknowledged while only the full leader has c
       await t.rejects(async () => partition?.deleteRecords(1), { code: 'REQUEST_TIMED_OUT' })
       t.equal(partition?.start, 1)
     }
-  }),
+  }, withoutReserve),
 )
 
 t.test('a leader that has carried out a lost control entry makes the others delete the same records', (t) =>
@@ -323,7 +325,7 @@ t.test('a leader that has carried out a lost control entry makes the others dele
       cluster.ids.map((id) => scene.replica(id).log.start),
       [19, 19, 19],
     )
-  }),
+  }, withoutReserve),
 )
 
 t.test('a record that full followers have received but not written is not acknowledged', (t) =>
@@ -333,7 +335,7 @@ t.test('a record that full followers have received but not written is not acknow
       t.not(await scene.tryProduce(), '')
       t.match(scene.replica(1), { highWatermark: 20, log: { end: 21 } })
     },
-    { settings: { 'log.flush.interval.messages': 1000, walRecordBytesMax: 131_072 } },
+    { settings: { 'log.flush.interval.messages': 1000, reserveBytesMax: 0, walRecordBytesMax: 131_072 } },
   ),
 )
 

@@ -47,7 +47,6 @@ export class Machine {
         segmentBytesMax,
         segmentMs: Infinity,
         preallocatedBytesMax: 4096,
-        preallocatedBytesMin: 0,
         indexIntervalBytes: 200,
         indexBytesMax: 1 << 20,
         expandedBytesMax: 1 << 20,

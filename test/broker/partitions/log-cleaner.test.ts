@@ -36,7 +36,7 @@ class DirtyPartition {
     this.topic = { name }
     this.settings = topicSettings(settingsOf({}), all)
     const log = this.#log()
-    this.replica = { fault: null, log, maintenance: log }
+    this.replica = { fault: null, log, maintenance: log, space: { state: 'available' } }
   }
 
   damaged(fault: Faulted): void {
@@ -47,6 +47,7 @@ class DirtyPartition {
     return {
       fault: null,
       maybeRoll: () => false,
+      segmentSummaries: [],
       compactionBacklog: () => ({
         ...{
           dirtyBytes: this.dirtyRatio * 1000,

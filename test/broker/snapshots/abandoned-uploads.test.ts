@@ -152,7 +152,7 @@ t.test('an upload that has filled the disk is removed without waiting for the ti
 
 t.test('a full disk without space for a copy of the snapshots is reported', async (t) => {
   const { client, untilEvent, fillDisk } = await start(t)
-  const content = 'eight'.repeat(200_000)
+  const content = 'eight'.repeat(700_000)
   await client.snapshots.save({ ...carts, offset: 8, content })
   await abandonUpload(client, 500_000)
   await fillDisk()

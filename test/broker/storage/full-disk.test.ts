@@ -1,5 +1,6 @@
 /** A disk that lograft itself or another program fills: what is reserved, and how room is made again. */
 import t, { type Test } from 'tap'
+import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
 import { withTimeout } from '../../../src/io/waiting.ts'
 import { dataDir, Node } from '../../support/node.ts'
 
@@ -57,8 +58,14 @@ async function deleteWhileGroupsWait(t: Test) {
   const node = await Node.start(t, { capacityBytes, settings: { 'lograft.preallocate.bytes.max': 0 } })
   await node.createTopic('orders')
   t.equal(await node.commit('billing', 'orders', 7), 'NONE')
-  fill(node, 0)
+  node.disk.fill(0)
   await node.clock.advance(1000)
+  const faultOf = node.disk.faultOf.bind(node.disk)
+  node.disk.faultOf = (operation) => {
+    const isOfGroups = operation.path.endsWith('.log') && !operation.path.includes(clusterLogName)
+    const isRefused = isOfGroups && operation.kind === 'write' && node.disk.freeBytes() < reservedBytes
+    return isRefused ? { code: 'ENOSPC', written: 0 } : faultOf(operation)
+  }
   const soon = <T>(outcome: Promise<T>) =>
     node.inTime(withTimeout(node.clock, outcome, 10_000, () => 'hangs'))
   t.equal(await soon(node.deleteTopic('orders')), 'NONE')
@@ -68,7 +75,7 @@ async function deleteWhileGroupsWait(t: Test) {
 t.test('DeleteTopics is answered while the log of the groups waits for room', async (t) => {
   const { node } = await deleteWhileGroupsWait(t)
   t.ok(node.eventNames('warn').includes('offsets.kept'))
-  node.mount.remove('/srv/other')
+  node.disk.fill(null)
   await node.clock.advance(2000)
   await node.inTime(node.createTopic('orders'))
   t.equal(await node.inTime(node.committed('billing', 'orders')), -1)
@@ -77,7 +84,7 @@ t.test('DeleteTopics is answered while the log of the groups waits for room', as
 t.test('a broker stops while the log of the groups waits for room', async (t) => {
   const { node, soon } = await deleteWhileGroupsWait(t)
   t.equal(await soon(node.stop()), undefined)
-  node.mount.remove('/srv/other')
+  node.disk.fill(null)
   await node.start()
   await node.createTopic('orders')
   t.equal(await node.committed('billing', 'orders'), -1)

@@ -367,7 +367,7 @@ t.test('a round that lacks disk space or cannot read changes no file, and the ne
   bench.disk.fill(10)
   const shortage = await keyed.compact().catch((error: unknown) => error)
   t.ok(shortage instanceof OutOfResources)
-  t.match(shortage, { message: /and 10 are free/ })
+  t.match(shortage, { message: /need more than 10 bytes/ })
   bench.disk.fill(null)
   isUnreadable = true
   await t.rejects(keyed.compact(), { message: /EIO/ })

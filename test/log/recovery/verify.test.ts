@@ -25,7 +25,6 @@ async function closedLog(): Promise<string> {
       segmentBytesMax: 2048,
       segmentMs: Number.POSITIVE_INFINITY,
       preallocatedBytesMax: 4096,
-      preallocatedBytesMin: 0,
       indexIntervalBytes: 1024,
       indexBytesMax: 1_048_576,
       expandedBytesMax,

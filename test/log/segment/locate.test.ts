@@ -27,7 +27,7 @@ function misindexed() {
   const batches = [0, 1, 2, 3, 4].map((offset) => batchAt(offset, 1))
   const unflushed = segment.addUnflushed(batches, 0)
   for (const bytes of batches) unflushed.add(bytes)
-  segment.flush({ bytesMin: 0, bytesMax: 0 })
+  segment.flush(0)
   indexes[0]?.append(2, 2 * batchBytes + 1, 1001)
   return { segment, rebuilds }
 }

@@ -60,7 +60,12 @@ t.test(
 
 t.test('it is not created on a disk that is nearly full', async (t) => {
   const store = new Store({ partitions: 1 })
-  store.bench.space = { spareBytes: 3 << 20, take: () => {}, isForRecords: () => true }
+  store.bench.space = {
+    spareBytes: 3 << 20,
+    take: () => {},
+    allowsAppend: () => true,
+    rewriteBytesMax: () => Infinity,
+  }
   await store.prepare()
   await store.rounds(2)
   t.same(store.walPaths, [])
@@ -111,7 +116,12 @@ t.test(
     /** The size of the first file when it is full, in multiples of `fileBytes`. */
     const growthOf = async (partitions: number, spareBytes = Infinity) => {
       const store = new Store({ partitions, fileBytes })
-      store.bench.space = { spareBytes, take: () => {}, isForRecords: () => true }
+      store.bench.space = {
+        spareBytes,
+        take: () => {},
+        allowsAppend: () => true,
+        rewriteBytesMax: () => Infinity,
+      }
       await store.prepare()
       await store.rounds(1)
       const [first] = store.walPaths

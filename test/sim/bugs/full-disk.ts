@@ -10,7 +10,7 @@ const fullDisks = clusterWith(
 )
 
 /**
- * Nothing is left, while topics are created and deleted. There are no zeros ahead but those that are reserved.
+ * Nothing is left, while topics are created and deleted. No zeros are preallocated.
  */
 const noRoom = (plan: Plan): Plan => {
   const faults = every(1600, (atMs) => ({ kind: 'fillDisk', atMs, node: 1, forMs: 1500, leftBytes: 0 }))
@@ -88,21 +88,21 @@ export const fullDiskBugs: readonly Bug[] = [
     caughtBy: /has used up its reserve/,
     seed: 0,
     scenario: slowlyFilled(300, 150_000),
-    edits: [edit('broker/storage/disk-space', ' - listener.unwrittenBytes()', '')],
+    edits: [edit('broker/storage/disk-space', 'listener.unwrittenBytes() + ', '')],
   },
   {
     name: 'replicated records use the room that deletions need',
     caughtBy: /has used up its reserve/,
     seed: 0,
     scenario: committingOffsets,
-    edits: [edit('broker/storage/disk-space', 'this.#freeBytes >= kept', 'true')],
+    edits: [edit('broker/storage/write-purposes', 'coordinator: 3 / 16', 'coordinator: -1')],
   },
   {
-    name: "the cluster's log has no reserve",
+    name: 'the metadata log may not use the reserve',
     caughtBy: /cannot be deleted to make room/,
     seed: 4,
     scenario: noRoom,
-    edits: [edit('broker/controller/cluster-log', 'reservedBytes = 65_536', 'reservedBytes = 0')],
+    edits: [edit('broker/storage/write-purposes', 'metadata: 1 / 16', 'metadata: 1')],
   },
   {
     name: 'partitions that were created without room stay offline',

@@ -40,7 +40,7 @@ export function isolateFromBrokers(
   return () => total ?? blocked() - before
 }
 
-/** @param freeBytes by default just less than the reserve below which the broker rejects records */
+/** @param freeBytes by default just less than the minimum below which the broker rejects records */
 export function limitSpace(
   { requestFaults }: KitContext,
   node: ClusterNode,
@@ -48,7 +48,7 @@ export function limitSpace(
   state: FaultState,
 ): void {
   const limit = {
-    freeBytes: freeBytes ?? Math.max(0, (node.instance?.broker?.space.reserveBytes ?? 0) - 1),
+    freeBytes: freeBytes ?? Math.max(0, (node.instance?.broker?.space.freeBytesMin ?? 0) - 1),
     exceeded: () => void state.fired++,
   }
   node.spaceLimits.add(limit)

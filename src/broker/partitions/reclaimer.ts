@@ -1,0 +1,77 @@
+/**
+ * Frees the space that a broker which is out of it can free without a decision: superseded values of compacted topics, and
+ * deleted records that share a segment with others. Every replica does this for its own files.
+ */
+import { Faulted } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import type { LoopBudget } from '../../io/loop-budget.ts'
+import { TaskScope } from '../../io/task-scope.ts'
+import type { Clock } from '../../io/world.ts'
+import type { FilePool } from '../../log/files/file-pool.ts'
+import type { HostedPartitions } from './hosted-partitions.ts'
+import type { LogCleaner } from './log-cleaner.ts'
+import type { Partition } from './partition.ts'
+
+export interface ReclaimerOptions {
+  readonly clock: Clock
+  readonly loopBudget: LoopBudget
+  readonly files: Pick<FilePool, 'trimAll'>
+  readonly partitions: Pick<HostedPartitions, 'all'>
+  readonly logCleaner: Pick<LogCleaner, 'cleanDue'>
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** The pause between two passes is this many times the duration of the first, so that futile ones cost little. */
+const pauseFactor = 2
+
+export class Reclaimer {
+  readonly #options: ReclaimerOptions
+  readonly #scope: TaskScope
+  #isBusy = false
+
+  constructor(options: ReclaimerOptions) {
+    this.#options = options
+    this.#scope = new TaskScope(options.clock)
+  }
+
+  /** Begins a pass over all partitions, unless one is in progress. */
+  reclaim(): void {
+    if (this.#isBusy || this.#scope.isCancelled) return
+    this.#isBusy = true
+    this.#scope.spawn(() => this.#pass().finally(() => (this.#isBusy = false)))
+  }
+
+  /** Resolves when the pass in progress has ended, which may need the logs to be closed. */
+  stop(): Promise<void> {
+    return this.#scope.close()
+  }
+
+  async #pass(): Promise<void> {
+    const { clock, loopBudget, files, partitions, logCleaner } = this.#options
+    const startMs = clock.monotonic()
+    files.trimAll()
+    for (const partition of partitions.all()) {
+      await loopBudget.yieldIfSpent()
+      if (this.#scope.isCancelled) return
+      await this.#reclaimDeleted(partition)
+    }
+    await logCleaner.cleanDue()
+    await this.#scope.sleep(Math.min(10_000, pauseFactor * (clock.monotonic() - startMs)))
+  }
+
+  async #reclaimDeleted(partition: Partition): Promise<void> {
+    const { loopBudget, onEvent } = this.#options
+    const { name, replica, isClosed, lastStableOffset } = partition
+    if (isClosed || replica.fault !== null) return
+    try {
+      const bytes = await replica.maintenance.reclaimDeleted(lastStableOffset, loopBudget)
+      if (bytes === 0) return
+      const message = `${bytes} bytes of deleted records were removed from the first segment of ${name}`
+      onEvent({ level: 'info', event: 'log.reclaimed', message, partition: name, bytes })
+    } catch (error) {
+      // The next pass tries again after a shortage, and the log reports a failed disk.
+      if (!(error instanceof Faulted)) throw error
+      if (error.source === 'bytes') partition.damaged(error)
+    }
+  }
+}
