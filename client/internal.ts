@@ -4,6 +4,7 @@
  */
 
 export { Admin } from './admin/admin.ts'
+export { storeAcls } from './admin/admin-acls.ts'
 export { nullWithoutBalancer } from './admin/admin-balancer.ts'
 export { configOfEach } from './admin/admin-configs.ts'
 export { findFeatureLevel } from './admin/admin-features.ts'
@@ -20,6 +21,7 @@ export { failuresOf, MoveExecutor } from './admin/move-executor.ts'
 export { countTargets, type Disks, planBrokers, readDisks } from './admin/move-planning.ts'
 export { partitionNames } from './admin/polling.ts'
 export { forecastOf, type RetentionForecast } from './admin/retention-forecast.ts'
+export { alterStartOffsets, startOffsets } from './admin/share-group-offsets.ts'
 export { planTransfers, type TransferPlan } from './admin/transfer-plan.ts'
 export { type Address, formatAddress, parseBootstrap } from './base/address.ts'
 export { CancellationScope } from './base/cancellation-scope.ts'
@@ -46,6 +48,7 @@ export {
   partitionsOf,
 } from './connection/metadata.ts'
 export { type AbortedTransaction, AbortedTransactions } from './consumer/aborted-transactions.ts'
+export { commitOffsets, outsideGroup, storedOffsets } from './consumer/group-offsets.ts'
 export { listOffsets } from './consumer/list-offsets.ts'
 export {
   type Content,
@@ -77,3 +80,4 @@ export {
   schemaIdOf,
   writeHeader,
 } from './registry/wire-format.ts'
+export { Snapshots } from './snapshots/snapshots.ts'

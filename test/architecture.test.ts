@@ -99,7 +99,16 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'client',
   ],
   // Copies a cluster as a client of both sides.
-  'src/tools/migrate': ['src/base', 'src/io', 'src/protocol', 'src/records', 'client'],
+  'src/tools/migrate': [
+    'src/base',
+    'src/io',
+    'src/config',
+    'src/protocol',
+    'src/records',
+    'src/services/registry/setting-values.ts',
+    'src/services/registry/subject-names.ts',
+    'client',
+  ],
   // Runs the brokers of one host as child processes.
   'src/tools/supervisor': ['src/base', 'src/io', 'src/broker', 'src/main.ts'],
   // Handlers speak the protocol and ask the broker; settings they only show and check.
@@ -183,6 +192,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/testkit/embedded',
     'src/tools/recovery',
     'src/tools/backup',
+    'src/tools/migrate',
     'src/services/notation',
     'src/services/registry',
     // The rules that the command line shares with the console.
@@ -233,6 +243,7 @@ const pure = [
 const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/security/authentication/hashing.ts': ['node:crypto'],
   'src/tools/backup/format/documents.ts': ['node:crypto'],
+  'src/tools/migrate/schemas.ts': ['node:util'],
   'src/tools/migrate/records/legacy-messages.ts': ['node:zlib'],
   'src/base/koffi.ts': ['node:os'],
   'src/base/system-errors.ts': ['node:os'],

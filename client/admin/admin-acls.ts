@@ -39,7 +39,12 @@ const filterFields = { ...aclFields, patternType: [...Object.keys(aclPatternType
 
 export async function createAcls(cluster: Cluster, list: readonly NewAcl[]): Promise<void> {
   checkList('createAcls', list)
-  await untilSettled(cluster, 'createAcls', list.map(completeAcl), async (acls) => {
+  await storeAcls(cluster, list.map(completeAcl))
+}
+
+/** Creates ACLs exactly as they are given, also with a host that is no IP address. */
+export async function storeAcls(cluster: Cluster, list: readonly Acl[]): Promise<void> {
+  await untilSettled(cluster, 'createAcls', list, async (acls) => {
     const creations = acls.map(encodeAcl).map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
     const { results } = await cluster.request('controller', CreateAcls, { creations })
     return acls.map((acl, at) =>

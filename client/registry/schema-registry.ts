@@ -287,6 +287,11 @@ export class SchemaRegistry {
     throw new RegistryFailed(`schema registry: GET ${path}: the response has no cluster id`, 200, 0)
   }
 
+  /** @internal For lograft's own tools, which use routes that have no method here. */
+  request(method: string, path: string, body?: object): Promise<unknown> {
+    return this.#request(method, path, body)
+  }
+
   async #list<Item>(method: string, path: string): Promise<Item[]> {
     const items = await this.#request<Item[]>(method, path)
     if (Array.isArray(items)) return items

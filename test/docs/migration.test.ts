@@ -15,26 +15,27 @@ const page = readFileSync(new URL('../../../docs/migration.md', import.meta.url)
 const before = `
 ~~~sh
 lograft topic create orders --config retention.ms=86400000 --bootstrap kafka:9092
-printf '1:paid\\n2:paid\\n' | lograft produce orders --key-separator : --bootstrap kafka:9092
-lograft consume orders --group billing --exit-at-end --bootstrap kafka:9092
-lograft topic create invoices --config retention.ms=86400000 --config lograft.value.schema.validation=false --bootstrap lograft:9092
-printf 'a:120\\nb:80\\n' | lograft produce invoices --key-separator : --bootstrap lograft:9092
+printf 'paid\\nshipped\\n' | lograft produce orders --bootstrap kafka:9092
+lograft group reset-offsets billing --topic orders --to 1 --bootstrap kafka:9092
+lograft topic create invoices --partitions 2 --config max.message.bytes=5000000 --config retention.ms=86400000 --config lograft.value.schema.validation=false --bootstrap lograft:9092
+printf 'a:%01500000d\\nb:80\\n' 120 | lograft produce invoices --partition 0 --key-separator : --bootstrap lograft:9092
 lograft consume invoices --group accounting --exit-at-end --bootstrap lograft:9092
 ~~~
 `
 
-/** The result of the way back, which the page does not show. */
+/** The result of the way back, which the page does not show: a large record, and an offset for an empty partition. */
 const after = `
 ~~~console
-$ lograft consume invoices --exit-at-end --format '%k %v\\n' --bootstrap kafka:9092
-a 120
-b 80
+$ lograft consume invoices --exit-at-end --format '%k\\n' --bootstrap kafka:9092
+a
+b
 $ lograft topic describe invoices --bootstrap kafka:9092
 topic invoices ...retention.ms=86400000...
 $ lograft group describe accounting --bootstrap kafka:9092
 group accounting ...
   TOPIC     PARTITION  COMMITTED  END  LAG ...
   invoices  0          2          2    0 ...
+  invoices  1          0          0    0 ...
 ~~~
 `
 
@@ -60,6 +61,6 @@ t.test(
       lograft: `${quote(process.execPath)} ${quote(executable)} "$@"`,
       'connect-mirror-maker.sh': `java ${mirrorMaker.map(quote).join(' ')} "$@"`,
     }
-    t.equal(await runPage(t, local, programs, patienceMs), 6)
+    t.equal(await runPage(t, local, programs, patienceMs), 7)
   },
 )

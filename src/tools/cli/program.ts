@@ -17,6 +17,7 @@ import { addDeadLetter } from './declarations/dead-letter.ts'
 import { addDev } from './declarations/dev.ts'
 import { addGroup } from './declarations/group.ts'
 import { addLog } from './declarations/log.ts'
+import { addMigrate } from './declarations/migrate.ts'
 import { addProduce } from './declarations/produce.ts'
 import { addQueue } from './declarations/queue.ts'
 import { addQuota } from './declarations/quota.ts'
@@ -101,6 +102,7 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
     quota: addQuota,
     cluster: addCluster,
     backup: addBackup,
+    migrate: addMigrate,
     log: addLog,
     bench: addBench,
     context: addContext,

@@ -55,7 +55,7 @@ export async function withClientOptions(
   const choice = chooseCluster(flags, process.env)
   if (choice.by === 'KAFKA_BROKERS') checkVariable(choice.bootstrap)
   try {
-    const config = await configOf(choice)
+    const config = await commandConfigOf(choice)
     for (const warning of config?.warnings ?? [])
       printWarning(`${flags.commandConfig ?? describeChoice(choice)}: ${warning}`)
     const registry = chooseRegistry(flags, process.env, config?.registry)
@@ -91,7 +91,7 @@ function checkVariable(bootstrap: string): void {
   }
 }
 
-async function configOf(choice: ClusterChoice): Promise<CommandConfig | null> {
+export async function commandConfigOf(choice: ClusterChoice): Promise<CommandConfig | null> {
   if ('path' in choice)
     return (await import('./command-config/command-config.ts')).readCommandConfig(choice.path)
   if (!('context' in choice)) return null
@@ -99,7 +99,7 @@ async function configOf(choice: ClusterChoice): Promise<CommandConfig | null> {
   return readContext(new ContextDirectory().pathOf(choice.context, choice.by)).toConfig()
 }
 
-function clientOptionsOf({ bootstrap }: ClusterChoice, config: CommandConfig | null): ClientOptions {
+export function clientOptionsOf({ bootstrap }: ClusterChoice, config: CommandConfig | null): ClientOptions {
   const warn = (_details: object, message: string): void => printWarning(message)
   return {
     bootstrap: defaultBootstrap,

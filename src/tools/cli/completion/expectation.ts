@@ -73,15 +73,25 @@ function optionOf(command: Command, word: string): Option | undefined {
 }
 
 /** The placeholder of a value, such as TOPIC or FILE, says what it is. */
-function expectedValue({ command, flags }: Typed, declared: Option | Argument | undefined): WordExpectation {
+function expectedValue(typed: Typed, declared: Option | Argument | undefined): WordExpectation {
+  const { command } = typed
+  const flags = clusterFlagsOf(typed)
   const placeholder = declared === undefined ? '' : placeholderOf(command, declared)
-  const isClient = command.options.some(({ long }) => long === '--context')
-  if (isClient && placeholder.endsWith('TOPIC')) return { kind: 'topics', flags }
-  if (isClient && placeholder === 'GROUP') return { kind: 'groups', flags }
+  if (flags !== null && placeholder.endsWith('TOPIC')) return { kind: 'topics', flags }
+  if (flags !== null && placeholder === 'GROUP') return { kind: 'groups', flags }
   if (placeholder === 'CONTEXT') return { kind: 'contexts' }
   if (/(FILE|DIR|PATH|COMMAND)$/.test(placeholder)) return { kind: 'files' }
   const choices = declared?.argChoices ?? (placeholder === 'POSITION' ? ['beginning', 'end'] : [])
   return { kind: 'fixed', suggestions: choices.map((text) => ({ text })) }
+}
+
+/** Returns the flags of the cluster whose topics and groups the command names; null if there is none. */
+function clusterFlagsOf({ command, flags }: Typed): Typed['flags'] | null {
+  const has = (flag: string) => command.options.some(({ long }) => long === flag)
+  if (!has('--source-context')) return has('--context') ? flags : null
+  const source = { bootstrap: flags.source, commandConfig: flags.sourceConfig, context: flags.sourceContext }
+  const given = Object.entries(source).filter((entry): entry is [string, string] => entry[1] !== undefined)
+  return given.length === 0 ? null : Object.fromEntries(given)
 }
 
 function placeholderOf(command: Command, declared: Option | Argument): string {

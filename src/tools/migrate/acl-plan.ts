@@ -1,0 +1,117 @@
+/** Decides which ACLs are created in the target, so that nobody gets more access than in the source. */
+import { canonicalAddress } from '../../base/ip-address.ts'
+import { type Acl, type AclResourceType, aclWildcard, wildcardPrincipal } from '../../protocol/acl.ts'
+import { abridged, noteOn, problemWith, type Remark, type Resource } from './findings.ts'
+
+export interface AclScope {
+  /** The names of the migrated resources, for each type of which only some are selected. */
+  readonly selected: { readonly [Type in AclResourceType]?: readonly string[] }
+  /** The topics that only the target has. */
+  readonly foreignTopics: readonly string[]
+  /** Kafka compares hosts as text, whereas lograft compares them as addresses. */
+  readonly comparesHostsAsText: boolean
+}
+
+export interface AclPlan {
+  /** These must exist before any of `allows`. */
+  readonly denies: readonly Acl[]
+  readonly allows: readonly Acl[]
+  readonly remarks: readonly Remark[]
+}
+
+export function planAcls(source: readonly Acl[], target: readonly Acl[], scope: AclScope): AclPlan {
+  const isSelected = (acl: Acl) => scope.selected[acl.resourceType]?.some((name) => covers(acl, name)) ?? true
+  const allows = source.filter((acl) => isAllow(acl) && isSelected(acl))
+  const denies = source.filter(
+    (acl) => !isAllow(acl) && (isSelected(acl) || allows.some((allow) => overlap(acl, allow))),
+  )
+  const [inSource, inTarget] = [new Set(source.map(keyOf)), new Set(target.map(keyOf))]
+  const isMissing = (acl: Acl) => !inTarget.has(keyOf(acl))
+  const ineffectiveDenies = denies.filter(isIneffective)
+  const missing = allows
+    .filter(isMissing)
+    .map((acl) => ({ acl, obstacle: obstacleTo(acl, ineffectiveDenies, scope) }))
+  return {
+    denies: denies.filter(isMissing),
+    allows: missing.flatMap(({ acl, obstacle }) => (obstacle === null ? acl : [])),
+    remarks: [
+      ...missing.flatMap(({ obstacle }) => obstacle ?? []),
+      ...[...denies, ...allows]
+        .filter(isIneffective)
+        .map((acl) =>
+          noteOn(
+            resourceOf(acl),
+            'it has no effect in lograft, which matches only users and single addresses',
+          ),
+        ),
+      ...target
+        .filter((acl) => isAllow(acl) && isSelected(acl) && !inSource.has(keyOf(acl)))
+        .map((acl) => noteOn(resourceOf(acl), 'only the target has it, and keeps it')),
+    ],
+  }
+}
+
+function obstacleTo(allow: Acl, ineffectiveDenies: readonly Acl[], scope: AclScope): Remark | null {
+  const resource = resourceOf(allow)
+  const remedy = 'Create ACLs that fit the target, and pass --no-acls'
+  const deny = ineffectiveDenies.find((one) => overlap(one, allow))
+  if (deny !== undefined)
+    return problemWith(
+      resource,
+      `it is not copied, because lograft cannot enforce ${resourceOf(deny).name}. ${remedy}`,
+    )
+  const exposed =
+    allow.resourceType === 'Topic' ? scope.foreignTopics.filter((name) => covers(allow, name)) : []
+  if (exposed.length > 0)
+    return problemWith(
+      resource,
+      `it is not copied, because it would also open the target's own ${abridged(exposed)}. ${remedy}`,
+    )
+  if (scope.comparesHostsAsText && (canonicalAddress(allow.host) ?? allow.host) !== allow.host)
+    return noteOn(
+      resource,
+      'it is not copied, because its spelling of the host matches no client in Kafka, but would in lograft',
+    )
+  return null
+}
+
+const isAllow = ({ permissionType }: Acl): boolean => permissionType === 'Allow'
+
+/** Other authorizers know principals such as Group:admins, and ranges of addresses. */
+const isIneffective = ({ principal, host }: Acl): boolean =>
+  !principal.startsWith('User:') || host.includes('/')
+
+function covers({ patternType, resourceName }: Acl, name: string): boolean {
+  return patternType === 'Prefixed'
+    ? name.startsWith(resourceName)
+    : [aclWildcard, name].includes(resourceName)
+}
+
+/** Whether both ACLs may apply to one request. Operations and hosts are ignored, which errs towards less access. */
+function overlap(a: Acl, b: Acl): boolean {
+  const isOneUser = ({ principal }: Acl) => principal.startsWith('User:') && principal !== wildcardPrincipal
+  if (a.resourceType !== b.resourceType || (isOneUser(a) && isOneUser(b) && a.principal !== b.principal))
+    return false
+  return covers(a, b.resourceName) || covers(b, a.resourceName)
+}
+
+const keyOf = (acl: Acl): string =>
+  JSON.stringify([
+    acl.resourceType,
+    acl.patternType,
+    acl.resourceName,
+    acl.principal,
+    acl.host,
+    acl.operation,
+    acl.permissionType,
+  ])
+
+export function resourceOf(acl: Acl): Resource {
+  const { permissionType, principal, operation, resourceType, resourceName } = acl
+  const pattern = acl.patternType === 'Prefixed' ? 'prefix ' : ''
+  const host = acl.host === aclWildcard ? '' : ` from ${acl.host}`
+  return {
+    kind: 'acl',
+    name: `${permissionType} ${principal} ${operation} on ${resourceType} ${pattern}'${resourceName}'${host}`,
+  }
+}

@@ -1,0 +1,55 @@
+/** Plans the copy of the ACLs. */
+import { storeAcls } from '../../../client/internal.ts'
+import type { Acl } from '../../protocol/acl.ts'
+import { type AclScope, planAcls } from './acl-plan.ts'
+import { changeTo, counted, type MigrationFinding, noteOn, problemWith, wholeCluster } from './findings.ts'
+import { brokerSetting, nullOn, type Side } from './side.ts'
+
+/** A broker accepts 10,000 ACLs in one request. */
+const aclsPerRequest = 1_000
+
+/** @throws SideError */
+export async function findAclChanges(
+  source: Side,
+  target: Side,
+  scope: AclScope,
+): Promise<MigrationFinding[]> {
+  const inSource = await aclsOf(source)
+  if (inSource === null || inSource.length === 0) return []
+  const inTarget = await aclsOf(target)
+  if (inTarget === null) {
+    const what = `the source has ${counted(inSource.length, 'ACL')}, but the target has no authorizer, and lets everyone do everything`
+    return [problemWith(wholeCluster, `${what}. Set authorizer.class.name there, or pass --no-acls`)]
+  }
+  const { denies, allows, remarks } = planAcls(inSource, inTarget, scope)
+  const findings: MigrationFinding[] = [...remarks]
+  const openSetting = 'allow.everyone.if.no.acl.found'
+  if ((await brokerSetting(target, openSetting)) === 'true')
+    findings.push(
+      noteOn(
+        wholeCluster,
+        `the target has ${openSetting}=true, so resources without ACLs are open to everyone`,
+      ),
+    )
+  const create = async (): Promise<void> => {
+    for (const acls of [denies, allows]) {
+      for (let at = 0; at < acls.length; at += aclsPerRequest)
+        await target.callCluster('Alter on the cluster to create ACLs', (cluster) =>
+          storeAcls(cluster, acls.slice(at, at + aclsPerRequest)),
+        )
+    }
+  }
+  const missing = denies.length + allows.length
+  return missing === 0
+    ? findings
+    : [...findings, changeTo(wholeCluster, `create ${counted(missing, 'ACL')}`, create)]
+}
+
+/** Resolves with null for a cluster without an authorizer. */
+function aclsOf(side: Side): Promise<Acl[] | null> {
+  const right = 'Describe on the cluster to list the ACLs; --no-acls leaves them out'
+  return nullOn(
+    ['SECURITY_DISABLED'],
+    side.call(right, (admin) => admin.describeAcls()),
+  )
+}

@@ -1,0 +1,102 @@
+/** Decides which configs a topic gets in the target. */
+import type { ConfigEntry } from '../../../client/client.ts'
+import { Refused } from '../../base/errors.ts'
+import { topicConfigOf } from '../../config/topic-settings.ts'
+
+type DescribedConfig = Pick<ConfigEntry, 'name' | 'value' | 'source'>
+
+export interface TargetTopic {
+  /** The values in force. For a topic that does not exist yet, these are the defaults. */
+  readonly configs: readonly Pick<ConfigEntry, 'name' | 'value'>[]
+  readonly replicationFactor: number
+  readonly hasObjectStore: boolean
+}
+
+export interface ConfigPlan {
+  readonly changes: { readonly [name: string]: string }
+  /** A sentence for each config that is left out or altered. */
+  readonly notes: string[]
+}
+
+/** With a lower value of these configs, a topic deletes or refuses more. A negative value is no limit. */
+const limits = new Set([
+  'retention.ms',
+  'retention.bytes',
+  'delete.retention.ms',
+  'min.compaction.lag.ms',
+  'max.message.bytes',
+  'max.decompressed.message.bytes',
+  'message.timestamp.before.max.ms',
+  'message.timestamp.after.max.ms',
+])
+
+/** These configs decide what a topic's records mean, so the target's default must never replace the source's. */
+const semantics = new Set(['cleanup.policy', 'message.timestamp.type'])
+
+/** Kafka 3.6 has split this config in two, and Kafka 4.0 has removed it (KIP-937). */
+const timestampDifference = 'message.timestamp.difference.max.ms'
+const timestampLimits = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
+
+/** Copies the topic's own configs, and the inherited ones whose default in the target would delete or refuse more. */
+export function planConfigs(source: readonly DescribedConfig[], target: TargetTopic): ConfigPlan {
+  const present = new Map(target.configs.map(({ name, value }) => [name, value]))
+  const changes: { [name: string]: string } = {}
+  const notes: string[] = []
+  for (const { name, value, source: origin } of withTimestampLimits(source)) {
+    const isOwn = origin === 'topic'
+    if (!isOwn && !semantics.has(name) && !(limits.has(name) && isHigher(value, present.get(name)))) continue
+    const wanted = valueInTarget(name, value, target)
+    if ('reason' in wanted) notes.push(`the config ${name} is not copied: ${wanted.reason}`)
+    else {
+      if (wanted.note !== undefined) notes.push(wanted.note)
+      if (!isSameValue(name, wanted.value, present.get(name))) changes[name] = wanted.value
+    }
+  }
+  return { changes, notes }
+}
+
+function withTimestampLimits(configs: readonly DescribedConfig[]): DescribedConfig[] {
+  const byName = new Map(configs.map((config) => [config.name, config]))
+  const difference = byName.get(timestampDifference)
+  byName.delete(timestampDifference)
+  for (const name of timestampLimits) {
+    const limit = byName.get(name)
+    if (difference !== undefined && (limit === undefined || limit.source === 'default'))
+      byName.set(name, { ...difference, name })
+  }
+  return [...byName.values()]
+}
+
+function isHigher(value: string | null, other: string | null | undefined): boolean {
+  const limitOf = (text: string) => (Number(text) < 0 ? Infinity : Number(text))
+  return value !== null && limitOf(value) > limitOf(other ?? '0')
+}
+
+function isSameValue(name: string, wanted: string, present: string | null | undefined): boolean {
+  if (present === null || present === undefined) return false
+  if (name === 'cleanup.policy') return String(wanted.split(',').sort()) === String(present.split(',').sort())
+  return wanted === present || (wanted !== '' && present !== '' && Number(wanted) === Number(present))
+}
+
+function valueInTarget(
+  name: string,
+  value: string | null,
+  { replicationFactor, hasObjectStore }: TargetTopic,
+): { readonly value: string; readonly note?: string } | { readonly reason: string } {
+  if (value === null) return { reason: 'the source hides its value' }
+  if (name.endsWith('.throttled.replicas') || name === 'lograft.restore.source')
+    return { reason: 'it belongs to an operation in the source' }
+  if (!hasObjectStore && /^(remote|local\.retention)\./.test(name))
+    return { reason: 'the target has no object store, so it keeps all records on its disks' }
+  // Unlike Kafka, lograft refuses acks=all when the config is above the number of replicas.
+  if (name === 'min.insync.replicas' && Number(value) > replicationFactor) {
+    const note = `${name} is lowered from ${value} to the replication factor, ${replicationFactor}`
+    return { value: String(replicationFactor), note }
+  }
+  try {
+    return { value: topicConfigOf(name, value) }
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error
+    return { reason: `its value is ${value}, and ${error.detail.replace(`setting '${name}'`, 'it')}` }
+  }
+}

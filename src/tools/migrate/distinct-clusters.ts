@@ -1,0 +1,57 @@
+/** Keeps a migration from writing to its own source. */
+import { RegistryFailed } from '../../../client/client.ts'
+import { type ClusterMetadata, formatAddress } from '../../../client/internal.ts'
+import { type Side, SideError } from './side.ts'
+import { fetchMetadata } from './topics.ts'
+
+/**
+ * Returns why the two sides cannot be used together, or null. It must run before all other requests, which go to the
+ * advertised addresses. @throws SideError
+ */
+export async function findMixUp(source: Side, target: Side): Promise<string | null> {
+  const [inSource, inTarget] = await Promise.all([fetchMetadata(source), fetchMetadata(target)])
+  const shared = addressesOf(inSource).find((address) => addressesOf(inTarget).includes(address))
+  if (
+    isSameCluster(inSource, inTarget) ||
+    (shared !== undefined && inSource.clusterId === inTarget.clusterId)
+  )
+    return `the source and the target are the same cluster, ${inSource.clusterId}`
+  if (shared !== undefined)
+    return `both clusters advertise the address ${shared}, so requests would reach the wrong one: correct advertised.listeners`
+  if (source.registry === null) return null
+  const targetId = await registryClusterOf(target, 'Describe on the cluster to identify its registry')
+  if (targetId !== inTarget.clusterId)
+    return "the target's registry does not belong to the target cluster: name the HTTP address of one of its brokers with --registry"
+  const sourceId = await registryClusterOf(source, '').catch(() => null)
+  return sourceId === targetId && sourceId !== inSource.clusterId
+    ? "--source-registry names the target's registry"
+    : null
+}
+
+const addressesOf = ({ brokers }: ClusterMetadata): string[] =>
+  brokers.map((broker) => formatAddress(broker).replace(/^localhost:/i, '127.0.0.1:'))
+
+/** The id alone is not enough, because many container images have a fixed one. */
+function isSameCluster(a: ClusterMetadata, b: ClusterMetadata): boolean {
+  if (a.clusterId !== b.clusterId) return false
+  const topics = [...a.topics.values()]
+  return (
+    topics.length + b.topics.size === 0 ||
+    topics.some(({ name, topicId }) => b.topics.get(name)?.topicId === topicId)
+  )
+}
+
+/** Resolves with null for a registry that does not name its cluster. */
+function registryClusterOf(side: Side, right: string): Promise<string | null> {
+  return side
+    .call(right, async () => (await side.registry?.clusterId()) ?? null)
+    .catch((error: unknown) => {
+      if (
+        error instanceof SideError &&
+        error.cause instanceof RegistryFailed &&
+        [200, 404].includes(error.cause.status)
+      )
+        return null
+      throw error
+    })
+}

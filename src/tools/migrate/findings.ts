@@ -1,0 +1,92 @@
+/**
+ * What a look at both clusters has found. Every part of a migration only plans: a run applies the changes, a dry run
+ * prints them, and a comparison counts them as differences.
+ */
+import { Semaphore } from '../../io/waiting.ts'
+import { SideError } from './side.ts'
+
+export interface Resource {
+  readonly kind:
+    | 'topic'
+    | 'partition'
+    | 'group'
+    | 'acl'
+    | 'subject'
+    | 'user'
+    | 'quota'
+    | 'cluster'
+    | 'registry'
+  /** Empty for the cluster and the registry. */
+  readonly name: string
+}
+
+/** A note names something that is left behind by design. A problem keeps the clusters from agreeing. */
+export interface Remark extends Resource {
+  readonly type: 'note' | 'problem'
+  readonly message: string
+}
+
+export interface Change extends Resource {
+  readonly type: 'change'
+  /** An imperative, such as 'create with 3 partitions'. */
+  readonly message: string
+  /** @throws SideError */
+  apply(): Promise<unknown>
+}
+
+export type MigrationFinding = Remark | Change
+
+export const noteOn = ({ kind, name }: Resource, message: string): Remark => ({
+  type: 'note',
+  kind,
+  name,
+  message,
+})
+
+export const problemWith = (resource: Resource, message: string): Remark => ({
+  ...noteOn(resource, message),
+  type: 'problem',
+})
+
+export const changeTo = (resource: Resource, message: string, apply: Change['apply']): Change => ({
+  ...noteOn(resource, message),
+  type: 'change',
+  apply,
+})
+
+export const wholeCluster: Resource = { kind: 'cluster', name: '' }
+
+/** Turns a failed request into a problem of its resource, so that the other resources are still migrated. */
+export async function orProblem<T>(
+  resource: Resource,
+  work: () => Promise<readonly T[]>,
+): Promise<(T | Remark)[]> {
+  try {
+    return [...(await work())]
+  } catch (error) {
+    if (!(error instanceof SideError)) throw error
+    return [problemWith(resource, error.message)]
+  }
+}
+
+const resourcesInFlightMax = 16
+
+/** Works on several resources at a time, and returns the results in the order of the resources. */
+export async function forEachResource<Item extends Resource, T>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<readonly T[]>,
+): Promise<(T | Remark)[]> {
+  const turns = new Semaphore(resourcesInFlightMax)
+  const results = await Promise.all(items.map((item) => turns.run(() => orProblem(item, () => work(item)))))
+  return results.flat()
+}
+
+export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
+
+const listedMax = 5
+
+/** Joins the first items, and counts the others. */
+export function abridged(items: readonly string[]): string {
+  const more = items.length > listedMax ? ` and ${items.length - listedMax} more` : ''
+  return items.slice(0, listedMax).join(', ') + more
+}

@@ -1,0 +1,219 @@
+/** Plans the offsets and configs of groups. Reading an offset does not join its group. */
+import type { ConfigEntry, GroupListing } from '../../../client/client.ts'
+import {
+  alterStartOffsets,
+  commitOffsets,
+  configOfEach,
+  outsideGroup,
+  startOffsets,
+  storedOffsets,
+} from '../../../client/internal.ts'
+import { groupConfigRows } from '../../config/group-settings.ts'
+import { queueConfig } from '../../protocol/queues.ts'
+import {
+  changeTo,
+  counted,
+  forEachResource,
+  type MigrationFinding,
+  noteOn,
+  problemWith,
+  type Remark,
+  type Resource,
+} from './findings.ts'
+import { type CopiedRange, type GroupOffset, planOffsets, type TargetGroup } from './offset-plan.ts'
+import type { NameSelection } from './selection.ts'
+import type { Side } from './side.ts'
+
+/** A group of the source that has offsets in the selected topics, or is the group of a selected queue. */
+interface GroupPair extends Resource {
+  readonly type: GroupListing['type']
+  readonly hasSourceMembers: boolean
+  readonly source: readonly GroupOffset[]
+  readonly target: Omit<TargetGroup, 'copied'>
+  /** The group's own configs in the source that differ in the target. */
+  readonly configs: readonly ConfigEntry[]
+}
+
+export interface GroupList {
+  readonly pairs: readonly GroupPair[]
+  readonly remarks: readonly Remark[]
+}
+
+const groupNamed = (name: string): Resource => ({ kind: 'group', name })
+const hasMembers = (group: GroupListing | undefined): boolean =>
+  !['Empty', 'Dead', ''].includes(group?.state ?? '')
+
+export class Groups {
+  readonly #source: Side
+  readonly #target: Side
+  readonly #selection: NameSelection
+  /** By group: `TargetGroup.copied`. It has only the groups of the last plan. */
+  #copied = new Map<string, TargetGroup['copied']>()
+
+  constructor(source: Side, target: Side, selection: NameSelection) {
+    this.#source = source
+    this.#target = target
+    this.#selection = selection
+  }
+
+  /** @throws SideError */
+  async read(topics: readonly string[]): Promise<GroupList> {
+    const [inSource, inTarget, queues] = await Promise.all([
+      listGroups(this.#source),
+      listGroups(this.#target),
+      queuesAmong(this.#source, topics),
+    ])
+    const selectedTopics = new Set(topics)
+    // A queue's group has its configs before it has its first member.
+    const names = [...new Set([...inSource.keys(), ...queues])]
+    const selected = names.filter((name) => this.#selection.has(name)).map(groupNamed)
+    const found = await forEachResource(selected, async ({ name }): Promise<GroupPair[]> => {
+      const [listed, present] = [inSource.get(name), inTarget.get(name)]
+      // The target is read first, so that what a concurrent run commits is never ahead of the source's offsets.
+      const offsets = await offsetsOf(this.#target, present)
+      const source = (await offsetsOf(this.#source, listed)).filter(({ topic }) => selectedTopics.has(topic))
+      if (source.length === 0 && !queues.includes(name)) return []
+      const type = listed?.type ?? 'share'
+      const isUsed =
+        present !== undefined &&
+        present.type !== 'share' &&
+        (present.protocolType !== '' || offsets.some(({ leaderEpoch }) => leaderEpoch >= 0))
+      const state = hasMembers(present) ? 'active' : isUsed ? 'used' : 'unused'
+      const configs = type === 'classic' ? [] : await this.#differingConfigs(name)
+      return [
+        {
+          ...groupNamed(name),
+          type,
+          hasSourceMembers: hasMembers(listed),
+          source,
+          target: { offsets, state },
+          configs,
+        },
+      ]
+    })
+    const unmatched = this.#selection
+      .unmatched(names)
+      .map((name) =>
+        problemWith(groupNamed(name), 'the source has no such group, or its user needs Describe on it'),
+      )
+    return {
+      pairs: found.filter((one) => 'source' in one),
+      remarks: [...found.filter((one) => 'message' in one), ...unmatched],
+    }
+  }
+
+  /** @param ranges by partition name */
+  plan({ pairs, remarks }: GroupList, ranges: ReadonlyMap<string, CopiedRange>): MigrationFinding[] {
+    this.#copied = new Map(pairs.map(({ name }) => [name, this.#copied.get(name) ?? new Map()]))
+    return [...remarks, ...pairs.flatMap((pair) => this.#planGroup(pair, ranges))]
+  }
+
+  #planGroup(pair: GroupPair, ranges: ReadonlyMap<string, CopiedRange>): MigrationFinding[] {
+    const { name, type } = pair
+    const source = type === 'share' ? pair.source.filter(({ offset }) => offset >= 0) : pair.source
+    const target = { ...pair.target, offsets: pair.target.offsets.filter(({ offset }) => offset !== -1) }
+    const { commits, copied, notes, problems } = planOffsets(
+      source,
+      { ...target, copied: this.#copied.get(name) ?? new Map() },
+      ranges,
+    )
+    const known = pair.configs.filter((config) => groupConfigRows.has(config.name))
+    const findings: MigrationFinding[] = [
+      ...problems.map((text) => problemWith(pair, text)),
+      ...[...notes, ...notesOn(pair)].map((text) => noteOn(pair, text)),
+    ]
+    if (commits.length === 0) this.#copied.set(name, copied)
+    const summary = [
+      ...(known.length > 0
+        ? [`set ${known.map((config) => `${config.name}=${config.value}`).join(', ')}`]
+        : []),
+      ...(commits.length > 0 ? [`commit ${counted(commits.length, 'offset')}`] : []),
+    ]
+    if (summary.length === 0) return findings
+    const apply = async (): Promise<void> => {
+      if (known.length > 0) await alterConfigs(this.#target, name, known)
+      if (commits.length > 0) await commit(this.#target, pair, commits)
+      this.#copied.set(name, copied)
+    }
+    return [changeTo(pair, summary.join(' and '), apply), ...findings]
+  }
+
+  async #differingConfigs(name: string): Promise<ConfigEntry[]> {
+    const of = (side: Side) =>
+      side.call('DescribeConfigs on the group', (admin) => admin.describeConfigs({ type: 'group', name }))
+    const own = (await of(this.#source)).filter(({ source }) => source === 'group')
+    const present = own.length === 0 ? [] : await of(this.#target)
+    return own.filter(
+      ({ name, value }) => !present.some((other) => other.name === name && other.value === value),
+    )
+  }
+}
+
+function notesOn({ type, hasSourceMembers, source, configs }: GroupPair): string[] {
+  const notes = configs
+    .filter(({ name }) => !groupConfigRows.has(name))
+    .map(({ name }) => `the config ${name} is not copied: lograft does not support it`)
+  if (hasSourceMembers) notes.push('it has members in the source, so its offsets may still change')
+  if (type === 'streams')
+    notes.push('lograft has no streams groups: start the application with group.protocol=classic')
+  if (type === 'share' && source.length > 0)
+    notes.push(
+      'only its start offsets are copied, so later records that it has finished or failed are delivered anew',
+    )
+  if (type === 'share' && source.some(({ offset }) => offset < 0))
+    notes.push('it has no start offset in some partitions, where share.auto.offset.reset then applies')
+  return notes
+}
+
+async function listGroups(side: Side): Promise<Map<string, GroupListing>> {
+  const groups = await side.call('Describe on the groups', (admin) => admin.listGroups())
+  return new Map(groups.map((group) => [group.groupId, group]))
+}
+
+async function queuesAmong(source: Side, topics: readonly string[]): Promise<string[]> {
+  const values = await source.callCluster('DescribeConfigs on the topics', (cluster) =>
+    configOfEach(cluster, 'topic', topics, queueConfig),
+  )
+  return topics.filter((name) => values.get(name) === 'true')
+}
+
+async function offsetsOf(
+  side: Side,
+  group: GroupListing | undefined,
+): Promise<(GroupOffset & { readonly leaderEpoch: number })[]> {
+  if (group === undefined) return []
+  return side.callCluster('Describe on the group', async (cluster) => {
+    if (group.type === 'share')
+      return (await startOffsets(cluster, group.groupId)).map((row) => ({
+        ...row,
+        metadata: '',
+        leaderEpoch: -1,
+      }))
+    // Stable offsets are not awaited, because an exactly-once application nearly always has some in an open transaction.
+    const offsets = await storedOffsets(cluster, group.groupId, null, false)
+    return offsets.map((row) => ({ ...row, metadata: row.metadata ?? '' }))
+  })
+}
+
+function alterConfigs(target: Side, name: string, configs: readonly ConfigEntry[]): Promise<void> {
+  const changes = Object.fromEntries(configs.map((config) => [config.name, config.value]))
+  return target.call('AlterConfigs on the group', (admin) =>
+    admin.alterConfigs({ type: 'group', name }, changes),
+  )
+}
+
+/** The coordinator refuses the commit if a member has joined meanwhile. */
+function commit(target: Side, { name, type }: GroupPair, commits: readonly GroupOffset[]): Promise<void> {
+  // The source's leader epochs are left out: a consumer waits forever for an epoch that is above the partition's.
+  const offsets = commits.map(({ topic, partition, offset, metadata }) => ({
+    topic,
+    partition,
+    offset,
+    metadata,
+  }))
+  return target.callCluster('Read on the group and on its topics', (cluster) =>
+    type === 'share'
+      ? alterStartOffsets(cluster, name, offsets)
+      : cluster.retry(`offsets of group ${name}`, () => commitOffsets(cluster, outsideGroup(name), offsets)),
+  )
+}

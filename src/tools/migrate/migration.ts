@@ -1,0 +1,303 @@
+/** Runs the parts of a migration: once, repeatedly, as a plan, or as a comparison (docs/reference/migrate.md). */
+import type { TopicPartition } from '../../../client/client.ts'
+import { findFeatureLevel } from '../../../client/internal.ts'
+import { BoundedMap } from '../../base/maps.ts'
+import { findAclChanges } from './acls.ts'
+import {
+  type Change,
+  forEachResource,
+  type MigrationFinding,
+  orProblem,
+  problemWith,
+  type Remark,
+  type Resource,
+  wholeCluster,
+} from './findings.ts'
+import { Groups } from './groups.ts'
+import { findLeftBehind } from './left-behind.ts'
+import { type MigrationProgress, progressOf } from './progress.ts'
+import { compareRecords, copiedRanges, planRecords, remarksOn } from './record-findings.ts'
+import { type PartitionComparison, RecordCopier } from './records/record-copier.ts'
+import { findSchemaChanges, wholeRegistry } from './schemas.ts'
+import type { NameSelection } from './selection.ts'
+import type { Side } from './side.ts'
+import { findSnapshotChanges } from './snapshots.ts'
+import {
+  findTopicChanges,
+  listTopics,
+  missingPartitions,
+  sharedPartitions,
+  type TopicList,
+} from './topics.ts'
+
+export interface MigrationOptions {
+  readonly source: Side
+  readonly target: Side
+  readonly topics: NameSelection
+  readonly groups: NameSelection
+  readonly copiesAcls: boolean
+  /** Of new topics; undefined for the target's default. */
+  readonly replicationFactor: number | undefined
+  /** With an interval, the copy continues until `signal` aborts. */
+  readonly followIntervalMs: number | undefined
+  readonly signal: AbortSignal
+  /** Gets each change once it is applied. While following, it also gets each remark when it arises. */
+  report(finding: MigrationFinding): Promise<void>
+}
+
+export interface MigrationOutcome {
+  /** Only a plan has changes. */
+  readonly findings: readonly MigrationFinding[]
+  readonly topics: number
+  readonly partitions: number
+  readonly groups: number
+}
+
+/** A slow part pauses for a multiple of its duration, which limits the load on the source. */
+const pauseFactor = 4
+const pauseMsMax = 30_000
+const groupsRememberedMax = 100_000
+
+const keyOf = ({ kind, name }: Resource): string => `${kind} ${name}`
+const isChange = (finding: MigrationFinding): finding is Change => finding.type === 'change'
+
+export class Migration {
+  readonly #options: MigrationOptions
+  readonly #copier: RecordCopier
+  readonly #groups: Groups
+  /** The groups whose first change is reported. The commits that follow would flood the log. */
+  readonly #reportedGroups = new BoundedMap<string, true>(groupsRememberedMax)
+  #comparison: MigrationProgress['comparison'] = null
+
+  constructor(options: MigrationOptions) {
+    const { source, target, signal } = options
+    this.#options = options
+    const follow = options.followIntervalMs !== undefined
+    this.#copier = new RecordCopier({ source: source.cluster, target: target.cluster, follow, signal })
+    this.#groups = new Groups(source, target, options.groups)
+  }
+
+  progress(): MigrationProgress {
+    return progressOf(this.#copier.progress(), this.#comparison)
+  }
+
+  /** Copies up to the present end, and then compares. @throws SideError if a cluster cannot be used at all */
+  async copy(): Promise<MigrationOutcome> {
+    await this.#checkTarget()
+    const failures = [
+      ...(await this.#copyAcls()),
+      ...(await this.#copySchemas()),
+      ...(await this.#copyTopics()),
+    ]
+    await this.#copier.finished()
+    failures.push(...(await this.#copyPositions()))
+    const outcome = await this.#inspect('ends')
+    const causes = new Map(failures.filter(({ type }) => type === 'problem').map((one) => [keyOf(one), one]))
+    const stopped = this.#recordRemarks()
+    const isStopped = new Set(stopped.filter(({ type }) => type === 'problem').map(keyOf))
+    // The comparison has the last word, because a concurrent run may have made a change that has failed here.
+    const findings = outcome.findings
+      .filter((one) => !isStopped.has(keyOf(one)))
+      .map((one) => (isChange(one) ? (causes.get(keyOf(one)) ?? difference(one)) : one))
+    return { ...outcome, findings: [...new Set(findings), ...stopped] }
+  }
+
+  /** Compares everything, including the contents of records. @throws SideError */
+  async check(): Promise<MigrationOutcome> {
+    const outcome = await this.#inspect('contents')
+    return { ...outcome, findings: outcome.findings.map((one) => (isChange(one) ? difference(one) : one)) }
+  }
+
+  /** Returns the changes that `copy` would make. @throws SideError */
+  async plan(): Promise<MigrationOutcome> {
+    await this.#checkTarget()
+    return this.#inspect('plan')
+  }
+
+  /** Copies until the signal aborts, and returns the problems that remain. @throws SideError */
+  async follow(): Promise<Remark[]> {
+    await this.#checkTarget()
+    const parts = [
+      () => this.#copyAcls(),
+      () => this.#copySchemas(),
+      () => this.#copyTopics(),
+      () => this.#copyPositions(),
+      async () => this.#recordRemarks(),
+      () => this.#leftBehind(),
+    ].map((run) => ({ run, remarks: [] as Remark[] }))
+    const runPart = async (part: (typeof parts)[number]): Promise<void> => {
+      const reported = new Set(part.remarks.map(identityOf))
+      part.remarks = await part.run()
+      for (const remark of part.remarks)
+        if (!reported.has(identityOf(remark))) await this.#options.report(remark)
+    }
+    try {
+      // The first round is in order, so that ACLs protect the first records, and schemas describe them.
+      for (const part of parts) await runPart(part)
+      await Promise.all(parts.map((part) => this.#repeat(() => runPart(part))))
+    } catch (error) {
+      if (!this.#options.signal.aborted) throw error
+    }
+    return parts.flatMap(({ remarks }) => remarks).filter(({ type }) => type === 'problem')
+  }
+
+  async #repeat(work: () => Promise<void>): Promise<void> {
+    const { source, signal, followIntervalMs = 0 } = this.#options
+    const { clock } = source.cluster
+    for (let tookMs = 0; !signal.aborted; ) {
+      const pauseMs = Math.max(followIntervalMs, Math.min(pauseFactor * tookMs, pauseMsMax))
+      await source.cluster.runInScope('migrate', { signal }, ({ scope }) => scope.sleep(pauseMs))
+      const startMs = clock.monotonic()
+      await work()
+      tookMs = clock.monotonic() - startMs
+    }
+  }
+
+  #checkTarget(): Promise<void> {
+    return this.#options.target.call('ClusterAction on the cluster to import records', () =>
+      this.#copier.checkTarget(),
+    )
+  }
+
+  async #copyAcls(): Promise<Remark[]> {
+    return this.#apply(await this.#aclFindings(), 'in order')
+  }
+
+  async #copySchemas(): Promise<Remark[]> {
+    return this.#apply(await this.#schemaFindings(), 'in order')
+  }
+
+  #copyTopics(): Promise<Remark[]> {
+    return orProblem(wholeCluster, async () => {
+      const list = await this.#listTopics()
+      const findings = await this.#topicFindings(list)
+      const remarks = await this.#apply(findings, 'concurrently')
+      const isCurrent = missingPartitions(list.pairs).length === 0
+      this.#copier.add(sharedPartitions((isCurrent ? list : await this.#listTopics()).pairs))
+      return remarks
+    })
+  }
+
+  /** Copies what refers to offsets. Groups come first, because they may keep a snapshot from trimming the log. */
+  #copyPositions(): Promise<Remark[]> {
+    const { source, target } = this.#options
+    return orProblem(wholeCluster, async () => {
+      const { pairs } = await this.#listTopics()
+      const groups = await this.#groups.read(pairs.map(({ name }) => name))
+      const ranges = copiedRanges(this.#copier.progress())
+      return [
+        ...(await this.#apply(this.#groups.plan(groups, ranges), 'concurrently')),
+        ...(await this.#apply(await findSnapshotChanges(source, target, pairs, ranges), 'in order')),
+      ]
+    })
+  }
+
+  /** Applies the changes, and returns the other findings with the failures. */
+  async #apply(findings: readonly MigrationFinding[], order: 'in order' | 'concurrently'): Promise<Remark[]> {
+    const applyOne = async (one: Change): Promise<never[]> => {
+      await one.apply()
+      if (one.kind === 'group' && this.#reportedGroups.has(one.name)) return []
+      if (one.kind === 'group') this.#reportedGroups.set(one.name, true)
+      await this.#options.report(one)
+      return []
+    }
+    const changes = findings.filter(isChange)
+    const remarks = findings.filter((one): one is Remark => !isChange(one))
+    for (const batch of order === 'in order' ? changes.map((one) => [one]) : [changes])
+      remarks.push(...(await forEachResource(batch, applyOne)))
+    return remarks
+  }
+
+  /** Reads both sides, and writes nothing. */
+  async #inspect(depth: 'plan' | 'ends' | 'contents'): Promise<MigrationOutcome> {
+    const { source, target } = this.#options
+    const settings = [...(await this.#aclFindings()), ...(await this.#schemaFindings())]
+    const list = await this.#listTopics()
+    const topics = await this.#topicFindings(list)
+    const groups = await this.#groups.read(list.pairs.map(({ name }) => name))
+    const comparisons = await this.#compare(
+      sharedPartitions(list.pairs),
+      depth === 'contents' ? depth : 'ends',
+    )
+    const missing = missingPartitions(list.pairs)
+    const records =
+      depth === 'plan' ? await planRecords(source, comparisons, missing) : compareRecords(comparisons)
+    const findings = [
+      ...settings,
+      ...topics,
+      ...records.findings,
+      ...this.#groups.plan(groups, records.ranges),
+      ...(await findSnapshotChanges(source, target, list.pairs, records.ranges)),
+      ...(await this.#leftBehind()),
+    ]
+    return {
+      findings,
+      topics: list.pairs.length,
+      partitions: comparisons.length + missing.length,
+      groups: groups.pairs.length,
+    }
+  }
+
+  #compare(
+    partitions: readonly TopicPartition[],
+    depth: 'ends' | 'contents',
+  ): Promise<PartitionComparison[]> {
+    const comparison = { done: 0, total: partitions.length }
+    this.#comparison = comparison
+    return this.#copier.compare(partitions, depth, () => comparison.done++)
+  }
+
+  #listTopics(): Promise<TopicList> {
+    const { source, target, topics } = this.#options
+    return listTopics(source, target, topics)
+  }
+
+  async #topicFindings({ pairs, remarks }: TopicList): Promise<MigrationFinding[]> {
+    const { source, target, replicationFactor } = this.#options
+    return [
+      ...remarks,
+      ...(await findTopicChanges({ source, target, copier: this.#copier, replicationFactor }, pairs)),
+    ]
+  }
+
+  async #aclFindings(): Promise<MigrationFinding[]> {
+    const { source, target, topics, groups, copiesAcls } = this.#options
+    if (!copiesAcls) return []
+    return orProblem(wholeCluster, async () => {
+      const { pairs, foreign } = await this.#listTopics()
+      const features = await source.call('a connection', (admin) => admin.describeFeatures())
+      const listed = groups.isEverything
+        ? []
+        : await source.call('Describe on the groups', (admin) => admin.listGroups())
+      const selected = {
+        ...(!topics.isEverything && { Topic: pairs.map(({ name }) => name) }),
+        ...(!groups.isEverything && {
+          Group: listed.map(({ groupId }) => groupId).filter((name) => groups.has(name)),
+        }),
+      }
+      const comparesHostsAsText = findFeatureLevel(features) === undefined
+      return findAclChanges(source, target, { selected, foreignTopics: foreign, comparesHostsAsText })
+    })
+  }
+
+  async #schemaFindings(): Promise<MigrationFinding[]> {
+    const { source, target } = this.#options
+    return source.registry === null ? [] : orProblem(wholeRegistry, () => findSchemaChanges(source, target))
+  }
+
+  #leftBehind(): Promise<Remark[]> {
+    const { source, target, topics } = this.#options
+    return findLeftBehind(source, target, topics.included.length > 0)
+  }
+
+  #recordRemarks(): Remark[] {
+    const isFollowing = this.#options.followIntervalMs !== undefined
+    return this.#copier.progress().flatMap((one) => remarksOn(one, isFollowing))
+  }
+}
+
+/** Remarks that differ only in their numbers are reported once. */
+const identityOf = (remark: Remark): string => `${keyOf(remark)} ${remark.message.replace(/\d+/g, '')}`
+
+const difference = (one: Change): Remark =>
+  problemWith(one, `it differs in the target; a run would ${one.message}`)

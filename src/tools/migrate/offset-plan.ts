@@ -1,0 +1,106 @@
+/** Decides which offsets of a group are committed in the target. */
+import type { TopicPartition } from '../../../client/client.ts'
+import { partitionName } from '../../../client/internal.ts'
+import { abridged } from './findings.ts'
+
+export interface GroupOffset extends TopicPartition {
+  readonly offset: number
+  readonly metadata: string
+}
+
+export interface TargetGroup {
+  readonly offsets: readonly GroupOffset[]
+  /** A group is 'used' once a consumer has joined it or committed to it, and 'active' while it has members. */
+  readonly state: 'unused' | 'used' | 'active'
+  /** By partition name: the offsets that an earlier round of this process has found equal to the source's. */
+  readonly copied: ReadonlyMap<string, number>
+}
+
+export interface CopiedRange {
+  /** The target has all records below this offset. */
+  readonly copiedEnd: number
+  /** The end of the source's log, read after the group's offsets. */
+  readonly sourceEnd: number
+}
+
+export interface OffsetPlan {
+  readonly commits: readonly GroupOffset[]
+  /** The offsets that are the source's once the commits are done. */
+  readonly copied: ReadonlyMap<string, number>
+  readonly notes: readonly string[]
+  readonly problems: readonly string[]
+}
+
+type Verdict = 'equal' | 'commit' | 'continued' | 'repeats' | 'ahead' | 'occupied'
+
+/** @param ranges by partition name; a partition that is missing has not been copied, and gets no offset */
+export function planOffsets(
+  source: readonly GroupOffset[],
+  target: TargetGroup,
+  ranges: ReadonlyMap<string, CopiedRange>,
+): OffsetPlan {
+  const present = new Map(target.offsets.map((offset) => [partitionName(offset), offset]))
+  const rows = source.flatMap((offset) => {
+    const name = partitionName(offset)
+    const range = ranges.get(name)
+    if (range === undefined) return []
+    // The metadata describes the source's offset, so a lower offset must not have it.
+    const wanted =
+      offset.offset <= range.copiedEnd ? offset : { ...offset, offset: range.copiedEnd, metadata: '' }
+    const verdict = verdictOn(offset, wanted, present.get(name), target)
+    const text = `${name} (source ${offset.offset}, target ${present.get(name)?.offset ?? 'none'})`
+    return { name, wanted, verdict, text, isPastEnd: offset.offset > range.sourceEnd }
+  })
+  const having = (...verdicts: Verdict[]) => rows.filter(({ verdict }) => verdicts.includes(verdict))
+  const sentence = (some: readonly { text: string }[], say: (list: string) => string) =>
+    some.length === 0 ? [] : [say(abridged(some.map(({ text }) => text)))]
+  const remedy =
+    "To take the source's offsets, delete the group in the target and run again, or reset its offsets there"
+  return {
+    commits: having('commit').map(({ wanted }) => wanted),
+    copied: new Map(having('equal', 'commit').map(({ name, wanted }) => [name, wanted.offset])),
+    notes: [
+      ...(having('continued').length > 0
+        ? ['it has continued in the target, and keeps its offsets there']
+        : []),
+      ...sentence(
+        rows.filter(({ isPastEnd }) => isPastEnd).map(({ name }) => ({ text: name })),
+        (list) => `its offset lies after the end of ${list} in the source, so it gets that end`,
+      ),
+    ],
+    problems: [
+      ...sentence(
+        having('occupied'),
+        (list) => `it has members in the target, so it gets no offset for ${list}. Stop them, and run again`,
+      ),
+      ...sentence(
+        having('repeats'),
+        (list) =>
+          `its consumers have started in the target, but it is further in the source: ${list}. ${remedy}`,
+      ),
+      ...sentence(
+        having('ahead'),
+        (list) => `it was reset in the source, or has continued in the target: ${list}. ${remedy}`,
+      ),
+    ],
+  }
+}
+
+function verdictOn(
+  source: GroupOffset,
+  wanted: GroupOffset,
+  present: GroupOffset | undefined,
+  { state, copied }: TargetGroup,
+): Verdict {
+  if (present === undefined) return state === 'active' ? 'occupied' : 'commit'
+  if (state !== 'unused') {
+    if (present.offset < wanted.offset) return 'repeats'
+    return present.offset > source.offset ? 'continued' : 'equal'
+  }
+  // A consumer with a manual assignment may leave no trace but its offset, which must not be rewound.
+  if (present.offset > source.offset)
+    return copied.get(partitionName(source)) === present.offset ? 'commit' : 'ahead'
+  // A concurrent run may have copied more.
+  if (present.offset > wanted.offset) return 'equal'
+  return present.offset === wanted.offset && present.metadata === wanted.metadata ? 'equal' : 'commit'
+}

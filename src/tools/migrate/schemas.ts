@@ -1,0 +1,189 @@
+/**
+ * Plans the copy of a schema registry. It reads subject by subject, because not all registries can list their schemas.
+ * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { RegistryFailed, type SchemaReference } from '../../../client/client.ts'
+import { storedConfigOf } from '../../services/registry/setting-values.ts'
+import { anyContext, contextOf, joinSubject, parseSubject } from '../../services/registry/subject-names.ts'
+import {
+  changeTo,
+  forEachResource,
+  type MigrationFinding,
+  noteOn,
+  problemWith,
+  type Resource,
+} from './findings.ts'
+import { type Side, SideError } from './side.ts'
+
+/** A version as the registry returns it. Its other fields, such as metadata and rules, are passed on unchanged. */
+interface StoredVersion {
+  readonly subject: string
+  readonly version: number
+  readonly id: number
+  readonly schema: string
+  readonly schemaType?: string
+  readonly references?: readonly SchemaReference[]
+  readonly deleted: boolean
+}
+
+type Fields = { readonly [field: string]: unknown }
+
+export const wholeRegistry: Resource = { kind: 'registry', name: '' }
+
+/** The changes must be applied in their order, because a schema needs those that it refers to. @throws SideError */
+export async function findSchemaChanges(source: Side, target: Side): Promise<MigrationFinding[]> {
+  const subjects = await subjectsOf(source)
+  const inTarget = new Set(await subjectsOf(target))
+  const missing: StoredVersion[] = []
+  const versions = await forEachResource(subjects.map(resourceOf), async ({ name }) => {
+    const present = inTarget.has(name) ? await versionsOf(target, name) : []
+    const wanted = await versionsOf(source, name)
+    const findings = wanted.flatMap((version) => {
+      const other = present.find((one) => one.version === version.version)
+      if (other !== undefined && !isSameSchema(version, other)) return conflict(version, other)
+      if (other === undefined || (other.deleted && !version.deleted)) missing.push(version)
+      return other?.deleted === false && version.deleted ? softDeletion(target, version) : []
+    })
+    return inTarget.has(name) ? [...(await interruptedImport(target, name)), ...findings] : findings
+  })
+  const scopes = new Set(['', ...subjects.map((subject) => joinSubject(contextOf(subject))), ...subjects])
+  const settings = await forEachResource([...scopes].map(resourceOf), async ({ name }) => [
+    ...(await configChanges(source, target, name)),
+    ...(await modeNotes(source, name)),
+  ])
+  return [...versions, ...referencedFirst(missing).map((version) => importOf(target, version)), ...settings]
+}
+
+const resourceOf = (name: string): Resource => (name === '' ? wholeRegistry : { kind: 'subject', name })
+
+const pathOf = (root: string, scope: string): string =>
+  scope === '' ? root : `${root}/${encodeURIComponent(scope)}`
+
+function send<T>(side: Side, method: string, path: string, body?: object): Promise<T> {
+  const right = `the right to ${method} ${path} in its registry`
+  return side.call(right, async () => (await side.registry?.request(method, path, body)) as T)
+}
+
+/** Resolves with null for what does not exist, and for a route that the registry lacks. */
+function find<T>(side: Side, path: string): Promise<T | null> {
+  return send<T>(side, 'GET', path).catch((error: unknown) => {
+    if (error instanceof SideError && error.cause instanceof RegistryFailed && error.cause.status === 404)
+      return null
+    throw error
+  })
+}
+
+async function subjectsOf(side: Side): Promise<string[]> {
+  // A registry without contexts takes the prefix literally, and one with contexts may need it.
+  const lists = [
+    await send<string[]>(side, 'GET', '/subjects?deleted=true'),
+    await send<string[]>(side, 'GET', `/subjects?deleted=true&subjectPrefix=${anyContext}`),
+  ]
+  return [...new Set(lists.flat())].sort()
+}
+
+async function versionsOf(side: Side, subject: string): Promise<StoredVersion[]> {
+  const path = `${pathOf('/subjects', subject)}/versions`
+  const all = (await find<number[]>(side, `${path}?deleted=true`)) ?? []
+  const live = (await find<number[]>(side, path)) ?? []
+  const versions: StoredVersion[] = []
+  for (const version of all) {
+    const found = await send<StoredVersion>(side, 'GET', `${path}/${version}?deleted=true`)
+    // A subject that is an alias responds with the versions of a different subject.
+    if (parseSubject(found.subject).name === parseSubject(subject).name)
+      versions.push({ ...found, subject, deleted: !live.includes(version) })
+  }
+  return versions
+}
+
+function isSameSchema(a: StoredVersion, b: StoredVersion): boolean {
+  const contentOf = ({ id, schema, schemaType = 'AVRO', references }: StoredVersion) => [
+    id,
+    schema,
+    schemaType,
+    (references ?? []).map(({ name, version }) => [name, version]),
+  ]
+  return isDeepStrictEqual(contentOf(a), contentOf(b))
+}
+
+function conflict({ subject, version, id }: StoredVersion, other: StoredVersion): MigrationFinding {
+  const difference = id === other.id ? 'a different schema' : `the id ${other.id} instead of ${id}`
+  return problemWith(resourceOf(subject), `version ${version} has ${difference} in the target`)
+}
+
+function softDeletion(target: Side, { subject, version }: StoredVersion): MigrationFinding {
+  return changeTo(resourceOf(subject), `soft-delete version ${version}`, () =>
+    send(target, 'DELETE', `${pathOf('/subjects', subject)}/versions/${version}`),
+  )
+}
+
+/** Only the one subject is in import mode, and only for this request, so that the target's registry keeps serving. */
+function importOf(target: Side, stored: StoredVersion): MigrationFinding {
+  const { subject, version, id } = stored
+  const modePath = pathOf('/mode', subject)
+  return changeTo(resourceOf(subject), `import version ${version} with id ${id}`, async () => {
+    const before = await find<{ mode: string }>(target, modePath)
+    await send(target, 'PUT', `${modePath}?force=true`, { mode: 'IMPORT' })
+    try {
+      await send(target, 'POST', `${pathOf('/subjects', subject)}/versions`, stored)
+    } finally {
+      if (before === null || before.mode === 'IMPORT') await send(target, 'DELETE', modePath)
+      else await send(target, 'PUT', modePath, before)
+    }
+  })
+}
+
+async function interruptedImport(target: Side, subject: string): Promise<MigrationFinding[]> {
+  const path = pathOf('/mode', subject)
+  if ((await find<Fields>(target, path))?.mode !== 'IMPORT') return []
+  return [changeTo(resourceOf(subject), 'leave the import mode', () => send(target, 'DELETE', path))]
+}
+
+/** Orders the versions by id, except that each follows those that it refers to. */
+function referencedFirst(versions: readonly StoredVersion[]): StoredVersion[] {
+  const keyOf = (subject: string, version: number) => `${version} ${subject}`
+  const sorted = versions.toSorted((a, b) => a.id - b.id || a.version - b.version)
+  const left = new Map(sorted.map((one) => [keyOf(one.subject, one.version), one]))
+  const take = (key: string): StoredVersion[] => {
+    const one = left.get(key)
+    if (one === undefined) return []
+    left.delete(key)
+    const referenced = (one.references ?? []).flatMap(({ subject, version }) => {
+      const { context, name } = parseSubject(subject, contextOf(one.subject))
+      return take(keyOf(joinSubject(context, name), version))
+    })
+    return [...referenced, one]
+  }
+  return [...left.keys()].flatMap(take)
+}
+
+async function configChanges(source: Side, target: Side, scope: string): Promise<MigrationFinding[]> {
+  const path = pathOf('/config', scope)
+  const [given, present] = await Promise.all([find<Fields>(source, path), find<Fields>(target, path)])
+  if (given === null)
+    return present === null
+      ? []
+      : [noteOn(resourceOf(scope), 'only the target has a config for it, and keeps it')]
+  const wanted: Fields = { ...storedConfigOf(given) }
+  const findings: MigrationFinding[] = Object.keys(given)
+    .filter((field) => !(field in wanted) && given[field] !== null)
+    .map((field) =>
+      noteOn(resourceOf(scope), `the config ${field} is not copied: lograft does not support it`),
+    )
+  const differing = Object.keys(wanted).filter((field) => !isDeepStrictEqual(wanted[field], present?.[field]))
+  if (differing.length === 0) return findings
+  const named = differing.map((field) =>
+    typeof wanted[field] === 'object' ? field : `${field}=${String(wanted[field])}`,
+  )
+  return [
+    ...findings,
+    changeTo(resourceOf(scope), `set ${named.join(', ')}`, () => send(target, 'PUT', path, wanted)),
+  ]
+}
+
+/** Modes are not copied, because operators make the source read-only for the switch. */
+async function modeNotes(source: Side, scope: string): Promise<MigrationFinding[]> {
+  const { mode = 'READWRITE' } = (await find<{ mode?: string }>(source, pathOf('/mode', scope))) ?? {}
+  return mode === 'READWRITE' ? [] : [noteOn(resourceOf(scope), `the mode ${mode} is not copied`)]
+}

@@ -1,0 +1,32 @@
+/** Selects topics or groups by patterns, in which `*` stands for any text. */
+export class NameSelection {
+  /** Empty for all names. */
+  readonly included: readonly string[]
+  readonly isEverything: boolean
+  readonly #includes: readonly RegExp[]
+  readonly #excludes: readonly RegExp[]
+
+  constructor(included: readonly string[] = [], excluded: readonly string[] = []) {
+    this.included = included
+    this.isEverything = included.length + excluded.length === 0
+    this.#includes = (included.length === 0 ? ['*'] : included).map(toRegExp)
+    this.#excludes = excluded.map(toRegExp)
+  }
+
+  has(name: string): boolean {
+    const matches = (pattern: RegExp) => pattern.test(name)
+    return this.#includes.some(matches) && !this.#excludes.some(matches)
+  }
+
+  /** Returns the included patterns that match none of the names, which are probably misspelled. */
+  unmatched(names: readonly string[]): string[] {
+    return this.included.filter(
+      (pattern, at) => !names.some((name) => this.#includes[at]?.test(name)) && pattern !== '*',
+    )
+  }
+}
+
+function toRegExp(pattern: string): RegExp {
+  const literals = pattern.split(/\*+/).map((text) => text.replace(/[\\^$.+?()[\]{}|]/g, '\\$&'))
+  return new RegExp(`^${literals.join('.*')}$`, 's')
+}

@@ -1,0 +1,88 @@
+/** One of the two clusters of a migration. Its errors name the side, and the right that a denied request needs. */
+import { type ErrorCode, KafkaError, RegistryFailed, type SchemaRegistry } from '../../../client/client.ts'
+import { Admin, type Cluster, Snapshots } from '../../../client/internal.ts'
+
+export class SideError extends Error {
+  override name = 'SideError'
+
+  constructor(
+    message: string,
+    override readonly cause: KafkaError,
+  ) {
+    super(message)
+  }
+}
+
+export interface SideOptions {
+  readonly name: 'source' | 'target'
+  /** The caller closes it. */
+  readonly cluster: Cluster
+  /** Null leaves the schemas out. */
+  readonly registry: SchemaRegistry | null
+  /** Aborts all requests. */
+  readonly signal: AbortSignal
+  /** Returns the message of an error, with advice in the terms of the caller. */
+  explain(error: KafkaError): string
+}
+
+export class Side {
+  readonly cluster: Cluster
+  readonly snapshots: Snapshots
+  readonly registry: SchemaRegistry | null
+  readonly #options: SideOptions
+
+  constructor(options: SideOptions) {
+    this.cluster = options.cluster
+    this.snapshots = new Snapshots(options.cluster)
+    this.registry = options.registry
+    this.#options = options
+  }
+
+  /**
+   * @param right what the request needs, such as 'Describe on the group'
+   * @throws SideError, or the reason of the signal
+   */
+  async call<T>(right: string, request: (admin: Admin) => Promise<T>): Promise<T> {
+    const { name, signal } = this.#options
+    signal.throwIfAborted()
+    try {
+      return await request(new Admin(this.cluster, { signal }))
+    } catch (error) {
+      signal.throwIfAborted()
+      if (!(error instanceof KafkaError)) throw error
+      const message = isDenial(error)
+        ? `the user of the ${name} needs ${right}`
+        : `the ${name}: ${this.#options.explain(error)}`
+      throw new SideError(message, error)
+    }
+  }
+
+  /** As `call`, for requests that `Admin` does not offer. */
+  callCluster<T>(right: string, request: (cluster: Cluster) => Promise<T>): Promise<T> {
+    return this.call(right, (admin) => admin.withCluster(request, 'migrate'))
+  }
+}
+
+const isDenial = (error: KafkaError): boolean =>
+  error.code.endsWith('_AUTHORIZATION_FAILED') || (error instanceof RegistryFailed && error.status === 403)
+
+/** Resolves with null if the request fails with one of these codes. */
+export function nullOn<T>(codes: readonly ErrorCode[], request: Promise<T>): Promise<T | null> {
+  return request.catch((error: unknown) => {
+    if (error instanceof SideError && codes.includes(error.cause.code)) return null
+    throw error
+  })
+}
+
+/** Returns a setting of the controller; null if the user may not read it, or the broker hides it. */
+export async function brokerSetting(side: Side, name: string): Promise<string | null> {
+  const entries = await nullOn(
+    ['CLUSTER_AUTHORIZATION_FAILED'],
+    side.call('DescribeConfigs on the cluster', async (admin) => {
+      const { controllerId, brokers } = await admin.describeCluster()
+      const id = controllerId >= 0 ? controllerId : brokers[0]?.nodeId
+      return admin.describeConfigs({ type: 'broker', name: String(id) }, [name])
+    }),
+  )
+  return entries?.[0]?.value ?? null
+}

@@ -1,0 +1,51 @@
+/**
+ * Plans the snapshots of topics with `cleanup.policy=snapshot`. Each is saved anew instead of being copied as records,
+ * because its description names the id of its topic.
+ */
+import { KafkaError, type Snapshot } from '../../../client/client.ts'
+import { partitionName } from '../../../client/internal.ts'
+import { changeTo, forEachResource, type MigrationFinding } from './findings.ts'
+import type { CopiedRange } from './offset-plan.ts'
+import type { Side } from './side.ts'
+import type { TopicPair } from './topics.ts'
+
+/** The changes must be applied in their order, because a partition accepts only ever newer snapshots. */
+export function findSnapshotChanges(
+  source: Side,
+  target: Side,
+  pairs: readonly TopicPair[],
+  ranges: ReadonlyMap<string, CopiedRange>,
+): Promise<MigrationFinding[]> {
+  const listOf = (side: Side, topic: string) =>
+    side.call('Read on the topic', () => side.snapshots.list(topic))
+  return forEachResource(
+    pairs.filter(({ hasSnapshots }) => hasSnapshots),
+    async (pair) => {
+      const present = pair.target === undefined ? [] : await listOf(target, pair.name)
+      const newest = new Map(present.map(({ partition, offset }) => [partition, offset]))
+      return (await listOf(source, pair.name))
+        .filter(({ partition, offset }) => offset > (newest.get(partition) ?? -1))
+        .filter((snapshot) => snapshot.offset <= (ranges.get(partitionName(snapshot))?.copiedEnd ?? -1))
+        .map((snapshot) =>
+          changeTo(
+            { kind: 'partition', name: partitionName(snapshot) },
+            `save the snapshot at offset ${snapshot.offset}`,
+            () => copySnapshot(source, target, snapshot),
+          ),
+        )
+    },
+  )
+}
+
+async function copySnapshot(
+  source: Side,
+  target: Side,
+  { topic, partition, offset }: Snapshot,
+): Promise<void> {
+  const { content } = await source.call('Read on the topic', async () => {
+    const restored = await source.snapshots.restore({ topic, partition, offset })
+    if (restored !== null) return restored
+    throw new KafkaError('SNAPSHOT_NOT_FOUND', `a newer snapshot has replaced the one at offset ${offset}`)
+  })
+  await target.call('Write on the topic', () => target.snapshots.save({ topic, partition, offset, content }))
+}

@@ -1,0 +1,248 @@
+/** Plans the topics of the target: their partitions and configs. */
+import type { TopicMetadata, TopicPartition } from '../../../client/client.ts'
+import { partitionsOf, refused } from '../../../client/internal.ts'
+import { CreateTopics } from '../../protocol/apis/create-topics.ts'
+import { schemasTopicName } from '../../protocol/schemas-topic.ts'
+import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
+import { planConfigs, type TargetTopic } from './config-plan.ts'
+import {
+  changeTo,
+  counted,
+  forEachResource,
+  type MigrationFinding,
+  noteOn,
+  problemWith,
+  type Remark,
+  type Resource,
+} from './findings.ts'
+import type { RecordCopier } from './records/record-copier.ts'
+import type { NameSelection } from './selection.ts'
+import { brokerSetting, type Side } from './side.ts'
+
+/** A selected topic of the source, with the target's topic of the same name. */
+export interface TopicPair extends Resource {
+  readonly source: TopicMetadata
+  readonly target: TopicMetadata | undefined
+  readonly hasSnapshots: boolean
+}
+
+export interface TopicList {
+  readonly pairs: readonly TopicPair[]
+  /** The topics that only the target has. */
+  readonly foreign: readonly string[]
+  readonly remarks: readonly Remark[]
+}
+
+/** The state in these topics is copied through the APIs, or means nothing outside its cluster. */
+const coordinatorTopics = [
+  '__consumer_offsets',
+  '__transaction_state',
+  '__share_group_state',
+  '__cluster_metadata',
+]
+/** Brokers and their vendors write to these topics, although Metadata does not mark them as internal. */
+const operationalTopics = [
+  '__remote_log_metadata',
+  '__amazon_msk_canary',
+  '_confluent-metrics',
+  '_confluent-telemetry-metrics',
+]
+
+/** Whether the records of this topic are never copied. */
+export const isReservedTopic = (name: string): boolean =>
+  name === schemasTopicName || coordinatorTopics.includes(name) || isSnapshotsTopic(name)
+
+const topicNamed = (name: string): Resource => ({ kind: 'topic', name })
+
+/** @throws SideError */
+export async function listTopics(source: Side, target: Side, selection: NameSelection): Promise<TopicList> {
+  const [inSource, inTarget] = await Promise.all([fetchMetadata(source), fetchMetadata(target)])
+  const selected = [...inSource.topics.values()]
+    .filter(({ name }) => selection.has(name) && !isReservedTopic(name))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+  const isOperational = ({ name, isInternal }: TopicMetadata) =>
+    (isInternal || operationalTopics.includes(name)) && !selection.included.includes(name)
+  const snapshotted = new Set([...inSource.topics.keys()].filter(isSnapshotsTopic).map(topicOfSnapshots))
+  const lacksRegistry = inSource.topics.has(schemasTopicName) && source.registry === null
+  return {
+    pairs: selected
+      .filter((topic) => !isOperational(topic))
+      .map((topic) => ({
+        ...topicNamed(topic.name),
+        source: topic,
+        target: inTarget.topics.get(topic.name),
+        hasSnapshots: snapshotted.has(topic.name),
+      })),
+    foreign: [...inTarget.topics.keys()].filter(
+      (name) => !inSource.topics.has(name) && !isReservedTopic(name),
+    ),
+    remarks: [
+      ...selected
+        .filter(isOperational)
+        .map(({ name }) =>
+          noteOn(
+            topicNamed(name),
+            "it belongs to the source's brokers, and is copied only if --topic names it",
+          ),
+        ),
+      ...(lacksRegistry
+        ? [noteOn(topicNamed(schemasTopicName), 'the schemas are copied only with --source-registry')]
+        : []),
+      ...[...inSource.errors]
+        .filter(([name]) => selection.has(name) && !isReservedTopic(name))
+        .map(([name, code]) => problemWith(topicNamed(name), `the source cannot describe it (${code})`)),
+      ...selection
+        .unmatched([...inSource.topics.keys(), ...inSource.errors.keys()])
+        .map((name) =>
+          problemWith(topicNamed(name), 'the source has no such topic, or its user needs Describe on it'),
+        ),
+    ],
+  }
+}
+
+export const fetchMetadata = (side: Side) =>
+  side.callCluster('Describe on the topics', (cluster) =>
+    cluster.retry('list of topics', () => cluster.metadata.fetch(null, false)),
+  )
+
+/** With more partitions in the target, producers would send a key to a different partition than its earlier records. */
+const hasSurplus = ({ source, target }: TopicPair): boolean =>
+  (target?.partitions.length ?? 0) > source.partitions.length
+
+/** The partitions that both sides have, and that may be copied. */
+export const sharedPartitions = (pairs: readonly TopicPair[]): TopicPartition[] =>
+  partitionsOf(pairs.flatMap((pair) => (pair.target === undefined || hasSurplus(pair) ? [] : pair.target)))
+
+/** The partitions that the target lacks. */
+export const missingPartitions = (pairs: readonly TopicPair[]): TopicPartition[] =>
+  pairs.flatMap(({ source, target }) => partitionsOf([source]).slice(target?.partitions.length ?? 0))
+
+export interface TopicContext {
+  readonly source: Side
+  readonly target: Side
+  readonly copier: Pick<RecordCopier, 'compare'>
+  /** Undefined for the target's default. */
+  readonly replicationFactor: number | undefined
+}
+
+/** @throws SideError */
+export async function findTopicChanges(
+  context: TopicContext,
+  pairs: readonly TopicPair[],
+): Promise<MigrationFinding[]> {
+  const hasObjectStore = (await brokerSetting(context.target, 'remote.log.storage.system.enable')) !== 'false'
+  return forEachResource(pairs, async (pair): Promise<MigrationFinding[]> => {
+    if (hasSurplus(pair)) {
+      const counts = `${pair.target?.partitions.length} partitions in the target, and ${pair.source.partitions.length} in the source`
+      return [problemWith(pair, `it has ${counts}. Delete it in the target, and run again`)]
+    }
+    const sourceConfigs = await configsOf(context.source, pair.name)
+    const present =
+      pair.target === undefined
+        ? await defaultsOf(context, pair)
+        : { configs: await configsOf(context.target, pair.name), replicationFactor: replicasOf(pair.target) }
+    const { changes, notes } = planConfigs(sourceConfigs, { ...present, hasObjectStore })
+    if (present.replicationFactor < replicasOf(pair.source))
+      notes.push(
+        `its replication factor is ${present.replicationFactor} in the target, and ${replicasOf(pair.source)} in the source`,
+      )
+    return [
+      ...(pair.target === undefined
+        ? [creation(context.target, pair, present.replicationFactor, changes)]
+        : await alterations(context, pair, changes)),
+      ...notes.map((text) => noteOn(pair, text)),
+    ]
+  })
+}
+
+type Configs = { readonly [name: string]: string }
+
+const textOf = (configs: Configs): string[] =>
+  Object.entries(configs).map(([name, value]) => `${name}=${value}`)
+
+const replicasOf = ({ partitions }: TopicMetadata): number =>
+  partitions.reduce((least, { replicas }) => Math.min(least, replicas.length), Infinity)
+
+const configsOf = (side: Side, name: string) =>
+  side.call('DescribeConfigs on the topic', (admin) => admin.describeConfigs({ type: 'topic', name }))
+
+const createRight = 'Create on the topic'
+
+/** Validates the creation of a topic without configs, whose response has the defaults. */
+function defaultsOf(
+  { target, replicationFactor = -1 }: TopicContext,
+  { name, source }: TopicPair,
+): Promise<Omit<TargetTopic, 'hasObjectStore'>> {
+  const topic = {
+    name,
+    numPartitions: source.partitions.length,
+    replicationFactor,
+    assignments: [],
+    configs: [],
+  }
+  return target.callCluster(createRight, (cluster) =>
+    cluster.retry(`topic ${name}`, async () => {
+      const request = { topics: [topic], timeoutMs: cluster.settings.requestTimeoutMs, validateOnly: true }
+      const [row] = (await cluster.request('controller', CreateTopics, request)).topics
+      if (row?.errorCode !== 0) throw refused(row?.errorCode ?? -1, `topic ${name}`, row?.errorMessage)
+      return { configs: row.configs ?? [], replicationFactor: row.replicationFactor }
+    }),
+  )
+}
+
+function creation(
+  target: Side,
+  pair: TopicPair,
+  replicationFactor: number,
+  configs: Configs,
+): MigrationFinding {
+  const partitions = pair.source.partitions.length
+  const parts = [
+    counted(partitions, 'partition'),
+    `replication factor ${replicationFactor}`,
+    ...textOf(configs),
+  ]
+  return changeTo(pair, `create with ${parts.join(', ')}`, () =>
+    target.call(createRight, (admin) =>
+      admin.createTopics([{ name: pair.name, partitions, replicationFactor, configs }]),
+    ),
+  )
+}
+
+async function alterations(
+  { target, copier }: TopicContext,
+  pair: TopicPair,
+  configs: Configs,
+): Promise<MigrationFinding[]> {
+  const { name, source } = pair
+  const hasConfigs = Object.keys(configs).length > 0
+  const added = missingPartitions([pair]).length
+  if (!hasConfigs && added === 0) return []
+  const summary = [
+    ...(hasConfigs ? [`set ${textOf(configs).join(', ')}`] : []),
+    ...(added > 0 ? [`add ${counted(added, 'partition')}`] : []),
+  ].join(' and ')
+  // The source's retention or partition count must never reach a topic with somebody else's records.
+  const obstacle = (await copier.compare(sharedPartitions([pair]), 'ends')).find(({ problem }) =>
+    ['foreign-records', 'source-recreated', 'failed'].includes(problem?.kind ?? ''),
+  )
+  if (obstacle !== undefined)
+    return [
+      problemWith(
+        pair,
+        `refusing to ${summary}, because of partition ${obstacle.partition}: ${obstacle.problem?.message}`,
+      ),
+    ]
+  return [
+    changeTo(pair, summary, async () => {
+      if (hasConfigs)
+        await target.call('AlterConfigs on the topic', (admin) =>
+          admin.alterConfigs({ type: 'topic', name }, configs),
+        )
+      if (added > 0)
+        await target.call('Alter on the topic', (admin) =>
+          admin.createPartitions(name, source.partitions.length),
+        )
+    }),
+  ]
+}

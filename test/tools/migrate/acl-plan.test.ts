@@ -1,0 +1,59 @@
+import t from 'tap'
+import type { Acl } from '../../../src/protocol/acl.ts'
+import { type AclScope, planAcls } from '../../../src/tools/migrate/acl-plan.ts'
+
+const allow = (resourceName: string, others: Partial<Acl> = {}): Acl => ({
+  resourceType: 'Topic',
+  resourceName,
+  patternType: 'Literal',
+  principal: 'User:shop',
+  host: '*',
+  operation: 'Read',
+  permissionType: 'Allow',
+  ...others,
+})
+const deny = (name: string, others: Partial<Acl> = {}) => allow(name, { ...others, permissionType: 'Deny' })
+const plan = (source: Acl[], target: Acl[] = [], scope: Partial<AclScope> = {}) =>
+  planAcls(source, target, { selected: {}, foreignTopics: [], comparesHostsAsText: true, ...scope })
+
+t.test('only missing ACLs are created, and those that only the target has get a note', async (t) => {
+  const { allows, denies, remarks } = plan(
+    [allow('a'), allow('b'), deny('c')],
+    [allow('a'), allow('revoked')],
+  )
+  t.strictSame([allows, denies], [[allow('b')], [deny('c')]])
+  t.match(remarks, [{ type: 'note', name: /revoked/ }])
+})
+
+t.test('a selection keeps the denying ACLs that restrict a selected allowing one', async (t) => {
+  const source = [allow('*'), allow('other'), deny('secret'), deny('secret', { principal: 'User:eve' })]
+  const { allows, denies } = plan(source, [], { selected: { Topic: ['orders'] } })
+  t.strictSame([allows, denies], [[allow('*')], [deny('secret')]])
+})
+
+t.test('an ACL is withheld if lograft cannot enforce its restriction', async (t) => {
+  for (const restriction of [{ principal: 'Group:contractors' }, { host: '10.0.0.0/8' }]) {
+    const { allows, remarks } = plan([
+      allow('pay', { patternType: 'Prefixed' }),
+      allow('orders'),
+      deny('payroll', restriction),
+    ])
+    t.strictSame(allows, [allow('orders')])
+    t.match(remarks, [
+      { type: 'problem', name: /prefix 'pay'/, message: /cannot enforce Deny/ },
+      { type: 'note' },
+    ])
+  }
+})
+
+t.test("an ACL is withheld if it would open the target's own topics", async (t) => {
+  const { allows, remarks } = plan([allow('*'), allow('orders')], [], { foreignTopics: ['payroll'] })
+  t.strictSame(allows, [allow('orders')])
+  t.match(remarks, [{ type: 'problem', message: /payroll/ }])
+})
+
+t.test('a host that matches no client in Kafka does not begin to match', async (t) => {
+  const acl = allow('orders', { host: '::1' })
+  t.strictSame(plan([acl]).allows, [])
+  t.strictSame(plan([acl], [], { comparesHostsAsText: false }).allows, [acl])
+})

@@ -1,0 +1,80 @@
+import t from 'tap'
+import { planConfigs, type TargetTopic } from '../../../src/tools/migrate/config-plan.ts'
+
+type Values = Record<string, string | null>
+
+const unlimited = '9223372036854775807'
+const defaults = {
+  'cleanup.policy': 'delete',
+  'retention.ms': '604800000',
+  'retention.bytes': '1000',
+  'max.message.bytes': '1048588',
+  'message.timestamp.type': 'CreateTime',
+  'message.timestamp.before.max.ms': unlimited,
+  'message.timestamp.after.max.ms': '3600000',
+}
+
+function plan(own: Values, inherited: Values = {}, present: Values = {}, target: Partial<TargetTopic> = {}) {
+  const entries = (values: Values) => Object.entries(values).map(([name, value]) => ({ name, value }))
+  const source = [
+    ...entries(inherited).map((entry) => ({ ...entry, source: 'static' as const })),
+    ...entries(own).map((entry) => ({ ...entry, source: 'topic' as const })),
+  ]
+  const configs = entries({ ...defaults, ...present })
+  return planConfigs(source, { configs, replicationFactor: 1, hasObjectStore: false, ...target })
+}
+
+t.test("a topic's own configs are copied, even if they delete more", async (t) => {
+  const own = { 'retention.ms': '1000', 'message.timestamp.type': 'LogAppendTime' }
+  t.strictSame(plan(own), { changes: own, notes: [] })
+})
+
+t.test(
+  "an inherited config is set only where the target's default would delete or refuse more",
+  async (t) => {
+    const protective = {
+      'retention.bytes': '-1',
+      'max.message.bytes': '5000000',
+      'cleanup.policy': 'compact',
+      'message.timestamp.after.max.ms': unlimited,
+    }
+    const harmless = { 'retention.ms': '1000', 'segment.bytes': '2048', 'flush.messages': unlimited }
+    t.strictSame(plan({}, { ...protective, ...harmless }), { changes: protective, notes: [] })
+  },
+)
+
+t.test("a short retention that the source has removed gives way to the source's default", async (t) => {
+  const inherited = { 'retention.ms': '604800000' }
+  t.strictSame(plan({}, inherited, { 'retention.ms': '1000' }).changes, inherited)
+})
+
+t.test('a different spelling of a value is no change', async (t) => {
+  const own = { 'cleanup.policy': 'delete,compact', 'min.cleanable.dirty.ratio': '1.0E-4' }
+  const present = { 'cleanup.policy': 'compact,delete', 'min.cleanable.dirty.ratio': '0.0001' }
+  t.strictSame(plan(own, {}, present).changes, {})
+})
+
+t.test("Kafka 3's limit on timestamps becomes the two limits that replace it", async (t) => {
+  t.strictSame(plan({ 'message.timestamp.difference.max.ms': '5' }), {
+    changes: { 'message.timestamp.before.max.ms': '5', 'message.timestamp.after.max.ms': '5' },
+    notes: [],
+  })
+})
+
+t.test('each config that is left out or lowered gets a note', async (t) => {
+  const own = {
+    'confluent.placement.constraints': '{}',
+    'unclean.leader.election.enable': 'true',
+    'leader.replication.throttled.replicas': '0:7',
+    'remote.storage.enable': 'true',
+    'vendor.secret': null,
+    'min.insync.replicas': '2',
+  }
+  const { changes, notes } = plan(own)
+  t.strictSame(changes, { 'min.insync.replicas': '1' })
+  t.match(notes, Object.keys(own))
+  t.match(plan(own, {}, {}, { replicationFactor: 3, hasObjectStore: true }).changes, {
+    'min.insync.replicas': '2',
+    'remote.storage.enable': 'true',
+  })
+})
