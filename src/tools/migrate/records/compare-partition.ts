@@ -21,14 +21,17 @@ export async function comparePartition(
       targetStart: target.start,
       targetEnd: target.end,
     }
-    await verifyCopy(logs)
-    await verifyStart(logs, target.start < target.end)
+    await context.verifications.run(async () => {
+      await verifyCopy(logs)
+      await verifyStart(logs, target.start < target.end)
+    })
     if (depth === 'contents') await compareContents(logs)
-    await compareEnds(logs)
+    await context.verifications.run(() => compareEnds(logs))
   }
-  const turns = depth === 'contents' ? context.comparisons : context.verifications
+  // A comparison of contents may wait long for its turn, so it reads the offsets only then.
+  const attempt = depth === 'contents' ? () => context.comparisons.run(compare) : compare
   const retries = new Retries(context, context.source.cluster.settings.callTimeoutMs)
-  return { topic, partition, problem: await retries.run(() => turns.run(compare)), ...offsets }
+  return { topic, partition, problem: await retries.run(attempt), ...offsets }
 }
 
 async function compareEnds({ source, target }: LogPair): Promise<void> {

@@ -19,8 +19,6 @@ import { verifyCopy } from './verify-copy.ts'
 const pollMs = 250
 /** How long a copy without `follow` waits for an open transaction. */
 const transactionWaitMs = 10_000
-/** Comparisons for missed tombstones take at most about a tenth of the time. */
-const comparisonSpacing = 10
 
 export class PartitionMirror {
   readonly progress: { -readonly [Name in keyof PartitionProgress]: PartitionProgress[Name] }
@@ -31,26 +29,21 @@ export class PartitionMirror {
   /** The offset up to which a copy without `follow` runs: the lowest end that the source has had. */
   #goal = Infinity
   #targetStart = 0
+  #fetchOffset = 0
+  /** The import of the records below `#fetchOffset`. */
+  #importing = Promise.resolve()
   /** When the target was last known to lack no tombstone that the source had removed, in monotonic ms. */
   #completeMs = -Infinity
-  /** The earliest time for the next comparison of contents, in monotonic ms. */
-  #nextComparisonMs = -Infinity
+  /** Whether the copy has passed a hole that may have held a tombstone, since it last reached the end. */
+  #hasPassedHole = false
 
   constructor(context: CopyContext, { topic, partition }: TopicPartition, follow: boolean) {
     this.#context = context
     this.#follow = follow
     this.#retries = new Retries(context, follow ? Infinity : context.source.cluster.settings.callTimeoutMs)
-    this.progress = {
-      ...{ topic, partition, state: 'verifying', problem: null },
-      ...{
-        sourceStart: -1,
-        sourceEnd: -1,
-        targetEnd: -1,
-        copiedRecords: 0,
-        copiedBytes: 0,
-        expiredOffsets: 0,
-      },
-    }
+    const unknown = { sourceStart: -1, sourceEnd: -1, targetEnd: -1 }
+    const counts = { copiedRecords: 0, copiedBytes: 0, expiredOffsets: 0 }
+    this.progress = { topic, partition, state: 'verifying', problem: null, ...unknown, ...counts }
     this.finished = this.#retries
       .run(
         () => this.#attempt(),
@@ -81,44 +74,57 @@ export class PartitionMirror {
     this.#targetStart = target.start
     if (Math.max(source.start, target.start) >= target.end) this.#completeMs = this.#nowMs
     if (!this.#follow) this.#goal = Math.min(this.#goal, source.end)
-    while ((await this.#copy(logs)) === 'may-lack-tombstone') await this.#compareContents()
+    this.#fetchOffset = Math.max(target.end, source.start)
+    try {
+      await this.#copy(logs)
+    } finally {
+      await this.#importing.catch(() => {})
+      this.#importing = Promise.resolve()
+    }
   }
 
-  /** Fetches the next records while the previous ones are imported. */
-  async #copy(logs: LogPair): Promise<'done' | 'may-lack-tombstone'> {
-    const { progress } = this
+  async #copy(logs: LogPair): Promise<void> {
     const { scope, settings } = this.#context.source.cluster
-    let offset = Math.max(progress.targetEnd, progress.sourceStart)
     let advancedMs = this.#nowMs
-    let importing: Promise<void> = Promise.resolve()
-    try {
-      for (;;) {
-        const fetchedMs = this.#nowMs
-        const fetched = await this.#context.fetcher.fetch(logs.source, offset, responseBytesMax)
-        const isLast = fetched.nextOffset >= Math.min(fetched.readableEnd, this.#goal)
-        try {
-          await importing
-          if (fetched.hasHole && (await this.#mayLackTombstone(fetchedMs))) return 'may-lack-tombstone'
-          importing = this.#import(logs, fetched, isLast)
-          // The failure of an import is thrown where the import is awaited.
-          importing.catch(() => {})
-        } finally {
-          void importing.then(fetched.release, fetched.release)
-        }
-        if (fetched.nextOffset > offset) advancedMs = this.#nowMs
-        offset = fetched.nextOffset
-        if (!isLast) continue
-        await importing
-        if (offset >= this.#goal) return 'done'
-        this.#completeMs = fetchedMs
-        this.#retries.progressed()
-        if (this.#follow) this.#enter('caught-up')
-        else if (this.#nowMs - advancedMs >= Math.min(transactionWaitMs, settings.callTimeoutMs))
-          throw openTransaction(offset, this.#goal)
-        await scope.sleep(pollMs - (this.#nowMs % pollMs))
+    for (;;) {
+      const [offset, fetchedMs] = [this.#fetchOffset, this.#nowMs]
+      const step = await this.#step(logs)
+      if (step === 'may-lack-tombstone') {
+        // The copy stays before the hole until this has succeeded, so that a later run finds the same problem.
+        await this.#compareContents()
+        this.#hasPassedHole = true
       }
+      if (this.#fetchOffset > offset) advancedMs = this.#nowMs
+      if (step !== 'at-end') continue
+      await this.#importing
+      // The source may have removed further tombstones since the first comparison.
+      if (this.#hasPassedHole) await this.#compareContents()
+      this.#hasPassedHole = false
+      if (this.#fetchOffset >= this.#goal) return
+      this.#completeMs = fetchedMs
+      this.#retries.progressed()
+      if (this.#follow) this.#enter('caught-up')
+      else if (this.#nowMs - advancedMs >= Math.min(transactionWaitMs, settings.callTimeoutMs))
+        throw openTransaction(this.#fetchOffset, this.#goal)
+      await scope.sleep(pollMs - (this.#nowMs % pollMs))
+    }
+  }
+
+  /**
+   * Fetches the next records while the previous ones are imported, and starts their import. Only this method and the
+   * import refer to the response, so a partition that waits keeps none in memory.
+   */
+  async #step(logs: LogPair): Promise<'has-more' | 'at-end' | 'may-lack-tombstone'> {
+    const fetched = await this.#context.fetcher.fetch(logs.source, this.#fetchOffset, responseBytesMax)
+    try {
+      await this.#importing
+      if (fetched.hasHole && (await this.#mayLackTombstone())) return 'may-lack-tombstone'
+      const isLast = fetched.nextOffset >= Math.min(fetched.readableEnd, this.#goal)
+      this.#fetchOffset = fetched.nextOffset
+      this.#importing = this.#import(logs, fetched, isLast)
+      return isLast ? 'at-end' : 'has-more'
     } finally {
-      await importing.catch(() => {})
+      void this.#importing.then(fetched.release, fetched.release)
     }
   }
 
@@ -157,20 +163,15 @@ export class PartitionMirror {
    * Whether offsets that compaction has removed may have held the tombstone of a copied record. Compaction keeps a
    * tombstone for `delete.retention.ms` after it has removed the records before it, so a recent copy is safe.
    */
-  async #mayLackTombstone(fetchedMs: number): Promise<boolean> {
-    if (fetchedMs < this.#nextComparisonMs) return false
+  async #mayLackTombstone(): Promise<boolean> {
+    if (this.#hasPassedHole) return false
     const { isCompacted, tombstoneMs } = await this.#context.source.cleanup(this.progress.topic)
     return isCompacted && this.#nowMs - this.#completeMs >= tombstoneMs
   }
 
-  /** The copy stays before the hole until this has succeeded, so that a later run finds the same problem. */
   async #compareContents(): Promise<void> {
+    const context = this.#context
     this.#enter('verifying')
-    await this.#context.comparisons.run(async () => {
-      const startMs = this.#nowMs
-      await compareContents(await openLogs(this.#context, this.progress))
-      this.#completeMs = startMs
-      this.#nextComparisonMs = this.#nowMs + Math.max(pollMs, comparisonSpacing * (this.#nowMs - startMs))
-    })
+    await context.comparisons.run(async () => compareContents(await openLogs(context, this.progress)))
   }
 }

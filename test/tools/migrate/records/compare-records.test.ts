@@ -1,6 +1,7 @@
 import t from 'tap'
 import { BatchBuilder } from '../../../../src/records/records.ts'
 import { stampOrigin, topicHashOf } from '../../../../src/tools/migrate/records/origin.ts'
+import { until } from '../../../support/until.ts'
 import { compacted, compare, copierFor, copy, expectSame, first, startSides } from './fixture.ts'
 
 t.test('compacted logs agree although either has superseded records or tombstones', async (t) => {
@@ -57,6 +58,25 @@ t.test('a tombstone that the source has removed before the copy saw it stops eve
     [await compare(sides, 'ends'), await compare(sides, 'contents')],
     [['behind'], ['missed-tombstone']],
   )
+})
+
+t.test('a tombstone that the source removes during the copy is found at the end', async (t) => {
+  const sides = await startSides(t, { configs: compacted })
+  const { source, from } = sides
+  await source.send(['a=1', 'b=1'])
+  await copy(sides)
+  await source.send(['c=1', 'c=2'])
+  await source.send(['a=', 'd=1'])
+  await from.clock.advance('3h')
+  sides.to.faults.fillDisk()
+  const copier = copierFor(sides)
+  copier.add([first])
+  await until('the first comparison has passed', () => copier.progress()[0]?.state === 'retrying')
+  await source.send(['e=1'])
+  await from.clock.advance('2m')
+  sides.to.faults.clear()
+  await copier.finished()
+  t.match(copier.progress(), [{ problem: { kind: 'missed-tombstone' }, targetEnd: 7 }])
 })
 
 t.test('only the comparison of contents finds a difference before the last batch', async (t) => {
