@@ -42,6 +42,14 @@ async function deleteBelow(parts: LogParts, tail: UnwrittenTail, offset: number)
   const { context, segments, snapshots, diskQueue, durability } = parts
   // Make the producer states below `offset` durable in snapshots. The active segment needs one if it gets no more batches.
   await diskQueue.guard(async () => {
+    if (holdsDeletedRecords(parts, tail, offset)) {
+      tail.queue.rollBeforeFirst()
+      sealActive(
+        parts,
+        tail.queue.first?.producersBefore ?? null,
+        (segments.active?.endOffset ?? 0) <= offset,
+      )
+    }
     const next = tail.queue.first
     const isComplete = next?.producersBefore !== null && tail.flushStatus === 'done'
     if (isComplete && (segments.active?.endOffset ?? Infinity) <= offset) {
@@ -60,4 +68,17 @@ async function deleteBelow(parts: LogParts, tail: UnwrittenTail, offset: number)
     // Keep the snapshot at the start of the first segment, which compaction and the index of aborted transactions need.
     snapshots.removeBelow(Math.min(offset, segments.list[0]?.baseOffset ?? offset))
   })
+}
+
+/**
+ * Whether a stalled write keeps a segment with records below `offset` active. The write may need their space, so it has
+ * to move to a new segment.
+ */
+function holdsDeletedRecords(
+  { segments: { active } }: LogParts,
+  tail: UnwrittenTail,
+  offset: number,
+): boolean {
+  if (!tail.isStalled || tail.hasTruncation || tail.flushStatus !== 'done' || active === null) return false
+  return tail.queue.first?.producersBefore === null && active.bytes > 0 && active.baseOffset < offset
 }

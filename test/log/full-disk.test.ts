@@ -86,6 +86,47 @@ t.test('records wait while the rest of the disk is kept for deletions', async (t
   t.equal((await readAll(log)).length, 1)
 })
 
+/** A bench whose logs may append only writes of up to `space.bytesMax`. */
+function benchWithLimit() {
+  const made = new Bench({ settings: { segmentBytesMax: 1 << 20 } })
+  const space = { bytesMax: Infinity }
+  const allowsAppend = (_: string, bytes: number) => bytes <= space.bytesMax
+  made.space = { spareBytes: 0, take: () => {}, allowsAppend, rewriteBytesMax: () => Infinity }
+  return { made, space }
+}
+
+t.test('batches that do not fit on the disk together are written in parts', async (t) => {
+  const { made, space } = benchWithLimit()
+  const log = await made.open()
+  startEpoch(log)
+  space.bytesMax = 2 * append(log, { count: 2 }).length
+  for (let i = 0; i < 6; i++) append(log, { count: 2 })
+  t.equal(await flush(log), log.endPosition)
+  made.losePower()
+  t.equal((await readAll(await made.open())).length, 14)
+})
+
+t.test('a write that waits for space does not keep the deleted records of its segment', async (t) => {
+  const { made, space } = benchWithLimit()
+  const log = await made.open()
+  const sequenced = (baseSequence: number) => ({ producerId: 7, producerEpoch: 0, baseSequence })
+  startEpoch(log)
+  for (let i = 0; i < 3; i++) append(log, sequenced(i))
+  await flush(log)
+  space.bytesMax = 0
+  const waiting = Buffer.from(append(log, sequenced(3)))
+  await flush(log)
+  await log.advanceLogStart(3)
+  t.equal(log.sizeBytes, 0)
+  t.match(log.producers.check(waiting), { baseOffset: 3 }, 'the waiting batch is still a duplicate')
+  made.losePower()
+  t.equal(
+    (await made.open()).producers.check(waiting),
+    'append',
+    'the snapshot ends before the waiting batch',
+  )
+})
+
 t.test('all records can be deleted on a full disk', async (t) => {
   const made = new Bench({ settings: { segmentBytesMax: 1 << 20, preallocatedBytesMax: 1000 } })
   const log = await made.open()

@@ -6,11 +6,13 @@
  * with each new segment, and at the time of the write those states already cover later batches.
  */
 import { releaseAll, retain } from '../../base/buffer-pool.ts'
+import { sizeOf } from '../../base/bytes.ts'
 import { Deque } from '../../base/deque.ts'
 import * as batch from '../../records/batch.ts'
 import type { LogSettings } from '../log.ts'
 import type { LogParts } from '../log-parts.ts'
 import { isTimeToRoll } from '../segment/roll.ts'
+import { rebuildProducers } from '../state/producer-replay.ts'
 import type { ProducerEntry } from '../state/producers.ts'
 import type { SegmentWrite } from '../wal/wal-tail.ts'
 
@@ -100,6 +102,32 @@ export class AppendQueue {
     write.batches[0] = noBatch
     write.producersBefore = null
     this.#spare = write
+  }
+
+  /** Divides the first write, which has several batches, into two. */
+  splitFirst(): void {
+    const rest = this.#writes.first as QueuedWrite
+    const write = new QueuedWrite()
+    const batches = rest.batches.splice(0, rest.batches.length >> 1)
+    const offsets = batch.baseOffset(rest.batches[0] as Buffer, 0) - rest.baseOffset
+    Object.assign(write, rest, { batches, bytes: sizeOf(batches), endPosition: rest.position + offsets })
+    rest.baseOffset += offsets
+    rest.position += offsets
+    rest.bytes -= write.bytes
+    rest.followsControlEntry = false
+    rest.producersBefore = null
+    this.#writes.unshift(write)
+  }
+
+  /** Makes the first write begin a segment instead of continuing the active one. @throws Faulted */
+  rollBeforeFirst(): void {
+    const write = this.#writes.first as QueuedWrite
+    const { producers } = this.#parts
+    if (!producers.rollBack(write.baseOffset)) rebuildProducers(this.#parts, [], write.baseOffset)
+    write.producersBefore = [...producers.entries()]
+    for (const bytes of this.batches()) producers.append(bytes, 0)
+    if (this.#target !== null && this.#target.baseOffset < write.baseOffset)
+      this.#target = { ...this.#target, baseOffset: write.baseOffset, bytes: this.bytes }
   }
 
   clear(): void {

@@ -31,6 +31,8 @@ export type TailAction =
   | 'stageDirectly'
   /** Begins to write the staged batches to the file of their segment. */
   | 'flush'
+  /** Divides the next write, because the disk may have space for a part of it. */
+  | 'split'
   /** Begins a write stall, because the remaining disk space is reserved. */
   | 'stall'
 
@@ -52,6 +54,7 @@ export interface TailFacts {
   readonly hasQueuedWrite: boolean
   readonly followsUnsyncedControlEntry: boolean
   readonly hasDiskSpace: boolean
+  readonly hasSeveralBatches: boolean
   readonly beginsSegment: boolean
   readonly isForWal: boolean
   readonly fitsRing: boolean
@@ -69,7 +72,7 @@ export function nextTailStep(facts: TailFacts, isStaging: boolean): TailAction |
   if (facts.hasUnstagedControlEntries) return 'writeControlLog'
   if (!facts.hasQueuedWrite) return 'idle'
   if (facts.followsUnsyncedControlEntry) return 'awaitingControlLogSync'
-  if (!facts.hasDiskSpace) return 'stall'
+  if (!facts.hasDiskSpace) return facts.hasSeveralBatches ? 'split' : 'stall'
   const flushFirst = flushStatus === 'running' ? 'awaitingFlush' : 'flush'
   if (facts.beginsSegment) return flushStatus === 'done' ? 'roll' : flushFirst
   if (facts.isForWal) return facts.fitsRing ? 'stageInRing' : 'awaitingRing'

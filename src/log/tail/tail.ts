@@ -194,6 +194,9 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     const { directory, space } = this.#parts.context
     return space?.allowsAppend(directory, this.#next.bytes + (this.#flusher?.unflushedBytes ?? 0)) !== false
   }
+  get hasSeveralBatches(): boolean {
+    return this.#next.batches.length > 1
+  }
   get beginsSegment(): boolean {
     const { producersBefore, baseOffset } = this.#next
     return producersBefore !== null && this.#parts.segments.active?.baseOffset !== baseOffset
@@ -242,6 +245,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     else if (step === 'flush') this.#beginFlush(this.#poolBytesMin)
     else if (step === 'writeControlLog') this.#writeControlLog()
     else if (step === 'roll') this.#roll()
+    else if (step === 'split') this.queue.splitFirst()
     else if (step === 'stall') {
       const reason = 'the remaining disk space is reserved for deletions'
       throw new OutOfResources('disk', `write to ${this.#parts.context.directory}: ${reason}`)

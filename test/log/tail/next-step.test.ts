@@ -20,6 +20,7 @@ const values: { readonly [Name in keyof Case]: readonly Case[Name][] } = {
   hasQueuedWrite: either,
   followsUnsyncedControlEntry: either,
   hasDiskSpace: either,
+  hasSeveralBatches: either,
   beginsSegment: either,
   isForWal: either,
   fitsRing: either,
@@ -52,7 +53,8 @@ const preconditions: Record<Step, (facts: Case) => boolean> = {
   stageDirectly: (facts) =>
     mayStage(facts) && !facts.isForWal && (!facts.hasBacklog || facts.flushStatus === 'done'),
   flush: (facts) => !facts.isFaulted && facts.flushStatus === 'pending' && isFlushDue(facts),
-  stall: (facts) => hasNextWrite(facts) && !facts.hasDiskSpace,
+  split: (facts) => hasNextWrite(facts) && !facts.hasDiskSpace && facts.hasSeveralBatches,
+  stall: (facts) => hasNextWrite(facts) && !facts.hasDiskSpace && !facts.hasSeveralBatches,
   idle: (facts) =>
     isOpen(facts) &&
     !facts.isStalled &&
@@ -68,7 +70,7 @@ const preconditions: Record<Step, (facts: Case) => boolean> = {
 }
 
 t.test('each step is taken only when its precondition holds', async (t) => {
-  t.equal(cases.length, 3 * 2 ** 15)
+  t.equal(cases.length, 3 * 2 ** 16)
   t.same(
     cases.find((facts) => !preconditions[stepOf(facts)](facts)),
     undefined,
@@ -90,6 +92,7 @@ t.test('the facts of the next write are not read when there is none', async (t) 
   const ofWrite = new Set<string | symbol>([
     'followsUnsyncedControlEntry',
     'hasDiskSpace',
+    'hasSeveralBatches',
     'beginsSegment',
     'isForWal',
     'fitsRing',
