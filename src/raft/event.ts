@@ -43,8 +43,9 @@ export type Event<Entries> =
   /** A leader whose epoch is at most `above` steps down, and campaigns in a higher one. */
   | { readonly type: 'raiseEpoch'; readonly above: number; readonly nowMs: number }
   /**
-   * On a ready leader: asks whether it still leads (Raft's ReadIndex). `readIndexId` must rise. The notice
-   * `leadershipConfirmed` returns it, unless the member loses its role first.
+   * On a leader: asks whether it still leads (Raft's ReadIndex). `readIndexId` must rise. The notice
+   * `leadershipConfirmed` returns it, unless the member loses its role first. The high watermark then covers all earlier
+   * commits only if the leader is ready.
    */
   | { readonly type: 'confirmLeadership'; readonly readIndexId: number; readonly nowMs: number }
   /**

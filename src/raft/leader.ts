@@ -222,7 +222,7 @@ export class Leader<Entries> implements Role<Entries> {
   confirmLeadership(readIndexId: number, nowMs: number): void {
     this.#nowMs = nowMs
     this.#isIdle = false
-    if (this.isReady) this.#heartbeats.confirmLeadership(readIndexId)
+    this.#heartbeats.confirmLeadership(readIndexId)
   }
 
   receive(from: number, message: Message<Entries>, nowMs: number): void {

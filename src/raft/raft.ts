@@ -100,6 +100,9 @@ export class Raft<Entries> {
   get isReady(): boolean {
     return this.#role instanceof Leader && this.#role.isReady
   }
+  get electionTimeoutMs(): number {
+    return this.#state.settings.electionTimeoutMs
+  }
   get followerSync(): FollowerSync {
     return this.#role instanceof Follower ? this.#role.sync : 'out-of-sync'
   }

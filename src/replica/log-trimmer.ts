@@ -5,7 +5,7 @@
  */
 import { assert } from '../base/assert.ts'
 import { Refused } from '../base/errors.ts'
-import { localStartOf, logStartOf, type ManifestChange } from '../log/state/manifest.ts'
+import { isAheadOfManifest, localStartOf, logStartOf, type ManifestChange } from '../log/state/manifest.ts'
 import { isSingleVoter } from '../raft/membership.ts'
 import type { MemberContext, TurnWatcher } from './member-context.ts'
 import type { RaftDriver } from './raft-driver.ts'
@@ -99,8 +99,9 @@ export class LogTrimmer implements TurnWatcher {
   elected(): void {
     const { log, raft, hasMachine } = this.#context
     const { start, base, manifest } = log
-    if (start === 0 || hasMachine || manifest.entries.length > 0) return
-    if (isSingleVoter(raft.membership, raft.id) || raft.leader?.acceptsProposals !== true) return
+    if (start === 0 || hasMachine || raft.leader?.acceptsProposals !== true) return
+    const mayBeAheadOfOthers = manifest.entries.length === 0 && !isSingleVoter(raft.membership, raft.id)
+    if (!mayBeAheadOfOthers && !isAheadOfManifest(log)) return
     // A trim keeps its own control entry, which lies at or above the new start.
     if (this.#proposed(start, base.position) !== undefined) return
     try {
@@ -187,7 +188,7 @@ export class LogTrimmer implements TurnWatcher {
   #nextStart(): number {
     const { log, raft } = this.#context
     const boundPosition = deletablePosition(this.#context)
-    const earlyStart = this.#space.stalledStart ?? (raft.isInstalling ? 0 : this.#earlyStart)
+    const earlyStart = this.#space.leaderEarlyStart ?? (raft.isInstalling ? 0 : this.#earlyStart)
     let offset = Math.min(earlyStart, log.offsetAt(boundPosition))
     for (const advance of this.#advances)
       if (advance.position < boundPosition) offset = Math.max(offset, advance.offset)

@@ -29,6 +29,7 @@ import { LogTrimmer } from './log-trimmer.ts'
 import { MemberContext, type MemberNotice, type MemberResources } from './member-context.ts'
 import type { DueWork, HostedMember } from './member-host.ts'
 import { type DriverOptions, RaftDriver } from './raft-driver.ts'
+import { watchUntilReady } from './read-only-leader.ts'
 import { isClosed, isOffline, leadershipLost, notLeader, tooMuchUncommitted } from './refusals.ts'
 import type { Proposed, Replica, ReplicaSettings, ReplicaStatus } from './replica.ts'
 import { ReplicaSpace } from './replica-space.ts'
@@ -67,6 +68,8 @@ export class QuorumMember implements Replica, HostedMember {
   /** The callers of `confirmLeadership`, by their read-index id. */
   readonly #untilConfirmed = new Waiters()
   #readIndexId = 0
+  /** The last epoch in which this member became a read-only leader. */
+  #readOnlyEpoch = -1
   /** The result of the first `close` or `discard`, which later calls share. */
   #closed: Promise<void> | null = null
 
@@ -138,6 +141,12 @@ export class QuorumMember implements Replica, HostedMember {
     const { isReady, epoch } = this.#driver.status
     return isReady && epoch === this.#raft.epoch && this.role === 'leader'
   }
+  get isReadOnly(): boolean {
+    return this.#readOnlyEpoch === this.#raft.epoch && this.role === 'leader' && !this.isReady
+  }
+  get isServing(): boolean {
+    return this.isReady || this.isReadOnly
+  }
   /** As with `isReady`, a follower counts as in sync only from the end of the turn. */
   get followerSync(): Replica['followerSync'] {
     return this.isOpen && this.#driver.status.isInSync ? this.#raft.followerSync : 'out-of-sync'
@@ -149,7 +158,7 @@ export class QuorumMember implements Replica, HostedMember {
     return this.#raft.leader?.observers.map(brokerOf) ?? []
   }
   get inSync(): readonly number[] {
-    const leader = this.isReady ? this.#raft.leader : null
+    const leader = this.isServing ? this.#raft.leader : null
     return leader?.inSyncVoters(this.#context.host.nowMs()).map(brokerOf) ?? []
   }
   get deadlineMs(): number {
@@ -173,7 +182,8 @@ export class QuorumMember implements Replica, HostedMember {
 
   isBusy(bytes: number): boolean {
     if (!this.#isRunning || this.#raft.role !== 'leader') return false
-    return !(this.#acceptsProposals && this.#driver.uncommitted.accepts(bytes))
+    if (this.#acceptsProposals) return !this.#driver.uncommitted.accepts(bytes)
+    return !(this.isReadOnly && this.space.lacksMajority)
   }
 
   onCommitted(endOffset: number, epoch: number, callback: OnSettled): void {
@@ -195,7 +205,8 @@ export class QuorumMember implements Replica, HostedMember {
   }
 
   async advanceLogStart(offset: number): Promise<number> {
-    this.#checkLeads()
+    const mayDelete = this.isReadOnly && this.#isRunning && this.#raft.leader?.acceptsProposals === true
+    if (!mayDelete) this.#checkLeads()
     return await this.#trimmer.advanceLogStart(offset)
   }
 
@@ -217,9 +228,9 @@ export class QuorumMember implements Replica, HostedMember {
     this.#voterChanges.cancel()
   }
 
-  async confirmLeadership(): Promise<void> {
+  async confirmLeadership(state: 'ready' | 'serving' = 'ready'): Promise<void> {
     this.#checkDisk()
-    if (!this.isReady || !this.#isRunning) throw notLeader()
+    if (!(state === 'ready' ? this.isReady : this.isServing) || !this.#isRunning) throw notLeader()
     if (members(this.membership).length === 1) return
     const readIndexId = ++this.#readIndexId
     this.#context.step({ type: 'confirmLeadership', readIndexId, nowMs: this.#context.host.nowMs() })
@@ -441,8 +452,15 @@ export class QuorumMember implements Replica, HostedMember {
       this.#rejectAll(leadershipLost(), notLeader())
     }
     if (isReady && !(isSameRole && before.isReady)) this.#onElected(epoch)
+    else if (role === 'leader' && !isSameRole) watchUntilReady(context, this.space, () => this.#onReadOnly())
     if (status.isVerified) this.#untilVerified.resolveAll()
     this.#handOver.checkDisk()
+  }
+
+  #onReadOnly(): void {
+    this.#readOnlyEpoch = this.#raft.epoch
+    this.#context.hasChanged = true
+    this.#trimmer.elected()
   }
 
   #onElected(epoch: number): void {

@@ -14,7 +14,7 @@
  */
 import { Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
-import { localStartOf, type ManifestState } from '../log/state/manifest.ts'
+import { localStartOf, type ManifestState, uploadedEnd } from '../log/state/manifest.ts'
 import { members } from '../raft/membership.ts'
 import type { AppendRequest } from '../raft/message.ts'
 import { reachedByMajority } from '../raft/quorum.ts'
@@ -110,26 +110,36 @@ export class ReplicaSpace {
   }
 
   /**
-   * The newest log start that is committed. Without a majority that has space, one that is only proposed counts too,
-   * because its commit may need the space that it frees. A tiered log always waits for the commit, which changes its
-   * manifest.
+   * The newest start of the local log that is committed. Without a majority that has space, a proposed start counts too,
+   * because its commit may need the space that it frees.
    */
   #decidedStart(): number {
-    const { log } = this.#context
+    const { log, raft } = this.#context
     let start = localStartOf(log.manifest)
-    if (log.manifest.revision > 0 || !this.lacksMajority) return start
-    for (const { controlEntry } of log.controlEntriesBetween(
-      this.#context.raft.highWatermark,
-      log.endPosition,
-    ))
+    if (!this.lacksMajority) return start
+    for (const { controlEntry } of log.controlEntriesBetween(raft.highWatermark, log.endPosition)) {
       if (controlEntry.kind === 'logStart') start = Math.max(start, controlEntry.offset)
+      else if (controlEntry.kind === 'manifest' && controlEntry.change.type === 'localStart')
+        start = Math.max(start, Math.min(controlEntry.change.offset, uploadedEnd(log.manifest)))
+    }
     return start
   }
 
-  /** The log start to which a stalled leader without a majority may advance ahead of its control entries; else null. */
-  get stalledStart(): number | null {
-    const { log, hasMachine } = this.#context
-    return log.writeStall !== null && !hasMachine && this.lacksMajority ? this.#decidedStart() : null
+  /**
+   * The log start to which a leader without a majority advances ahead of its control entries; else null. It does so if it
+   * needs the space itself, if a full voter then need not store the deleted records first, or if an earlier leader may
+   * have acknowledged the deletion.
+   */
+  get leaderEarlyStart(): number | null {
+    const { log, raft, hasMachine } = this.#context
+    const { leader } = raft
+    if (leader === null || hasMachine || !this.lacksMajority) return null
+    const start = this.#decidedStart()
+    if (start <= log.start) return null
+    const isFullAndBehind = (voter: number): boolean =>
+      !this.hasSpace(voter) && leader.durableOf(voter) < log.positionOf(start)
+    const isDue = log.writeStall !== null || members(raft.membership).some(isFullAndBehind) || !raft.isReady
+    return isDue ? start : null
   }
 
   // On a follower

@@ -39,19 +39,26 @@ export interface Replica {
   readonly isSingleVoter: boolean
   /** Whether `voters` is committed and no longer joint with the former voters. */
   readonly areVotersFinal: boolean
-  /** On the ready leader, the voters that keep up with it, itself included; [] otherwise. */
+  /** On the serving leader, the voters that keep up with it, itself included; [] otherwise. */
   readonly inSync: readonly number[]
   /** On the leader, the brokers that receive the log without being voters; [] otherwise. */
   readonly observers: readonly number[]
-  /** This member leads and the start of its epoch is committed. Only then may it serve (R-08). */
+  /** This member leads and the start of its epoch is committed. Only then may it accept records (R-08). */
   readonly isReady: boolean
+  /** This member leads, and is not ready for lack of disk space; see read-only-leader.ts. */
+  readonly isReadOnly: boolean
+  /** This member is ready or read-only: it serves the records below its high watermark, and may delete them. */
+  readonly isServing: boolean
   /** Whether this follower is in sync. Unless it is 'out-of-sync', consumers may read below its high watermark. */
   readonly followerSync: FollowerSync
   /** The end offset of what is committed. It goes back only after a loss that flush.messages above 1 allows. */
   readonly highWatermark: number
   /** Set when the disk has failed: the partition is offline until a restart, or until a full disk has space. */
   readonly fault: Faulted | null
-  readonly space: Pick<ReplicaSpace, 'state' | 'isShort' | 'refusal' | 'deletionFor' | 'accept'>
+  readonly space: Pick<
+    ReplicaSpace,
+    'state' | 'isShort' | 'lacksMajority' | 'refusal' | 'deletionFor' | 'accept'
+  >
 
   /**
    * Appends one batch on the leader: writes its base offset and epoch into `batch` (both outside its CRC).
@@ -62,7 +69,8 @@ export interface Replica {
   propose(batch: Buffer): Proposed
   /**
    * Whether this member leads, but would refuse a batch of this size for the moment: it is not ready yet, is handing
-   * over its leadership, or has too many uncommitted bytes. `onChange` announces the end of each.
+   * over its leadership, or has too many uncommitted bytes. `onChange` announces the end of each. A leader that is
+   * waiting for disk space is not busy, because that wait may not end.
    */
   isBusy(bytes: number): boolean
   /**
@@ -112,9 +120,10 @@ export interface Replica {
    * Resolves when this member is known to have led after the call, so that its high watermark is not
    * older than the call (a read barrier, R-35): a majority has replied to a heartbeat that was sent since.
    * A single voter knows it at once.
+   * @param state 'serving' also confirms a read-only leader. Only its log end is sure to cover all earlier commits.
    * @throws Refused NOT_LEADER_OR_FOLLOWER, within an election timeout; KAFKA_STORAGE_ERROR
    */
-  confirmLeadership(): Promise<void>
+  confirmLeadership(state?: 'ready' | 'serving'): Promise<void>
   /** Cancels a change of voters, unless the new voters have received the log already: then it completes. */
   cancelVoterChange(): void
   /** Sets the members that receive the log without being voters, for as long as this member leads. */
@@ -137,7 +146,7 @@ export interface Replica {
   whenVerified(): Promise<void>
   /**
    * The listener is called at most once per turn, when the high watermark, the log start, the role, the epoch,
-   * the leader, the membership or `followerSync` has changed, when all voters of a new leader
+   * the leader, the membership, `isReadOnly` or `followerSync` has changed, when all voters of a new leader
    * are in sync, when a transfer of leadership begins or is abandoned, and when the replica closes or fails. Returns
    * the unsubscriber.
    */

@@ -29,12 +29,14 @@ export class FakeReplica implements Replica {
   inSync = [1]
   observers: number[] = []
   isReady = true
+  isReadOnly = false
   followerSync: Replica['followerSync'] = 'out-of-sync'
   highWatermark = 0
   fault: Faulted | null = null
   readonly space = {
     state: 'available',
     isShort: false,
+    lacksMajority: false,
     refusal: () => null,
     deletionFor: () => null,
     accept() {},
@@ -53,6 +55,10 @@ export class FakeReplica implements Replica {
   readonly #listeners = new Set<(replica: Replica) => void>()
 
   readonly areVotersFinal = true
+
+  get isServing(): boolean {
+    return this.isReady || this.isReadOnly
+  }
 
   get isSingleVoter(): boolean {
     return this.voters.length === 1

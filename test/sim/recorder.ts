@@ -22,6 +22,8 @@ export class Recorder {
    * their timestamps may be ahead.
    */
   readonly refusedForGood = new Set<string>()
+  /** The epochs that have had a read-only leader, as '<quorum> <epoch>'. */
+  readonly readOnlyEpochs = new Set<string>()
   readonly policies = new Map<string, Policy>()
   readonly copies: Copy[] = []
   readonly repeatable = new Set<string>()

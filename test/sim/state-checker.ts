@@ -317,6 +317,7 @@ export class StateChecker {
     const hasRestarted = before !== undefined && before.member !== member
     quorum.members.set(raft.id, now)
     quorum.latest.set(node, now)
+    if (member.isReadOnly) this.#noteReadOnly(`${name} ${now.epoch}`)
     if (before?.member === member && !quorum.isUnsynced)
       for (const violation of regressions(now, before)) violate(violation)
     if (this.isRolledBack) {
@@ -343,6 +344,11 @@ export class StateChecker {
     if (now.committed > (before?.committed ?? now.committed)) {
       this.#checkCommit(quorum, now, before, violate)
     }
+  }
+
+  #noteReadOnly(epoch: string): void {
+    if (!this.#recorder.readOnlyEpochs.has(epoch)) this.#recorder.count('read-only leader')
+    this.#recorder.readOnlyEpochs.add(epoch)
   }
 
   #noteMembership(quorum: QuorumState, { membership, isMembershipCommitted }: Raft<LogEntries>): void {

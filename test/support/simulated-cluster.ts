@@ -4,7 +4,7 @@
  */
 
 import type { Test } from 'tap'
-import { Client } from '../../client/client.ts'
+import { Client, type ClientOptions } from '../../client/client.ts'
 import type { BrokerEvent } from '../../src/base/event.ts'
 import type { Clock } from '../../src/io/world.ts'
 import { simulatedTransport } from '../../src/testkit/simulate/simulated-transport.ts'
@@ -154,13 +154,18 @@ export class SimulatedCluster extends Machines<VirtualClock> {
     await Promise.all((ids.length > 0 ? ids : this.ids).map((id) => this.machine(id).serve()))
   }
 
-  /** Runs `work` with a client that bootstraps from those of `ids` that serve now. */
-  async withClient<T>(work: (client: Client) => Promise<T>, ids = this.ids, host = 'client'): Promise<T> {
-    const client = new Client({
+  /** The options of a client that bootstraps from those of `ids` that serve now. */
+  clientOptions(ids = this.ids, host = 'client'): ClientOptions {
+    return {
       bootstrap: ids.filter((id) => this.machine(id).isUp).map((id) => `${hostOf(id)}:${port}`),
       transport: simulatedTransport(this.net.at(host), new ProcessClock(this.clock), this.random.fork(host)),
       logger: { debug() {}, info() {}, warn() {}, error() {} },
-    })
+    }
+  }
+
+  /** Runs `work` with a client that has `clientOptions`. */
+  async withClient<T>(work: (client: Client) => Promise<T>, ids = this.ids, host = 'client'): Promise<T> {
+    const client = new Client(this.clientOptions(ids, host))
     try {
       return await work(client)
     } finally {

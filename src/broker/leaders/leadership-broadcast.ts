@@ -1,5 +1,5 @@
 /**
- * Publishes to all other brokers which partitions this one leads: a partition as soon as its leader is ready
+ * Publishes to all other brokers which partitions this one leads: a partition as soon as its leader serves
  * or its in-sync replicas change, and all of them to a broker that has just connected. An entry is kept for
  * each broker until that broker has taken it, one entry a partition, so that the memory is bounded.
  *
@@ -105,10 +105,10 @@ export class LeadershipBroadcast implements PartitionListener {
   /** Publishes a gain or loss of leadership. */
   partitionChanged(partition: Partition): void {
     const { replica } = partition
-    if (replica.isReady && partition.publishedEpoch === replica.epoch) return
+    if (replica.isServing && partition.publishedEpoch === replica.epoch) return
     // A replica is named by its partition's key.
     const published = this.#published.get(replica.name)
-    if (replica.isReady) {
+    if (replica.isServing) {
       if (published?.epoch === replica.epoch) return
       if (replica.inSync.length < replica.voters.length && !this.#newLeaders.has(partition)) {
         this.#newLeaders.set(partition, newLeaderSweeps)
@@ -259,7 +259,7 @@ export class LeadershipBroadcast implements PartitionListener {
 
   #publishIfChanged(partition: Partition): void {
     const { replica, topic, index } = partition
-    if (!replica.isReady || replica.isSingleVoter || this.#awaitsFollowers(partition)) return
+    if (!replica.isServing || replica.isSingleVoter || this.#awaitsFollowers(partition)) return
     const published = this.#published.get(keyOf(topic.id, index))
     const isPublished = published?.epoch === replica.epoch && haveSameMembers(published.isr, replica.inSync)
     if (!isPublished) this.#publish(partition, replica.epoch)

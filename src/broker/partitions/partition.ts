@@ -3,7 +3,7 @@
  *
  * An elected leader serves clients only when it is *ready*, that is, when the start of its own epoch is
  * committed (R-08). Until then its high watermark may lie below what consumers have seen, so appends and
- * fetches wait.
+ * fetches wait. A *read-only* leader serves what it knows to be committed, but may not know the end (`isEndUnknown`).
  *
  * Consumers read below the high watermark, or below the last stable offset if they ask for committed
  * transactions only. A fetch between that bound and the log end offset waits, because the record there may soon
@@ -188,6 +188,12 @@ export class Partition {
     return this.replica.isReady
   }
 
+  /** Whether an earlier leader may have committed records above the high watermark of this read-only one (KIP-207). */
+  get isEndUnknown(): boolean {
+    const { replica } = this
+    return replica.isReadOnly && replica.highWatermark < replica.log.end
+  }
+
   /** What producers have written through this replica since it was opened, in bytes. */
   get producedBytes(): number {
     return this.#appender.uncommitted?.countedBytes ?? 0
@@ -202,9 +208,9 @@ export class Partition {
     return isInSync && !this.isClosed && !this.isBeingRestored && !hasMachine(this.topic.name)
   }
 
-  /** Whether the high watermark is recent enough for consumers. */
+  /** Whether consumers may read below the high watermark. */
   get isReadable(): boolean {
-    return this.replica.isReady || this.isReadableFollower
+    return this.replica.isReady || this.isReadableFollower || this.replica.isReadOnly
   }
 
   /**

@@ -317,7 +317,7 @@ export class PartitionRunner {
     replica.onChange(() => {
       if (replica.fault !== null && !partition.isClosed) this.#failed(member, replica.fault)
       const isSameRole = role === replica.role && isReady === replica.isReady
-      const isUnpublished = replica.isReady && partition.publishedEpoch !== replica.epoch
+      const isUnpublished = replica.isServing && partition.publishedEpoch !== replica.epoch
       role = replica.role
       if (!isSameRole || isUnpublished) listener.partitionChanged(partition)
       const isSameQuorum =

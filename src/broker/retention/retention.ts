@@ -204,7 +204,7 @@ export class Retention extends BackgroundLoop {
     maintenance.maybeRoll()
     const plan = this.decide(partition)
     if (plan.decisions.some(({ heldBy }) => heldBy === 'clocks')) agreedClock.reportJump()
-    const to = retentionStart(plan.decisions, partition.start)
+    const to = Math.max(retentionStart(plan.decisions, partition.start), startInsideSegment(partition, plan))
     if (to > partition.start) return await this.#delete(watched, to)
     if (!partition.settings.actsAtDeadlines) return
     // An index object has the age of its newest records, so it hides the deadline of its oldest.
@@ -257,6 +257,16 @@ export class Retention extends BackgroundLoop {
   }
 }
 
+/**
+ * The end of what may be deleted of an expired segment whose last records cannot be committed for lack of disk space; 0
+ * if there is no such segment. Waiting for the whole segment would keep the space that the commit needs.
+ */
+function startInsideSegment(partition: Partition, { decisions }: RetentionPlan): number {
+  const isBlocked =
+    partition.replica.space.lacksMajority && decisions.some(({ heldBy }) => heldBy === 'high watermark')
+  return isBlocked ? Math.min(partition.lastStableOffset, unfinishedFrom(partition) ?? Infinity) : 0
+}
+
 function isServing({ replica, isBeingRestored }: Partition): boolean {
-  return replica.isReady && replica.fault === null && replica.log.fault === null && !isBeingRestored
+  return replica.isServing && replica.fault === null && replica.log.fault === null && !isBeingRestored
 }

@@ -46,7 +46,7 @@ function findServing(broker: Broker, topic: string, index: number): Partition | 
   const { isCompacted, cleanupPolicy } = partition.settings
   // Like Kafka, refuse a topic that is only compacted: compaction promises the latest value of every key.
   if (isCompacted && !cleanupPolicy.includes('delete')) return 'POLICY_VIOLATION'
-  return partition.refusal(-1) ?? (partition.isReady ? partition : 'NOT_LEADER_OR_FOLLOWER')
+  return partition.refusal(-1) ?? (partition.replica.isServing ? partition : 'NOT_LEADER_OR_FOLLOWER')
 }
 
 /** Advances the log start offset, and returns the new low watermark or an error. */
@@ -57,15 +57,17 @@ async function advance(
   timeoutMs: number,
 ): Promise<number | ErrorName> {
   const isAcknowledged = offset > partition.highWatermark && offset <= partition.replica.log.end
+  // Report REQUEST_TIMED_OUT after the timeout, because the deletion may still take effect.
+  const deleteBelow = (bound: number) =>
+    withTimeout(clock, partition.deleteRecords(bound), timeoutMs, (): ErrorName => 'REQUEST_TIMED_OUT')
   try {
-    if (offset === -1 || isAcknowledged) await untilCommitted(partition, clock, timeoutMs)
-    // Report REQUEST_TIMED_OUT after the timeout, because the deletion may still take effect.
-    return await withTimeout(
-      clock,
-      partition.deleteRecords(offset),
-      timeoutMs,
-      (): ErrorName => 'REQUEST_TIMED_OUT',
-    )
+    if (offset === -1 || isAcknowledged) {
+      // The commit of the remaining records may need the disk space of those that are committed.
+      const first = partition.replica.space.lacksMajority ? await deleteBelow(partition.highWatermark) : 0
+      if (typeof first === 'string') return first
+      await untilCommitted(partition, clock, timeoutMs)
+    }
+    return await deleteBelow(offset)
   } catch (error) {
     if (error instanceof Refused) return error.code
     throw error

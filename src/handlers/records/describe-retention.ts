@@ -175,7 +175,7 @@ function checkServes(partition: Partition, settings: TopicSettings): void {
   }
   const { replica, isClosed } = partition
   if (replica.fault !== null) throw new Refused('KAFKA_STORAGE_ERROR')
-  if (isClosed || replica.role !== 'leader' || !replica.isReady) throw new Refused('NOT_LEADER_OR_FOLLOWER')
+  if (isClosed || !replica.isServing) throw new Refused('NOT_LEADER_OR_FOLLOWER')
 }
 
 /** @throws Refused KAFKA_STORAGE_ERROR for a fault */

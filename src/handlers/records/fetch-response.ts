@@ -181,7 +181,7 @@ export class FetchResponse {
     const { topic, partition } = status
     response.preferredReadReplica = status.readReplica
     if (partition === null && status.error === null) return null
-    if (partition === null || !partition.isReadable) {
+    if (partition === null || !partition.isReadable || suggestsWrongEnd(status, partition)) {
       // Report a leader that is not ready as NOT_LEADER_OR_FOLLOWER: many clients do not know OFFSET_NOT_AVAILABLE.
       this.#fail(topic, response, status.error ?? 'NOT_LEADER_OR_FOLLOWER')
       return null
@@ -343,6 +343,11 @@ export class FetchResponse {
     this.#hints ??= new LeaderHints(this.#context)
     response.currentLeader = this.#hints.of(topic, response.partitionIndex)
   }
+}
+
+/** A client takes a response without records for the end of the partition, which a read-only leader may not know. */
+function suggestsWrongEnd(status: FetchStatus, partition: Partition): boolean {
+  return status.availableBytes === 0 && partition.isEndUnknown && !status.isUrgent && !status.isDownloading
 }
 
 function haveSameOffsets(reported: ReportedOffsets | null, current: ReportedOffsets): boolean {

@@ -121,11 +121,17 @@ async function find(
   if (refusal !== null) return refusal
   try {
     if (isDebugging) return await localOffsetFor(partition, timestamp)
-    if (!partition.isReady) return notAvailable(context)
-    if (!isAtStart(timestamp)) await untilCommitted(partition, context.broker.world.clock, commitWaitMs)
+    const { replica, isEndUnknown } = partition
+    const needsEnd = timestamp < 0 && !isAtStart(timestamp)
+    if (!replica.isServing || (isEndUnknown && needsEnd)) return notAvailable(context)
+    // Without a majority that has disk space, the records above the high watermark may wait until an operator acts.
+    if (!isAtStart(timestamp) && !replica.space.lacksMajority)
+      await untilCommitted(partition, context.broker.world.clock, commitWaitMs)
     // Confirm the leadership: a disconnected leader may not know yet that its successor has acknowledged more.
-    await partition.replica.confirmLeadership()
-    const finding = offsetFor(partition, timestamp, isolationOf(request))
+    await replica.confirmLeadership('serving')
+    const finding = offsetFor(partition, timestamp, isolationOf(request)).then((found) =>
+      found === notFound && isEndUnknown ? notAvailable(context) : found,
+    )
     if (!partition.isRemote(partition.start)) return await finding
     const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : remoteWaitMs
     return await withTimeout(

@@ -112,7 +112,7 @@ export class ControlEntries {
   advanceLogStart(start: number, offset: number): void {
     assert(offset <= start, 'the log start lies in the first batch that is kept')
     if (start <= this.#base.start) return
-    if (this.manifest.entries.length === 0)
+    if (this.manifest.revision === 0)
       this.manifest = applyControlEntry(this.manifest, { kind: 'logStart', offset: start })
     if (offset <= this.#base.offset) {
       this.#base = { ...this.#base, start }

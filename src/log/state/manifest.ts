@@ -6,7 +6,7 @@
  *     remote   [ records | index | index | records | records ]
  *     local                                 [ segment | segment | segment ]
  *
- * The entries are contiguous, and reach at least to the local log's start. An index object lists many objects and takes
+ * The entries are contiguous, and reach at least to the local log's start, unless `isAheadOfManifest`. An index object lists many objects and takes
  * their place here, so the manifest stays small however many there are.
  *
  * Applying a control entry again changes nothing. So a manifest may be stored, or sent to a new replica, without its
@@ -105,9 +105,23 @@ export function headOf({ start, entries }: Manifest): number {
   return entries[0]?.baseOffset ?? start
 }
 
+/** A log with the start of its local records. */
+interface TieredLog {
+  readonly manifest: ManifestState
+  readonly start: number
+}
+
+/**
+ * Whether a tiered log has deleted records that are not uploaded, ahead of the control entry that removes them from the
+ * manifest. That happens only without a majority that has disk space (replica/replica-space.ts).
+ */
+export function isAheadOfManifest({ manifest, start }: TieredLog): boolean {
+  return manifest.revision > 0 && start > uploadedEnd(manifest)
+}
+
 /** The log start offset of both tiers. */
-export function logStartOf({ manifest, start }: { manifest: ManifestState; start: number }): number {
-  return manifest.revision > 0 ? manifest.start : start
+export function logStartOf(log: TieredLog): number {
+  return log.manifest.revision === 0 || isAheadOfManifest(log) ? log.start : log.manifest.start
 }
 
 /** The offset from which replicas keep their own copies of the records. */

@@ -9,6 +9,7 @@ import { Faulted } from '../../base/errors.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import type { SegmentSummary } from '../../log/log.ts'
 import {
+  isAheadOfManifest,
   localStartOf,
   type ManifestChange,
   type ManifestState,
@@ -77,6 +78,8 @@ export class PartitionUploader {
     await this.#expandFirst().catch(note)
     // The copy comes first as well: it claims the history, and in a full store it needs the free space most.
     await this.history.writeCopy().catch(note)
+    // The commit of an upload may need the disk space that an eviction frees.
+    if (this.partition.replica.space.lacksMajority) await this.#maybeEvict().catch(note)
     const hasBacklog = this.history.isClaimed && (await this.#uploadSome().catch(note))
     if (this.history.isClaimed) await this.history.writeCopy().catch(note)
     await this.#maybeEvict().catch(note)
@@ -176,7 +179,7 @@ export class PartitionUploader {
     const { partition } = this
     const { log } = partition.replica
     const from = uploadedEnd(this.#manifest)
-    if (from >= to) return false
+    if (from >= to || isAheadOfManifest(log)) return false
     const bytesMax = budget.objectBytesMax
     const checkLeads = (): void => this.#leadership.check()
     const bytes = Math.min(bytesMax, log.bytesBetween(from, to))

@@ -19,7 +19,10 @@ export interface TieredPartition {
     readonly configs: ReadonlyMap<string, string>
   }
   readonly index: number
-  readonly replica: Pick<Replica, 'log' | 'maintenance' | 'epoch' | 'isReady' | 'voters' | 'changeManifest'>
+  readonly replica: Pick<
+    Replica,
+    'log' | 'maintenance' | 'epoch' | 'isReady' | 'voters' | 'space' | 'changeManifest'
+  >
   readonly settings: Pick<
     TopicSettings,
     'remoteStorage' | 'localRetentionMs' | 'localRetentionBytes' | 'cleanupPolicy' | 'snapshotsKept'

@@ -45,6 +45,8 @@ export interface Poll extends Timed {
   readonly endedMs: number
   /** The poll belongs to the final reading, which goes from the log start to the high watermark. */
   readonly isFinal: boolean
+  /** A read-only leader has responded, whose high watermark may be lower than that of its predecessor. */
+  readonly mayBeBehind?: boolean
 }
 
 /** The result of ListOffsets. */

@@ -47,8 +47,10 @@ function keyOf(operation: { kind: string; key: string }): string {
   return operation.key
 }
 
-function ofPoll({ key, process, began, ended, highWatermark, logStart }: Poll): Told[] {
-  const told = [{ key, process, began, ended, what: 'high watermark', value: highWatermark }]
+function ofPoll({ key, process, began, ended, highWatermark, logStart, mayBeBehind }: Poll): Told[] {
+  const told: Told[] = []
+  if (mayBeBehind !== true)
+    told.push({ key, process, began, ended, what: 'high watermark', value: highWatermark })
   if (logStart >= 0) told.push({ key, process, began, ended, what: 'log start', value: logStart })
   return told
 }

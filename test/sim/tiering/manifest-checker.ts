@@ -21,15 +21,17 @@ export class ManifestChecker {
   readonly #recorder: Recorder
   readonly #committed = new Map<string, Committed>()
   readonly #usedKeys = new Set<string>()
+  readonly #proposedStarts = new Map<string, number>()
 
   constructor(recorder: Recorder) {
     this.#recorder = recorder
   }
 
   /** Returns the violations of one replica after its turn. */
-  *check(quorum: QuorumState, { manifest, start }: Log): Generator<string> {
+  *check(quorum: QuorumState, log: Log): Generator<string> {
+    const { manifest, start } = log
     if (manifest.revision === 0) return
-    if (start > uploadedEnd(manifest))
+    if (start > Math.max(uploadedEnd(manifest), this.#noteProposedStart(quorum.name, log)))
       yield `tier-gap: the local log starts at ${start}, and the uploaded records end at ${uploadedEnd(manifest)}`
     const known = this.#committed.get(quorum.name)
     const committed = known?.quorum === quorum ? known : { quorum, manifest, records: new Map() }
@@ -47,6 +49,15 @@ export class ManifestChecker {
       // A replica that replays its log after a recovery passes manifests whose objects are long gone.
       if (!this.#usedKeys.has(range.key)) yield `tier-missing: ${range.key} is committed and was never stored`
     }
+  }
+
+  /** Returns the highest log start that a leader has proposed. On full disks, replicas delete up to it before the commit. */
+  #noteProposedStart(quorum: string, log: Log): number {
+    let start = this.#proposedStarts.get(quorum) ?? 0
+    for (const { controlEntry } of log.controlEntriesBetween(log.base.position, log.endPosition))
+      if (controlEntry.kind === 'logStart') start = Math.max(start, controlEntry.offset)
+    this.#proposedStarts.set(quorum, start)
+    return start
   }
 
   /** Called before an object is stored, or removed (`content` is null). */

@@ -49,6 +49,25 @@ export async function readAll(context: Context, name: string): Promise<string | 
   return null
 }
 
+/** Reads from the log start to at least `end`. Resolves with the first error, or null. */
+export async function readBelow(
+  context: Context,
+  client: ClusterClient,
+  name: string,
+  tp: TopicPartition,
+  end: number,
+): Promise<string | null> {
+  context.recorder.begin(name).end('ok', { kind: 'seek', key: partitionName(tp) })
+  let next = await boundOf(context, client, name, tp, 'earliest')
+  while (typeof next === 'number' && next < end) {
+    const offset: number = next
+    const limits = { maxWaitMs: 100, partitionMaxBytes: 100_000, isFinal: false }
+    next = await readOnce(context, client, name, tp, offset, limits)
+    if (next === offset) next = `the log ends at ${offset}, and not at ${end}`
+  }
+  return typeof next === 'string' ? next : null
+}
+
 /** Resolves with the next offset, or with the name of the error. */
 async function readOnce(
   context: Context,
@@ -81,7 +100,18 @@ async function readOnce(
   const records = recordsIn(row.records, offset)
   const { highWatermark, logStartOffset: logStart } = row
   const endedMs = context.clock.monotonic()
-  begun.end('ok', { kind: 'poll', key, records, highWatermark, logStart, endedMs, isFinal: limits.isFinal })
+  const poll = {
+    kind: 'poll',
+    key,
+    records,
+    highWatermark,
+    logStart,
+    endedMs,
+    isFinal: limits.isFinal,
+  } as const
+  // A client takes an empty response for the end, so only a response with records may have an outdated high watermark.
+  const isReadOnly = recorder.readOnlyEpochs.has(`${context.quorumNames.get(key)} ${leader.epoch}`)
+  begun.end('ok', isReadOnly && records.length > 0 ? { ...poll, mayBeBehind: true } : poll)
   // A response is also empty if its segment was evicted during the read, which is not the end of the log.
   const isEmpty = row.records.every((run) => run.length === 0)
   if (context.plan.tiering !== undefined && isEmpty && offset < highWatermark) return 'returned no records'

@@ -5,6 +5,7 @@ import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import { emptyingObstacle } from '../../../services/http/operations/emptying-obstacle.ts'
 import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
+import { findIncompleteEnds } from '../incomplete-ends.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClientOptions } from '../with-client.ts'
 
@@ -68,31 +69,42 @@ async function policyObstacle(admin: Admin, name: string): Promise<string | null
 }
 
 /** Stops at the last stable offset: beyond it, an open transaction would lose its first records and commit the rest. */
-async function planTrims(
+export async function planTrims(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   before: Position,
 ): Promise<Trim[]> {
   const list = async (
+    some: readonly TopicPartition[],
     at: Position,
     isolation: 'read_committed' | 'read_uncommitted' = 'read_uncommitted',
   ) => {
     const found = await listOffsets(
       cluster,
-      partitions.map((one) => ({ ...one, at })),
+      some.map((one) => ({ ...one, at })),
       { isolation },
     )
     return new Map(found.map(({ partition, offset }) => [partition, offset]))
   }
+  const starts = await list(partitions, 'beginning')
+  const incomplete = await findIncompleteEnds(cluster, partitions, starts)
+  const complete = partitions.filter(({ partition }) => !incomplete.has(partition))
   // In this order, records that arrive meanwhile cannot put the wanted offset above the later two.
-  const lists = [
-    await list('beginning'),
-    await list(before),
-    await list('end'),
-    await list('end', 'read_committed'),
-  ]
+  const wanteds = await list(before === 'end' ? complete : partitions, before)
+  const ends = await list(complete, 'end')
+  const stables = await list(complete, 'end', 'read_committed')
   return partitions.map(({ topic, partition }) => {
-    const [from = 0, wanted = 0, end = 0, stable = 0] = lists.map((offsets) => offsets.get(partition))
+    const known = incomplete.get(partition)
+    const from = starts.get(partition) ?? 0
+    const end = known?.highWatermark ?? ends.get(partition) ?? 0
+    const stable = known?.lastStableOffset ?? stables.get(partition) ?? 0
+    const asked = wanteds.get(partition) ?? Infinity
+    if (known !== undefined && asked > end)
+      printWarning(
+        `partition ${partition} keeps its records from offset ${end}, because its leader does not know yet whether ` +
+          'they are committed. Run this command again to delete them',
+      )
+    const wanted = known === undefined ? asked : Math.min(asked, end)
     if (wanted > end)
       throw new UsageError(
         `nothing was changed: partition ${partition} ends at offset ${end}, before ${wanted}`,
