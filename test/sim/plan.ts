@@ -10,6 +10,7 @@ import { type DisasterPlan, disasterOf } from './disaster/plan.ts'
 import { type Fault, faultsOf, shuffled } from './faults.ts'
 import { featureFaultsOf } from './feature-faults.ts'
 import { type Features, featuresOf } from './features.ts'
+import type { FullMajorityPlan } from './full-disks/configs.ts'
 import { type FullMinorityPlan, fullMinorityOf } from './full-minority.ts'
 import type { ExpiringTopicPlan } from './retention/configs.ts'
 import type { TieringPlan } from './tiering/plan.ts'
@@ -73,6 +74,8 @@ export interface Plan extends Features {
   readonly faults: readonly Fault[]
   /** Follows the faults, instead of the usual phases. */
   readonly disaster?: DisasterPlan | null
+  /** Follows the faults, while the clients still work. See full-disks/plan.ts. */
+  readonly fullMajority?: FullMajorityPlan
   /** Follows the convergence. */
   readonly fullMinority?: FullMinorityPlan | null
   /** The brokers that are healthy in the liveness phase. The others are dead or isolated until its end. */

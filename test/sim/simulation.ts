@@ -8,7 +8,8 @@
  *
  * In a run with a disaster, disaster/disaster.ts follows the first phase, accidents/accident.ts in one with an
  * accident, and jobs/restore.ts in one that restores a queue. In a life-cycle run, the operator of
- * life-cycle/on-call.ts acts before the second. In some runs full-minority.ts follows the third.
+ * life-cycle/on-call.ts acts before the second. In some runs full-disks/full-majority.ts follows the first, or
+ * full-minority.ts the third.
  *
  * The same plan gives the same trace, byte for byte, because the seed decides time, order and randomness.
  */
@@ -28,6 +29,7 @@ import { Disaster } from './disaster/disaster.ts'
 import { Ledger } from './disaster/ledger.ts'
 import { reducedForDisaster } from './disaster/plan.ts'
 import { clockSkewMs } from './faults.ts'
+import { FullMajority } from './full-disks/full-majority.ts'
 import { fillMinority } from './full-minority.ts'
 import type { GroupContext } from './groups/client-process.ts'
 import { ConsumerGroupWorkload } from './groups/consumer-group.ts'
@@ -212,6 +214,10 @@ class Simulation {
     if (queue instanceof QueueWorkload && restore !== undefined) {
       this.#enter('restore')
       return await restoreQueue(parts, restore, queue, workloads)
+    }
+    if (this.#plan.fullMajority !== undefined) {
+      this.#enter('full majority')
+      await new FullMajority(parts, this.#plan.fullMajority).run()
     }
     // The workloads end here, because producers that do not wait for answers can write more than a slow disk
     // takes.

@@ -9,6 +9,7 @@ import { compactionBugs } from './compaction.ts'
 import { disasterBugs } from './disasters.ts'
 import { fetchBugs } from './fetch.ts'
 import { fullDiskBugs } from './full-disk.ts'
+import { fullMajorityBugs } from './full-majority.ts'
 import { groupBugs } from './groups.ts'
 import { jobBugs } from './jobs.ts'
 import { lifeCycleBugs } from './life-cycle.ts'
@@ -29,6 +30,7 @@ export const editedBugs: readonly Bug[] = [
   ...bufferReuseBugs,
   ...asyncWriteBugs,
   ...fullDiskBugs,
+  ...fullMajorityBugs,
   ...transactionBugs,
   ...snapshotBugs,
   ...compactionBugs,

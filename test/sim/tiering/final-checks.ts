@@ -123,6 +123,7 @@ export class FinalChecks {
     const { plan, recorder } = this.#context
     const configs = plan.topics.find(({ name }) => name === view.topic)?.configs ?? {}
     const hasOtherCause =
+      plan.fullMajority !== undefined ||
       'retention.ms' in configs ||
       'flush.messages' in configs ||
       plan.clients.deletesRecords ||

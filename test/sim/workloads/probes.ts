@@ -11,17 +11,23 @@ import { BatchBuilder } from '../../../src/records/records.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import type { Context } from '../context.ts'
 
-/** Produces a record with acks=all. Resolves with the error, or null. */
+/** Produces a record with acks=all, whose value is padded to `bytes`. Resolves with the error, or null. */
 export async function probe(
   context: Context,
   client: ClusterClient,
   tp: TopicPartition,
+  bytes = 0,
 ): Promise<string | null> {
   const leader = await client.leader(tp)
   if (leader === null) return 'no leader'
   const value = context.nextValue()
   const batch = new BatchBuilder({ codec: 'none' })
-  batch.append({ timestamp: context.clock.now(), key: null, value: Buffer.from(value), headers: [] })
+  batch.append({
+    timestamp: context.clock.now(),
+    key: null,
+    value: Buffer.from(value.padEnd(bytes, '.')),
+    headers: [],
+  })
   const begun = context.recorder.begin('probe')
   const sent = { kind: 'send', key: partitionName(tp), value, acks: -1, isOrdered: false } as const
   const beganMs = context.clock.monotonic()

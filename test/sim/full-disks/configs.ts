@@ -1,0 +1,78 @@
+/** Turns a plan into one that fills a majority of the disks. Planted bugs import this, so it must not import the product. */
+import { accidentClients } from '../accidents/clients.ts'
+import type { Fullness } from '../disk-faults.ts'
+import type { Shutdown } from '../faults.ts'
+import type { Plan } from '../plan.ts'
+import { withTiering } from '../tiering/configs.ts'
+
+export interface FullMajorityPlan {
+  /** The brokers whose disks fill up. */
+  readonly full: readonly number[]
+  /** 'records': producers fill the disks. Otherwise another program does. */
+  readonly fullness: Exclude<Fullness, 'refusing'> | 'records'
+  /** Whether the first record on the full disks is larger than its share of the reserve. */
+  readonly hasLargeRecord: boolean
+  /** These brokers lead until the full ones have fallen behind, and then die. No majority is left without the full ones. */
+  readonly dead: readonly number[]
+  /** How the first of the full brokers is restarted while its disk is full, if at all. */
+  readonly shutdown: Shutdown | null
+  /** How the operator allows the deletion of records. */
+  readonly remedy: 'retention.ms' | 'retention.bytes' | 'DeleteRecords'
+}
+
+export interface FullDisksCluster {
+  readonly brokers: number
+  readonly partitions: number
+  readonly segmentBytes: number
+  /** A tiered topic uploads its closed segments, and also keeps them on the disks. */
+  readonly isTiered: boolean
+}
+
+/** The value of `lograft.disk.free.bytes.min`. */
+export const minBytes = 200_000
+export const fullTopic = 't0'
+
+export function withFullMajority(
+  drawn: Plan,
+  { brokers: count, partitions, segmentBytes, isTiered }: FullDisksCluster,
+  fullMajority: FullMajorityPlan,
+): Plan {
+  const brokers = Array.from({ length: count }, (_, at) => at + 1)
+  const plan: Plan = {
+    ...drawn,
+    fullMajority,
+    fullMinority: null,
+    disaster: null,
+    faults: [],
+    durationMs: 600,
+    brokers,
+    voters: brokers,
+    core: brokers,
+    electionTimeoutMs: 320,
+    settings: {
+      ...drawn.settings,
+      'lograft.disk.free.bytes.min': minBytes,
+      'lograft.election.timeout.ms': 320,
+      'lograft.heartbeat.ms': 80,
+      'log.retention.check.interval.ms': 300,
+      // The write-ahead log grows by whole files, which have to be small beside the reserve.
+      walFileBytes: 12_288,
+      tickMs: 40,
+      peerConnectTimeoutMs: 640,
+      peerIdleTimeoutMs: 640,
+    },
+    topics: [
+      { name: fullTopic, partitions, replicas: count, configs: { 'segment.bytes': String(segmentBytes) } },
+    ],
+    net: { delayMs: drawn.net.delayMs ?? 1, jitterMs: Math.min(5, drawn.net.jitterMs ?? 1) },
+    syncMaxMs: Math.min(drawn.syncMaxMs, 4),
+    clients: { ...accidentClients, rawProducers: 2, readers: 1, offsetListers: 1, offsetCommitters: 1 },
+  }
+  if (!isTiered) return plan
+  const tiered = withTiering(plan, { configs: {}, store: { latencyMs: 2 } })
+  const topics = tiered.topics.map((topic) => ({
+    ...topic,
+    configs: { ...topic.configs, 'segment.bytes': String(segmentBytes) },
+  }))
+  return { ...tiered, topics }
+}

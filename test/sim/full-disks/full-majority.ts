@@ -1,0 +1,203 @@
+/**
+ * Leaves no majority of the replicas with disk space while the clients work (R-46). Committed records must stay
+ * readable, groups must be able to commit, and all partitions must accept records again once an operator allows deletions. Until then the files of
+ * other programs stay, and dead brokers stay dead.
+ */
+import { partitionName, type TopicPartition } from '../../../client/base/partition.ts'
+import { errorName } from '../../../src/base/error-codes.ts'
+import { AlterConfigs } from '../../../src/protocol/apis/alter-configs.ts'
+import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
+import type { QuorumMember } from '../../../src/replica/quorum-member.ts'
+import type { Cluster } from '../cluster.ts'
+import { ClusterClient } from '../cluster-client.ts'
+import { type Context, sleep } from '../context.ts'
+import type { Injector } from '../injector.ts'
+import type { Phases } from '../phases.ts'
+import type { TopicPlan } from '../plan.ts'
+import { probe } from '../workloads/probes.ts'
+import { readBelow } from '../workloads/readers.ts'
+import { type FullMajorityPlan, fullTopic, minBytes } from './configs.ts'
+
+interface Parts {
+  readonly context: Context
+  readonly cluster: Cluster
+  readonly injector: Injector
+  readonly phases: Phases
+}
+
+const recordBytes = 8000
+/** Long enough for every broker to have measured its disk. */
+const noticeMs = 1200
+/** How long reads and writes may take to return. The retries of a stalled log and the checks of a disk take seconds. */
+const timeoutMs = 12_000
+const retentionMs = 500
+const topicResource = 2
+
+export class FullMajority {
+  readonly #parts: Parts
+  readonly #context: Context
+  readonly #plan: FullMajorityPlan
+  readonly #client: ClusterClient
+
+  constructor(parts: Parts, plan: FullMajorityPlan) {
+    this.#parts = parts
+    this.#context = parts.context
+    this.#plan = plan
+    this.#client = new ClusterClient(parts.context, 'operator of full disks')
+  }
+
+  async run(): Promise<void> {
+    const { cluster, injector, phases } = this.#parts
+    const { full, dead, shutdown } = this.#plan
+    // The records have to outweigh the reserve, or their deletion would not lift a disk above it.
+    await this.#produce(3 * minBytes)
+    this.#transferLeadership(dead[0])
+    await this.#fill()
+    // Followers learn of a commit with the next heartbeat at the latest.
+    const ends = this.#context.partitions.map((tp) => this.#acknowledgedEnd(tp))
+    await sleep(this.#context, this.#context.plan.electionTimeoutMs)
+    await this.#killLeaders()
+    if (shutdown !== null) {
+      await sleep(this.#context, noticeMs)
+      const machine = cluster.machine(full[0] ?? 1)
+      await injector.bringDown(machine, shutdown)
+      void injector.bringUp(machine)
+    }
+    await this.#checkConsumers(ends)
+    await this.#recover()
+    for (const id of full) cluster.machine(id).fillDisk(null)
+    for (const id of dead) void injector.bringUp(cluster.machine(id))
+    await phases.eventually('the former retention', () => this.#configure({}))
+    this.#client.close()
+  }
+
+  /** Sends about `bytes` of records to all partitions in turn. Gives up after a few refusals. */
+  async #produce(bytes: number): Promise<void> {
+    const { partitions } = this.#context
+    for (let sent = 0, refused = 0; sent * recordBytes < bytes && refused < 5; ) {
+      const tp = partitions[sent % partitions.length] as TopicPartition
+      if ((await probe(this.#context, this.#client, tp, recordBytes)) === null) sent++
+      else await sleep(this.#context, 100 * ++refused)
+    }
+  }
+
+  /** Fills the disks. If the other brokers are a majority, the full ones then miss more records than they hold. */
+  async #fill(): Promise<void> {
+    const { full, fullness, hasLargeRecord } = this.#plan
+    for (const id of full)
+      this.#parts.cluster.machine(id).fillDisk(fullness === 'records' ? 1.25 * minBytes : fullness)
+    // A record that is too large for the reserve waits in the log, ahead of every deletion.
+    const [first] = this.#context.partitions
+    if (hasLargeRecord && first !== undefined) await probe(this.#context, this.#client, first, 0.6 * minBytes)
+    await this.#produce(5 * minBytes)
+    await sleep(this.#context, noticeMs)
+  }
+
+  #transferLeadership(to: number | undefined): void {
+    if (to !== undefined)
+      for (const tp of this.#context.partitions) this.#leaderOf(tp)?.transferLeadership(to)
+  }
+
+  /** The brokers are cut off at a commit, so that their successor does not hear of it, and then die. */
+  async #killLeaders(): Promise<void> {
+    const { cluster, injector } = this.#parts
+    const { dead } = this.#plan
+    const [first] = this.#context.partitions
+    if (dead.length === 0 || first === undefined) return
+    const links = dead.flatMap((id) => cluster.linksOf(id))
+    const unsubscribe = this.#leaderOf(first)?.onChange(() => {
+      unsubscribe?.()
+      cluster.cut(links)
+    })
+    await probe(this.#context, this.#client, first)
+    unsubscribe?.()
+    await Promise.all(dead.map((id) => injector.bringDown(cluster.machine(id), 'kill')))
+    cluster.heal(links)
+  }
+
+  /** @param ends by partition, the offset below which all records have to be readable */
+  async #checkConsumers(ends: readonly number[]): Promise<void> {
+    const { phases } = this.#parts
+    const { partitions, recorder } = this.#context
+    for (const [at, tp] of partitions.entries()) {
+      const read = () => readBelow(this.#context, this.#client, 'full reader', tp, ends[at] ?? 0)
+      await phases.eventually(`reads of ${partitionName(tp)} on full disks`, read, timeoutMs)
+    }
+    const from = recorder.operations.length
+    const hasCommitted = async (): Promise<string | null> =>
+      recorder.operations.slice(from).some(({ kind, outcome }) => kind === 'commit' && outcome === 'ok')
+        ? null
+        : 'none has succeeded'
+    await phases.eventually('offset commits on full disks', hasCommitted, timeoutMs)
+  }
+
+  async #recover(): Promise<void> {
+    const { phases } = this.#parts
+    const { partitions, recorder } = this.#context
+    const { remedy } = this.#plan
+    if (remedy !== 'DeleteRecords') {
+      const limits = remedy === 'retention.ms' ? { retentionMs } : { retentionBytes: 0 }
+      for (const tp of partitions) {
+        const policy = recorder.policies.get(partitionName(tp))
+        if (policy !== undefined) recorder.policies.set(partitionName(tp), { ...policy, ...limits })
+      }
+      const configs = { [remedy]: String(remedy === 'retention.ms' ? retentionMs : 0) }
+      await phases.eventually(`${remedy} on full disks`, () => this.#configure(configs), timeoutMs)
+    }
+    const accepts = async (tp: TopicPartition): Promise<string | null> => {
+      if (remedy === 'DeleteRecords') await this.#deleteRecords(tp)
+      return await probe(this.#context, this.#client, tp)
+    }
+    const refusing = new Set(partitions)
+    const attempt = async (): Promise<string | null> => {
+      let problem: string | null = null
+      // The partitions share the disks, so one may accept records only after the others have deleted theirs.
+      for (const tp of refusing) {
+        const error = await accepts(tp)
+        if (error === null) refusing.delete(tp)
+        else problem = `${partitionName(tp)}: ${error}`
+      }
+      return problem
+    }
+    await phases.eventually(`new records after ${remedy} on full disks`, attempt, timeoutMs)
+  }
+
+  /** Replaces the settings of the topic by those of the plan and `changes`. Resolves with the error, or null. */
+  async #configure(changes: TopicPlan['configs']): Promise<string | null> {
+    const values = { ...this.#context.plan.topics[0]?.configs, ...changes }
+    const configs = Object.entries(values).map(([name, value]) => ({ name, value }))
+    const resources = [{ resourceType: topicResource, resourceName: fullTopic, configs }]
+    const row = (await this.#client.any().ask(AlterConfigs, { resources, validateOnly: false }))?.responses[0]
+    if (row === undefined) return 'no response'
+    return row.errorCode === 0 ? null : errorName(row.errorCode)
+  }
+
+  /** Deletes all committed records. The outcome is left open, because the next probe shows whether it has helped. */
+  async #deleteRecords(tp: TopicPartition): Promise<void> {
+    const leader = await this.#client.leader(tp)
+    const trim = { kind: 'trim', key: partitionName(tp), offset: Infinity } as const
+    this.#context.recorder.begin('operator').end('info', trim)
+    await leader?.client.ask(DeleteRecords, {
+      topics: [{ name: tp.topic, partitions: [{ partitionIndex: tp.partition, offset: -1 }] }],
+      timeoutMs: 500,
+    })
+  }
+
+  /** The offset after the newest record that was acknowledged with acks=all. */
+  #acknowledgedEnd(tp: TopicPartition): number {
+    const key = partitionName(tp)
+    let end = 0
+    for (const one of this.#context.recorder.operations) {
+      if (one.kind === 'send' && one.key === key && one.outcome === 'ok' && one.acks === -1)
+        end = Math.max(end, (one.offset ?? -1) + 1)
+    }
+    return end
+  }
+
+  #leaderOf(tp: TopicPartition): QuorumMember | undefined {
+    const { stateChecker } = this.#parts.cluster
+    const quorum = this.#context.quorumNames.get(partitionName(tp)) ?? ''
+    const leader = stateChecker.openReplica(quorum, stateChecker.leaderOf(quorum)?.node ?? -1)
+    return typeof leader === 'string' ? undefined : leader.member
+  }
+}
