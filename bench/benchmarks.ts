@@ -12,6 +12,7 @@ import { restart } from './limits/restart.ts'
 import { retention } from './limits/retention.ts'
 import { load } from './load.ts'
 import { micro } from './micro/micro.ts'
+import { migrate } from './migrate.ts'
 import { queues } from './queues/queues.ts'
 import { scale } from './scale/scale.ts'
 import { share } from './share/share.ts'
@@ -35,6 +36,7 @@ const all = {
   brokers,
   scale,
   tiered,
+  migrate,
   micro,
 }
 

@@ -79,6 +79,7 @@ const cases: readonly Case[] = [
   { args: ['kit', '--only', 'one', '--runs', '2'], metric: 'restore, ms', columns: 1 },
   { args: ['limits', '--only', 'synced,fetch,start'], metric: 'MB/s', columns: 3 },
   { args: ['tiered', '--only', 'produce-1,backlog-latency,move,memory'], metric: 'seconds', columns: 2 },
+  { args: ['migrate', '--only', 'few'], metric: 'MB/s', columns: 3, skip: kafkaJars.skip },
   { args: ['micro'], metric: 'proposal to a quorum of one, µs', columns: 1 },
 ]
 
