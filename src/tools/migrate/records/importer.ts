@@ -55,7 +55,11 @@ export class Importer {
   async #send(leader: number, queries: readonly ImportQuery[]): Promise<QueryOutcome<true>[]> {
     const topics = [...groupBy(queries, ({ route }) => route.topicId)].map(([topicId, own]) => ({
       topicId,
-      partitions: own.map(({ route, part }) => ({ index: route.partition, ...part })),
+      partitions: own.map(({ route, part }) => ({
+        ...part,
+        index: route.partition,
+        records: joinAdjacent(part.records),
+      })),
     }))
     // The timeout is short, because a partition that cannot commit delays the others of its request.
     const timeoutMs = Math.ceil(this.#cluster.settings.requestTimeoutMs / 6)
@@ -73,4 +77,15 @@ export class Importer {
       return row?.errorCode === 0 || refused(row?.errorCode ?? -1, what, row?.errorMessage)
     })
   }
+}
+
+/** Joins buffers that follow each other in memory, because a socket write has a cost for each buffer. */
+function joinAdjacent(buffers: readonly Buffer[]): Buffer[] {
+  const runs: { memory: ArrayBufferLike; from: number; end: number }[] = []
+  for (const { buffer: memory, byteOffset: from, length } of buffers) {
+    const last = runs.at(-1)
+    if (last?.memory === memory && last.end === from) last.end += length
+    else runs.push({ memory, from, end: from + length })
+  }
+  return runs.map(({ memory, from, end }) => Buffer.from(memory, from, end - from))
 }
