@@ -2,6 +2,7 @@
 import { OutOfResources } from '../base/errors.ts'
 import type { LogParts } from './log-parts.ts'
 import { sealActive } from './tail/active-segment.ts'
+import { rollStalledTail } from './tail/stalled-roll.ts'
 import type { UnwrittenTail } from './tail/tail.ts'
 
 /**
@@ -42,14 +43,7 @@ async function deleteBelow(parts: LogParts, tail: UnwrittenTail, offset: number)
   const { context, segments, snapshots, diskQueue, durability } = parts
   // Make the producer states below `offset` durable in snapshots. The active segment needs one if it gets no more batches.
   await diskQueue.guard(async () => {
-    if (holdsDeletedRecords(parts, tail, offset)) {
-      tail.queue.rollBeforeFirst()
-      sealActive(
-        parts,
-        tail.queue.first?.producersBefore ?? null,
-        (segments.active?.endOffset ?? 0) <= offset,
-      )
-    }
+    rollStalledTail(parts, tail, offset)
     const next = tail.queue.first
     const isComplete = next?.producersBefore !== null && tail.flushStatus === 'done'
     if (isComplete && (segments.active?.endOffset ?? Infinity) <= offset) {
@@ -68,17 +62,4 @@ async function deleteBelow(parts: LogParts, tail: UnwrittenTail, offset: number)
     // Keep the snapshot at the start of the first segment, which compaction and the index of aborted transactions need.
     snapshots.removeBelow(Math.min(offset, segments.list[0]?.baseOffset ?? offset))
   })
-}
-
-/**
- * Whether a stalled write keeps a segment with records below `offset` active. The write may need their space, so it has
- * to move to a new segment.
- */
-function holdsDeletedRecords(
-  { segments: { active } }: LogParts,
-  tail: UnwrittenTail,
-  offset: number,
-): boolean {
-  if (!tail.isStalled || tail.hasTruncation || tail.flushStatus !== 'done' || active === null) return false
-  return tail.queue.first?.producersBefore === null && active.bytes > 0 && active.baseOffset < offset
 }

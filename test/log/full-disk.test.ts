@@ -127,6 +127,32 @@ t.test('a write that waits for space does not keep the deleted records of its se
   )
 })
 
+t.test('a batch that could not be flushed does not keep the deleted records of its segment', async (t) => {
+  for (const threadPoolWriteBytesMin of [Infinity, 1]) {
+    const made = new Bench({
+      settings: { segmentBytesMax: 1 << 20, preallocatedBytesMax: 0 },
+      threadPoolWriteBytesMin,
+    })
+    const log = await made.open()
+    startEpoch(log)
+    for (let i = 0; i < 3; i++) append(log, { size: 5000 })
+    await flush(log)
+    made.disk.fill(1000)
+    append(log, { size: 5000 })
+    await flush(log)
+    t.equal(codeOf(log.writeStall), 'ENOSPC')
+    await log.advanceLogStart(3)
+    t.equal((await readAll(log)).length, 1, 'the batch stays readable')
+    append(log)
+    t.equal(await flush(log), log.endPosition)
+    made.losePower()
+    t.same(
+      (await readAll(await made.open())).map(({ value }) => value),
+      ['v3', 'v4'],
+    )
+  }
+})
+
 t.test('all records can be deleted on a full disk', async (t) => {
   const made = new Bench({ settings: { segmentBytesMax: 1 << 20, preallocatedBytesMax: 1000 } })
   const log = await made.open()

@@ -1,6 +1,7 @@
 import type { LogParts } from '../log-parts.ts'
 import { scanFileNow } from '../segment/scan.ts'
 import { damaged } from '../segment/segment.ts'
+import { type ProducerEntry, Producers } from './producers.ts'
 
 /**
  * Rebuilds the producer states at `end` from the newest snapshot and the batches after it, after a
@@ -24,4 +25,11 @@ export function rebuildProducers(parts: LogParts, queued: Iterable<Buffer>, end:
     if (problem !== null) throw damaged(segment.file.path, problem.position, problem.detail)
   }
   for (const bytes of queued) producers.append(bytes, 0)
+}
+
+/** Reads the producer states at `end`, where the flushed segments end, without changing the current ones. @throws Faulted */
+export function producersAt(parts: LogParts, end: number): ProducerEntry[] {
+  const producers = new Producers(parts.context.settings(), parts.context.clock)
+  rebuildProducers({ ...parts, producers }, [], end)
+  return [...producers.entries()]
 }

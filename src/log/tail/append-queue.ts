@@ -12,7 +12,6 @@ import * as batch from '../../records/batch.ts'
 import type { LogSettings } from '../log.ts'
 import type { LogParts } from '../log-parts.ts'
 import { isTimeToRoll } from '../segment/roll.ts'
-import { rebuildProducers } from '../state/producer-replay.ts'
 import type { ProducerEntry } from '../state/producers.ts'
 import type { SegmentWrite } from '../wal/wal-tail.ts'
 
@@ -119,15 +118,10 @@ export class AppendQueue {
     this.#writes.unshift(write)
   }
 
-  /** Makes the first write begin a segment instead of continuing the active one. @throws Faulted */
-  rollBeforeFirst(): void {
-    const write = this.#writes.first as QueuedWrite
-    const { producers } = this.#parts
-    if (!producers.rollBack(write.baseOffset)) rebuildProducers(this.#parts, [], write.baseOffset)
-    write.producersBefore = [...producers.entries()]
-    for (const bytes of this.batches()) producers.append(bytes, 0)
-    if (this.#target !== null && this.#target.baseOffset < write.baseOffset)
-      this.#target = { ...this.#target, baseOffset: write.baseOffset, bytes: this.bytes }
+  /** Follows a roll at `offset` that the queue has not decided. @param stagedBytes what the new segment has already */
+  rolledAt(offset: number, stagedBytes: number): void {
+    if (this.#target !== null && this.#target.baseOffset < offset)
+      this.#target = { ...this.#target, baseOffset: offset, bytes: stagedBytes + this.bytes }
   }
 
   clear(): void {

@@ -47,11 +47,11 @@ export const fullMajorityBugs: readonly Bug[] = [
     edits: [edit('broker/retention/retention', 'replica.isServing', 'replica.isReady')],
   },
   {
-    name: 'a full follower has to store the records that are being deleted',
+    name: 'a deletion on full disks waits for its commit',
     caughtBy: stuck,
     seed: 0,
     scenario: fullMajority(),
-    edits: [edit(replicaSpace, 'isDue ? start : null', 'null')],
+    edits: [edit(replicaSpace, 'start = Math.max(start, controlEntry.offset);', ';')],
   },
   {
     name: 'a tiered partition waits for the commit of a deletion on full disks',
@@ -78,10 +78,10 @@ export const fullMajorityBugs: readonly Bug[] = [
     caughtBy: stuck,
     seed: 0,
     scenario: fullMajority(
-      { full: [2, 3], fullness: 'records', hasLargeRecord: true, dead: [] },
+      { full: [2, 3], fullness: 0, hasLargeRecord: true, dead: [] },
       { segmentBytes: 1 << 30 },
     ),
-    edits: [edit('log/obsolete-segments', 'if (holdsDeletedRecords(parts, tail, offset))', 'if (false)')],
+    edits: [edit('log/obsolete-segments', 'rollStalledTail(parts, tail, offset);', '')],
   },
   {
     name: 'the changes of coordinators may not use the reserve',
