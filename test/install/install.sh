@@ -33,6 +33,7 @@ packages=(
   python3-lz4 python3-snappy python3-zstandard # the codecs of python3-kafka
   python3-venv
   iproute2 strace # the nemesis drops links and fails syncs with them
+  e2fsprogs xfsprogs btrfs-progs # small file systems that tests fill
   chromium        # the console
   prometheus      # promtool checks the metrics
   g++ make        # npm compiles lz4

@@ -1,0 +1,47 @@
+/** Every system error that the code tests for has that name when it reaches the code. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { constants } from 'node:os'
+import { join } from 'node:path'
+import { getSystemErrorMap, getSystemErrorName } from 'node:util'
+import t from 'tap'
+import { diskFault, isDiskFull } from '../../src/base/errors.ts'
+import { root } from '../runner/tiers.ts'
+
+const errnos: Readonly<Record<string, number | undefined>> = constants.errno
+const skip = process.platform === 'win32' && 'platform: libuv translates the errors of Windows'
+
+/** The error of a synchronous call of node:fs, whose code comes from libuv, and that of a call with a callback. */
+function nodeErrors(name: string): NodeJS.ErrnoException[] {
+  const errno = -(errnos[name] ?? 0)
+  const codes = [getSystemErrorName(errno), getSystemErrorMap().get(errno)?.[0] ?? 'UNKNOWN']
+  return codes.map((code) => Object.assign(new Error(`${code}: write`), { code, errno }))
+}
+
+t.test('an exceeded quota is a full disk, although libuv has no name for it', { skip }, async (t) => {
+  for (const error of nodeErrors('EDQUOT')) {
+    const fault = diskFault('write /data', error)
+    t.ok(isDiskFull(fault))
+    t.match(fault.message, 'EDQUOT')
+  }
+})
+
+t.test(
+  'of the errors that the sources name, only those of a disk need a translation',
+  { skip },
+  async (t) => {
+    const names = new Set<string>()
+    for (const directory of ['src', 'client']) {
+      for (const file of readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })) {
+        const text = file.endsWith('.ts') ? readFileSync(join(root, directory, file), 'utf8') : ''
+        for (const [, name = ''] of text.matchAll(/'(E[A-Z]+)'/g)) if (name in errnos) names.add(name)
+      }
+    }
+    t.ok(names.size > 20)
+    for (const name of names) {
+      for (const error of nodeErrors(name)) {
+        if (name === 'EDQUOT' || name === 'ESTALE') diskFault('write /data', error)
+        t.equal(error.code, name)
+      }
+    }
+  },
+)

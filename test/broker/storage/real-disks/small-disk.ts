@@ -1,0 +1,84 @@
+/** A real file system with little free space, which a test mounts and fills. */
+import { execFileSync, spawnSync } from 'node:child_process'
+import {
+  closeSync,
+  mkdirSync,
+  openSync,
+  rmSync,
+  statfsSync,
+  truncateSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { notInstalled } from '../../../install/cache.ts'
+
+export type FileSystem = 'ext4' | 'xfs' | 'tmpfs' | 'btrfs'
+
+export const mebibyte = 1024 * 1024
+/** XFS cannot be smaller. A file takes what the test does not want. */
+const imageBytes = 320 * mebibyte
+const mkfsFlags = { ext4: ['-q', '-m', '0', '-b', '4096'], xfs: ['-q'], btrfs: ['-q'] }
+
+/** The reason to skip a test on this file system, or false. */
+export function unavailable(fileSystem: FileSystem): string | false {
+  if (process.platform !== 'linux' || process.getuid?.() !== 0)
+    return 'platform: mounting needs root on Linux'
+  const isMissing = fileSystem !== 'tmpfs' && spawnSync(`mkfs.${fileSystem}`, ['-V']).status !== 0
+  return isMissing && notInstalled(`mkfs.${fileSystem}`)
+}
+
+function run(program: string, ...args: (string | number)[]): void {
+  execFileSync(program, args.map(String), { stdio: 'pipe' })
+}
+
+export class SmallDisk {
+  /** On btrfs, files are compressed, and the limit is a quota that `statfs` does not show. */
+  constructor(
+    readonly path: string,
+    fileSystem: FileSystem,
+    freeBytes: number,
+  ) {
+    mkdirSync(path)
+    if (fileSystem === 'tmpfs') run('mount', '-t', 'tmpfs', '-o', 'size=128m', 'lograft-small', path)
+    else {
+      const image = `${path}.img`
+      writeFileSync(image, '')
+      truncateSync(image, imageBytes)
+      run(`mkfs.${fileSystem}`, ...mkfsFlags[fileSystem], image)
+      run('mount', '-o', fileSystem === 'btrfs' ? 'loop,compress-force=zstd' : 'loop', image, path)
+    }
+    if (fileSystem === 'btrfs') {
+      run('btrfs', 'quota', 'enable', path)
+      run('btrfs', 'quota', 'rescan', '-w', path)
+      run('btrfs', 'qgroup', 'limit', freeBytes, path)
+    } else run('fallocate', '-l', this.freeBytes - freeBytes, join(path, 'ballast'))
+  }
+
+  get freeBytes(): number {
+    const { bavail, bsize } = statfsSync(this.path)
+    return bavail * bsize
+  }
+
+  /** Acts as another program that takes every block which it can get. */
+  fill(): void {
+    const fd = openSync(join(this.path, 'other'), 'a')
+    for (const bytes of [mebibyte, 4096]) {
+      try {
+        for (let left = imageBytes; left > 0; left -= bytes) writeSync(fd, Buffer.alloc(bytes))
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error
+      }
+    }
+    closeSync(fd)
+  }
+
+  /** Removes the file of the other program. */
+  unfill(): void {
+    rmSync(join(this.path, 'other'))
+  }
+
+  unmount(): void {
+    run('umount', this.path)
+  }
+}
