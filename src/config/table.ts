@@ -146,9 +146,9 @@ export const table = {
   ),
   'lograft.disk.free.bytes.min': long(
     268_435_456,
-    'Free space on the disk, in bytes, below which the broker hands over its partitions and stores no new records, so that retention still has disk space to work with. On a small disk a ' +
-      'sixteenth of its size is enough. Records that were accepted before, and the offsets of groups, may use half of it. ' +
-      'Raise it when other programs fill the same disk; 0 turns it off.',
+    'Free space on the disk, in bytes, below which the broker hands over its partitions and stores no new records. On a small disk a ' +
+      'sixteenth of its size is enough. It is also the largest size of the reserve, which the broker allocates for the writes that free space. ' +
+      '0 turns the check off, and leaves a reserve of 64 KiB.',
     { min: 0 },
   ),
   'lograft.scrub.bytes.per.second': long(

@@ -2,7 +2,9 @@
  * A simulated computer that runs one broker. It has a disk and a clock that may be wrong, and its process may
  * be paused or ended in every way. Every simulated broker of the tests, apart from those of the test kit, runs on one.
  */
+
 import type { BrokerEvent } from '../../src/base/event.ts'
+import { Reserve } from '../../src/broker/storage/reserve.ts'
 import type { ObjectStore } from '../../src/io/object-store.ts'
 import { WindowsDisk } from '../../src/io/windows-disk.ts'
 import type { Clock, Disk, World } from '../../src/io/world.ts'
@@ -257,7 +259,7 @@ export class Machine {
 
   /** The size of the broker's reserve. */
   get reserveBytes(): number {
-    return this.#disk.mount().stat(`${this.dataDir}/reserve`)?.size ?? 0
+    return new Reserve(this.#disk.mount(), this.dataDir, Infinity).bytes
   }
 
   get freeBytes(): number {

@@ -8,7 +8,7 @@ import type { BrokerEvent } from '../../base/event.ts'
 import type { Clock, Disk, Timer } from '../../io/world.ts'
 import { logNameOf } from '../../log/files/names.ts'
 import type { SharedSpace } from '../../log/shared-space.ts'
-import { Reserve } from './reserve.ts'
+import { Reserve, type ReserveFiles } from './reserve.ts'
 import type { ReserveSource } from './reserve-disk.ts'
 import {
   keptShares,
@@ -20,7 +20,7 @@ import {
 
 export interface DiskSpaceOptions {
   readonly clock: Clock
-  readonly disk: Pick<Disk, 'freeBytes' | 'totalBytes' | 'open' | 'stat'>
+  readonly disk: ReserveFiles & Pick<Disk, 'freeBytes' | 'totalBytes'>
   readonly dataDir: string
   /** How much must stay free, but at most a sixteenth of the disk. 0 switches the check off. */
   readonly freeBytesMin: number
@@ -105,8 +105,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     const shareBytes = Math.floor(this.freeBytesMin / this.#brokers) || reserveUnitBytes
     this.#reserveBytesMax = Math.min(reserveBytesMax, shareBytes)
     this.#reserveBytesMin = Math.min(reserveUnitBytes, this.#reserveBytesMax)
-    this.#reserve = new Reserve(disk, dataDir)
-    this.#reserve.shrinkTo(this.#reserveBytesMax)
+    this.#reserve = new Reserve(disk, dataDir, this.#reserveBytesMax)
     this.#reserveBytes = Math.max(this.#reserveBytesMin, this.#reserve.bytes)
     this.#freeBytes = disk.freeBytes(dataDir)
     if (this.#freeBytes < this.freeBytesMin) this.#enter('low')

@@ -1,21 +1,45 @@
 /**
- * The file `reserve`, which holds disk space for the writes that free more (write-purposes.ts), so that no other program
- * can take that space. Only its size matters: it is never read or synced, and any length is valid after a crash.
+ * The directory `reserve`, whose files hold disk space for the writes that free more (write-purposes.ts), so that no other
+ * program can take that space. Only their sizes matter: they are never read or synced, and any state is valid after a
+ * crash. There are several because btrfs at its quota can remove a file, but not truncate it.
  */
 import { Faulted } from '../../base/errors.ts'
 import type { Disk, File } from '../../io/world.ts'
 
+export type ReserveFiles = Pick<Disk, 'open' | 'stat' | 'list' | 'mkdir' | 'remove'>
+
+interface Piece {
+  readonly number: number
+  bytes: number
+}
+
+/** A full reserve has about this many files, within the limits below. The disk frees a larger file only later. */
+const pieceCount = 32
+const pieceBytesMin = 65_536
+const pieceBytesMax = 2_097_152
+
 export class Reserve {
-  readonly #disk: Pick<Disk, 'open'>
-  readonly #path: string
+  readonly #disk: ReserveFiles
+  readonly #directory: string
+  readonly #pieceBytes: number
+  /** Ordered by number. */
+  readonly #pieces: Piece[]
   #bytes: number
   #filledBytes: number
 
   /** @throws Faulted */
-  constructor(disk: Pick<Disk, 'open' | 'stat'>, dataDir: string) {
+  constructor(disk: ReserveFiles, dataDir: string, bytesMax: number) {
+    const directory = `${dataDir}/reserve`
+    const names = disk.stat(directory)?.isFolder === true ? disk.list(directory) : []
     this.#disk = disk
-    this.#path = `${dataDir}/reserve`
-    this.#bytes = this.#filledBytes = disk.stat(this.#path)?.size ?? 0
+    this.#directory = directory
+    this.#pieceBytes = Math.min(pieceBytesMax, Math.max(pieceBytesMin, Math.ceil(bytesMax / pieceCount)))
+    this.#pieces = names
+      .filter((name) => /^(0|[1-9]\d{0,8})$/.test(name))
+      .map((name) => ({ number: Number(name), bytes: disk.stat(`${directory}/${name}`)?.size ?? 0 }))
+      .sort((one, other) => one.number - other.number)
+    this.#bytes = this.#filledBytes = this.#pieces.reduce((sum, { bytes }) => sum + bytes, 0)
+    this.shrinkTo(bytesMax)
   }
 
   get bytes(): number {
@@ -27,28 +51,24 @@ export class Reserve {
     return Math.max(0, this.#filledBytes - this.#bytes)
   }
 
-  /** Allocates more space. Returns false if the disk refuses it. */
+  /** Allocates more space. Returns false if the disk refuses some of it. */
   grow(bytes: number): boolean {
-    const isGrown = this.#change((file) => {
-      try {
-        file.write([noise(bytes, this.#bytes)], this.#bytes)
-        this.#bytes += bytes
-      } finally {
-        // This removes a partial write, and the blocks that XFS has allocated beyond the end of the file.
-        file.truncate(this.#bytes)
-      }
+    const end = this.#bytes + bytes
+    const isGrown = succeeds(() => {
+      this.#disk.mkdir(this.#directory)
+      while (this.#bytes < end) this.#extend(end - this.#bytes)
     })
     this.#filledBytes = Math.max(this.#filledBytes, this.#bytes)
     return isGrown
   }
 
-  /** Gives space to the file system, until the file has `bytes` left. Returns false if it has no more, or on a fault. */
+  /** Gives space to the file system, until at most `bytes` are left. Returns whether it has given any. */
   releaseTo(bytes: number): boolean {
-    if (bytes >= this.#bytes) return false
-    return this.#change((file) => {
-      file.truncate(bytes)
-      this.#bytes = bytes
+    const before = this.#bytes
+    succeeds(() => {
+      while (this.#bytes > bytes) this.#shorten(this.#bytes - bytes)
     })
+    return this.#bytes < before
   }
 
   /** As `releaseTo`, but the space is not owed to the reserve afterwards. */
@@ -57,19 +77,55 @@ export class Reserve {
     this.#filledBytes = Math.min(this.#filledBytes, bytes)
   }
 
-  /** Ignores faults, because a broker works without a reserve, and its logs report a failed disk. */
-  #change(change: (file: File) => void): boolean {
-    let file: File | undefined
+  /** Adds up to `bytes` to the last file, or to a new one. @throws Faulted */
+  #extend(bytes: number): void {
+    const last = this.#pieces.at(-1)
+    if (last === undefined || last.bytes >= this.#pieceBytes)
+      this.#pieces.push({ number: (last?.number ?? -1) + 1, bytes: 0 })
+    const piece = this.#pieces.at(-1) as Piece
+    const added = noise(Math.min(bytes, this.#pieceBytes - piece.bytes), this.#bytes)
+    this.#change(piece, (file) => {
+      file.write([added], piece.bytes)
+      // This frees the blocks that XFS has allocated beyond the end of the file.
+      file.truncate(piece.bytes + added.length)
+    })
+  }
+
+  /** Removes up to `bytes` from the last file, or all of that file if it cannot be truncated. @throws Faulted */
+  #shorten(bytes: number): void {
+    const piece = this.#pieces.at(-1) as Piece
+    const size = piece.bytes - bytes
+    if (size > 0 && succeeds(() => this.#change(piece, (file) => file.truncate(size)))) return
+    this.#disk.remove(`${this.#directory}/${piece.number}`)
+    this.#pieces.pop()
+    this.#bytes -= piece.bytes
+  }
+
+  /** Changes a file, and notes its size even after a partial write. @throws Faulted */
+  #change(piece: Piece, change: (file: File) => void): void {
+    const file = this.#disk.open(`${this.#directory}/${piece.number}`, 'create')
     try {
-      file = this.#disk.open(this.#path, 'create')
-      change(file)
-      return true
-    } catch (error) {
-      if (error instanceof Faulted) return false
-      throw error
+      try {
+        change(file)
+      } finally {
+        const bytes = file.size()
+        this.#bytes += bytes - piece.bytes
+        piece.bytes = bytes
+      }
     } finally {
-      file?.close()
+      file.close()
     }
+  }
+}
+
+/** Ignores faults, because a broker works without a reserve, and its logs report a failed disk. */
+function succeeds(action: () => void): boolean {
+  try {
+    action()
+    return true
+  } catch (error) {
+    if (error instanceof Faulted) return false
+    throw error
   }
 }
 

@@ -4,6 +4,7 @@ import t from 'tap'
 import { Faulted, isDiskFull } from '../../../src/base/errors.ts'
 import { clusterLogName, logKindOfDirectory } from '../../../src/broker/partitions/internal-topics.ts'
 import { DiskSpace, type DiskSpaceOptions } from '../../../src/broker/storage/disk-space.ts'
+import { Reserve } from '../../../src/broker/storage/reserve.ts'
 import { ReserveDisk } from '../../../src/broker/storage/reserve-disk.ts'
 import { type DiskFault, type DiskOperation, SimDisk } from '../../../src/testkit/world/sim-disk.ts'
 import { VirtualClock } from '../../../src/testkit/world/virtual-clock.ts'
@@ -59,7 +60,7 @@ class Scene {
   }
 
   get reserveBytes(): number {
-    return this.mount.stat('/data/reserve')?.size ?? 0
+    return new Reserve(this.mount, '/data', Infinity).bytes
   }
 
   get isLow(): boolean {
@@ -152,7 +153,7 @@ t.test(
     scene.space.take(10_000_000)
     await scene.clock.advance(100)
     t.equal(scene.reserveBytes, minBytes)
-    t.ok(deflateRawSync(scene.device.bytesOf('/data/reserve')).length > 0.99 * minBytes)
+    t.ok(deflateRawSync(scene.device.bytesOf('/data/reserve/0')).length > 65_000)
     await scene.start({ freeBytesMin: 100_000 })
     t.equal(scene.reserveBytes, 100_000, 'a lower setting shrinks it')
   },
@@ -228,3 +229,11 @@ t.test(
     t.equal(scene.reserveBytes, minBytes)
   },
 )
+
+t.test('a file system that cannot truncate a file gets whole files of the reserve', async (t) => {
+  const scene = await new Scene().start()
+  await scene.fill(0)
+  scene.onOperation = ({ kind }) => (kind === 'truncate' ? { code: 'EDQUOT' } : undefined)
+  t.ok(scene.exhaust(`${orders}/${segment}`) >= 800_000)
+  t.ok(scene.reserveBytes > 800_000 - 65_536)
+})
