@@ -34,7 +34,7 @@ interface FetchedRow {
   readonly release: () => void
 }
 
-export const responseBytesMax = 4 * 1024 * 1024
+export const responseBytesMax = 2 * 1024 * 1024
 /** The pause after a response that a quota or a download from an object store has left empty. */
 const stallMs = 50
 const topicIdsSince = 13

@@ -36,8 +36,8 @@ export interface RecordCopierOptions {
   readonly signal?: AbortSignal
 }
 
-/** The limit on records that are fetched and not yet committed in the target. */
-const heldBytesMax = 24 * 1024 * 1024
+/** The limit on records that are fetched and not yet committed. The process needs several times as much for their garbage. */
+const heldBytesMax = 12 * 1024 * 1024
 /** A verification holds one batch of each side. */
 const verificationsMax = 32
 /** A comparison of contents holds a fetch of each side, and a table of keys. */
