@@ -4,7 +4,7 @@
  */
 import { KafkaError, type Snapshot } from '../../../client/client.ts'
 import { partitionName } from '../../../client/internal.ts'
-import { changeTo, forEachResource, type MigrationFinding } from './findings.ts'
+import { changeTo, forEachResource, type MigrationFinding, noteOn, type Remark } from './findings.ts'
 import type { CopiedRange } from './offset-plan.ts'
 import type { Side } from './side.ts'
 import type { TopicPair } from './topics.ts'
@@ -23,7 +23,8 @@ export function findSnapshotChanges(
     async (pair) => {
       const present = pair.target === undefined ? [] : await listOf(target, pair.name)
       const newest = new Map(present.map(({ partition, offset }) => [partition, offset]))
-      return (await listOf(source, pair.name))
+      const snapshots = await listOf(source, pair.name)
+      const changes = snapshots
         .filter(({ partition, offset }) => offset > (newest.get(partition) ?? -1))
         .filter((snapshot) => snapshot.offset <= (ranges.get(partitionName(snapshot))?.copiedEnd ?? -1))
         .map((snapshot) =>
@@ -33,8 +34,27 @@ export function findSnapshotChanges(
             () => copySnapshot(source, target, snapshot),
           ),
         )
+      return [...changes, ...(await unusableSnapshots(source, pair, snapshots))]
     },
   )
+}
+
+/** Names the snapshots below the log start offset, which the list leaves out and the target would refuse. */
+async function unusableSnapshots(
+  source: Side,
+  pair: TopicPair,
+  listed: readonly Snapshot[],
+): Promise<Remark[]> {
+  const notes: Remark[] = []
+  for (const { index } of pair.source.partitions) {
+    const partition = { topic: pair.name, partition: index }
+    if (listed.some((snapshot) => snapshot.partition === index)) continue
+    const snapshot = await source.call('Read on the topic', () => source.snapshots.restore(partition))
+    if (snapshot === null) continue
+    const message = `its snapshot at offset ${snapshot.offset} is not copied, because the records after it are deleted`
+    notes.push(noteOn({ kind: 'partition', name: partitionName(partition) }, message))
+  }
+  return notes
 }
 
 async function copySnapshot(

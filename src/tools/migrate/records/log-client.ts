@@ -26,6 +26,7 @@ export interface OpenedLog extends PartitionRoute {
 /** How a topic removes records. A limit that it does not have is Infinity. */
 export interface Cleanup {
   readonly isCompacted: boolean
+  readonly keepsSnapshots: boolean
   readonly tombstoneMs: number
   readonly retentionMs: number
   readonly retentionBytes: number
@@ -130,6 +131,7 @@ export class LogClient {
     }
     return {
       isCompacted: policy.includes('compact'),
+      keepsSnapshots: policy === 'snapshot',
       tombstoneMs: Number(configs.get('delete.retention.ms') ?? 0),
       retentionMs: limit('retention.ms'),
       retentionBytes: limit('retention.bytes'),

@@ -151,12 +151,20 @@ export class PartitionMirror {
 
   async #append({ target }: LogPair, records: readonly Buffer[], endOffset: number): Promise<void> {
     const { sourceStart, targetEnd: expectedEnd } = this.progress
-    const logStartOffset = Math.max(0, Math.min(sourceStart, endOffset))
+    const start = (await this.#leavesTrimToSnapshot()) ? this.#targetStart : sourceStart
+    const logStartOffset = Math.max(0, Math.min(start, endOffset))
     if (endOffset === expectedEnd && logStartOffset <= this.#targetStart) return
     await this.#context.importer.import(target, { expectedEnd, endOffset, logStartOffset, records })
     this.progress.targetEnd = endOffset
     this.#targetStart = Math.max(this.#targetStart, logStartOffset)
     this.#retries.progressed()
+  }
+
+  /** A standby keeps its records until their snapshot is copied, because a failover before that would lose the state. */
+  async #leavesTrimToSnapshot(): Promise<boolean> {
+    const { topic, sourceStart, targetEnd } = this.progress
+    if (!this.#follow || sourceStart <= this.#targetStart || sourceStart > targetEnd) return false
+    return (await this.#context.source.cleanup(topic)).keepsSnapshots
   }
 
   /**

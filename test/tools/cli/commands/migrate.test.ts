@@ -213,6 +213,36 @@ t.test('queues and snapshots continue in the target', async (t) => {
   t.equal(firstJob, 'open')
 })
 
+t.test('a standby keeps the records of a snapshot that it has not copied yet', async (t) => {
+  const { from, to, target, words, agree } = await clusters(t, {
+    topics: [{ name: 'ledger', configs: { 'cleanup.policy': 'snapshot' } }],
+  })
+  const ledger = { topic: 'ledger', partition: 0 }
+  const hasCopied = (value: string) =>
+    until(`${value} is copied`, async () =>
+      (await valuesOf(target, 'ledger').catch((): unknown[] => [])).includes(value),
+    )
+  await send(from, 'ledger', '10', '20')
+  await agree()
+  const child = start([...words, '--follow', '--interval', '1h'])
+  t.teardown(() => child.kill('SIGKILL'))
+  await send(from, 'ledger', '5')
+  await hasCopied('5')
+  await send(from, 'ledger', '6')
+  await hasCopied('6')
+  await from.snapshots.save({ ...ledger, offset: 2, content: '30' })
+  await until(
+    'the source is trimmed',
+    async () => (await from.admin().listOffsets([{ ...ledger, at: 'beginning' }]))[0]?.offset === 2,
+  )
+  await send(from, 'ledger', '7')
+  await hasCopied('7')
+  const hasRecords = (await valuesOf(target, 'ledger')).includes('10')
+  t.ok(hasRecords || (await to.snapshots.list('ledger')).length > 0)
+  await agree()
+  t.strictSame(await valuesOf(target, 'ledger'), ['5', '6', '7'])
+})
+
 t.test('schemas keep their ids, versions, references, deletions and configs', async (t) => {
   const { source, target, migrate, agree } = await clusters(t, { http: true }, { http: true })
   const [from = '', to = ''] = [source, target].map(({ brokers }) => String(brokers[0]?.http))
