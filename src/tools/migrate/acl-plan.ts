@@ -2,10 +2,16 @@
 import { canonicalAddress } from '../../base/ip-address.ts'
 import { type Acl, type AclResourceType, aclWildcard, wildcardPrincipal } from '../../protocol/acl.ts'
 import { abridged, noteOn, problemWith, type Remark, type Resource } from './findings.ts'
+import type { NameSelection } from './selection.ts'
 
 export interface AclScope {
-  /** The names of the migrated resources, for each type of which only some are selected. */
-  readonly selected: { readonly [Type in AclResourceType]?: readonly string[] }
+  /** For each type of resource that can be selected: the selection, and the existing resources in it. */
+  readonly selected: {
+    readonly [Type in AclResourceType]?: {
+      readonly selection: NameSelection
+      readonly names: readonly string[]
+    }
+  }
   /** The topics that only the target has. */
   readonly foreignTopics: readonly string[]
   /** Kafka compares hosts as text, whereas lograft compares them as addresses. */
@@ -20,7 +26,12 @@ export interface AclPlan {
 }
 
 export function planAcls(source: readonly Acl[], target: readonly Acl[], scope: AclScope): AclPlan {
-  const isSelected = (acl: Acl) => scope.selected[acl.resourceType]?.some((name) => covers(acl, name)) ?? true
+  const isSelected = (acl: Acl): boolean => {
+    const selected = scope.selected[acl.resourceType]
+    // An ACL may precede its resource, so its own name counts as well.
+    if (selected === undefined || selected.selection.has(acl.resourceName)) return true
+    return selected.names.some((name) => covers(acl, name))
+  }
   const allows = source.filter((acl) => isAllow(acl) && isSelected(acl))
   const denies = source.filter(
     (acl) => !isAllow(acl) && (isSelected(acl) || allows.some((allow) => overlap(acl, allow))),

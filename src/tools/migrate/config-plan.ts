@@ -3,7 +3,7 @@ import type { ConfigEntry } from '../../../client/client.ts'
 import { Refused } from '../../base/errors.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
 
-type DescribedConfig = Pick<ConfigEntry, 'name' | 'value' | 'source'>
+type DescribedConfig = Pick<ConfigEntry, 'name' | 'value' | 'source' | 'isDefault'>
 
 export interface TargetTopic {
   /** The values in force. For a topic that does not exist yet, these are the defaults. */
@@ -42,8 +42,9 @@ export function planConfigs(source: readonly DescribedConfig[], target: TargetTo
   const present = new Map(target.configs.map(({ name, value }) => [name, value]))
   const changes: { [name: string]: string } = {}
   const notes: string[] = []
-  for (const { name, value, source: origin } of withTimestampLimits(source)) {
-    const isOwn = origin === 'topic'
+  for (const { name, value, source: origin, isDefault } of withTimestampLimits(source)) {
+    // Before Kafka 1.1, a broker tells only whether a value is a default.
+    const isOwn = origin === 'topic' || (origin === 'unknown' && !isDefault)
     if (!isOwn && !semantics.has(name) && !(limits.has(name) && isHigher(value, present.get(name)))) continue
     const wanted = valueInTarget(name, value, target)
     if ('reason' in wanted) notes.push(`the config ${name} is not copied: ${wanted.reason}`)
@@ -61,7 +62,7 @@ function withTimestampLimits(configs: readonly DescribedConfig[]): DescribedConf
   byName.delete(timestampDifference)
   for (const name of timestampLimits) {
     const limit = byName.get(name)
-    if (difference !== undefined && (limit === undefined || limit.source === 'default'))
+    if (difference !== undefined && (limit === undefined || limit.isDefault))
       byName.set(name, { ...difference, name })
   }
   return [...byName.values()]

@@ -149,11 +149,15 @@ export class Groups {
   }
 }
 
-function notesOn({ type, hasSourceMembers, source, configs }: GroupPair): string[] {
+export const runningGroups = ({ pairs }: GroupList): Remark[] =>
+  pairs
+    .filter(({ hasSourceMembers }) => hasSourceMembers)
+    .map((pair) => noteOn(pair, 'it has members in the source, so its offsets may still change'))
+
+function notesOn({ type, source, configs }: GroupPair): string[] {
   const notes = configs
     .filter(({ name }) => !groupConfigRows.has(name))
     .map(({ name }) => `the config ${name} is not copied: lograft does not support it`)
-  if (hasSourceMembers) notes.push('it has members in the source, so its offsets may still change')
   if (type === 'streams')
     notes.push('lograft has no streams groups: start the application with group.protocol=classic')
   if (type === 'share' && source.length > 0)

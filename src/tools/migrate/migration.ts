@@ -13,7 +13,7 @@ import {
   type Resource,
   wholeCluster,
 } from './findings.ts'
-import { Groups } from './groups.ts'
+import { Groups, runningGroups } from './groups.ts'
 import { findLeftBehind } from './left-behind.ts'
 import { type MigrationProgress, progressOf } from './progress.ts'
 import { compareRecords, copiedRanges, planRecords, remarksOn } from './record-findings.ts'
@@ -123,7 +123,6 @@ export class Migration {
       () => this.#copyTopics(),
       () => this.#copyPositions(),
       async () => this.#recordRemarks(),
-      () => this.#leftBehind(),
     ].map((run) => ({ run, remarks: [] as Remark[] }))
     const runPart = async (part: (typeof parts)[number]): Promise<void> => {
       const reported = new Set(part.remarks.map(identityOf))
@@ -134,6 +133,7 @@ export class Migration {
     try {
       // The first round is in order, so that ACLs protect the first records, and schemas describe them.
       for (const part of parts) await runPart(part)
+      for (const note of await this.#leftBehind()) await this.#options.report(note)
       await Promise.all(parts.map((part) => this.#repeat(() => runPart(part))))
     } catch (error) {
       if (!this.#options.signal.aborted) throw error
@@ -227,6 +227,7 @@ export class Migration {
       ...topics,
       ...records.findings,
       ...this.#groups.plan(groups, records.ranges),
+      ...runningGroups(groups),
       ...(await findSnapshotChanges(source, target, list.pairs, records.ranges)),
       ...(await this.#leftBehind()),
     ]
@@ -270,10 +271,11 @@ export class Migration {
         ? []
         : await source.call('Describe on the groups', (admin) => admin.listGroups())
       const selected = {
-        ...(!topics.isEverything && { Topic: pairs.map(({ name }) => name) }),
-        ...(!groups.isEverything && {
-          Group: listed.map(({ groupId }) => groupId).filter((name) => groups.has(name)),
-        }),
+        Topic: { selection: topics, names: pairs.map(({ name }) => name) },
+        Group: {
+          selection: groups,
+          names: listed.map(({ groupId }) => groupId).filter((name) => groups.has(name)),
+        },
       }
       const comparesHostsAsText = findFeatureLevel(features) === undefined
       return findAclChanges(source, target, { selected, foreignTopics: foreign, comparesHostsAsText })

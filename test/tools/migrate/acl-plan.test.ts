@@ -1,6 +1,7 @@
 import t from 'tap'
 import type { Acl } from '../../../src/protocol/acl.ts'
 import { type AclScope, planAcls } from '../../../src/tools/migrate/acl-plan.ts'
+import { NameSelection } from '../../../src/tools/migrate/selection.ts'
 
 const allow = (resourceName: string, others: Partial<Acl> = {}): Acl => ({
   resourceType: 'Topic',
@@ -27,8 +28,15 @@ t.test('only missing ACLs are created, and those that only the target has get a 
 
 t.test('a selection keeps the denying ACLs that restrict a selected allowing one', async (t) => {
   const source = [allow('*'), allow('other'), deny('secret'), deny('secret', { principal: 'User:eve' })]
-  const { allows, denies } = plan(source, [], { selected: { Topic: ['orders'] } })
+  const { allows, denies } = plan(source, [], {
+    selected: { Topic: { selection: new NameSelection(['orders']), names: ['orders'] } },
+  })
   t.strictSame([allows, denies], [[allow('*')], [deny('secret')]])
+})
+
+t.test('a selection includes the ACLs of resources that do not exist yet', async (t) => {
+  const selected = { Topic: { selection: new NameSelection([], ['tmp*']), names: [] } }
+  t.strictSame(plan([allow('future'), allow('tmp.a')], [], { selected }).allows, [allow('future')])
 })
 
 t.test('an ACL is withheld if lograft cannot enforce its restriction', async (t) => {

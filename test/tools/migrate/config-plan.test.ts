@@ -17,8 +17,8 @@ const defaults = {
 function plan(own: Values, inherited: Values = {}, present: Values = {}, target: Partial<TargetTopic> = {}) {
   const entries = (values: Values) => Object.entries(values).map(([name, value]) => ({ name, value }))
   const source = [
-    ...entries(inherited).map((entry) => ({ ...entry, source: 'static' as const })),
-    ...entries(own).map((entry) => ({ ...entry, source: 'topic' as const })),
+    ...entries(inherited).map((entry) => ({ ...entry, source: 'static' as const, isDefault: false })),
+    ...entries(own).map((entry) => ({ ...entry, source: 'topic' as const, isDefault: false })),
   ]
   const configs = entries({ ...defaults, ...present })
   return planConfigs(source, { configs, replicationFactor: 1, hasObjectStore: false, ...target })
