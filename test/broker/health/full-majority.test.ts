@@ -178,6 +178,15 @@ t.test('retention deletes the committed part of a segment whose last record wait
   }),
 )
 
+t.test('retention frees disks on which not even a control log can grow', (t) =>
+  Scene.run(async (scene) => {
+    await scene.fill(0, 1, 2, 3)
+    await configure(scene, { 'retention.ms': '1000' })
+    await untilAccepting(scene)
+    t.ok(scene.replica(3).log.start >= 20)
+  }),
+)
+
 t.test('a ready leader spares its only remaining follower the records that are being deleted', (t) =>
   Scene.run(async (scene) => {
     await fallBehind(scene)
