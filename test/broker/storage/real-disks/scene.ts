@@ -49,7 +49,7 @@ export class Scene extends ProcessCluster {
       'remote.log.storage.system.enable': true,
       'remote.log.manager.task.interval.ms': 500,
     }
-    super({ ...options, count: setup.brokers, settings })
+    super({ ...options, count: setup.brokers, settings, readyWithinMs: timeoutMs })
     this.setup = setup
     mkdirSync(join(this.directory, 'store'))
     const [count, freeBytes] = setup.isShared ? [1, setup.brokers * diskBytes] : [setup.brokers, diskBytes]
