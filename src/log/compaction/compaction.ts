@@ -38,6 +38,8 @@ export class LogCompaction {
   #cleanEnd: number | null = null
   #removalOffset: number | null = null
   #heldOffset: number | null = null
+  /** The `end` of the last `reclaimDeleted`. What that copy has kept of the deleted batches, another would keep too. */
+  #reclaimedEnd = 0
   #round: CleaningRound | null = null
   #running: Promise<unknown> = Promise.resolve()
   #isStopped = false
@@ -68,9 +70,12 @@ export class LogCompaction {
       if (this.#isStopped || segment.isRemoved) throw new LogChanged()
     }
     return this.#inTurn(async () => {
+      if (end === this.#reclaimedEnd) return 0
       try {
         await pause()
-        return await copyWithoutDeleted(this.#log, segment, end, this.#options, pause)
+        const freedBytes = await copyWithoutDeleted(this.#log, segment, end, this.#options, pause)
+        this.#reclaimedEnd = end
+        return freedBytes
       } catch (error) {
         if (error instanceof LogChanged) return 0
         throw error

@@ -1,9 +1,10 @@
 /**
  * Frees the space of deleted records in a segment that the log start cuts. Retention deletes only whole segments, which
  * is not enough on a full disk. As in compaction, a copy with empty batches in place of those records replaces the
- * segment.
+ * segment. The copy keeps what a replay needs to rebuild the producer states, because their snapshots are only a cache.
  */
 import * as batch from '../../records/batch.ts'
+import { withoutRecords } from '../../records/empty-batch.ts'
 import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { EndedTransaction } from '../state/transactions.ts'
@@ -43,22 +44,25 @@ export async function copyWithoutDeleted(
   context: LogContext,
   pause: () => Promise<void>,
 ): Promise<number> {
-  const { segments, controlEntries, swap } = log
+  const { segments, controlEntries, swap, producers } = log
   const { baseOffset, endOffset, bytes } = source
   const transactions = new CleanedTransactions()
   const markers = { aborted: [] as EndedTransaction[], removedMarkers: new Set<number>() }
   transactions.add(await abortedIn(log, baseOffset, endOffset))
+  const isMarkerNeeded = neededMarkers(log, baseOffset)
   swap.begin()
   const cleaned = new CleanedSegment({ ...context, segments, controlEntries, baseOffset })
   try {
     for await (const { buffer, positions } of chunksOf(source)) {
       for (const at of positions) {
-        const isDeleted = batch.baseOffset(buffer, at) < end
-        const aborted = batch.isControl(buffer, at) ? transactions.end(buffer, at).aborted : null
-        if (aborted !== null && isDeleted) markers.removedMarkers.add(aborted.markerOffset)
-        else if (aborted !== null) markers.aborted.push(aborted)
-        if (isDeleted) cleaned.addRemoved(buffer, at)
-        else cleaned.add(buffer.subarray(at, at + batch.batchSize(buffer, at)))
+        const isControl = batch.isControl(buffer, at)
+        const stays = batch.baseOffset(buffer, at) >= end || (isControl && isMarkerNeeded(buffer, at))
+        const aborted = isControl ? transactions.end(buffer, at).aborted : null
+        if (aborted !== null && stays) markers.aborted.push(aborted)
+        else if (aborted !== null) markers.removedMarkers.add(aborted.markerOffset)
+        if (stays) cleaned.add(buffer.subarray(at, at + batch.batchSize(buffer, at)))
+        else if (producers.has(buffer, at)) cleaned.add(withoutRecords(buffer, at))
+        else cleaned.addRemoved(buffer, at)
       }
       await cleaned.write(source)
       await pause()
@@ -68,5 +72,22 @@ export async function copyWithoutDeleted(
     return bytes - cleaned.segment.bytes
   } finally {
     if (!segments.list.includes(cleaned.segment)) cleaned.discard()
+  }
+}
+
+/**
+ * Returns a function that tells, for each marker of a segment in turn, whether the producer states depend on it. As in
+ * compaction, such a marker ends a transaction from an earlier segment, or is the last batch of its producer.
+ */
+function neededMarkers(
+  { swap, producers }: CompactedLog,
+  baseOffset: number,
+): (buffer: Buffer, at: number) => boolean {
+  const known = swap.openProducersAt(baseOffset)
+  if (known === null) return () => true
+  const open = new Set(known)
+  return (buffer, at) => {
+    const producerId = batch.producerId(buffer, at)
+    return open.delete(producerId) || producers.lastOffset(producerId) === batch.baseOffset(buffer, at)
   }
 }
