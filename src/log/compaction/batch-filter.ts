@@ -74,7 +74,7 @@ export class BatchFilter {
       const retained = await this.#retained(buffer, at, records)
       const removed = batch.recordCount(buffer, at) - retained.count
       if (retained.count === 0) return { removed, bytes: null }
-      const needsHorizon = retained.hasTombstone && !hasDeleteHorizon(buffer, at)
+      const needsHorizon = retained.hasTombstone && this.#needsHorizon(buffer, at)
       if (removed === 0 && !needsHorizon) return unchanged
       return { removed, bytes: await this.#rebuild(buffer, at, records, retained, needsHorizon) }
     } catch (error) {
@@ -85,7 +85,10 @@ export class BatchFilter {
     }
   }
 
-  /** Keeps all further tombstones and markers, because an earlier segment keeps records that they cancel. */
+  /**
+   * Keeps all further tombstones and markers, and gives them no delete horizon, because an earlier segment keeps records
+   * that they cancel. A consumer that reads those records later must still have `delete.retention.ms` to get here.
+   */
   keepTombstones(): void {
     this.#keepsTombstones = true
   }
@@ -102,9 +105,9 @@ export class BatchFilter {
     return false
   }
 
-  /** Returns a copy of the batch with a delete horizon, or 'same' if it already has one. */
+  /** Returns a copy of the batch with a delete horizon, or 'same' if it needs none. */
   async withDeleteHorizon(buffer: Buffer, at: number): Promise<Buffer | 'same'> {
-    if (hasDeleteHorizon(buffer, at)) return 'same'
+    if (!this.#needsHorizon(buffer, at)) return 'same'
     const records = await this.#options.compression.expandedRecords(buffer, at)
     const all = { count: batch.recordCount(buffer, at), runs: [0, records.length], hasTombstone: true }
     return await this.#rebuild(
@@ -114,6 +117,10 @@ export class BatchFilter {
       { ...all, maxTimestamp: batch.maxTimestamp(buffer, at) },
       true,
     )
+  }
+
+  #needsHorizon(buffer: Buffer, at: number): boolean {
+    return !this.#keepsTombstones && !hasDeleteHorizon(buffer, at)
   }
 
   async #retained(buffer: Buffer, at: number, records: Buffer): Promise<Retained> {
