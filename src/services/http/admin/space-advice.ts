@@ -95,7 +95,7 @@ function byDeletion(name: string, largest: PartitionRetention): Remedy {
   return alter(
     name,
     { 'retention.bytes': limit },
-    `Deletes the oldest records, about half of the largest partition${delay}.`,
+    `Deletes the oldest records of every partition above that size${delay}. That is about half of the largest partition on this broker, and can be more of those on others. ${restoreLater}`,
   )
 }
 
@@ -104,7 +104,7 @@ function byEmptying(name: string): Remedy {
     words: ['topic', 'empty'],
     topic: name,
     explanation:
-      'Deletes all records. Only whole segments free space, and no retention limit would remove just a part.',
+      'Deletes all records of all partitions. A limit on size removes only whole segments, so none would keep a part of the records.',
   }
 }
 
@@ -143,7 +143,7 @@ function forTiered(name: string, configs: TopicConfigs, largest: PartitionRetent
   return alter(
     name,
     { 'local.retention.bytes': limit, ...resumes },
-    'Removes records from the disk once the object store has them. No record is lost.',
+    `${resumes ? 'Resumes the uploads, and removes' : 'Removes'} records from the disk once the object store has them. No record is lost.`,
   )
 }
 
@@ -162,7 +162,7 @@ function forSnapshotted(
         ...(keepsSeveral && { 'lograft.snapshot.keep': 1 }),
         ...(isPinned && { 'lograft.snapshot.pin.groups': '' }),
       },
-      `Deletes the records that the newest snapshot covers${isPinned ? ', even those that pinned groups have not read' : ''}.`,
+      `Deletes ${keepsSeveral ? 'all snapshots but the newest, and ' : ''}the records that the newest snapshot covers${isPinned ? ', even those that pinned groups have not read' : ''}. ${restoreLater}`,
     )
   const { partition, highWatermark } = largest
   const file = `./${name}-${partition}.snapshot`
@@ -189,7 +189,7 @@ function forStoredSnapshots(owner: string, configs: TopicConfigs): Remedy {
   return alter(
     owner,
     { 'lograft.snapshot.keep': 1 },
-    `Deletes all snapshots of ${owner} but the newest, and the records that the newest covers.`,
+    `Deletes all snapshots of ${owner} but the newest, and the records that the newest covers. ${restoreLater}`,
   )
 }
 

@@ -75,3 +75,17 @@ t.test('no deletion is advised where it would be refused or would free nothing',
   for (const [topic, command, explanation] of cases)
     t.match(adviseOnSpace({ ...orders, ...topic }, []), { command, explanation })
 })
+
+t.test('an explanation names all that its command deletes', async (t) => {
+  const segments = [0, 1, 2, 3].map((at) => ({ ...segment, baseOffset: at, endOffset: at + 1 }))
+  const divided = { ...orders, largest: { ...largest, highWatermark: 4, segments } }
+  t.match(adviseOnSpace(divided, []), {
+    command: 'lograft topic alter orders --config retention.bytes=200',
+    explanation: /every partition.*Restore the old configs/,
+  })
+  const configs = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.keep': '3' }
+  t.match(adviseOnSpace({ ...divided, configs, snapshotOffset: 4 }, []), {
+    command: 'lograft topic alter orders --config lograft.snapshot.keep=1',
+    explanation: /all snapshots but the newest/,
+  })
+})
