@@ -9,7 +9,7 @@ import { clockToleranceMs } from './steady-clock.ts'
 import type { Present } from './time-range.ts'
 
 /** The records below `endOffset` were appended by the monotonic time `atMs`. */
-interface Sighting {
+export interface Sighting {
   readonly endOffset: number
   readonly atMs: number
 }

@@ -148,7 +148,7 @@ export class LogCleaner extends BackgroundLoop {
       const activeBytes = replica.log.segmentSummaries.at(-1)?.bytes ?? 0
       replica.maintenance.maybeRoll(isUrgent && activeBytes >= urgentRollBytesMin ? replica.log.end : 0)
       const time = this.#options.timeOf(partition)
-      this.#horizonClockOf(partition).observe(time)
+      this.#observeHorizons(partition, time)
       const backlog = replica.log.compactionBacklog(compactionLimitsOf(partition, settings, time))
       this.#dirtyRatioMax = Math.max(this.#dirtyRatioMax, backlog.dirtyRatio)
       const isReleased = (backlog.heldOffset ?? Infinity) < this.#options.removalOffsets.of(partition).offset
@@ -162,9 +162,10 @@ export class LogCleaner extends BackgroundLoop {
     }
   }
 
-  #horizonClockOf(partition: Partition): HorizonClock {
+  #observeHorizons(partition: Partition, time: PartitionTime): HorizonClock {
     const horizonClock = this.#horizonClocks.get(partition) ?? new HorizonClock()
     this.#horizonClocks.set(partition, horizonClock)
+    horizonClock.observe(time, partition.lastStableOffset, partition.settings.deleteRetentionMs)
     return horizonClock
   }
 
@@ -202,15 +203,13 @@ export class LogCleaner extends BackgroundLoop {
     const startMs = clock.monotonic()
     const { deleteRetentionMs } = partition.settings
     const time = this.#options.timeOf(partition)
-    const horizonClock = this.#horizonClockOf(partition)
-    horizonClock.observe(time)
-    const nowMs = horizonClock.nowMs(time, deleteRetentionMs)
+    const expiryTimeOf = this.#observeHorizons(partition, time).expiryTimes(time, deleteRetentionMs)
     try {
       const { bytesBefore, bytesAfter, recordsRemoved, malformed } = await replica.maintenance.compact({
         ...compactionLimitsOf(partition, partition.settings, time),
-        nowMs,
-        // The retention of a tombstone counts from the latest time, even if horizons expire by the earliest.
-        deleteRetentionMs: deleteRetentionMs + (time.latestMs - nowMs),
+        nowMs: time.latestMs,
+        expiryTimeOf,
+        deleteRetentionMs,
         removalOffset: this.#options.removalOffsets.of(partition).offset,
         keyMapBytesMax: settings.getWithin('log.cleaner.dedupe.buffer.size', memoryBytes * memoryShare),
         budget: loopBudget,

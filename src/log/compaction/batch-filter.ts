@@ -20,6 +20,8 @@ export interface BatchFilterOptions {
   readonly endOffset: number
   /** When the round began, by the wall clock. */
   readonly nowMs: number
+  /** See `CompactionOptions.expiryTimeOf`. */
+  readonly expiryTimeOf?: (offset: number) => number
   readonly deleteRetentionMs: number
   /** See `CompactionLimits.boundOffset`. */
   readonly boundOffset: number
@@ -95,9 +97,9 @@ export class BatchFilter {
 
   /** Whether the tombstone or the marker at `offset`, in the batch at `at`, may be removed. */
   mayRemove(buffer: Buffer, at: number, offset: number): boolean {
-    const { nowMs, boundOffset, removalOffset = Infinity } = this.#options
-    if (this.#keepsTombstones || !hasDeleteHorizon(buffer, at) || nowMs < batch.baseTimestamp(buffer, at))
-      return false
+    const { nowMs, expiryTimeOf, boundOffset, removalOffset = Infinity } = this.#options
+    if (this.#keepsTombstones || !hasDeleteHorizon(buffer, at)) return false
+    if ((expiryTimeOf?.(offset) ?? nowMs) < batch.baseTimestamp(buffer, at)) return false
     // Keep the last record, because kafka-go goes back to offset 1 after a response with nothing but an empty batch.
     if (offset === boundOffset - 1) return false
     if (offset < removalOffset) return true

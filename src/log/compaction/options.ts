@@ -33,8 +33,10 @@ export interface CompactionBacklog {
 }
 
 export interface CompactionOptions extends CompactionLimits {
-  /** The time by which delete horizons expire. Absent: this broker's wall clock. */
+  /** The time from which new delete horizons count. Absent: this broker's wall clock. */
   readonly nowMs?: number
+  /** Returns the time by which the delete horizon at an offset expires. Absent: `nowMs` for all offsets. */
+  readonly expiryTimeOf?: (offset: number) => number
   /** `delete.retention.ms`: how long records without a value stay after their first cleaning (KIP-534). */
   readonly deleteRetentionMs: number
   /**

@@ -240,3 +240,30 @@ t.test('a long check interval keeps the expired records of old volume snapshots'
     },
   ),
 )
+
+t.test('a new replica whose clock is ahead keeps a tombstone that it has just copied', (t) =>
+  SimulatedCluster.run(
+    { brokers: 2, settings: { ...quickCleaner, 'lograft.disk.free.bytes.min': 200_000 } },
+    async (cluster) => {
+      await cluster.start()
+      await cluster.createTopic('orders', 1, { ...compacted, 'delete.retention.ms': '30s' })
+      await cluster.reassign('orders', [1])
+      await write(cluster, ['cake', '5'])
+      cluster.machine(2).jumpClock(8 * hour)
+      // The full disk delays the copy for longer than delete.retention.ms.
+      cluster.machine(2).fillDisk(180_000)
+      await cluster.pass(3000)
+      await cluster.startReassignment('orders', [1, 2])
+      await cluster.pass(35_000)
+      await write(cluster, ['cake', null], ['tea', '3'])
+      await cluster.pass(4000)
+      cluster.machine(2).fillDisk(null)
+      await cluster.reassign('orders', [2, 1])
+      await write(cluster, ['tea', '2'])
+      await cluster.pass(5000)
+      await cluster.withClient((client) => client.admin().electLeaders([{ topic: 'orders', partition: 0 }]))
+      await cluster.until(async () => (await cluster.leaderNamedBy(2, 'orders')) === 2)
+      t.strictSame(await cluster.consume('orders'), ['1 null', '3 2'])
+    },
+  ),
+)
