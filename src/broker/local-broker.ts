@@ -349,7 +349,7 @@ export class LocalBroker implements Broker {
     // Consumer groups and share groups.
     const offsetsAhead = new OffsetsAhead({ clock, image, partitions, calls, onEvent })
     this.#offsetsAhead = offsetsAhead
-    const groups = new GroupsTopic({ offsetsAhead, clock, settings, image, commands, onEvent })
+    const groups = new GroupsTopic({ offsetsAhead, clock, settings, image, commands, space, onEvent })
     const coordinators = new Coordinators({ groups, controller, image, commands, partitions })
     reconciler.runMachines(groupsTopicName, groups)
     this.#groups = groups
@@ -368,7 +368,7 @@ export class LocalBroker implements Broker {
     // Transactions.
     const markers = new Markers({ nodeId, clock, image, partitions, groups: coordinators, calls })
     const completions = new Completions({ nodeId, clock, image, commands, calls, onEvent })
-    const topic = new TransactionsTopic({ clock, settings, onEvent }, completions)
+    const topic = new TransactionsTopic({ clock, settings, space, onEvent }, completions)
     reconciler.runMachines(transactionsTopicName, topic)
     const usedEpochs = new UsedEpochs({ clock, image, partitions, markers, calls })
     serveTransactionInquiries({ image, partitions, topic, calls })

@@ -1,4 +1,5 @@
 /** Runs a machine on each partition of an internal topic that is open here, leader or follower. */
+
 import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -6,10 +7,12 @@ import { Executor } from '../../executor/executor.ts'
 import type { Clock } from '../../io/world.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { Machine } from '../../machines/machine.ts'
+import type { DiskSpace } from '../storage/disk-space.ts'
 import { executorSettings } from './component-settings.ts'
 import type { Partition } from './partition.ts'
 
 export interface MachineTopicOptions {
+  readonly space: Pick<DiskSpace, 'allows'>
   readonly clock: Clock
   readonly settings: Settings
   readonly onEvent: (event: BrokerEvent) => void

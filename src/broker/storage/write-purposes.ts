@@ -29,6 +29,8 @@ export const keptShares = {
   data: 1,
   /** Records that a leader has accepted. No later entry of their log can be committed before them. */
   accepted: 1 / 2,
+  /** A new group or transactional id. A first worker may free a queue, but its state stays for days. */
+  registration: 7 / 16,
   /** The chunks and the description of a snapshot, when a client sends them. */
   upload: 3 / 8,
   /** Those that a leader has accepted, and the broker's own copies of snapshots. */

@@ -98,7 +98,7 @@ function decide(context: Context, command: GroupCommand): GroupDecision {
       return decideStart(context, command)
     case 'join': {
       const group =
-        command.memberId === '' ? groupOrNew(state, command.groupId, settings) : memberGroup(state, command)
+        command.memberId === '' ? groupOrNew(context, command.groupId) : memberGroup(state, command)
       return join(group, command, now, token, settings)
     }
     case 'sync':
@@ -108,11 +108,11 @@ function decide(context: Context, command: GroupCommand): GroupDecision {
     case 'leave':
       return leave(groupOf(state, command.groupId) ?? noGroup(command.groupId), command, now, token, settings)
     case 'commitOffsets': {
-      const group = committingGroup(state, command, settings)
+      const group = committingGroup(context, command)
       return commitOffsets(group, withStoredMarks(state, command, settings), now, token, settings)
     }
     case 'commitTransactionalOffsets': {
-      const group = committingGroup(state, command, settings)
+      const group = committingGroup(context, command)
       const producer = state.producers.get(command.producerId)
       return commitTransactionalOffsets(group, producer, command, now, token, settings)
     }
@@ -156,18 +156,17 @@ function memberGroup(state: Readonly<GroupsState>, { groupId }: { groupId: strin
   return group
 }
 
-function groupOrNew(state: Readonly<GroupsState>, groupId: string, settings: GroupSettings): Readonly<Group> {
-  checkGroupLimit(state, groupId, settings)
-  return groupOf(state, groupId) ?? noGroup(groupId)
+function groupOrNew(context: Context, groupId: string): Readonly<Group> {
+  checkGroupLimit(context, groupId)
+  return groupOf(context.state, groupId) ?? noGroup(groupId)
 }
 
 /** Returns the group that a commit is for. A commit without a generation may create it. */
 function committingGroup(
-  state: Readonly<GroupsState>,
+  context: Context,
   { groupId, generation }: { groupId: string; generation: number },
-  settings: GroupSettings,
 ): Readonly<Group> {
-  return generation >= 0 ? existingGroup(state, groupId) : groupOrNew(state, groupId, settings)
+  return generation >= 0 ? existingGroup(context.state, groupId) : groupOrNew(context, groupId)
 }
 
 function replyOnly(token: Token, reply: GroupReply): GroupDecision {

@@ -1,8 +1,8 @@
 /** Finds the group that a command names. Groups of all types share one namespace. */
 import { Refused } from '../../base/errors.ts'
 import { emptyGroup, type Group } from './group.ts'
+import type { Context } from './modern/context.ts'
 import { type ModernGroup, type ModernGroupType, subscribedTopicsOf } from './modern/group.ts'
-import type { GroupSettings } from './settings.ts'
 import type { GroupsState } from './state.ts'
 
 export function groupExists(state: Readonly<GroupsState>, groupId: string): boolean {
@@ -38,15 +38,18 @@ export function modernGroupOf(
   throw new Refused('GROUP_ID_NOT_FOUND', detail)
 }
 
-/** @throws Refused POLICY_VIOLATION when the group does not exist, and the limit of groups is reached */
-export function checkGroupLimit(
-  state: Readonly<GroupsState>,
-  groupId: string,
-  { groupsMax }: GroupSettings,
-): void {
-  if (groupExists(state, groupId) || (state.groups.size < groupsMax && state.live.size < groupsMax)) return
-  throw new Refused(
-    'POLICY_VIOLATION',
-    `this coordinator already has ${groupsMax} groups, its share of lograft.groups.max`,
-  )
+/**
+ * Checks that a group exists or may be created.
+ * @throws Refused POLICY_VIOLATION at the limit of groups, and COORDINATOR_NOT_AVAILABLE without disk space
+ */
+export function checkGroupLimit({ state, settings: { groupsMax }, cluster }: Context, groupId: string): void {
+  if (groupExists(state, groupId)) return
+  if (state.groups.size >= groupsMax || state.live.size >= groupsMax) {
+    throw new Refused(
+      'POLICY_VIOLATION',
+      `this coordinator already has ${groupsMax} groups, its share of lograft.groups.max`,
+    )
+  }
+  if (cluster.hasSpace?.() === false)
+    throw new Refused('COORDINATOR_NOT_AVAILABLE', 'the disk of this coordinator is too full for a new group')
 }

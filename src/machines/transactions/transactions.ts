@@ -38,12 +38,24 @@ export type TransactionsMachine = Machine<
   TransactionReplies
 >
 
-export function transactionsMachine(settings: TransactionSettings): TransactionsMachine {
+/** @param hasSpace tells whether the leader's disk has space for a new transactional id */
+export function transactionsMachine(
+  settings: TransactionSettings,
+  hasSpace = () => true,
+): TransactionsMachine {
   return {
     name: 'transactions',
     empty: emptyTransactionsState,
     decide(state, command, now, token) {
       try {
+        if (
+          command.type === 'initProducerId' &&
+          !state.transactions.has(command.transactionalId) &&
+          !hasSpace()
+        ) {
+          const reason = 'the disk of this coordinator is too full for a new transactional id'
+          throw new Refused('COORDINATOR_NOT_AVAILABLE', reason)
+        }
         // Stored times are whole milliseconds.
         return decide(state, command, { ...now, wallMs: Math.floor(now.wallMs) }, token, settings)
       } catch (error) {

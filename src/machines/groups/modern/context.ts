@@ -25,6 +25,8 @@ export interface ClusterReader {
   readonly topics: TopicCatalog
   /** Returns a group's timing, from its configs and the broker's defaults. */
   timingOf(groupId: string, type: ModernGroupType): GroupTiming
+  /** Whether the leader's disk has space for a new group. Absent: it has. */
+  hasSpace?(): boolean
 }
 
 export const emptyCluster: ClusterReader = {

@@ -38,7 +38,7 @@ export class Edit {
     { groupId, groupType, epoch = firstEpoch, members = [] }: NewGroup,
   ): Edit {
     checkStorable(groupId)
-    checkGroupLimit(context.state, groupId, context.settings)
+    checkGroupLimit(context, groupId)
     const changes: ModernChange[] = [
       { type: 'modernGroupCreated', groupId, groupType, epoch, changedMs: context.now.wallMs },
       ...members.flatMap((member) => memberChanges(groupId, member)),
