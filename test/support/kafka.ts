@@ -32,6 +32,8 @@ export interface KafkaCluster {
   readonly pids: readonly number[]
   /** From the start of the processes until the last one is ready, without formatting. */
   readonly readyMs: number
+  /** Kills a node, runs `meanwhile`, and starts the node again. Node ids begin at 1. */
+  crash(nodeId: number, meanwhile?: () => Promise<void>): Promise<void>
   /** Kills the nodes and removes their data. After SIGTERM, the last node would wait minutes for a controller. */
   close(): Promise<void>
 }
@@ -86,12 +88,22 @@ export async function startKafka(options: KafkaOptions = {}, owner?: Owner): Pro
     }
     const startMs = performance.now()
     const java = ['java', ...jvmFlags, ...loggingFlags, `-Djava.io.tmpdir=${directory}`, '-cp', classPath]
-    servers.push(...files.map((file) => spawnServer([...java, 'kafka.Kafka', file])))
+    const spawnNode = (file: string) => spawnServer([...java, 'kafka.Kafka', file])
+    servers.push(...files.map(spawnNode))
     await Promise.all(servers.map(untilStarted))
     return {
       bootstrap: nodes.map(({ clients }) => clients).join(),
-      pids: servers.map(({ child }) => child.pid ?? -1),
+      get pids() {
+        return servers.map(({ child }) => child.pid ?? -1)
+      },
       readyMs: performance.now() - startMs,
+      async crash(nodeId, meanwhile) {
+        await stop((servers[nodeId - 1] as Server).child, 'SIGKILL')
+        await meanwhile?.()
+        const server = spawnNode(files[nodeId - 1] as string)
+        servers[nodeId - 1] = server
+        await untilStarted(server)
+      },
       close,
     }
   } catch (error) {
