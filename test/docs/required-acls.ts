@@ -47,7 +47,7 @@ export const requiredAcls: Readonly<Record<string, string>> = {
   FindCoordinator: 'Describe on each group or transactional id',
   Heartbeat: 'Read on the group',
   HoldCommits: 'ClusterAction on the cluster',
-  ImportRecords: 'ClusterAction on the cluster, and Write on each topic',
+  ImportRecords: 'ClusterAction on the cluster, and Write on each topic; also Delete to set its log start offset',
   IncrementalAlterConfigs: 'AlterConfigs on each topic or group; on the cluster for other resources',
   InitProducerId: 'Write on the transactional id. Without one: Write on some topic, or IdempotentWrite on the cluster',
   JoinGroup: 'Read on the group',

@@ -66,7 +66,14 @@ export const conditionalProduceAccess = accessTo(ConditionalProduce).whole(
   (error) => ({ ...error, logAppendTimeMs: -1 }),
 )
 
-/** An import skips offsets and bypasses the topic's rules, so it needs the right with which Kafka's brokers replicate. */
+function refusedImport(error: ErrorFields, topic: RequestOf<typeof ImportRecords>['topics'][number]) {
+  return { topicId: topic.topicId, partitions: topic.partitions.map(({ index }) => ({ index, ...error })) }
+}
+
+/**
+ * An import skips offsets and bypasses the topic's rules, so it needs the right with which Kafka's brokers replicate.
+ * An import that sets the log start offset also needs the right of DeleteRecords.
+ */
 export const importRecordsAccess = accessTo(ImportRecords)
   .whole(
     () => onCluster('ClusterAction'),
@@ -76,10 +83,16 @@ export const importRecordsAccess = accessTo(ImportRecords)
     'topics',
     'topics',
     ({ topicId }, context) => onRequestedTopic('Write', { name: '', topicId }, context, 0),
-    (error, { topicId, partitions }) => ({
-      topicId,
-      partitions: partitions.map(({ index }) => ({ index, ...error })),
-    }),
+    refusedImport,
+  )
+  .each(
+    'topics',
+    'topics',
+    ({ topicId, partitions }, context) =>
+      partitions.some(({ logStartOffset }) => logStartOffset > 0)
+        ? onRequestedTopic('Delete', { name: '', topicId }, context, 0)
+        : null,
+    refusedImport,
   )
 
 type FetchedTopic = ResponseInput<typeof Fetch>['responses'][number]

@@ -191,15 +191,20 @@ t.test('the topic of snapshots follows the ACLs of its topic', async (t) => {
   t.strictSame(await attempts(), [true, true, true])
 })
 
-t.test('ImportRecords needs ClusterAction as well as Write', async (t) => {
+t.test('ImportRecords needs ClusterAction as well as Write, and Delete to delete records', async (t) => {
   const [own, other] = [await admin.createTopic('imported'), await admin.createTopic('not-imported')]
-  const partitions = [{ index: 0, expectedEnd: 0, endOffset: 5, logStartOffset: 0, records: [] }]
-  const importInto = async (topicId: string) =>
-    errorsOf(await ann.ask(ImportRecords, { timeoutMs: 1000, topics: [{ topicId, partitions }] }))
+  const importInto = async (topicId: string, logStartOffset = 0) => {
+    const partitions = [{ index: 0, expectedEnd: 0, endOffset: 5, logStartOffset, records: [] }]
+    return errorsOf(await ann.ask(ImportRecords, { timeoutMs: 1000, topics: [{ topicId, partitions }] }))
+  }
   await grant(admin, { resourceName: 'imported', operation: 'All' })
   t.strictSame(await importInto(own), ['CLUSTER_AUTHORIZATION_FAILED'])
   await grant(admin, { resourceType: 'Cluster', resourceName: 'kafka-cluster', operation: 'ClusterAction' })
   t.strictSame([await importInto(own), await importInto(other)], [[], [denied]])
+  await grant(admin, { resourceName: 'not-imported', operation: 'Write' })
+  t.strictSame(await importInto(other, 5), [denied])
+  await grant(admin, { resourceName: 'not-imported', operation: 'Delete' })
+  t.strictSame(await importInto(other, 5), [])
   await admin.ask(DeleteAcls, {
     filters: [encodeAclFilter({ operation: 'ClusterAction', principal: 'User:ann' })],
   })

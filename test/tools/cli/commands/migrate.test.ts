@@ -352,7 +352,7 @@ t.test('each side gets its own credentials, and needs only the documented rights
         acls: [
           {
             user: 'writer',
-            allow: ['Create', 'Read', 'Write', 'Alter', 'DescribeConfigs', 'AlterConfigs'],
+            allow: ['Create', 'Read', 'Write', 'Delete', 'Alter', 'DescribeConfigs', 'AlterConfigs'],
             topic: '*',
           },
           { user: 'writer', allow: ['Read'], group: '*' },
