@@ -57,7 +57,12 @@ export class LogClient {
     scope.throwIfCancelled()
     const route = await scope.race(this.#route(partition))
     const start = await this.offsetAt(route, timestampOf.start)
-    return { ...route, client: this, start, end: await this.offsetAt(route, timestampOf.end) }
+    return { ...route, client: this, start, end: await this.endOf(route) }
+  }
+
+  /** The high watermark. */
+  endOf(route: PartitionRoute): Promise<number> {
+    return this.offsetAt(route, timestampOf.end)
   }
 
   async #route({ topic, partition }: TopicPartition): Promise<PartitionRoute> {

@@ -5,6 +5,7 @@
 import type { TopicPartition } from '../../../../client/client.ts'
 import { sizeOf } from '../../../base/bytes.ts'
 import { sumOf } from '../../../base/sum.ts'
+import { WaitList } from '../../../io/waiting.ts'
 import { importedOffsetsMax } from '../../../protocol/apis/import-records.ts'
 import { baseOffset, nextOffset, recordCount } from '../../../records/batch.ts'
 import { openTransaction } from './compare-partition.ts'
@@ -17,6 +18,8 @@ import { verifyCopy } from './verify-copy.ts'
 
 /** The interval at which partitions without a backlog are fetched, all at the same time. */
 const pollMs = 250
+/** The interval at which a following copy without a backlog looks for changes that others have made in the target. */
+const targetCheckMs = 1000
 /** How long a copy without `follow` waits for an open transaction. */
 const transactionWaitMs = 10_000
 
@@ -26,6 +29,12 @@ export class PartitionMirror {
   readonly #context: CopyContext
   readonly #retries: Retries
   readonly #follow: boolean
+  /** The copies of all partitions of the topic. */
+  readonly #siblings: readonly PartitionMirror[]
+  readonly #verifications = new WaitList()
+  /** Resolves when the first verification has succeeded or failed. */
+  readonly #firstVerification = this.#verifications.wait()
+  #targetTopicId: string | null = null
   /** The offset up to which a copy without `follow` runs: the lowest end that the source has had. */
   #goal = Infinity
   #targetStart = 0
@@ -37,23 +46,44 @@ export class PartitionMirror {
   /** Whether the copy has passed a hole that may have held a tombstone, since it last reached the end. */
   #hasPassedHole = false
 
-  constructor(context: CopyContext, { topic, partition }: TopicPartition, follow: boolean) {
+  constructor(
+    context: CopyContext,
+    { topic, partition }: TopicPartition,
+    follow: boolean,
+    siblings: readonly PartitionMirror[],
+  ) {
+    this.#siblings = siblings
     this.#context = context
     this.#follow = follow
     this.#retries = new Retries(context, follow ? Infinity : context.source.cluster.settings.callTimeoutMs)
     const unknown = { sourceStart: -1, sourceEnd: -1, targetEnd: -1 }
     const counts = { copiedRecords: 0, copiedBytes: 0, expiredOffsets: 0 }
     this.progress = { topic, partition, state: 'verifying', problem: null, ...unknown, ...counts }
-    this.finished = this.#retries
-      .run(
+    // An abort leaves the last state.
+    this.finished = this.#run().catch(() => this.#verifications.resolveAll())
+  }
+
+  async #run(): Promise<void> {
+    for (;;) {
+      const problem = await this.#retries.run(
         () => this.#attempt(),
-        (problem) => this.#enter('retrying', problem),
+        (cause) => this.#enter('retrying', cause),
       )
-      .then(
-        (problem) => this.#enter(problem === null ? 'caught-up' : 'stopped', problem),
-        // An abort leaves the last state.
-        () => {},
-      )
+      if (problem !== null) this.#enter('stopped', problem)
+      else if (!this.#follow) this.#enter('caught-up')
+      if (!this.#follow) return
+      if (problem !== null) await this.#untilTargetIsRecreated()
+    }
+  }
+
+  /** Deleting the target's topic is the remedy for most problems, and must not need a restart of the command. */
+  async #untilTargetIsRecreated(): Promise<void> {
+    const { scope, metadata } = this.#context.target.cluster
+    for (;;) {
+      await scope.sleep(targetCheckMs)
+      const topic = await metadata.topic(this.progress.topic).catch(() => null)
+      if (topic !== null && topic.topicId !== this.#targetTopicId) return
+    }
   }
 
   get #nowMs(): number {
@@ -62,13 +92,17 @@ export class PartitionMirror {
 
   #enter(state: PartitionProgress['state'], problem: PartitionProgress['problem'] = null): void {
     Object.assign(this.progress, { state, problem })
+    this.#verifications.resolveAll()
   }
 
+  /** With `follow`, an attempt ends without an error only if the target's log was changed by somebody else. */
   async #attempt(): Promise<void> {
     const { progress } = this
     const logs = await openLogs(this.#context, progress)
     const { source, target } = logs
+    this.#targetTopicId = target.topicId
     await this.#context.verifications.run(() => verifyCopy(logs))
+    this.#verifications.resolveAll()
     if (target.end > progress.targetEnd) this.#retries.progressed()
     Object.assign(progress, { sourceStart: source.start, sourceEnd: source.end, targetEnd: target.end })
     this.#targetStart = target.start
@@ -85,7 +119,7 @@ export class PartitionMirror {
 
   async #copy(logs: LogPair): Promise<void> {
     const { scope, settings } = this.#context.source.cluster
-    let advancedMs = this.#nowMs
+    let [advancedMs, checkedMs] = [this.#nowMs, this.#nowMs]
     for (;;) {
       const [offset, fetchedMs] = [this.#fetchOffset, this.#nowMs]
       const step = await this.#step(logs)
@@ -107,6 +141,10 @@ export class PartitionMirror {
       else if (this.#nowMs - advancedMs >= Math.min(transactionWaitMs, settings.callTimeoutMs))
         throw openTransaction(this.#fetchOffset, this.#goal)
       await scope.sleep(pollMs - (this.#nowMs % pollMs))
+      // An import fails if the target has changed, but an idle partition makes none.
+      if (!this.#follow || this.#nowMs - Math.max(advancedMs, checkedMs) < targetCheckMs) continue
+      if ((await logs.target.client.endOf(logs.target)) !== this.progress.targetEnd) return
+      checkedMs = this.#nowMs
     }
   }
 
@@ -152,7 +190,9 @@ export class PartitionMirror {
   async #append({ target }: LogPair, records: readonly Buffer[], endOffset: number): Promise<void> {
     const { sourceStart, targetEnd: expectedEnd } = this.progress
     const start = (await this.#leavesTrimToSnapshot()) ? this.#targetStart : sourceStart
-    const logStartOffset = Math.max(0, Math.min(start, endOffset))
+    const wantedStart = Math.max(0, Math.min(start, endOffset))
+    const deletesRecords = this.#targetStart < Math.min(wantedStart, expectedEnd)
+    const logStartOffset = deletesRecords && (await this.#hasSwitched()) ? 0 : wantedStart
     if (endOffset === expectedEnd && logStartOffset <= this.#targetStart) return
     await this.#context.importer.import(target, { expectedEnd, endOffset, logStartOffset, records })
     this.progress.targetEnd = endOffset
@@ -165,6 +205,12 @@ export class PartitionMirror {
     const { topic, sourceStart, targetEnd } = this.progress
     if (!this.#follow || sourceStart <= this.#targetStart || sourceStart > targetEnd) return false
     return (await this.#context.source.cleanup(topic)).keepsSnapshots
+  }
+
+  /** Whether producers write to any partition of the target's topic. The source must then delete none of its records. */
+  async #hasSwitched(): Promise<boolean> {
+    for (const sibling of this.#siblings) await sibling.#firstVerification
+    return this.#siblings.some(({ progress }) => progress.problem?.kind === 'foreign-records')
   }
 
   /**

@@ -8,7 +8,7 @@
  *     await copier.finished()
  *     const comparisons = await copier.compare(partitions, 'ends')
  *
- * The source's user needs Read and DescribeConfigs on the topics. The target's user needs Read, Write and
+ * The source's user needs Read and DescribeConfigs on the topics. The target's user needs Read, Write, Delete and
  * DescribeConfigs on the topics, and ClusterAction on the cluster. Internal topics and `_schemas` cannot be copied.
  */
 import { Aborted, type TopicPartition } from '../../../../client/client.ts'
@@ -47,6 +47,7 @@ export class RecordCopier {
   readonly #context: CopyContext
   readonly #follow: boolean
   readonly #copies = new Map<string, PartitionMirror>()
+  readonly #copiesByTopic = new Map<string, PartitionMirror[]>()
 
   constructor({ source, target, follow = false, signal }: RecordCopierOptions) {
     const [from, to] = [untilAborted(source, signal), untilAborted(target, signal)]
@@ -72,10 +73,15 @@ export class RecordCopier {
 
   /** Starts to copy partitions that exist on both sides. Ignores those that were added before. */
   add(partitions: Iterable<TopicPartition>): void {
-    const added = [...partitions].filter((partition) => !this.#copies.has(partitionName(partition)))
-    if (added.length > 0) this.#forgetTopics()
-    for (const partition of added)
-      this.#copies.set(partitionName(partition), new PartitionMirror(this.#context, partition, this.#follow))
+    this.#forgetTopics()
+    for (const partition of partitions) {
+      if (this.#copies.has(partitionName(partition))) continue
+      const ofTopic = this.#copiesByTopic.get(partition.topic) ?? []
+      const copy = new PartitionMirror(this.#context, partition, this.#follow, ofTopic)
+      ofTopic.push(copy)
+      this.#copiesByTopic.set(partition.topic, ofTopic)
+      this.#copies.set(partitionName(partition), copy)
+    }
   }
 
   /** The present state of all added partitions. */

@@ -42,7 +42,7 @@ export type CopyState =
   | 'retrying'
   /** The target has all that was asked for. Without `follow`, this state is final. */
   | 'caught-up'
-  /** The copy has ended with `problem`. This state is final. */
+  /** The copy has ended with `problem`. With `follow`, it begins anew when the target's topic is re-created. */
   | 'stopped'
 
 /** The offsets are -1 until the partition has been verified. */
