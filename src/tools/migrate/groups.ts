@@ -24,7 +24,7 @@ import { type CopiedRange, type GroupOffset, planOffsets, type TargetGroup } fro
 import type { NameSelection } from './selection.ts'
 import type { Side } from './side.ts'
 
-/** A group of the source that has offsets in the selected topics, or is the group of a selected queue. */
+/** A group that has offsets in the selected topics, or is the group of a selected queue. */
 interface GroupPair extends Resource {
   readonly type: GroupListing['type']
   readonly hasSourceMembers: boolean
@@ -66,19 +66,26 @@ export class Groups {
     const selectedTopics = new Set(topics)
     // A queue's group has its configs before it has its first member.
     const names = [...new Set([...inSource.keys(), ...queues])]
-    const selected = names.filter((name) => this.#selection.has(name)).map(groupNamed)
+    // A group that was copied and then deleted in the source is a group without a protocol in the target.
+    const copies = [...inTarget.values()].filter(
+      ({ type, protocolType }) => type !== 'share' && protocolType === '',
+    )
+    const selected = [...new Set([...names, ...copies.map(({ groupId }) => groupId)])]
+      .filter((name) => this.#selection.has(name))
+      .map(groupNamed)
     const found = await forEachResource(selected, async ({ name }): Promise<GroupPair[]> => {
       const [listed, present] = [inSource.get(name), inTarget.get(name)]
       // The target is read first, so that what a concurrent run commits is never ahead of the source's offsets.
       const offsets = await offsetsOf(this.#target, present)
       const source = (await offsetsOf(this.#source, listed)).filter(({ topic }) => selectedTopics.has(topic))
-      if (source.length === 0 && !queues.includes(name)) return []
-      const type = listed?.type ?? 'share'
+      const type = listed?.type ?? (queues.includes(name) ? 'share' : 'classic')
       const isUsed =
         present !== undefined &&
         present.type !== 'share' &&
         (present.protocolType !== '' || offsets.some(({ leaderEpoch }) => leaderEpoch >= 0))
       const state = hasMembers(present) ? 'active' : isUsed ? 'used' : 'unused'
+      const hasCopiedOffsets = state === 'unused' && offsets.some(({ topic }) => selectedTopics.has(topic))
+      if (source.length === 0 && !hasCopiedOffsets && !queues.includes(name)) return []
       const configs = type === 'classic' ? [] : await this.#differingConfigs(name)
       return [
         {

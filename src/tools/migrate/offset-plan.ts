@@ -21,6 +21,8 @@ export interface CopiedRange {
   readonly copiedEnd: number
   /** The end of the source's log, read after the group's offsets. */
   readonly sourceEnd: number
+  /** The target's log start offset, if the source still has records below it. */
+  readonly earlyDeletionEnd?: number
 }
 
 export interface OffsetPlan {
@@ -49,8 +51,13 @@ export function planOffsets(
       offset.offset <= range.copiedEnd ? offset : { ...offset, offset: range.copiedEnd, metadata: '' }
     const verdict = verdictOn(offset, wanted, present.get(name), target)
     const text = `${name} (source ${offset.offset}, target ${present.get(name)?.offset ?? 'none'})`
-    return { name, wanted, verdict, text, isPastEnd: offset.offset > range.sourceEnd }
+    const skips = wanted.offset >= 0 && wanted.offset < (range.earlyDeletionEnd ?? 0)
+    return { name, wanted, verdict, text, skips, isPastEnd: offset.offset > range.sourceEnd }
   })
+  const inSource = new Set(source.map(partitionName))
+  const onlyInTarget = [...present]
+    .filter(([name]) => target.state === 'unused' && ranges.has(name) && !inSource.has(name))
+    .map(([name, { offset }]) => ({ text: `${name} (source none, target ${offset})` }))
   const having = (...verdicts: Verdict[]) => rows.filter(({ verdict }) => verdicts.includes(verdict))
   const sentence = (some: readonly { text: string }[], say: (list: string) => string) =>
     some.length === 0 ? [] : [say(abridged(some.map(({ text }) => text)))]
@@ -79,8 +86,13 @@ export function planOffsets(
           `its consumers have started in the target, but it is further in the source: ${list}. ${remedy}`,
       ),
       ...sentence(
-        having('ahead'),
+        [...having('ahead'), ...onlyInTarget],
         (list) => `it was reset in the source, or has continued in the target: ${list}. ${remedy}`,
+      ),
+      ...sentence(
+        having('equal', 'commit').filter(({ skips }) => skips),
+        (list) =>
+          `it would skip records that the target's retention has deleted: ${list}. Let it read them in the source, or leave it out with --exclude-group`,
       ),
     ],
   }

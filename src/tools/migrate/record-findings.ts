@@ -64,10 +64,20 @@ const problemsOf = (comparisons: readonly PartitionComparison[]): Remark[] =>
   )
 
 export function compareRecords(comparisons: readonly PartitionComparison[]): RecordFindings {
-  const rangeOf = ({ targetEnd, sourceEnd }: PartitionComparison) => ({ copiedEnd: targetEnd, sourceEnd })
+  const startsLater = ({ sourceStart, targetStart }: PartitionComparison) => targetStart > sourceStart
+  const rangeOf = (one: PartitionComparison): CopiedRange => ({
+    copiedEnd: one.targetEnd,
+    sourceEnd: one.sourceEnd,
+    ...(startsLater(one) && { earlyDeletionEnd: one.targetStart }),
+  })
+  const sound = comparisons.filter(isSound)
+  const notes = sound.filter(startsLater).map((one) => {
+    const offsets = counted(one.targetStart - one.sourceStart, 'offset')
+    return noteOn(resourceOf(one), `the target's retention has deleted ${offsets} that the source still has`)
+  })
   return {
-    findings: problemsOf(comparisons),
-    ranges: new Map(comparisons.filter(isSound).map((one) => [partitionName(one), rangeOf(one)])),
+    findings: [...problemsOf(comparisons), ...notes],
+    ranges: new Map(sound.map((one) => [partitionName(one), rangeOf(one)])),
   }
 }
 
