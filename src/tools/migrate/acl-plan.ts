@@ -12,7 +12,7 @@ export interface AclScope {
       readonly names: readonly string[]
     }
   }
-  /** The topics that only the target has. */
+  /** The topics of the target that may have records which this migration has not copied. */
   readonly foreignTopics: readonly string[]
   /** Kafka compares hosts as text, whereas lograft compares them as addresses. */
   readonly comparesHostsAsText: boolean
@@ -71,12 +71,11 @@ function obstacleTo(allow: Acl, ineffectiveDenies: readonly Acl[], scope: AclSco
       resource,
       `it is not copied, because lograft cannot enforce ${resourceOf(deny).name}. ${remedy}`,
     )
-  const exposed =
-    allow.resourceType === 'Topic' ? scope.foreignTopics.filter((name) => covers(allow, name)) : []
+  const exposed = scope.foreignTopics.filter((name) => opens(allow, name))
   if (exposed.length > 0)
     return problemWith(
       resource,
-      `it is not copied, because it would also open the target's own ${abridged(exposed)}. ${remedy}`,
+      `it is not copied, because it would also open ${abridged(exposed)}, where the target may have records of its own. ${remedy}`,
     )
   if (scope.comparesHostsAsText && (canonicalAddress(allow.host) ?? allow.host) !== allow.host)
     return noteOn(
@@ -96,6 +95,12 @@ function covers({ patternType, resourceName }: Acl, name: string): boolean {
   return patternType === 'Prefixed'
     ? name.startsWith(resourceName)
     : [aclWildcard, name].includes(resourceName)
+}
+
+/** Alter on the cluster opens every topic, because it allows creating ACLs. */
+function opens(allow: Acl, topic: string): boolean {
+  if (allow.resourceType === 'Cluster') return allow.operation === 'Alter' || allow.operation === 'All'
+  return allow.resourceType === 'Topic' && covers(allow, topic)
 }
 
 /** Whether both ACLs may apply to one request. Operations and hosts are ignored, which errs towards less access. */

@@ -8,11 +8,16 @@ import { brokerSetting, nullOn, type Side } from './side.ts'
 /** A broker accepts 10,000 ACLs in one request. */
 const aclsPerRequest = 1_000
 
-/** @throws SideError */
+/**
+ * A problem of the whole cluster means that the target would not protect the records as the source does.
+ * @param findForeignTopics reads the target's logs, so it is called only if an allowing ACL is missing
+ * @throws SideError
+ */
 export async function findAclChanges(
   source: Side,
   target: Side,
-  scope: AclScope,
+  scope: Omit<AclScope, 'foreignTopics'>,
+  findForeignTopics: () => Promise<string[]>,
 ): Promise<MigrationFinding[]> {
   const inSource = await aclsOf(source)
   if (inSource === null || inSource.length === 0) return []
@@ -21,12 +26,16 @@ export async function findAclChanges(
     const what = `the source has ${counted(inSource.length, 'ACL')}, but the target has no authorizer, and lets everyone do everything`
     return [problemWith(wholeCluster, `${what}. Set authorizer.class.name there, or pass --no-acls`)]
   }
-  const { denies, allows, remarks } = planAcls(inSource, inTarget, scope)
+  const planWith = (foreignTopics: string[]) => planAcls(inSource, inTarget, { ...scope, foreignTopics })
+  const draft = planWith([])
+  const { denies, allows, remarks } = draft.allows.length === 0 ? draft : planWith(await findForeignTopics())
   const findings: MigrationFinding[] = [...remarks]
   const openSetting = 'allow.everyone.if.no.acl.found'
+  // A withheld ACL may be the only one of its resource.
+  const remarkOn = remarks.some(({ type }) => type === 'problem') ? problemWith : noteOn
   if ((await brokerSetting(target, openSetting)) === 'true')
     findings.push(
-      noteOn(
+      remarkOn(
         wholeCluster,
         `the target has ${openSetting}=true, so resources without ACLs are open to everyone`,
       ),

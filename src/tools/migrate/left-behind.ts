@@ -5,7 +5,7 @@ import { nullOn, type Side } from './side.ts'
 /** Only a user who may describe all topics learns that a topic of this name does not exist. */
 const absentTopic = 'lograft-migrate-probe'
 
-/** @param hasTopicList whether the user has named the topics, so that hidden ones do not matter */
+/** @param hasTopicList whether the user has named the topics without patterns, so that hidden ones do not matter */
 export async function findLeftBehind(source: Side, target: Side, hasTopicList: boolean): Promise<Remark[]> {
   const lists = [users(source, target), quotas(source, target), hasTopicList ? [] : hiddenTopics(source)]
   const results = await Promise.all(lists.map((list) => orProblem(wholeCluster, async () => list)))

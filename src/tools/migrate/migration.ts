@@ -7,6 +7,7 @@ import {
   type Change,
   forEachResource,
   type MigrationFinding,
+  noteOn,
   orProblem,
   problemWith,
   type Remark,
@@ -23,6 +24,7 @@ import type { NameSelection } from './selection.ts'
 import type { Side } from './side.ts'
 import { findSnapshotChanges } from './snapshots.ts'
 import {
+  findForeignTopics,
   findTopicChanges,
   listTopics,
   missingPartitions,
@@ -60,6 +62,8 @@ const groupsRememberedMax = 100_000
 
 const keyOf = ({ kind, name }: Resource): string => `${kind} ${name}`
 const isChange = (finding: MigrationFinding): finding is Change => finding.type === 'change'
+const isProblem = ({ type }: MigrationFinding): boolean => type === 'problem'
+const waitsForAcls = noteOn(wholeCluster, 'no topics, records or schemas are copied while the ACLs cannot be')
 
 export class Migration {
   readonly #options: MigrationOptions
@@ -68,6 +72,8 @@ export class Migration {
   /** The groups whose first change is reported. The commits that follow would flood the log. */
   readonly #reportedGroups = new BoundedMap<string, true>(groupsRememberedMax)
   #comparison: MigrationProgress['comparison'] = null
+  /** Whether the last copy of the ACLs has succeeded, or none is wanted. */
+  #isProtected = false
 
   constructor(options: MigrationOptions) {
     const { source, target, signal } = options
@@ -84,22 +90,19 @@ export class Migration {
   /** Copies up to the present end, and then compares. @throws SideError if a cluster cannot be used at all */
   async copy(): Promise<MigrationOutcome> {
     await this.#checkTarget()
-    const failures = [
-      ...(await this.#copyAcls()),
-      ...(await this.#copySchemas()),
-      ...(await this.#copyTopics()),
-    ]
+    const failures = [...(await this.#copyAclsAndTopics()), ...(await this.#copySchemas())]
     await this.#copier.finished()
     failures.push(...(await this.#copyPositions()))
     const outcome = await this.#inspect('ends')
-    const causes = new Map(failures.filter(({ type }) => type === 'problem').map((one) => [keyOf(one), one]))
+    const causes = new Map(failures.filter(isProblem).map((one) => [keyOf(one), one]))
     const stopped = this.#recordRemarks()
-    const isStopped = new Set(stopped.filter(({ type }) => type === 'problem').map(keyOf))
+    const isStopped = new Set(stopped.filter(isProblem).map(keyOf))
     // The comparison has the last word, because a concurrent run may have made a change that has failed here.
     const findings = outcome.findings
       .filter((one) => !isStopped.has(keyOf(one)))
       .map((one) => (isChange(one) ? (causes.get(keyOf(one)) ?? difference(one)) : one))
-    return { ...outcome, findings: [...new Set(findings), ...stopped] }
+    const notes = failures.filter((one) => one === waitsForAcls)
+    return { ...outcome, findings: [...new Set(findings), ...stopped, ...notes] }
   }
 
   /** Compares everything, including the contents of records. @throws SideError */
@@ -118,9 +121,8 @@ export class Migration {
   async follow(): Promise<Remark[]> {
     await this.#checkTarget()
     const parts = [
-      () => this.#copyAcls(),
+      () => this.#copyAclsAndTopics(),
       () => this.#copySchemas(),
-      () => this.#copyTopics(),
       () => this.#copyPositions(),
       async () => this.#recordRemarks(),
     ].map((run) => ({ run, remarks: [] as Remark[] }))
@@ -131,14 +133,14 @@ export class Migration {
         if (!reported.has(identityOf(remark))) await this.#options.report(remark)
     }
     try {
-      // The first round is in order, so that ACLs protect the first records, and schemas describe them.
+      // The first round is in order, because each part needs those before it.
       for (const part of parts) await runPart(part)
       for (const note of await this.#leftBehind()) await this.#options.report(note)
       await Promise.all(parts.map((part) => this.#repeat(() => runPart(part))))
     } catch (error) {
       if (!this.#options.signal.aborted) throw error
     }
-    return parts.flatMap(({ remarks }) => remarks).filter(({ type }) => type === 'problem')
+    return parts.flatMap(({ remarks }) => remarks).filter(isProblem)
   }
 
   async #repeat(work: () => Promise<void>): Promise<void> {
@@ -159,23 +161,36 @@ export class Migration {
     )
   }
 
-  async #copyAcls(): Promise<Remark[]> {
-    return this.#apply(await this.#aclFindings(), 'in order')
-  }
-
   async #copySchemas(): Promise<Remark[]> {
-    return this.#apply(await this.#schemaFindings(), 'in order')
+    return this.#isProtected ? this.#apply(await this.#schemaFindings(), 'in order') : []
   }
 
-  #copyTopics(): Promise<Remark[]> {
+  /** The topics are listed before the ACLs are read, so that no new topic is copied without its ACLs. */
+  #copyAclsAndTopics(): Promise<Remark[]> {
     return orProblem(wholeCluster, async () => {
       const list = await this.#listTopics()
-      const findings = await this.#topicFindings(list)
-      const remarks = await this.#apply(findings, 'concurrently')
-      const isCurrent = missingPartitions(list.pairs).length === 0
-      this.#copier.add(sharedPartitions((isCurrent ? list : await this.#listTopics()).pairs))
-      return remarks
+      const remarks = await this.#apply(await this.#aclFindings(list), 'in order')
+      this.#isProtected = !remarks.some((one) => isProblem(one) && one.kind === 'cluster')
+      return [...remarks, ...(this.#isProtected ? await this.#copyTopics(list) : [waitsForAcls])]
     })
+  }
+
+  /** A topic gets records only once it has its configs, because its own might compact or delete them. */
+  async #copyTopics(list: TopicList): Promise<Remark[]> {
+    const findings = await this.#topicFindings(list)
+    const remarks = await this.#apply(findings, 'concurrently')
+    const listed = new Set(list.pairs.map(keyOf))
+    const current = findings.some(isChange) ? await this.#listTopics() : list
+    const pairs = current.pairs.filter((pair) => listed.has(keyOf(pair)))
+    // A change may have failed only because a concurrent run has made it, so those topics are planned again.
+    const failed = new Set(remarks.filter(isProblem).map(keyOf))
+    const again = await this.#topicFindings({
+      pairs: pairs.filter((pair) => failed.has(keyOf(pair))),
+      remarks: [],
+    })
+    const unready = new Set(again.filter(({ type }) => type !== 'note').map(keyOf))
+    this.#copier.add(sharedPartitions(pairs.filter((pair) => !unready.has(keyOf(pair)))))
+    return remarks
   }
 
   /** Copies what refers to offsets. Groups come first, because they may keep a snapshot from trimming the log. */
@@ -211,8 +226,8 @@ export class Migration {
   /** Reads both sides, and writes nothing. */
   async #inspect(depth: 'plan' | 'ends' | 'contents'): Promise<MigrationOutcome> {
     const { source, target } = this.#options
-    const settings = [...(await this.#aclFindings()), ...(await this.#schemaFindings())]
     const list = await this.#listTopics()
+    const settings = [...(await this.#aclFindings(list)), ...(await this.#schemaFindings())]
     const topics = await this.#topicFindings(list)
     const groups = await this.#groups.read(list.pairs.map(({ name }) => name))
     const comparisons = await this.#compare(
@@ -253,7 +268,7 @@ export class Migration {
     return listTopics(source, target, topics)
   }
 
-  async #topicFindings({ pairs, remarks }: TopicList): Promise<MigrationFinding[]> {
+  async #topicFindings({ pairs, remarks }: Omit<TopicList, 'others'>): Promise<MigrationFinding[]> {
     const { source, target, replicationFactor } = this.#options
     return [
       ...remarks,
@@ -261,24 +276,25 @@ export class Migration {
     ]
   }
 
-  async #aclFindings(): Promise<MigrationFinding[]> {
+  async #aclFindings(list: TopicList): Promise<MigrationFinding[]> {
     const { source, target, topics, groups, copiesAcls } = this.#options
     if (!copiesAcls) return []
     return orProblem(wholeCluster, async () => {
-      const { pairs, foreign } = await this.#listTopics()
       const features = await source.call('a connection', (admin) => admin.describeFeatures())
       const listed = groups.isEverything
         ? []
         : await source.call('Describe on the groups', (admin) => admin.listGroups())
       const selected = {
-        Topic: { selection: topics, names: pairs.map(({ name }) => name) },
+        Topic: { selection: topics, names: list.pairs.map(({ name }) => name) },
         Group: {
           selection: groups,
           names: listed.map(({ groupId }) => groupId).filter((name) => groups.has(name)),
         },
       }
       const comparesHostsAsText = findFeatureLevel(features) === undefined
-      return findAclChanges(source, target, { selected, foreignTopics: foreign, comparesHostsAsText })
+      return findAclChanges(source, target, { selected, comparesHostsAsText }, () =>
+        findForeignTopics(this.#copier, list),
+      )
     })
   }
 
@@ -289,7 +305,8 @@ export class Migration {
 
   #leftBehind(): Promise<Remark[]> {
     const { source, target, topics } = this.#options
-    return findLeftBehind(source, target, topics.included.length > 0)
+    const hasTopicList = topics.included.length > 0 && !topics.included.some((name) => name.includes('*'))
+    return findLeftBehind(source, target, hasTopicList)
   }
 
   #recordRemarks(): Remark[] {

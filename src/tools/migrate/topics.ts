@@ -14,8 +14,9 @@ import {
   problemWith,
   type Remark,
   type Resource,
+  wholeCluster,
 } from './findings.ts'
-import type { RecordCopier } from './records/record-copier.ts'
+import type { PartitionComparison, RecordCopier } from './records/record-copier.ts'
 import type { NameSelection } from './selection.ts'
 import { brokerSetting, type Side } from './side.ts'
 
@@ -28,8 +29,8 @@ export interface TopicPair extends Resource {
 
 export interface TopicList {
   readonly pairs: readonly TopicPair[]
-  /** The topics that only the target has. */
-  readonly foreign: readonly string[]
+  /** The topics of the target that are not migrated. */
+  readonly others: readonly string[]
   readonly remarks: readonly Remark[]
 }
 
@@ -64,18 +65,18 @@ export async function listTopics(source: Side, target: Side, selection: NameSele
     (isInternal || operationalTopics.includes(name)) && !selection.included.includes(name)
   const snapshotted = new Set([...inSource.topics.keys()].filter(isSnapshotsTopic).map(topicOfSnapshots))
   const lacksRegistry = inSource.topics.has(schemasTopicName) && source.registry === null
+  const migrated = selected.filter((topic) => !isOperational(topic))
+  const migratedNames = new Set(migrated.map(({ name }) => name))
+  const unmatched = selection.unmatched([...inSource.topics.keys(), ...inSource.errors.keys()])
+  const isEmptySelection = !selection.isEverything && migrated.length + unmatched.length === 0
   return {
-    pairs: selected
-      .filter((topic) => !isOperational(topic))
-      .map((topic) => ({
-        ...topicNamed(topic.name),
-        source: topic,
-        target: inTarget.topics.get(topic.name),
-        hasSnapshots: snapshotted.has(topic.name),
-      })),
-    foreign: [...inTarget.topics.keys()].filter(
-      (name) => !inSource.topics.has(name) && !isReservedTopic(name),
-    ),
+    pairs: migrated.map((topic) => ({
+      ...topicNamed(topic.name),
+      source: topic,
+      target: inTarget.topics.get(topic.name),
+      hasSnapshots: snapshotted.has(topic.name),
+    })),
+    others: [...inTarget.topics.keys()].filter((name) => !migratedNames.has(name) && !isReservedTopic(name)),
     remarks: [
       ...selected
         .filter(isOperational)
@@ -91,11 +92,12 @@ export async function listTopics(source: Side, target: Side, selection: NameSele
       ...[...inSource.errors]
         .filter(([name]) => selection.has(name) && !isReservedTopic(name))
         .map(([name, code]) => problemWith(topicNamed(name), `the source cannot describe it (${code})`)),
-      ...selection
-        .unmatched([...inSource.topics.keys(), ...inSource.errors.keys()])
-        .map((name) =>
-          problemWith(topicNamed(name), 'the source has no such topic, or its user needs Describe on it'),
-        ),
+      ...(isEmptySelection
+        ? [problemWith(wholeCluster, '--topic and --exclude-topic leave no topic to copy')]
+        : []),
+      ...unmatched.map((name) =>
+        problemWith(topicNamed(name), 'the source has no such topic, or its user needs Describe on it'),
+      ),
     ],
   }
 }
@@ -125,11 +127,25 @@ export interface TopicContext {
   readonly replicationFactor: number | undefined
 }
 
+const mayHaveOtherRecords = ({ problem }: PartitionComparison): boolean =>
+  ['foreign-records', 'source-recreated', 'failed'].includes(problem?.kind ?? '')
+
+/** Returns the topics of the target that may have records which this migration has not copied. */
+export async function findForeignTopics(
+  copier: TopicContext['copier'],
+  { pairs, others }: TopicList,
+): Promise<string[]> {
+  const comparisons = await copier.compare(sharedPartitions(pairs), 'ends')
+  const written = new Set(comparisons.filter(mayHaveOtherRecords).map(({ topic }) => topic))
+  return [...others, ...pairs.filter(hasSurplus).map(({ name }) => name), ...written]
+}
+
 /** @throws SideError */
 export async function findTopicChanges(
   context: TopicContext,
   pairs: readonly TopicPair[],
 ): Promise<MigrationFinding[]> {
+  if (pairs.length === 0) return []
   const hasObjectStore = (await brokerSetting(context.target, 'remote.log.storage.system.enable')) !== 'false'
   return forEachResource(pairs, async (pair): Promise<MigrationFinding[]> => {
     if (hasSurplus(pair)) {
@@ -223,9 +239,7 @@ async function alterations(
     ...(added > 0 ? [`add ${counted(added, 'partition')}`] : []),
   ].join(' and ')
   // The source's retention or partition count must never reach a topic with somebody else's records.
-  const obstacle = (await copier.compare(sharedPartitions([pair]), 'ends')).find(({ problem }) =>
-    ['foreign-records', 'source-recreated', 'failed'].includes(problem?.kind ?? ''),
-  )
+  const obstacle = (await copier.compare(sharedPartitions([pair]), 'ends')).find(mayHaveOtherRecords)
   if (obstacle !== undefined)
     return [
       problemWith(

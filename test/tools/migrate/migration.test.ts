@@ -1,0 +1,178 @@
+import t, { type Test } from 'tap'
+import { commitOffsets, outsideGroup } from '../../../client/internal.ts'
+import type { ClusterOptions } from '../../../src/testkit/embedded/embedded.ts'
+import type { MigrationFinding } from '../../../src/tools/migrate/findings.ts'
+import { Migration, type MigrationOptions } from '../../../src/tools/migrate/migration.ts'
+import { NameSelection } from '../../../src/tools/migrate/selection.ts'
+import { Side as MigrationSide } from '../../../src/tools/migrate/side.ts'
+import { until } from '../../support/until.ts'
+import { compacted, expectSame, first, type Side, type Sides, startSides, topic } from './records/fixture.ts'
+
+function migrationOf({ source, target }: Sides, options: Partial<MigrationOptions> = {}): Migration {
+  const { signal = new AbortController().signal } = options
+  const sideOf = (name: 'source' | 'target', { cluster }: Side) =>
+    new MigrationSide({ name, cluster, registry: null, signal, explain: ({ message }) => message })
+  return new Migration({
+    source: sideOf('source', source),
+    target: sideOf('target', target),
+    topics: new NameSelection(),
+    groups: new NameSelection(),
+    copiesAcls: true,
+    replicationFactor: undefined,
+    followIntervalMs: undefined,
+    report: async () => {},
+    signal,
+    ...options,
+  })
+}
+
+const textOf = (findings: readonly MigrationFinding[]): string =>
+  findings.map(({ type, kind, name, message }) => `${type}: ${kind} ${name}: ${message}`).join('\n')
+
+/** Makes one run, and resolves with a line for each note and problem. */
+const migrate = async (sides: Sides, options: Partial<MigrationOptions> = {}) =>
+  textOf((await migrationOf(sides, options).copy()).findings)
+
+/** Follows the source until the test ends. */
+function follow(t: Test, sides: Sides) {
+  const controller = new AbortController()
+  const reported: MigrationFinding[] = []
+  const report = async (finding: MigrationFinding) => void reported.push(finding)
+  const migration = migrationOf(sides, { followIntervalMs: 50, signal: controller.signal, report })
+  const ended = migration.follow()
+  t.teardown(async () => {
+    controller.abort()
+    await ended
+  })
+  return { migration, output: () => textOf(reported) }
+}
+
+const commit = ({ cluster }: Side, group: string, offset: number) =>
+  cluster.retry('commit', () => commitOffsets(cluster, outsideGroup(group), [{ ...first, offset }]))
+
+type Acls = NonNullable<NonNullable<ClusterOptions['security']>['acls']>
+
+/** A cluster with an authorizer, in which the test's clients may do everything. */
+const withAcls = (...acls: Acls): ClusterOptions => ({ security: { superUsers: ['ANONYMOUS'], acls } })
+
+const aclsOf = async ({ admin }: Side) =>
+  (await admin.describeAcls()).map(({ operation, resourceName }) => `${operation} ${resourceName}`).sort()
+
+t.test('no record reaches a target that cannot get the ACLs', async (t) => {
+  const sides = await startSides(t, { source: withAcls({ user: 'shop', allow: ['Read'], topic }) })
+  await sides.source.send(['secret'])
+  t.match(await migrate(sides), /problem: cluster : .*no authorizer/)
+  t.strictSame(await sides.target.read(), [])
+  const { output } = follow(t, sides)
+  await until('the copy waits', () => output().includes('while the ACLs cannot be'))
+  t.strictSame(await sides.target.read(), [])
+})
+
+t.test("no ACL opens the target's own records, even in a topic whose name the source has too", async (t) => {
+  const sides = await startSides(t, {
+    source: withAcls(
+      { user: 'shop', allow: ['Read'], topic },
+      { user: 'ops', allow: ['Alter', 'Describe'], cluster: true },
+    ),
+    target: withAcls(),
+  })
+  await sides.target.send(['secret'])
+  t.match(await migrate(sides), /problem: acl Allow User:shop Read on Topic 'orders': it is not copied/)
+  t.strictSame(await aclsOf(sides.target), ['Describe kafka-cluster'])
+})
+
+t.test('no ACL opens a topic of the target that is not selected', async (t) => {
+  const sides = await startSides(t, {
+    source: withAcls({ user: 'shop', allow: ['Read'], topic: '*' }),
+    target: withAcls(),
+  })
+  await sides.source.admin.createTopics([{ name: 'clicks', partitions: 1 }])
+  await sides.target.send(['secret'])
+  t.match(await migrate(sides, { topics: new NameSelection(['clicks']) }), /problem: acl .*orders/)
+  t.strictSame(await aclsOf(sides.target), [])
+})
+
+t.test('no record is copied into a topic that still has its own cleanup policy', async (t) => {
+  const sides = await startSides(t, { targetConfigs: compacted })
+  await sides.source.send(['a=1', 'a=2', 'b=1'])
+  sides.to.faults.failRequests({ api: 'IncrementalAlterConfigs', error: 'POLICY_VIOLATION', times: Infinity })
+  t.match(await migrate(sides), /problem: topic orders: .*POLICY_VIOLATION/)
+  await sides.to.clock.advance('2m')
+  sides.to.faults.clear()
+  t.equal(await migrate(sides), '')
+  t.strictSame(await sides.target.offsets(), [0, 1, 2])
+})
+
+t.test('a run after the switch deletes no records of a topic that producers write to', async (t) => {
+  const sides = await startSides(t, { partitions: 2 })
+  await sides.source.send(['a', 'b'])
+  await migrate(sides)
+  await sides.target.send(['after the switch'], 1)
+  await sides.source.admin.deleteRecords([{ ...first, before: 2 }])
+  t.match(await migrate(sides), /problem: partition orders-1: .*not copied from the source/)
+  t.strictSame(await sides.target.offsets(), [0, 1])
+})
+
+t.test("a group that would skip what the target's retention has deleted is a problem", async (t) => {
+  const sides = await startSides(t, { targetConfigs: { 'retention.ms': '3600000' } })
+  await sides.source.admin.alterConfigs({ type: 'topic', name: topic }, { 'retention.ms': '3600000' })
+  await sides.source.client.producer().send({ ...first, value: 'old', timestamp: Date.now() - 7_200_000 })
+  await commit(sides.source, 'billing', 0)
+  await migrate(sides)
+  await sides.to.clock.advance('2h')
+  t.strictSame([await sides.source.offsets(), await sides.target.offsets()], [[0], []])
+  t.match(await migrate(sides), /problem: group billing: .*orders-0/)
+  await commit(sides.source, 'billing', 1)
+  t.match(await migrate(sides), /^note: partition orders-0: .*1 offset that the source still has$/)
+})
+
+t.test('a copied offset that the source has deleted is a problem', async (t) => {
+  const sides = await startSides(t)
+  await sides.source.send(['a', 'b'])
+  await commit(sides.source, 'billing', 2)
+  await migrate(sides)
+  await sides.source.admin.deleteGroups(['billing'])
+  t.match(await migrate(sides), /problem: group billing: .*orders-0 \(source none, target 2\)/)
+  await sides.target.admin.deleteGroups(['billing'])
+  t.equal(await migrate(sides), '')
+})
+
+t.test('a selection that leaves no topic is a problem', async (t) => {
+  const sides = await startSides(t)
+  t.match(await migrate(sides, { topics: new NameSelection([topic], ['ord*']) }), /problem: .*no topic/)
+})
+
+t.test('a standby notices changes to an idle partition, and fills a topic that was deleted', async (t) => {
+  const sides = await startSides(t)
+  await sides.source.send(['a', 'b'])
+  const { migration, output } = follow(t, sides)
+  const refill = async (records: number) => {
+    await sides.target.admin.deleteTopics([topic])
+    await until('the records are copied again', () => migration.progress().records === records)
+  }
+  await until('the records are copied', () => migration.progress().records === 2)
+  await refill(4)
+  await sides.target.send(['own'])
+  await until('the record is reported', () => output().includes('not copied from the source'))
+  await refill(6)
+  await expectSame(t, sides)
+})
+
+t.test('a copy continues after the target has compacted its gaps and crashed', async (t) => {
+  const sides = await startSides(t, { configs: compacted })
+  await sides.source.transact('commit', ['a=1', 'b=1'])
+  await migrate(sides)
+  await sides.source.transact('commit', ['a=2', 'b='])
+  await sides.source.transact('abort', ['a=3'])
+  await migrate(sides)
+  await sides.to.clock.advance('3h')
+  await sides.source.transact('abort', ['a=4'])
+  await migrate(sides)
+  await sides.to.clock.advance('2m')
+  t.strictSame(await sides.target.offsets(), [3])
+  await sides.to.brokers[0]?.kill()
+  await sides.to.brokers[0]?.restart()
+  await sides.source.transact('commit', ['c=1'])
+  t.equal(await migrate(sides), '')
+  t.equal(textOf((await migrationOf(sides).check()).findings), '')
+})
