@@ -106,7 +106,7 @@ export class Appender {
     if (refusal) throw refusal
     for (const bytes of batches) {
       const { baseOffset, epoch } = replica.propose(bytes)
-      // The meter counts offsets, so it gets only as many as the batch has records.
+      // The meter takes each offset for a record, so the empty offsets of a batch are left out.
       const endOffset = baseOffset + batch.recordCount(bytes, 0)
       if (endOffset > baseOffset) this.uncommitted?.add({ baseOffset, endOffset, epoch }, bytes.length)
     }

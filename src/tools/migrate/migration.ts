@@ -63,7 +63,10 @@ const groupsRememberedMax = 100_000
 const keyOf = ({ kind, name }: Resource): string => `${kind} ${name}`
 const isChange = (finding: MigrationFinding): finding is Change => finding.type === 'change'
 const isProblem = ({ type }: MigrationFinding): boolean => type === 'problem'
-const waitsForAcls = noteOn(wholeCluster, 'no topics, records or schemas are copied while the ACLs cannot be')
+const waitsForAcls = noteOn(
+  wholeCluster,
+  'new topics, their records and schemas are not copied until the ACLs are',
+)
 
 export class Migration {
   readonly #options: MigrationOptions

@@ -37,7 +37,10 @@ export function remarksOn(partition: PartitionProgress, isFollowing: boolean): R
   ]
 }
 
-/** Leaves out the partitions whose records in the target may not be the source's. The source's end is not current. */
+/**
+ * Leaves out the partitions whose records in the target may not be the source's. `sourceEnd` is Infinity, because the
+ * copier has read the source's end before the offsets of groups, which may have passed it since.
+ */
 export function copiedRanges(partitions: readonly PartitionProgress[]): Map<string, CopiedRange> {
   const isVerified = ({ targetEnd, problem }: PartitionProgress) =>
     targetEnd >= 0 && (problem === null || problem.kind === 'open-transaction' || problem.kind === 'failed')

@@ -64,7 +64,7 @@ t.test('no record reaches a target that cannot get the ACLs', async (t) => {
   t.match(await migrate(sides), /problem: cluster : .*no authorizer/)
   t.strictSame(await sides.target.read(), [])
   const { output } = follow(t, sides)
-  await until('the copy waits', () => output().includes('while the ACLs cannot be'))
+  await until('the copy waits', () => output().includes('until the ACLs are'))
   t.strictSame(await sides.target.read(), [])
 })
 

@@ -1,4 +1,4 @@
-/** Finds the batches with committed records in the response to a fetch. Only an unusual batch is decompressed. */
+/** Finds the batches with committed records in the response to a fetch. A batch is decompressed only to cut or convert it. */
 import { type AbortedTransaction, AbortedTransactions } from '../../../../client/internal.ts'
 import * as batch from '../../../records/batch.ts'
 import { expand } from '../../../records/codecs.ts'

@@ -44,7 +44,10 @@ async function compareEnds({ source, target }: LogPair): Promise<void> {
     )
   }
   if (target.start < source.start)
-    throw new CopyProblem('behind', `the source has deleted the records below offset ${source.start}`)
+    throw new CopyProblem(
+      'behind',
+      `the source has deleted the records below offset ${source.start}, and the target has not`,
+    )
 }
 
 export function openTransaction(firstOffset: number, end: number): CopyProblem {

@@ -67,7 +67,10 @@ export class Retries {
   }
 }
 
-/** An offset is out of range after retention, a truncation or the append of a second copier. The next attempt tells. */
+/**
+ * An offset is out of range after retention, a truncation or the append of a second copier. The verification of the next
+ * attempt finds out which of them has happened.
+ */
 const isTransient = (error: unknown): error is KafkaError =>
   error instanceof KafkaError && (error.retriable || error.code === 'OFFSET_OUT_OF_RANGE')
 

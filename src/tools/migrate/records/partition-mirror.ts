@@ -166,7 +166,7 @@ export class PartitionMirror {
     }
   }
 
-  /** @param isLast whether the offsets after the last batch are imported too. Otherwise a later batch spans them */
+  /** @param isLast whether the offsets after the last batch are imported too. Otherwise the next import fills them */
   async #import(logs: LogPair, fetched: FetchOutcome, isLast: boolean): Promise<void> {
     const { progress } = this
     const { batches, startOffset } = fetched

@@ -48,7 +48,7 @@ function verifyOrigin(last: Buffer, source: OpenedLog): BatchOrigin {
 
 /**
  * Checks that the target starts no later than the source, unless its own retention has deleted the records between.
- * @param hasRecords whether the target has any. A limit on the size never deletes the last one
+ * @param hasRecords whether the target has records. `retention.bytes` never empties a log, so it cannot explain an empty one
  * @throws CopyProblem, KafkaError
  */
 export async function verifyStart({ source, target }: LogPair, hasRecords: boolean): Promise<void> {
