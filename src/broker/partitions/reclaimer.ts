@@ -1,6 +1,6 @@
 /**
- * Frees the space that a broker which is out of it can free without a decision: superseded values of compacted topics, and
- * deleted records that share a segment with others. Every replica does this for its own files.
+ * Frees disk space on a full broker, as far as that needs no decision: it removes superseded values of compacted topics,
+ * and deleted records that share a segment with others. Every replica does this for its own files.
  */
 import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -21,7 +21,7 @@ export interface ReclaimerOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-/** The pause between two passes is this many times the duration of the first, so that futile ones cost little. */
+/** The pause between two passes is this many times the duration of the earlier pass, so that futile passes cost little. */
 const pauseFactor = 2
 
 export class Reclaimer {

@@ -21,19 +21,19 @@
 import { cleanedSuffix, imageSuffix, segmentSuffixes, temporarySuffix } from '../../log/files/names.ts'
 
 /**
- * The share of the reserve that each purpose has to leave. Clients can repeat the upper ones without freeing anything,
- * so each purpose leaves some space to all below it.
+ * The share of the reserve that each purpose has to leave. Clients can repeat the writes at the top of this list without
+ * freeing anything, so each purpose leaves some space to the purposes below it.
  */
 export const keptShares = {
   /** New records and replicas, and files that a broker can do without, such as the write-ahead log. */
   data: 1,
   /** Records that a leader has accepted. No later entry of their log can be committed before them. */
   accepted: 1 / 2,
-  /** A new group or transactional id. A first worker may free a queue, but its state stays for days. */
+  /** A new group or transactional id. The first group of a queue may free space, but such state stays for days. */
   registration: 7 / 16,
   /** The chunks and the description of a snapshot, when a client sends them. */
   upload: 3 / 8,
-  /** Those that a leader has accepted, and the broker's own copies of snapshots. */
+  /** The chunks and descriptions that a leader has accepted, and the broker's own copies of snapshots. */
   snapshot: 1 / 4,
   /** The changes of the coordinators of groups and transactions. */
   coordinator: 3 / 16,

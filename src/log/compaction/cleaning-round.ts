@@ -50,7 +50,7 @@ export class CleaningRound {
   readonly #offsets: OffsetMap
   readonly #compression: BatchCompression
   #isStopped = false
-  /** Why the first group has stayed as it was, for lack of disk space; null if none has. */
+  /** The error of the first group of segments that did not fit on the disk; null if all have fitted. */
   #shortage: OutOfResources | null = null
   readonly #stopped: Promise<void>
   stop: () => void = () => {}

@@ -38,7 +38,7 @@ export class LogCompaction {
   #cleanEnd: number | null = null
   #removalOffset: number | null = null
   #heldOffset: number | null = null
-  /** The `end` of the last `reclaimDeleted`. What that copy has kept of the deleted batches, another would keep too. */
+  /** The `end` of the last `reclaimDeleted`. A second copy for the same offset would free nothing. */
   #reclaimedEnd = 0
   #round: CleaningRound | null = null
   #running: Promise<unknown> = Promise.resolve()
