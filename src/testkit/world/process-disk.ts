@@ -13,6 +13,10 @@ import { UnsyncedWrites } from './unsynced-writes.ts'
 export interface SpaceLimit {
   /** The space that is left. It shrinks when a file grows. */
   freeBytes: number
+  /** Whether the file at `path` grows regardless of this limit. */
+  exempts(path: string): boolean
+  /** Whether the file at `path` cannot shrink. The limit gets no freed space back. */
+  freezes(path: string): boolean
   /** Called for each write that fails with ENOSPC. */
   exceeded(): void
 }
@@ -58,6 +62,7 @@ export class ProcessDisk implements Disk {
         return this.#run(() => file.sync().then(synced))
       },
       truncate: (size) => {
+        this.#checkMayShrink(path)
         this.#live(file).truncate(size)
         unsynced.truncated(size)
       },
@@ -106,6 +111,7 @@ export class ProcessDisk implements Disk {
   }
 
   remove(path: string): void {
+    this.#checkMayShrink(path)
     this.#live(this.#disk).remove(path)
     this.#unsynced.delete(path)
   }
@@ -171,10 +177,15 @@ export class ProcessDisk implements Disk {
   #takeSpace(file: File, end: number): void {
     if (this.#limits.size === 0) return
     const growth = Math.max(0, end - file.size())
-    const exceeded = [...this.#limits].filter(({ freeBytes }) => growth > freeBytes)
+    const limits = [...this.#limits].filter((limit) => !limit.exempts(file.path))
+    const exceeded = limits.filter(({ freeBytes }) => growth > freeBytes)
     for (const limit of exceeded) limit.exceeded()
     if (exceeded.length > 0) throw failure(`write ${file.path}`, 'ENOSPC')
-    for (const limit of this.#limits) limit.freeBytes -= growth
+    for (const limit of limits) limit.freeBytes -= growth
+  }
+
+  #checkMayShrink(path: string): void {
+    for (const limit of this.#limits) if (limit.freezes(path)) throw failure(`shrink ${path}`, 'ENOSPC')
   }
 
   #live<T>(target: T): T {

@@ -32,8 +32,8 @@ export interface FillDiskOptions {
   /** Its node id. All brokers by default. */
   readonly broker?: number | undefined
   /**
-   * What is left. By default records are rejected, while the broker's reserve keeps groups and administration working.
-   * With 0 nothing can be written.
+   * What is left. By default records are rejected, while groups and administration keep working.
+   * With 0 only changes of metadata, such as the deletion of a topic, can be written.
    */
   readonly freeBytes?: number | undefined
 }

@@ -1,5 +1,7 @@
 /** Faults of a broker's machine: its network and its disk. They last across restarts of the broker. */
+
 import { errorCode } from '../../../base/error-codes.ts'
+import { clusterLogName } from '../../../broker/partitions/internal-topics.ts'
 import type { ClusterNode } from '../cluster-node.ts'
 import type { KitContext } from '../kit-context.ts'
 import { peerHostOf } from '../platform.ts'
@@ -40,7 +42,11 @@ export function isolateFromBrokers(
   return () => total ?? blocked() - before
 }
 
-/** @param freeBytes by default just less than the minimum below which the broker rejects records */
+/**
+ * The disk stays full until the fault is undone, whatever the broker deletes. So the broker keeps its reserve, which would
+ * gain it nothing, and the metadata log grows without one.
+ * @param freeBytes by default just less than the minimum below which the broker rejects records
+ */
 export function limitSpace(
   { requestFaults }: KitContext,
   node: ClusterNode,
@@ -49,6 +55,9 @@ export function limitSpace(
 ): void {
   const limit = {
     freeBytes: freeBytes ?? Math.max(0, (node.instance?.broker?.space.freeBytesMin ?? 0) - 1),
+    exempts: (path: string) =>
+      path.startsWith(`${node.dataDir}/partitions/${clusterLogName}/`) && path.endsWith('.log'),
+    freezes: (path: string) => path.startsWith(`${node.dataDir}/reserve/`),
     exceeded: () => void state.fired++,
   }
   node.spaceLimits.add(limit)

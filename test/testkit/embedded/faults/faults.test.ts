@@ -129,6 +129,14 @@ for (const hasDirectory of [false, true]) {
   )
 }
 
+t.test('topics can be deleted from a disk without a free byte', async (t) => {
+  const cluster = await clusterFor(t, { topics: ['orders', 'invoices', 'events'] })
+  const admin = clientFor(t, cluster).admin()
+  cluster.faults.fillDisk({ freeBytes: 0 })
+  for (const topic of ['orders', 'invoices']) await admin.deleteTopics([topic])
+  t.match(await admin.listTopics(), { length: 1, 0: { name: 'events' } })
+})
+
 t.test('forceRebalance begins a new generation, with the same member unless it is evicted', async (t) => {
   const cluster = await clusterFor(t, { topics: ['orders'] })
   const undone = cluster.faults.forceRebalance({ group: 'billing' })
