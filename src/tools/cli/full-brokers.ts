@@ -23,15 +23,16 @@ export async function findFullBrokers(
 }
 
 export async function printFullBrokers(brokers: readonly FullBroker[]): Promise<void> {
-  for (const { nodeId, otherBytes, logBytes, topics } of brokers) {
+  for (const { nodeId, otherBytes, logBytes, firstStep, topics } of brokers) {
     if (otherBytes === null || logBytes === null) {
       await print(['', `broker ${nodeId} has not described its disk, so its largest topics are unknown`])
       continue
     }
     await print([
       '',
-      `the disk of broker ${nodeId} holds ${byteSize(logBytes)} of topics and ${byteSize(otherBytes)} of other files` +
-        (topics.length === 0 ? '' : '. Its largest topics:'),
+      `the disk of broker ${nodeId} holds ${byteSize(logBytes)} of topics and ${byteSize(otherBytes)} of other files, including its reserve`,
+      ...(firstStep === null ? [] : [firstStep]),
+      ...(topics.length === 0 ? [] : ['its largest topics:']),
       ...topics.flatMap(({ name, bytes, command, explanation }) => [
         `  ${name}, ${byteSize(bytes)}: ${explanation}`,
         ...(command === null ? [] : [`    ${command}`]),

@@ -15,13 +15,13 @@ export function FullBrokers() {
   const brokers = useRoute('GET /api/cluster/full-brokers', {}, { pollMs: defaultPollMs }).value ?? []
   return (
     <>
-      {brokers.map(({ nodeId, otherBytes, logBytes, topics }) => (
+      {brokers.map(({ nodeId, otherBytes, logBytes, firstStep, topics }) => (
         <Card key={nodeId} title={`Broker ${nodeId} is out of disk space`}>
           <div class="card-body">
             <Notice tone="bad">
               {otherBytes === null || logBytes === null
                 ? 'The broker has not described its disk, so its largest topics are unknown.'
-                : `Its disk holds ${formatSize(logBytes)} of topics and ${formatSize(otherBytes)} of other files.`}
+                : `Its disk holds ${formatSize(logBytes)} of topics and ${formatSize(otherBytes)} of other files. ${firstStep ?? ''}`}
             </Notice>
           </div>
           {topics.length > 0 && (

@@ -10,14 +10,16 @@ import { groupBy } from '../../../base/maps.ts'
 import { sumOf } from '../../../base/sum.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../../protocol/snapshot-format.ts'
 import type { TopicConfigs } from './retention-preview.ts'
-import { adviseOnSpace, type SpaceAdvice, type TopicOnDisk } from './space-advice.ts'
+import { adviseOnDisk, adviseOnSpace, type SpaceAdvice, type TopicOnDisk } from './space-advice.ts'
 
 export interface FullBroker {
   readonly nodeId: number
-  /** What the volume holds besides replicas, such as the write-ahead log and the files of other programs. */
+  /** What the volume holds besides replicas, such as the write-ahead log, the reserve and the files of other programs. */
   readonly otherBytes: number | null
   /** The size of all replicas. This and `otherBytes` are null if the broker has not described its disk. */
   readonly logBytes: number | null
+  /** What to try before the commands of `topics`; null if there is nothing. */
+  readonly firstStep: string | null
   /** The largest of the topics that the user may describe, in descending order of their size on this broker. */
   readonly topics: ({ readonly name: string; readonly bytes: number } & SpaceAdvice)[]
 }
@@ -38,7 +40,7 @@ export async function describeFullBrokers(
   const visible = new Map(listed?.map((topic) => [topic.name, topic]))
   const describe = async (nodeId: number): Promise<FullBroker> => {
     const [disk] = (await orNull(admin.describeLogDirs([nodeId]))) ?? []
-    if (disk === undefined) return { nodeId, otherBytes: null, logBytes: null, topics: [] }
+    if (disk === undefined) return { nodeId, otherBytes: null, logBytes: null, firstStep: null, topics: [] }
     const topics = largestTopics(disk, visible).map(async ({ topic, bytes, partition }) => ({
       name: topic.name,
       bytes,
@@ -46,7 +48,13 @@ export async function describeFullBrokers(
     }))
     const logBytes = sumOf(disk.partitions, ({ bytes }) => bytes)
     const otherBytes = Math.max(0, disk.totalBytes - disk.usableBytes - logBytes)
-    return { nodeId, otherBytes, logBytes, topics: await Promise.all(topics) }
+    const firstStep = adviseOnDisk({
+      totalBytes: disk.totalBytes,
+      freeBytes: disk.usableBytes,
+      logBytes,
+      otherBytes,
+    })
+    return { nodeId, otherBytes, logBytes, firstStep, topics: await Promise.all(topics) }
   }
   return await Promise.all(nodeIds.map(describe))
 }

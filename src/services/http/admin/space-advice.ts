@@ -39,6 +39,24 @@ const dirtyShareMin = 0.1
 const otherWays = 'Enlarge the disk, or move replicas to other brokers.'
 const restoreLater = 'Restore the old configs afterwards.'
 
+export interface DiskUsage {
+  readonly totalBytes: number
+  readonly freeBytes: number
+  readonly logBytes: number
+  readonly otherBytes: number
+}
+
+/** A broker never requires this share of its disk to be free. */
+const ampleFreeShare = 1 / 8
+
+/** Returns what to try before deleting records; null if the broker's own records have filled the disk. */
+export function adviseOnDisk({ totalBytes, freeBytes, logBytes, otherBytes }: DiskUsage): string | null {
+  if (freeBytes > totalBytes * ampleFreeShare)
+    return 'The file system refuses writes although it has free space. Check its quota and its inodes first.'
+  if (otherBytes <= logBytes) return null
+  return 'Other files take more space than the topics. Remove those of other programs or enlarge the disk first: the commands below act on all brokers, and may not free enough.'
+}
+
 /** @param clusterFlags the flags with which the command reaches the cluster */
 export function adviseOnSpace(topic: TopicOnDisk, clusterFlags: readonly string[]): SpaceAdvice {
   const { words, topic: name, explanation } = remedyOf(topic)
@@ -104,12 +122,16 @@ function byEmptying(name: string): Remedy {
     words: ['topic', 'empty'],
     topic: name,
     explanation:
-      'Deletes all records of all partitions. A limit on size removes only whole segments, so none would keep a part of the records.',
+      'Deletes all records of all partitions. To keep the newest records, use `lograft topic trim` instead.',
   }
 }
 
 function byCompaction(name: string, configs: TopicConfigs): Remedy {
   const waitsLonger = Number(configs['min.compaction.lag.ms']) > shortMs
+  if (!waitsLonger && Number(configs['max.compaction.lag.ms']) <= shortMs)
+    return none(
+      "Its compaction is due already. If the broker's log shows log.compaction.failed, enlarge the disk or move replicas to other brokers.",
+    )
   return alter(
     name,
     { 'max.compaction.lag.ms': shortMs, ...(waitsLonger && { 'min.compaction.lag.ms': 0 }) },
@@ -194,15 +216,19 @@ function forStoredSnapshots(owner: string, configs: TopicConfigs): Remedy {
 }
 
 /**
- * A limit on the bytes of a partition that removes about half of them. Returns null if the oldest segment alone has more
- * than three quarters, because a limit that removes that segment would keep next to nothing from then on.
+ * A limit on the bytes of a partition that removes about half of them. A limit removes only whole segments, so this
+ * returns null if no segment ends between a quarter and three quarters of the bytes.
  */
 function halvingLimitOf(partition: PartitionRetention): number | null {
   const segments = localSegments(partition)
-  const total = bytesOf(segments)
-  const withoutOldest = total - (segments[0]?.bytes ?? 0)
-  if (withoutOldest === 0 || withoutOldest < total / 4) return null
-  const limit = Math.floor(Math.min(total / 2, withoutOldest))
+  const half = bytesOf(segments) / 2
+  let rest = 2 * half
+  let limit = rest
+  for (const { bytes } of segments) {
+    rest -= bytes
+    if (Math.abs(rest - half) < Math.abs(limit - half)) limit = rest
+  }
+  if (limit === 0 || Math.abs(limit - half) > half / 2) return null
   // Two significant digits are easier to read.
   return limit - (limit % 10 ** Math.max(0, String(limit).length - 2))
 }

@@ -85,7 +85,8 @@ const Placement = Type.Object({
 const FullBroker = Type.Object({
   nodeId: Type.Integer(),
   logBytes: nullableInteger({ description: 'of all its replicas; null if it has not described its disk' }),
-  otherBytes: nullableInteger({ description: 'of all other files on that disk' }),
+  otherBytes: nullableInteger({ description: 'of all other files on that disk, including its reserve' }),
+  firstStep: nullableString({ description: 'what to try before deleting records; null if there is nothing' }),
   topics: Type.Array(
     Type.Object({
       name: Type.String(),

@@ -1,7 +1,11 @@
 /** What a user learns about a full broker. cluster-status-space.test.ts runs the advised commands. */
 import t from 'tap'
 import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
-import { adviseOnSpace, type TopicOnDisk } from '../../../../src/services/http/admin/space-advice.ts'
+import {
+  adviseOnDisk,
+  adviseOnSpace,
+  type TopicOnDisk,
+} from '../../../../src/services/http/admin/space-advice.ts'
 import { until } from '../../../support/until.ts'
 import { SecuredBrokers } from '../access/secured.ts'
 
@@ -60,6 +64,7 @@ t.test('no deletion is advised where it would be refused or would free nothing',
     [{ name: '_schemas' }, null, /schema registry/],
     [{ name: '__consumer_offsets', isInternal: true }, null, /by themselves/],
     [{ largest: null }, null, /No leader/],
+    [{ configs: { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '10000' } }, null, /due already/],
     [{ configs: tiered, largest: { ...largest, isUploadFailing: true } }, null, /upload, which fails/],
     [
       { largest: { ...largest, segments: [{ ...segment, holdAtExpiry: 'open transaction' }] } },
@@ -88,4 +93,21 @@ t.test('an explanation names all that its command deletes', async (t) => {
     command: 'lograft topic alter orders --config lograft.snapshot.keep=1',
     explanation: /all snapshots but the newest/,
   })
+})
+
+t.test('a size limit is advised only if it removes between a quarter and three quarters', async (t) => {
+  const commandFor = (...sizes: number[]) => {
+    const segments = sizes.map((bytes) => ({ ...segment, bytes }))
+    return adviseOnSpace({ ...orders, largest: { ...largest, segments } }, []).command
+  }
+  t.equal(commandFor(40, 960), 'lograft topic empty orders')
+  t.equal(commandFor(960, 40), 'lograft topic empty orders')
+  t.equal(commandFor(40, 560, 400), 'lograft topic alter orders --config retention.bytes=400')
+})
+
+t.test('other files, a quota and inodes are named before any deletion of records', async (t) => {
+  const disk = { totalBytes: 100, freeBytes: 2 }
+  t.equal(adviseOnDisk({ ...disk, logBytes: 90, otherBytes: 8 }), null)
+  t.match(adviseOnDisk({ ...disk, logBytes: 1, otherBytes: 97 }), /^Other files/)
+  t.match(adviseOnDisk({ ...disk, freeBytes: 90, logBytes: 2, otherBytes: 8 }), /quota and its inodes/)
 })
