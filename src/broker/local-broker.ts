@@ -242,6 +242,7 @@ export class LocalBroker implements Broker {
         onEvent,
       })
       disk.source = space
+      if (settings.describe('lograft.disk.free.bytes.min').source !== 'default') space.reportCappedMinimum()
       remoteTier = await openRemoteTier({ ...options, files, clusterId: dataDirectory.identity.clusterId })
       const walFiles = await openWalFiles({ disk, files, dataDir, inventory: dataDirectory.standings })
       const replicas = new LocalReplicas({
@@ -256,7 +257,7 @@ export class LocalBroker implements Broker {
         appendTime: (voters) => broker?.agreedClock.appendTime(voters) ?? clock.now(),
         onEvent,
       })
-      const partitions = new HostedPartitions(settings)
+      const partitions = new HostedPartitions(settings, space.segmentLimits)
       const follower = new ImageFollower(image, onEvent)
       const clusterLog = await openClusterLog({
         nodeId,

@@ -146,8 +146,8 @@ export const table = {
   ),
   'lograft.disk.free.bytes.min': long(
     268_435_456,
-    'Free space on the disk, in bytes, below which the broker hands over its partitions and stores no new records. On a small disk a ' +
-      'sixteenth of its size is enough. It is also the largest size of the reserve, which the broker allocates for the writes that free space. ' +
+    'Free space on the disk, in bytes, below which the broker hands over its partitions and stores no new records. It is capped at a ' +
+      'sixteenth of the disk, even if it is set. It is also the largest size of the reserve, which the broker allocates for the writes that free space. ' +
       '0 turns the check off, and leaves a reserve of 64 KiB.',
     { min: 0 },
   ),

@@ -172,7 +172,8 @@ export const topicTable = {
     'segment.bytes',
     int(
       1_073_741_824,
-      'The size of a segment, in bytes, at which a new one begins. Unless it is set, prompt retention lowers it to a tenth of retention.bytes, or to 16 KiB if that is more.',
+      'The size of a segment, in bytes, at which a new one begins. Unless it is set, prompt retention lowers it to a tenth of retention.bytes, or to 16 KiB if that is more. ' +
+        'A broker also lowers it for a compacted topic and on a disk below 32 GiB, so that a full disk can be freed.',
       { min: 1024 },
     ),
   ),

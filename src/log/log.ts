@@ -196,10 +196,10 @@ export interface LogMaintenance {
    */
   compact(options: CompactionOptions): Promise<CompactionResult>
   /**
-   * Frees the space of the deleted records in the first segment by copying the others, if that frees enough and the copy
-   * fits on the disk. Returns the bytes that are freed.
+   * Frees the space of the deleted records in the first segment by copying the others, if that frees enough. Returns
+   * the bytes that are freed.
    * @param boundOffset the last stable offset
-   * @throws Faulted
+   * @throws OutOfResources if the copy does not fit on the disk, Faulted
    */
   reclaimDeleted(boundOffset: number, budget: CompactionOptions['budget']): Promise<number>
   /** Images of the replicated machine that lives on this log. */

@@ -83,6 +83,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
   },
   'Disks and logs': {
     'disk.low': ['error', 'Free disk space is below `lograft.disk.free.bytes.min`, or the file system refuses writes. Other replicas take over where they are a majority; elsewhere producers get KAFKA_STORAGE_ERROR.', 'Free some space, or shorten the retention of topics. See [a full disk](operations.md#a-full-disk).'],
+    'disk.minimum.capped': ['info', '`lograft.disk.free.bytes.min` is set above a sixteenth of the disk. The message names the value in force.'],
     'disk.room': ['info', 'There is enough free disk space again, and records are accepted.'],
     'disk.unknown': ['error', 'The free disk space cannot be determined. The last known value is used.', 'Check the disk.'],
     'log.waiting': ['warn', 'Writes to a log are paused, because the disk is full or no file descriptor is left. They resume automatically.', 'Free some space, or raise `ulimit -n`.'],
@@ -125,6 +126,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'clock.skew.ended': ['info', 'The clocks that `clock.skew` reported agree again.'],
     'clock.jumped': ['warn', 'The clock has jumped, or the broker was down for over an hour. Retention of partitions with one replica ignores that time for `lograft.clock.jump.wait.ms`.', 'Correct the clock if it is wrong. See [clocks](retention.md#wrong-clocks).'],
     'log.reclaimed': ['info', 'A broker that is out of disk space has copied a segment without its deleted records.'],
+    'log.reclaim.failed': ['warn', 'Deleted records still use space on a full disk, because a copy of the rest of their segment does not fit.', 'Delete more records, or free the bytes that the message names.'],
     'log.compacted': ['info', 'A round of compaction is complete.'],
     'log.compaction.failed': ['warn, error', 'A log could not be compacted, and keeps its old records. The broker retries.', 'Check the disk and its free space.'],
     'log.compaction.held': ['warn', 'Expired tombstones and transaction markers are kept, because another replica may still need them.', 'Start or upgrade the broker that the message names, or reassign the partition.'],

@@ -9,6 +9,7 @@ import type { Compression } from '../../records/recompress.ts'
 import type { ProduceRules } from '../../records/validate.ts'
 import type { ReplicaSettings } from '../../replica/replica.ts'
 import type { HostSettings } from '../../replica/replica-host.ts'
+import { noSegmentLimits } from '../storage/segment-limits.ts'
 
 /** The limit for the records of a batch after decompression, unless `max.message.bytes` is higher. */
 const expandedBytesMax = 67_108_864
@@ -37,9 +38,14 @@ export function expandedBytesMaxOf(topic: TopicSettings): number {
 }
 
 /** @param key names the partition in the same way on all replicas (partition-table.ts) */
-export function logSettings(topic: TopicSettings, settings: Settings, key = ''): LogSettings {
+export function logSettings(
+  topic: TopicSettings,
+  settings: Settings,
+  key = '',
+  limits = noSegmentLimits,
+): LogSettings {
   return {
-    segmentBytesMax: topic.segmentBytes,
+    segmentBytesMax: Math.min(topic.segmentBytes, topic.isCompacted ? limits.compacted : limits.uncompacted),
     segmentMs: topic.segmentMs,
     rollWindows: rollWindowsOf(topic, key),
     preallocatedBytesMax: topic.flushMessages === 1 ? settings.get('lograft.preallocate.bytes.max') : 0,

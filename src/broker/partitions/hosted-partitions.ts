@@ -5,17 +5,20 @@
 import { type Faulted, OutOfResources } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import type { SegmentLimits } from '../storage/segment-limits.ts'
 import { logSettings, replicaSettings, sharedTopicSettings } from './component-settings.ts'
 import type { Partition } from './partition.ts'
 import { keyOf, PartitionTable } from './partition-table.ts'
 
 export class HostedPartitions {
   readonly #settings: Settings
+  readonly #segmentLimits: SegmentLimits
   readonly #open = new PartitionTable<Partition>()
   readonly #faults = new PartitionTable<Faulted>()
   readonly #listeners: ((partition: Partition) => void)[] = []
 
-  constructor(settings: Settings) {
+  constructor(settings: Settings, segmentLimits: SegmentLimits) {
+    this.#segmentLimits = segmentLimits
     this.#settings = settings
   }
 
@@ -95,7 +98,7 @@ export class HostedPartitions {
     partition.configure(effective)
     partition.replica.configure(replicaSettings(effective, this.#settings))
     partition.replica.maintenance.configure(
-      logSettings(effective, this.#settings, keyOf(partition.topic.id, partition.index)),
+      logSettings(effective, this.#settings, keyOf(partition.topic.id, partition.index), this.#segmentLimits),
     )
     for (const listener of this.#listeners) listener(partition)
   }

@@ -2,7 +2,7 @@
  * Frees disk space on a full broker, as far as that needs no decision: it removes superseded values of compacted topics,
  * and deleted records that share a segment with others. Every replica does this for its own files.
  */
-import { Faulted } from '../../base/errors.ts'
+import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { TaskScope } from '../../io/task-scope.ts'
@@ -27,6 +27,8 @@ const pauseFactor = 2
 export class Reclaimer {
   readonly #options: ReclaimerOptions
   readonly #scope: TaskScope
+  /** The log start at which a partition's shortage was reported, so that later passes do not report it again. */
+  readonly #reportedStarts = new WeakMap<Partition, number>()
   #isBusy = false
 
   constructor(options: ReclaimerOptions) {
@@ -72,6 +74,17 @@ export class Reclaimer {
       // The next pass tries again after a shortage, and the log reports a failed disk.
       if (!(error instanceof Faulted)) throw error
       if (error.source === 'bytes') partition.damaged(error)
+      else if (error instanceof OutOfResources) this.#reportShortage(partition, error)
     }
+  }
+
+  #reportShortage(partition: Partition, fault: Faulted): void {
+    const { name, replica } = partition
+    if (this.#reportedStarts.get(partition) === replica.log.start) return
+    this.#reportedStarts.set(partition, replica.log.start)
+    const message =
+      `the deleted records of ${name} still use disk space, because the other records of their segment ` +
+      `could not be copied: ${fault.description}`
+    this.#options.onEvent({ level: 'warn', event: 'log.reclaim.failed', message, partition: name })
   }
 }

@@ -32,6 +32,7 @@ import { logSettings, replicaSettings } from '../partitions/component-settings.t
 import { clusterLogName } from '../partitions/internal-topics.ts'
 import { directoryOf } from '../partitions/partition-table.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
+import type { SegmentLimits } from '../storage/segment-limits.ts'
 import { type OpenAttempt, planOpen } from '../storage/standing.ts'
 import { isUnfinishedCopy, UnfinishedCopy } from './earlier-copies.ts'
 import { keepTail, type StoredReplica, setAsideDiverged } from './lost-histories.ts'
@@ -51,7 +52,7 @@ export interface LocalReplicasOptions {
   readonly files: FilePool
   readonly walFiles: WalFiles
   readonly logMemory: BrokerLogMemory
-  readonly space: SharedSpace
+  readonly space: SharedSpace & { readonly segmentLimits: SegmentLimits }
   /** See `AgreedClock.appendTime`. */
   readonly appendTime: (voters: readonly number[]) => number
   readonly onEvent: (event: BrokerEvent) => void
@@ -389,7 +390,7 @@ export class LocalReplicas {
       walFiles: this.#options.walFiles,
       // The metadata log bypasses the write-ahead log, so that it opens without a replay, which needs disk space.
       ...(name !== clusterLogName && { wal: this.#wal }),
-      settings: logSettings(settings, this.#options.settings, name),
+      settings: logSettings(settings, this.#options.settings, name, space.segmentLimits),
       onEvent: (event) => onEvent({ partition: name, ...event }),
     })
   }

@@ -66,6 +66,8 @@ export class PartitionRunner {
   #isGone = false
   /** The last fault of a local step, so that a repeated one is reported once. */
   #obstacle: Faulted | null = null
+  /** Whether a shortage was reported since the replica was last open, so that failed retries are not reported. */
+  #isShortageReported = false
 
   constructor(
     context: RunnerContext,
@@ -309,6 +311,7 @@ export class PartitionRunner {
       })
     if (partition === null) return
     this.#partition = partition
+    this.#isShortageReported = false
     const { replica } = partition
     const wasPlacedHere = topic.reassignments.get(this.index)?.from.includes(nodeId) === true
     this.#isReplacement = wasPlacedHere && incarnationOf(member) > replica.membership.revision
@@ -361,7 +364,9 @@ export class PartitionRunner {
     const next = this.#stepFor(this.#unusable)
     const isReplaced =
       fault instanceof Diverged || next === 'setAside' || (fault instanceof UnfinishedCopy && next !== 'wait')
-    if (!isReplaced) {
+    const isRepeated = this.#isShortageReported && fault instanceof OutOfResources
+    this.#isShortageReported = fault instanceof OutOfResources
+    if (!isReplaced && !isRepeated) {
       const path = dataDirectory.partitionDirectory(this.files.directoryOf(member))
       const isMoving = (this.files.placement?.members.length ?? 1) > 1
       const lastResort = isMoving ? adviceDuringMove : dataDirectory.acceptedLosses.advice(this.files.key)

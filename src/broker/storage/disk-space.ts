@@ -10,6 +10,7 @@ import { logNameOf } from '../../log/files/names.ts'
 import type { SharedSpace } from '../../log/shared-space.ts'
 import { Reserve, type ReserveFiles } from './reserve.ts'
 import type { ReserveSource } from './reserve-disk.ts'
+import { noSegmentLimits, type SegmentLimits, segmentLimitsOf } from './segment-limits.ts'
 import {
   keptShares,
   type LogKinds,
@@ -77,6 +78,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   readonly #reserveBytesMin: number
   /** Records are refused below this many free bytes. */
   readonly freeBytesMin: number
+  readonly segmentLimits: SegmentLimits
   /** The size that the reserve should have. It does not shrink with the logs. */
   #reserveBytes: number
   /** The free space, without what is owed to the reserve and to unwritten records. */
@@ -101,8 +103,10 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     const { disk, dataDir, freeBytesMin, reserveBytesMax = Infinity } = options
     this.#options = options
     this.#brokers = options.brokers ?? 1
-    this.freeBytesMin = Math.min(freeBytesMin, Math.floor(disk.totalBytes(dataDir) * largestShare))
+    const diskBytes = disk.totalBytes(dataDir)
+    this.freeBytesMin = Math.min(freeBytesMin, Math.floor(diskBytes * largestShare))
     const shareBytes = Math.floor(this.freeBytesMin / this.#brokers) || reserveUnitBytes
+    this.segmentLimits = this.freeBytesMin === 0 ? noSegmentLimits : segmentLimitsOf(diskBytes, shareBytes)
     this.#reserveBytesMax = Math.min(reserveBytesMax, shareBytes)
     this.#reserveBytesMin = Math.min(reserveUnitBytes, this.#reserveBytesMax)
     this.#reserve = new Reserve(disk, dataDir, this.#reserveBytesMax)
@@ -114,6 +118,16 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   start(listener: SpaceListener): void {
     this.#listener = listener
     this.#check(listener)
+  }
+
+  /** Logs the minimum that is in force if it is lower than the configured minimum. */
+  reportCappedMinimum(): void {
+    const { freeBytesMin, dataDir, onEvent } = this.#options
+    if (this.freeBytesMin === freeBytesMin) return
+    const message =
+      `lograft.disk.free.bytes.min is set to ${freeBytesMin}, but the broker uses ${this.freeBytesMin}, ` +
+      `because the setting is capped at a sixteenth of the disk at ${dataDir}`
+    onEvent({ level: 'info', event: 'disk.minimum.capped', message })
   }
 
   /** Measures now instead of at the next regular check. */

@@ -37,6 +37,7 @@ export class CleanedSegment {
   #removed: { readonly from: number; readonly end: number; readonly epoch: number } | null = null
   /** Batches that are not in the file yet. */
   #pending: Buffer[] = []
+  #droppedBytes = 0
   #syncedBytes = 0
 
   constructor(options: CleanedSegmentOptions) {
@@ -45,13 +46,14 @@ export class CleanedSegment {
     this.segment = new Segment(options.baseOffset, this.#store, null)
   }
 
-  /** The size of the segment with its pending batches. */
+  /** The size of the segment with its pending and its dropped batches. */
   get bytes(): number {
-    return this.segment.bytes + sizeOf(this.#pending)
+    return this.segment.bytes + sizeOf(this.#pending) + this.#droppedBytes
   }
 
   /** Forgets the pending batches of a segment that will be discarded. */
   dropPending(): void {
+    this.#droppedBytes += sizeOf(this.#pending)
     this.#pending = []
   }
 

@@ -160,7 +160,7 @@ export class CleaningRound {
     const { baseOffset } = group[0] as Segment
     const bytesBefore = group.reduce((sum, { bytes }) => sum + bytes, 0)
     const bytesMax = rewriteBytesMax(this.#options)
-    let shortage: OutOfResources | null = null
+    let fits = true
     const cleaned = new CleanedSegment({ ...this.#options, segments, controlEntries, baseOffset })
     const openProducers = swap.openProducersAt(baseOffset)
     const cleaner = new SegmentCleaner({
@@ -174,14 +174,14 @@ export class CleaningRound {
         transactions.add(await abortedIn(this.#log, segment.baseOffset, segment.endOffset))
         for await (const chunk of chunksOf(segment)) {
           await cleaner.add(chunk)
-          shortage ??= await this.#write(cleaned, source, bytesMax)
-          if (shortage !== null) cleaned.dropPending()
+          fits &&= await this.#write(cleaned, source, bytesMax)
+          if (!fits) cleaned.dropPending()
           await this.#pause(chunk)
         }
       }
-      if (shortage !== null) {
+      if (!fits) {
         if (cleaner.recordsRemoved === 0 && !cleaner.hasRebuilt) return
-        this.#shortage ??= shortage
+        this.#shortage ??= rewriteShortage(this.#options, baseOffset, cleaned.bytes, bytesMax)
         filter.keepTombstones()
         return
       }
@@ -198,21 +198,14 @@ export class CleaningRound {
     }
   }
 
-  /** Writes the pending batches of `cleaned`. Returns the error if there is no disk space for them. */
-  async #write(
-    cleaned: CleanedSegment,
-    source: AppendTimes,
-    bytesMax: number,
-  ): Promise<OutOfResources | null> {
-    if (cleaned.bytes > bytesMax) {
-      const reason = `the records that stay in one segment need more than ${Math.max(0, Math.floor(bytesMax))} bytes`
-      return new OutOfResources('disk', `compact ${this.#options.directory}: ${reason}`)
-    }
+  /** Writes the pending batches of `cleaned`. Returns false if there is no disk space for them. */
+  async #write(cleaned: CleanedSegment, source: AppendTimes, bytesMax: number): Promise<boolean> {
+    if (cleaned.bytes > bytesMax) return false
     try {
       await cleaned.write(source)
-      return null
+      return true
     } catch (error) {
-      if (isDiskFull(error)) return error as OutOfResources
+      if (isDiskFull(error)) return false
       throw error
     }
   }
@@ -229,6 +222,21 @@ export class CleaningRound {
 /** How large a cleaned segment may become. @throws Faulted */
 export function rewriteBytesMax({ space, disk, directory }: LogContext): number {
   return space?.rewriteBytesMax() ?? disk.freeBytes(directory)
+}
+
+/** The error for a segment whose remaining records do not fit on the disk. */
+export function rewriteShortage(
+  { directory }: LogContext,
+  baseOffset: number,
+  neededBytes: number,
+  bytesMax: number,
+): OutOfResources {
+  const cause =
+    neededBytes > bytesMax
+      ? `only ${Math.max(0, Math.floor(bytesMax))} bytes of disk space are available for it`
+      : 'the file system has refused the space'
+  const reason = `a copy of the records that stay needs ${neededBytes} bytes, but ${cause}`
+  return new OutOfResources('disk', `rewrite the segment at offset ${baseOffset} of ${directory}: ${reason}`)
 }
 
 /** The aborted transactions in the range. All others count as committed, so none may be open. @throws LogChanged */

@@ -11,13 +11,16 @@ import type { EndedTransaction } from '../state/transactions.ts'
 import { chunksOf, LogChanged } from './chunks.ts'
 import { CleanedSegment } from './cleaned-segment.ts'
 import { CleanedTransactions } from './cleaned-transactions.ts'
-import { abortedIn, type CompactedLog, rewriteBytesMax } from './cleaning-round.ts'
+import { abortedIn, type CompactedLog, rewriteBytesMax, rewriteShortage } from './cleaning-round.ts'
 
 /** A segment is not copied to free less than this, or less than this share of the copy. */
 const freedBytesMin = 16_384
 const freedShareMin = 1 / 8
 
-/** Whether a copy of the log's first segment fits on the disk, and frees enough. @throws Faulted */
+/**
+ * Whether a copy of the log's first segment frees enough.
+ * @throws OutOfResources if such a copy does not fit on the disk, Faulted
+ */
 export function isWorthCopying(log: CompactedLog, segment: Segment, context: LogContext): boolean {
   const { offset } = log.controlEntries.base
   if (offset <= segment.baseOffset || offset >= segment.endOffset || segment.bytes < freedBytesMin)
@@ -25,10 +28,10 @@ export function isWorthCopying(log: CompactedLog, segment: Segment, context: Log
   // The index is exact enough, and spares each check a read of the file.
   const deletedBytes = segment.floorOfOffset(offset).position
   const keptBytes = segment.bytes - deletedBytes
-  return (
-    deletedBytes >= Math.max(freedBytesMin, keptBytes * freedShareMin) &&
-    keptBytes <= rewriteBytesMax(context)
-  )
+  if (deletedBytes < Math.max(freedBytesMin, keptBytes * freedShareMin)) return false
+  const bytesMax = rewriteBytesMax(context)
+  if (keptBytes > bytesMax) throw rewriteShortage(context, segment.baseOffset, keptBytes, bytesMax)
+  return true
 }
 
 /**

@@ -117,3 +117,26 @@ t.test('files of a deleted topic are removed as soon as there is a descriptor', 
   t.same(node.mount.list(`${dataDir}/deleted`), [])
   t.notMatch(node.events, [{ event: 'folder.remove.failed' }])
 })
+
+t.test('a partition that cannot be created without inodes is reported once', async (t) => {
+  const node = await Node.start(t, { capacityBytes })
+  const faultOf = node.disk.faultOf.bind(node.disk)
+  node.disk.faultOf = (operation) =>
+    operation.kind === 'mkdir' ? { code: 'ENOSPC', written: 0 } : faultOf(operation)
+  await node.inTime(node.createTopic('orders'))
+  await node.clock.advance(5000)
+  t.equal(node.eventNames('error').filter((event) => event === 'partition.offline').length, 1)
+  node.disk.faultOf = faultOf
+  await node.clock.advance(3000)
+  t.equal(await node.produce('orders', ['x']), 0)
+})
+
+t.test('the minimum in force is logged only if a configured minimum is capped', async (t) => {
+  const reports = async (settings: Record<string, number>) =>
+    (await Node.start(t, { capacityBytes, settings })).events.filter(
+      ({ event }) => event === 'disk.minimum.capped',
+    )
+  t.match(await reports({ 'lograft.disk.free.bytes.min': 2_000_000 }), [{ message: /uses 500000,/ }])
+  t.strictSame(await reports({ 'lograft.disk.free.bytes.min': 500_000 }), [])
+  t.strictSame(await reports({}), [])
+})

@@ -367,7 +367,7 @@ t.test('a round that lacks disk space or cannot read changes no file, and the ne
   bench.disk.fill(10)
   const shortage = await keyed.compact().catch((error: unknown) => error)
   t.ok(shortage instanceof OutOfResources)
-  t.match(shortage, { message: /need more than 10 bytes/ })
+  t.match(shortage, { message: /needs \d+ bytes, but only 10 bytes of disk space are available/ })
   bench.disk.fill(null)
   isUnreadable = true
   await t.rejects(keyed.compact(), { message: /EIO/ })

@@ -58,7 +58,7 @@ t.test('deleted records are removed from a committed segment when a copy of the 
   const { bench, log } = keyed
   t.equal(await reclaim(keyed, log.end - 1), 0)
   bench.disk.fill(3000)
-  t.equal(await reclaim(keyed), 0)
+  await t.rejects(reclaim(keyed), { message: /needs \d+ bytes, but only 3000 bytes/ })
   bench.disk.fill(15_000)
   t.ok((await reclaim(keyed)) > 58_000)
   t.equal(await reclaim(keyed), 0, 'it is copied once')

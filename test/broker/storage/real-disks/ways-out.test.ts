@@ -22,7 +22,7 @@ const topic = 'large'
 const withConfigs = (configs: Record<string, string>) => (scene: Scene) =>
   scene.createTopic(topic, scene.setup.partitions, configs)
 
-/** The offsets that leave the last twentieth of each partition, which all lies in its only segment. */
+/** The offsets that leave the last twentieth of each partition. */
 const cutsOf = (scene: Scene): number[] => scene.ends(topic).map((end) => Math.floor(0.95 * end))
 
 const above = (scene: Scene, cuts: readonly number[]): Stored[] =>
