@@ -39,7 +39,7 @@ const dirtyShareMin = 0.1
 const otherWays = 'Enlarge the disk, or move replicas to other brokers.'
 const restoreLater = 'Restore the old configs afterwards.'
 
-export interface DiskUsage {
+export interface DiskContents {
   readonly totalBytes: number
   readonly freeBytes: number
   readonly logBytes: number
@@ -50,7 +50,7 @@ export interface DiskUsage {
 const ampleFreeShare = 1 / 8
 
 /** Returns what to try before deleting records; null if the broker's own records have filled the disk. */
-export function adviseOnDisk({ totalBytes, freeBytes, logBytes, otherBytes }: DiskUsage): string | null {
+export function adviseOnDisk({ totalBytes, freeBytes, logBytes, otherBytes }: DiskContents): string | null {
   if (freeBytes > totalBytes * ampleFreeShare)
     return 'The file system refuses writes although it has free space. Check its quota and its inodes first.'
   if (otherBytes <= logBytes) return null
