@@ -1,3 +1,4 @@
+// @integration has a test that Windows skips
 /** Every system error that the code tests for has that name when it reaches the code. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'

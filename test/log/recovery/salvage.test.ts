@@ -31,7 +31,7 @@ t.test(
     bench.disk.damage(`${directory}/journal`, () => controlLog)
     await t.rejects(bench.open(), {
       source: 'bytes',
-      message: /controlLog ends at position 6, but .* up to 7/,
+      message: /journal ends at position 6, but .* up to 7/,
     })
     t.strictSame((await salvage(bench)).lost, [])
     const salvaged = await bench.open()
