@@ -98,7 +98,12 @@ class Tokens {
     const token = this.#next ?? this.#read()
     this.#next = null
     if (token.kind === kind) return token.text
-    throw this.error(`expected ${description}${token.kind === 'end' ? ', but the text ends' : ''}`)
+    if (token.kind !== 'end') throw this.error(`expected ${description}`)
+    const hint =
+      this.#form === 'value' && this.#start > 0
+        ? '; a line continues only if a backslash is its very last character'
+        : ''
+    throw this.error(`expected ${description}, but the text ends${hint}`)
   }
 
   /** An error at the token that was read last. */

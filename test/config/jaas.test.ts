@@ -45,7 +45,7 @@ t.test('an error names the position and quotes nothing', async (t) => {
     [
       parseJaasConfig,
       'a.B required u="SECRET"',
-      `line 1, column 24: expected name="value" or ';', but the text ends`,
+      `line 1, column 24: expected name="value" or ';', but the text ends; a line continues only if a backslash is its very last character`,
     ],
     [parseJaasConfig, 'a.B required u="SECRET;', 'line 1, column 16: this quote is not closed on its line'],
     [
