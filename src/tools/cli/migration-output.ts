@@ -46,8 +46,9 @@ export class MigrationOutput {
         : [
             `${copy.caughtUp}/${copy.partitions} partitions caught up`,
             ...(copy.failing > 0 ? [`${copy.failing} failing`] : []),
+            ...(copy.stale > 0 ? [`${copy.stale} waiting for a response`] : []),
             `${byteSize(copy.bytes)} copied`,
-            `lag ${copy.lag}`,
+            copy.lag === 0 && copy.stale + copy.failing > 0 ? 'lag unknown' : `lag ${copy.lag}`,
           ]
     const left = remainingMs === null || remainingMs < 1000 ? [] : [`${duration(remainingMs)} left`]
     this.#status.show([...parts, ...left].join(', '))

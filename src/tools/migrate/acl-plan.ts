@@ -75,7 +75,7 @@ function obstacleTo(allow: Acl, ineffectiveDenies: readonly Acl[], scope: AclSco
   if (exposed.length > 0)
     return problemWith(
       resource,
-      `it is not copied, because it would also open ${abridged(exposed)}, where the target may have records of its own. ${remedy}`,
+      `it is not copied, because it would also open the ${exposed.length === 1 ? 'topic' : 'topics'} ${abridged(exposed.map((name) => `'${name}'`))}, where the target may have records of its own. ${remedy}`,
     )
   if (scope.comparesHostsAsText && (canonicalAddress(allow.host) ?? allow.host) !== allow.host)
     return noteOn(

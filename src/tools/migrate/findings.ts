@@ -54,6 +54,8 @@ export const changeTo = (resource: Resource, message: string, apply: Change['app
   apply,
 })
 
+export const resourceKey = ({ kind, name }: Resource): string => `${kind} ${name}`
+
 export const wholeCluster: Resource = { kind: 'cluster', name: '' }
 
 /** Turns a failed request into a problem of its resource, so that the other resources are still migrated. */

@@ -1,14 +1,12 @@
-/** Lists what the source has and a migration does not copy, and what the source hides from its user. */
+/** Lists what the source has and a migration does not copy. */
 import { noteOn, orProblem, type Remark, wholeCluster } from './findings.ts'
 import { nullOn, type Side } from './side.ts'
 
-/** Only a user who may describe all topics learns that a topic of this name does not exist. */
-const absentTopic = 'lograft-migrate-probe'
-
-/** @param hasTopicList whether the user has named the topics without patterns, so that hidden ones do not matter */
-export async function findLeftBehind(source: Side, target: Side, hasTopicList: boolean): Promise<Remark[]> {
-  const lists = [users(source, target), quotas(source, target), hasTopicList ? [] : hiddenTopics(source)]
-  const results = await Promise.all(lists.map((list) => orProblem(wholeCluster, async () => list)))
+/** Uses its own connections to the source, because a request without a response would block those behind it. */
+export async function findLeftBehind(source: Side, target: Side): Promise<Remark[]> {
+  const results = await source.withOwnConnections((own) =>
+    Promise.all([users, quotas].map((list) => orProblem(wholeCluster, () => list(own, target)))),
+  )
   // A list that cannot be read is no difference between the clusters.
   return results
     .flat()
@@ -21,7 +19,7 @@ async function users(source: Side, target: Side): Promise<Remark[]> {
   const of = async (side: Side) =>
     (await nullOn(
       ['UNSUPPORTED_VERSION'],
-      side.call('Describe on the cluster to list the SCRAM users and all groups', (admin) =>
+      side.call('Describe on the cluster to list the SCRAM users', (admin) =>
         admin.describeUserScramCredentials(),
       ),
     )) ?? []
@@ -58,12 +56,3 @@ const pairsOf = (values: object): string =>
   Object.entries(values)
     .map(([name, value]) => `${name}=${value ?? '<default>'}`)
     .join(' ')
-
-async function hiddenTopics(source: Side): Promise<Remark[]> {
-  const right = "Describe on the topic '*' to see all topics"
-  await nullOn(
-    ['UNKNOWN_TOPIC_OR_PARTITION'],
-    source.call(right, (admin) => admin.describeTopics([absentTopic])),
-  )
-  return []
-}

@@ -12,13 +12,16 @@ import {
   problemWith,
   type Remark,
   type Resource,
+  resourceKey,
   wholeCluster,
 } from './findings.ts'
 import { Groups, runningGroups } from './groups.ts'
 import { findLeftBehind } from './left-behind.ts'
 import { type MigrationProgress, progressOf } from './progress.ts'
 import { compareRecords, copiedRanges, planRecords, remarksOn } from './record-findings.ts'
-import { type PartitionComparison, RecordCopier } from './records/record-copier.ts'
+import { type ComparisonDepth, type PartitionComparison, RecordCopier } from './records/record-copier.ts'
+import { RemarkLog } from './remark-log.ts'
+import { findForbiddenGroups, findHidden } from './rights.ts'
 import { findSchemaChanges, wholeRegistry } from './schemas.ts'
 import type { NameSelection } from './selection.ts'
 import type { Side } from './side.ts'
@@ -60,7 +63,6 @@ const pauseFactor = 4
 const pauseMsMax = 30_000
 const groupsRememberedMax = 100_000
 
-const keyOf = ({ kind, name }: Resource): string => `${kind} ${name}`
 const isChange = (finding: MigrationFinding): finding is Change => finding.type === 'change'
 const isProblem = ({ type }: MigrationFinding): boolean => type === 'problem'
 const waitsForAcls = noteOn(
@@ -96,14 +98,14 @@ export class Migration {
     const failures = [...(await this.#copyAclsAndTopics()), ...(await this.#copySchemas())]
     await this.#copier.finished()
     failures.push(...(await this.#copyPositions()))
-    const outcome = await this.#inspect('ends')
-    const causes = new Map(failures.filter(isProblem).map((one) => [keyOf(one), one]))
+    const outcome = await this.#inspect('compacted')
+    const causes = new Map(failures.filter(isProblem).map((one) => [resourceKey(one), one]))
     const stopped = this.#recordRemarks()
-    const isStopped = new Set(stopped.filter(isProblem).map(keyOf))
+    const isStopped = new Set(stopped.filter(isProblem).map(resourceKey))
     // The comparison has the last word, because a concurrent run may have made a change that has failed here.
     const findings = outcome.findings
-      .filter((one) => !isStopped.has(keyOf(one)))
-      .map((one) => (isChange(one) ? (causes.get(keyOf(one)) ?? difference(one)) : one))
+      .filter((one) => !isStopped.has(resourceKey(one)))
+      .map((one) => (isChange(one) ? (causes.get(resourceKey(one)) ?? difference(one)) : one))
     const notes = failures.filter((one) => one === waitsForAcls)
     return { ...outcome, findings: [...new Set(findings), ...stopped, ...notes] }
   }
@@ -128,22 +130,21 @@ export class Migration {
       () => this.#copySchemas(),
       () => this.#copyPositions(),
       async () => this.#recordRemarks(),
-    ].map((run) => ({ run, remarks: [] as Remark[] }))
-    const runPart = async (part: (typeof parts)[number]): Promise<void> => {
-      const reported = new Set(part.remarks.map(identityOf))
-      part.remarks = await part.run()
-      for (const remark of part.remarks)
-        if (!reported.has(identityOf(remark))) await this.#options.report(remark)
+      () => this.#hidden(),
+    ]
+    const log = new RemarkLog()
+    const runPart = async (part: () => Promise<Remark[]>): Promise<void> => {
+      for (const remark of log.update(part, await part())) await this.#options.report(remark)
     }
     try {
       // The first round is in order, because each part needs those before it.
       for (const part of parts) await runPart(part)
-      for (const note of await this.#leftBehind()) await this.#options.report(note)
-      await Promise.all(parts.map((part) => this.#repeat(() => runPart(part))))
+      const repetitions = parts.map((part) => this.#repeat(() => runPart(part)))
+      await Promise.all([...repetitions, runPart(() => this.#leftBehind())])
     } catch (error) {
       if (!this.#options.signal.aborted) throw error
     }
-    return parts.flatMap(({ remarks }) => remarks).filter(isProblem)
+    return log.problems
   }
 
   async #repeat(work: () => Promise<void>): Promise<void> {
@@ -182,17 +183,17 @@ export class Migration {
   async #copyTopics(list: TopicList): Promise<Remark[]> {
     const findings = await this.#topicFindings(list)
     const remarks = await this.#apply(findings, 'concurrently')
-    const listed = new Set(list.pairs.map(keyOf))
+    const listed = new Set(list.pairs.map(resourceKey))
     const current = findings.some(isChange) ? await this.#listTopics() : list
-    const pairs = current.pairs.filter((pair) => listed.has(keyOf(pair)))
+    const pairs = current.pairs.filter((pair) => listed.has(resourceKey(pair)))
     // A change may have failed only because a concurrent run has made it, so those topics are planned again.
-    const failed = new Set(remarks.filter(isProblem).map(keyOf))
+    const failed = new Set(remarks.filter(isProblem).map(resourceKey))
     const again = await this.#topicFindings({
-      pairs: pairs.filter((pair) => failed.has(keyOf(pair))),
+      pairs: pairs.filter((pair) => failed.has(resourceKey(pair))),
       remarks: [],
     })
-    const unready = new Set(again.filter(({ type }) => type !== 'note').map(keyOf))
-    this.#copier.add(sharedPartitions(pairs.filter((pair) => !unready.has(keyOf(pair)))))
+    const unready = new Set(again.filter(({ type }) => type !== 'note').map(resourceKey))
+    this.#copier.add(sharedPartitions(pairs.filter((pair) => !unready.has(resourceKey(pair)))))
     return remarks
   }
 
@@ -227,24 +228,24 @@ export class Migration {
   }
 
   /** Reads both sides, and writes nothing. */
-  async #inspect(depth: 'plan' | 'ends' | 'contents'): Promise<MigrationOutcome> {
+  async #inspect(depth: 'plan' | 'compacted' | 'contents'): Promise<MigrationOutcome> {
     const { source, target } = this.#options
     const list = await this.#listTopics()
     const settings = [...(await this.#aclFindings(list)), ...(await this.#schemaFindings())]
     const topics = await this.#topicFindings(list)
     const groups = await this.#groups.read(list.pairs.map(({ name }) => name))
-    const comparisons = await this.#compare(
-      sharedPartitions(list.pairs),
-      depth === 'contents' ? depth : 'ends',
-    )
+    const comparisons = await this.#compare(sharedPartitions(list.pairs), depth === 'plan' ? 'ends' : depth)
     const missing = missingPartitions(list.pairs)
     const records =
       depth === 'plan' ? await planRecords(source, comparisons, missing) : compareRecords(comparisons)
+    const offsets = this.#groups.plan(groups, records.ranges)
     const findings = [
       ...settings,
       ...topics,
       ...records.findings,
-      ...this.#groups.plan(groups, records.ranges),
+      ...offsets,
+      ...(depth === 'plan' ? await this.#missingRights(list, offsets.filter(isChange)) : []),
+      ...(await this.#hidden()),
       ...runningGroups(groups),
       ...(await findSnapshotChanges(source, target, list.pairs, records.ranges)),
       ...(await this.#leftBehind()),
@@ -257,10 +258,7 @@ export class Migration {
     }
   }
 
-  #compare(
-    partitions: readonly TopicPartition[],
-    depth: 'ends' | 'contents',
-  ): Promise<PartitionComparison[]> {
+  #compare(partitions: readonly TopicPartition[], depth: ComparisonDepth): Promise<PartitionComparison[]> {
     const comparison = { done: 0, total: partitions.length }
     this.#comparison = comparison
     return this.#copier.compare(partitions, depth, () => comparison.done++)
@@ -307,9 +305,21 @@ export class Migration {
   }
 
   #leftBehind(): Promise<Remark[]> {
-    const { source, target, topics } = this.#options
-    const hasTopicList = topics.included.length > 0 && !topics.included.some((name) => name.includes('*'))
-    return findLeftBehind(source, target, hasTopicList)
+    return findLeftBehind(this.#options.source, this.#options.target)
+  }
+
+  #hidden(): Promise<Remark[]> {
+    const { source, topics, groups } = this.#options
+    return findHidden(source, topics, groups)
+  }
+
+  /** Checks the rights that only the copy of records and offsets would use. */
+  async #missingRights({ pairs }: TopicList, groups: readonly Resource[]): Promise<Remark[]> {
+    const unreadable = await forEachResource(pairs, async (pair) => {
+      const problem = await this.#copier.checkSource(pair.name)
+      return problem === null ? [] : [problemWith(pair, problem.message)]
+    })
+    return [...unreadable, ...(await findForbiddenGroups(this.#options.target, groups))]
   }
 
   #recordRemarks(): Remark[] {
@@ -317,9 +327,6 @@ export class Migration {
     return this.#copier.progress().flatMap((one) => remarksOn(one, isFollowing))
   }
 }
-
-/** Remarks that differ only in their numbers are reported once. */
-const identityOf = (remark: Remark): string => `${keyOf(remark)} ${remark.message.replace(/\d+/g, '')}`
 
 const difference = (one: Change): Remark =>
   problemWith(one, `it differs in the target; a run would ${one.message}`)

@@ -67,9 +67,12 @@ export function planOffsets(
     commits: having('commit').map(({ wanted }) => wanted),
     copied: new Map(having('equal', 'commit').map(({ name, wanted }) => [name, wanted.offset])),
     notes: [
-      ...(having('continued').length > 0
-        ? ['it has continued in the target, and keeps its offsets there']
-        : []),
+      // The offsets do not show where a consumer has begun, and a run after the switch must not fail.
+      ...sentence(
+        having('continued'),
+        (list) =>
+          `it has continued in the target, and keeps its offsets there: ${list}. If its consumers started there before its offsets were copied, they may have skipped the records in between. ${remedy}`,
+      ),
       ...sentence(
         rows.filter(({ isPastEnd }) => isPastEnd).map(({ name }) => ({ text: name })),
         (list) => `its offset lies after the end of ${list} in the source, so it gets that end`,

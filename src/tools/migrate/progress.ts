@@ -7,6 +7,8 @@ export interface MigrationProgress {
   readonly caughtUp: number
   /** The partitions whose copy has ended with a problem, or is being retried. */
   readonly failing: number
+  /** The partitions that had caught up, but whose end in the source has not been seen for some seconds. */
+  readonly stale: number
   /** What this process has copied. */
   readonly records: number
   readonly bytes: number
@@ -26,6 +28,7 @@ export function progressOf(
     partitions: partitions.length,
     caughtUp: total(({ state }) => Number(state === 'caught-up')),
     failing: total(({ state }) => Number(state === 'stopped' || state === 'retrying')),
+    stale: total(({ state }) => Number(state === 'stale')),
     records: total(({ copiedRecords }) => copiedRecords),
     bytes: total(({ copiedBytes }) => copiedBytes),
     lag: total(({ state, sourceStart, sourceEnd, targetEnd }) =>

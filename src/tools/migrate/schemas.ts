@@ -47,7 +47,8 @@ export async function findSchemaChanges(source: Side, target: Side): Promise<Mig
     })
     return inTarget.has(name) ? [...(await interruptedImport(target, name)), ...findings] : findings
   })
-  const scopes = new Set(['', ...subjects.map((subject) => joinSubject(contextOf(subject))), ...subjects])
+  const names = [...subjects, ...(await aliasesOf(source))]
+  const scopes = new Set(['', ...names.map((name) => joinSubject(contextOf(name))), ...names])
   const settings = await forEachResource([...scopes].map(resourceOf), async ({ name }) => [
     ...(await configChanges(source, target, name)),
     ...(await modeNotes(source, name)),
@@ -81,6 +82,18 @@ async function subjectsOf(side: Side): Promise<string[]> {
     await send<string[]>(side, 'GET', `/subjects?deleted=true&subjectPrefix=${anyContext}`),
   ]
   return [...new Set(lists.flat())].sort()
+}
+
+/** Only the list of schemas reveals aliases. A registry that refuses this request lists none. */
+async function aliasesOf(side: Side): Promise<string[]> {
+  const path = `/schemas?aliases=true&latestOnly=true&subjectPrefix=${anyContext}`
+  const schemas = await send<{ aliases?: string[] | null }[]>(side, 'GET', path).catch((error: unknown) => {
+    const status =
+      error instanceof SideError && error.cause instanceof RegistryFailed ? error.cause.status : 0
+    if (status >= 400 && status < 500) return []
+    throw error
+  })
+  return schemas.flatMap(({ aliases }) => aliases ?? [])
 }
 
 async function versionsOf(side: Side, subject: string): Promise<StoredVersion[]> {

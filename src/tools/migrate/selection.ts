@@ -3,13 +3,17 @@ export class NameSelection {
   /** Empty for all names. */
   readonly included: readonly string[]
   readonly isEverything: boolean
+  /** The patterns that may select names which the user has not spelled out. */
+  readonly wildcards: readonly string[]
   readonly #includes: readonly RegExp[]
   readonly #excludes: readonly RegExp[]
 
   constructor(included: readonly string[] = [], excluded: readonly string[] = []) {
     this.included = included
     this.isEverything = included.length + excluded.length === 0
-    this.#includes = (included.length === 0 ? ['*'] : included).map(toRegExp)
+    const patterns = included.length === 0 ? ['*'] : included
+    this.wildcards = excluded.includes('*') ? [] : patterns.filter((pattern) => pattern.includes('*'))
+    this.#includes = patterns.map(toRegExp)
     this.#excludes = excluded.map(toRegExp)
   }
 

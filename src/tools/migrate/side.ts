@@ -1,6 +1,6 @@
 /** One of the two clusters of a migration. Its errors name the side, and the right that a denied request needs. */
 import { type ErrorCode, KafkaError, RegistryFailed, type SchemaRegistry } from '../../../client/client.ts'
-import { Admin, type Cluster, Snapshots } from '../../../client/internal.ts'
+import { Admin, Cluster, Snapshots } from '../../../client/internal.ts'
 
 export class SideError extends Error {
   override name = 'SideError'
@@ -54,6 +54,15 @@ export class Side {
         ? `the user of the ${name} needs ${right}`
         : `the ${name}: ${this.#options.explain(error)}`
       throw new SideError(message, error)
+    }
+  }
+
+  async withOwnConnections<T>(work: (side: Side) => Promise<T>): Promise<T> {
+    const cluster = new Cluster(this.cluster.settings)
+    try {
+      return await work(new Side({ ...this.#options, cluster }))
+    } finally {
+      cluster.close()
     }
   }
 

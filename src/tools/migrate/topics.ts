@@ -86,6 +86,10 @@ export async function listTopics(source: Side, target: Side, selection: NameSele
             "it belongs to the source's brokers, and is copied only if --topic names it",
           ),
         ),
+      ...[...inTarget.topics.values()]
+        .filter(({ name, isInternal }) => !isInternal && selection.has(name) && !isReservedTopic(name))
+        .filter(({ name }) => !inSource.topics.has(name) && !inSource.errors.has(name))
+        .map(({ name }) => noteOn(topicNamed(name), 'only the target has it, and keeps it')),
       ...(lacksRegistry
         ? [noteOn(topicNamed(schemasTopicName), 'the schemas are copied only with --source-registry')]
         : []),

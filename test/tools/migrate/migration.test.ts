@@ -1,5 +1,6 @@
 import t, { type Test } from 'tap'
-import { commitOffsets, outsideGroup } from '../../../client/internal.ts'
+import { Admin, Cluster, commitOffsets, outsideGroup } from '../../../client/internal.ts'
+import { WaitList } from '../../../src/io/waiting.ts'
 import type { ClusterOptions } from '../../../src/testkit/embedded/embedded.ts'
 import type { MigrationFinding } from '../../../src/tools/migrate/findings.ts'
 import { Migration, type MigrationOptions } from '../../../src/tools/migrate/migration.ts'
@@ -175,4 +176,116 @@ t.test('a copy continues after the target has compacted its gaps and crashed', a
   await sides.source.transact('commit', ['c=1'])
   t.equal(await migrate(sides), '')
   t.equal(textOf((await migrationOf(sides).check()).findings), '')
+})
+
+/** A cluster in which the test's clients have all rights but the denied ones. */
+const denying = (...acls: Acls): ClusterOptions => ({
+  security: {
+    acls: [
+      { user: 'ANONYMOUS', allow: ['All'], topic: '*' },
+      { user: 'ANONYMOUS', allow: ['All'], group: '*' },
+      { user: 'ANONYMOUS', allow: ['All'], cluster: true },
+      ...acls,
+    ],
+  },
+})
+
+t.test('groups that may be hidden are a problem, unless the selection has no pattern', async (t) => {
+  const sides = await startSides(t, {
+    source: denying({ user: 'ANONYMOUS', deny: ['Describe'], cluster: true }),
+  })
+  await commit(sides.source, 'billing', 0)
+  const run = (groups: NameSelection) => migrate(sides, { copiesAcls: false, groups })
+  const output = await run(new NameSelection())
+  t.match(output, /problem: cluster : groups may be hidden: .* source needs Describe on the cluster/)
+  t.match(output, /note: .* source needs Describe on the cluster to list the SCRAM users/)
+  t.notMatch(await run(new NameSelection(['billing'])), 'problem')
+  t.notMatch(await run(new NameSelection([], ['*'])), 'problem')
+})
+
+t.test('a topic that an ACL hides is a problem, unless it is not selected', async (t) => {
+  const sides = await startSides(t, {
+    source: denying({ user: 'ANONYMOUS', deny: ['All'], topic: 'secret' }),
+  })
+  const run = (topics: NameSelection) => migrate(sides, { copiesAcls: false, topics })
+  t.match(await run(new NameSelection()), /problem: cluster : topics may be hidden: .* the topic 'secret'/)
+  t.equal(await run(new NameSelection(['ord*'])), '')
+  t.equal(await run(new NameSelection([], ['secret'])), '')
+})
+
+t.test('a list of users that gets no response does not delay the offsets', async (t) => {
+  const sides = await startSides(t)
+  const users = new WaitList()
+  t.capture(Admin.prototype, 'describeUserScramCredentials', () => users.wait().then(() => []))
+  await sides.source.send(['a'])
+  const { migration, output } = follow(t, sides)
+  await until('the record is copied', () => migration.progress().caughtUp === 1)
+  await commit(sides.source, 'billing', 1)
+  await until('the offset is copied', () => output().includes('group billing: commit'))
+  t.notMatch(output(), 'could be listed')
+  users.resolveAll()
+})
+
+t.test('all users are requested with an empty list, whose denial Kafka responds to', async (t) => {
+  const { source } = await startSides(t)
+  const requests = t.capture(Cluster.prototype, 'request', Cluster.prototype.request)
+  await source.admin.describeUserScramCredentials()
+  t.strictSame(requests.args().at(-1)?.[2], { users: [] })
+})
+
+t.test('every later run finds a missed tombstone that the copy has passed', async (t) => {
+  const sides = await startSides(t, { configs: compacted })
+  await sides.source.send(['a=1', 'b=1'])
+  await migrate(sides)
+  await sides.source.send(['a='])
+  await sides.source.send(['c=1'])
+  await sides.from.clock.advance('3h')
+  await sides.source.send(['d=1'])
+  await sides.from.clock.advance('2m')
+  // The target gets the state of a copy that was killed after the offset of the tombstone.
+  await sides.target.import([], 3)
+  t.match(await migrate(sides), /problem: partition orders-0: .*removed the tombstone/)
+  const { output } = follow(t, sides)
+  await until('a following copy finds it too', () => output().includes('removed the tombstone'))
+})
+
+t.test('a partition does not count as caught up while the source is silent', async (t) => {
+  const sides = await startSides(t)
+  const { migration } = follow(t, sides)
+  await until('the copy has caught up', () => migration.progress().caughtUp === 1)
+  sides.from.faults.delayRequests({ api: 'Fetch', ms: 600_000 })
+  await until('the partition is stale', () => migration.progress().stale === 1)
+  t.match(migration.progress(), { caughtUp: 0, failing: 0 })
+})
+
+t.test('a plan and a run name a missing Read with its side', async (t) => {
+  const sides = await startSides(t, {
+    source: denying(),
+    target: denying({ user: 'ANONYMOUS', deny: ['Read'], group: 'billing' }),
+  })
+  await commit(sides.source, 'billing', 0)
+  await sides.source.admin.createAcls([
+    {
+      resourceType: 'Topic',
+      resourceName: topic,
+      patternType: 'Literal',
+      principal: 'User:ANONYMOUS',
+      host: '*',
+      operation: 'Read',
+      permissionType: 'Deny',
+    },
+  ])
+  const plan = textOf((await migrationOf(sides, { copiesAcls: false }).plan()).findings)
+  t.match(plan, 'problem: topic orders: the user of the source needs Read on the topic')
+  t.match(plan, 'problem: group billing: the user of the target needs Read on the group')
+  t.match(
+    await migrate(sides, { copiesAcls: false }),
+    'problem: partition orders-0: the user of the source needs Read on the topic',
+  )
+})
+
+t.test('a topic that only the target has gets a note', async (t) => {
+  const sides = await startSides(t)
+  await sides.target.admin.createTopics([{ name: 'future', partitions: 1 }])
+  t.equal(await migrate(sides), 'note: topic future: only the target has it, and keeps it')
 })

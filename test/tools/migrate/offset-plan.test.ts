@@ -67,3 +67,8 @@ t.test('a group that has had consumers in the target keeps its offsets', async (
   assertPlan({ source: 5, state: 'used' }, [at(5)])
   assertPlan({ source: 5, state: 'active' }, [], /has members in the target/)
 })
+
+t.test('a group that is further in the target gets a warning of skipped records', async (t) => {
+  const { notes } = plan({ source: 5, target: 9, state: 'used' })
+  t.match(notes, [/orders-0 \(source 5, target 9\).* may have skipped/])
+})

@@ -89,10 +89,11 @@ function chooseSource({
   throw new UsageError('name the cluster to copy with --source, --source-config or --source-context')
 }
 
-/** Replaces the flags of the target, which the shared messages name, with those of the source. */
+/** Replaces the target's flags in the shared messages with the source's, and removes advice that needs lograft. */
 const withSourceFlags = (message: string): string =>
   message
     .replace(', or start a broker with lograft start', '')
+    .replace(/; lograft cluster status shows .*/, '')
     .replace(/--bootstrap\b/g, '--source')
     .replace(/--command-config\b/g, '--source-config')
     .replace(/--context\b/g, '--source-context')

@@ -2,17 +2,17 @@
 import type { TopicPartition } from '../../../../client/client.ts'
 import { compareContents, type LogPair } from './compare-records.ts'
 import { type CopyContext, openLogs, Retries } from './copy-context.ts'
-import { CopyProblem, type PartitionComparison } from './reports.ts'
+import { type ComparisonDepth, CopyProblem, type PartitionComparison } from './reports.ts'
 import { verifyCopy, verifyStart } from './verify-copy.ts'
 
 /** @throws Aborted, ClientClosed */
 export async function comparePartition(
   context: CopyContext,
   { topic, partition }: TopicPartition,
-  depth: 'ends' | 'contents',
+  depth: ComparisonDepth,
 ): Promise<PartitionComparison> {
   let offsets = { sourceStart: -1, sourceEnd: -1, targetStart: -1, targetEnd: -1 }
-  const compare = async (): Promise<void> => {
+  const compare = async (readsContents: boolean): Promise<void> => {
     const logs = await openLogs(context, { topic, partition })
     const { source, target } = logs
     offsets = {
@@ -25,11 +25,15 @@ export async function comparePartition(
       await verifyCopy(logs)
       await verifyStart(logs, target.start < target.end)
     })
-    if (depth === 'contents') await compareContents(logs)
+    if (readsContents) await compareContents(logs)
     await context.verifications.run(() => compareEnds(logs))
   }
-  // A comparison of contents may wait long for its turn, so it reads the offsets only then.
-  const attempt = depth === 'contents' ? () => context.comparisons.run(compare) : compare
+  const attempt = async (): Promise<void> => {
+    const readsContents =
+      depth === 'contents' || (depth === 'compacted' && (await context.source.cleanup(topic)).isCompacted)
+    // A comparison of contents may wait long for its turn, so it reads the offsets only then.
+    await (readsContents ? context.comparisons.run(() => compare(true)) : compare(false))
+  }
   const retries = new Retries(context, context.source.cluster.settings.callTimeoutMs)
   return { topic, partition, problem: await retries.run(attempt), ...offsets }
 }

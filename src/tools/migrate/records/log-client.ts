@@ -14,6 +14,7 @@ import { OffsetForLeaderEpoch } from '../../../protocol/apis/offset-for-leader-e
 import { baseOffset } from '../../../records/batch.ts'
 import { Fetcher, type FetchOutcome } from './fetcher.ts'
 import { LeaderQueue, type PartitionRoute, type Query, type QueryOutcome } from './leader-queue.ts'
+import { needing } from './reports.ts'
 
 /** A partition of one cluster, with the offsets that it had when it was opened. */
 export interface OpenedLog extends PartitionRoute {
@@ -42,11 +43,13 @@ const cleanupMaxAgeMs = 5000
 
 export class LogClient {
   readonly cluster: Cluster
+  readonly #side: 'source' | 'target'
   readonly #fetcher: Fetcher
   readonly #offsets: LeaderQueue<OffsetQuery, number>
   readonly #cleanups = new Map<string, Promise<Cleanup>>()
 
-  constructor(cluster: Cluster, isolation: Isolation) {
+  constructor(cluster: Cluster, isolation: Isolation, side: 'source' | 'target') {
+    this.#side = side
     this.cluster = cluster
     this.#fetcher = new Fetcher(cluster, isolation)
     this.#offsets = new LeaderQueue(cluster.scope, (leader, queries) => this.#listOffsets(leader, queries))
@@ -55,7 +58,7 @@ export class LogClient {
   async open(partition: TopicPartition): Promise<OpenedLog> {
     const { scope } = this.cluster
     scope.throwIfCancelled()
-    const route = await scope.race(this.#route(partition))
+    const route = await needing(this.#side, 'Read', scope.race(this.#route(partition)))
     const start = await this.offsetAt(route, timestampOf.start)
     return { ...route, client: this, start, end: await this.endOf(route) }
   }
@@ -73,12 +76,12 @@ export class LogClient {
 
   /** The offset of the first record with this timestamp or a later one; -1 if there is none. */
   offsetAt(route: PartitionRoute, timestamp: number): Promise<number> {
-    return this.#offsets.request({ route, timestamp })
+    return needing(this.#side, 'Read', this.#offsets.request({ route, timestamp }))
   }
 
   /** The caller bounds the memory, and need not release the result. */
   fetch(route: PartitionRoute, offset: number, bytesMax: number): Promise<FetchOutcome> {
-    return this.#fetcher.fetch(route, offset, bytesMax)
+    return needing(this.#side, 'Read', this.#fetcher.fetch(route, offset, bytesMax))
   }
 
   /** The committed batches that begin in [from, end). With Infinity, they end where the log was readable at first. */
@@ -113,7 +116,7 @@ export class LogClient {
   cleanup(topic: string): Promise<Cleanup> {
     const known = this.#cleanups.get(topic)
     if (known !== undefined) return known
-    const described = this.#describeCleanup(topic)
+    const described = needing(this.#side, 'DescribeConfigs', this.#describeCleanup(topic))
     this.#cleanups.set(topic, described)
     const forget = (): void => void this.#cleanups.delete(topic)
     described.then(() => this.cluster.scope.setTimer(cleanupMaxAgeMs, forget).setAwaited?.(false), forget)

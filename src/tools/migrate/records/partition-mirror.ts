@@ -13,7 +13,7 @@ import { compareContents, type LogPair } from './compare-records.ts'
 import { type CopyContext, openLogs, Retries } from './copy-context.ts'
 import { type FetchOutcome, responseBytesMax } from './fetcher.ts'
 import { stampOrigin, topicHashOf } from './origin.ts'
-import type { PartitionProgress } from './reports.ts'
+import { needing, type PartitionProgress } from './reports.ts'
 import { verifyCopy } from './verify-copy.ts'
 
 /** The interval at which partitions without a backlog are fetched, all at the same time. */
@@ -22,6 +22,8 @@ const pollMs = 250
 const targetCheckMs = 1000
 /** How long a copy without `follow` waits for an open transaction. */
 const transactionWaitMs = 10_000
+/** How long a following copy counts as caught up after it has seen the source's end. */
+const staleMs = 3000
 
 export class PartitionMirror {
   readonly progress: { -readonly [Name in keyof PartitionProgress]: PartitionProgress[Name] }
@@ -61,6 +63,12 @@ export class PartitionMirror {
     this.progress = { topic, partition, state: 'verifying', problem: null, ...unknown, ...counts }
     // An abort leaves the last state.
     this.finished = this.#run().catch(() => this.#verifications.resolveAll())
+  }
+
+  report(): PartitionProgress {
+    const { state } = this.progress
+    const isStale = this.#follow && state === 'caught-up' && this.#nowMs - this.#completeMs > staleMs
+    return { ...this.progress, state: isStale ? 'stale' : state }
   }
 
   async #run(): Promise<void> {
@@ -132,7 +140,7 @@ export class PartitionMirror {
       if (step !== 'at-end') continue
       await this.#importing
       // The source may have removed further tombstones since the first comparison.
-      if (this.#hasPassedHole) await this.#compareContents()
+      if (this.#hasPassedHole || (await this.#resumesCompacted())) await this.#compareContents()
       this.#hasPassedHole = false
       if (this.#fetchOffset >= this.#goal) return
       this.#completeMs = fetchedMs
@@ -153,7 +161,8 @@ export class PartitionMirror {
    * import refer to the response, so a partition that waits keeps none in memory.
    */
   async #step(logs: LogPair): Promise<'has-more' | 'at-end' | 'may-lack-tombstone'> {
-    const fetched = await this.#context.fetcher.fetch(logs.source, this.#fetchOffset, responseBytesMax)
+    const fetching = this.#context.fetcher.fetch(logs.source, this.#fetchOffset, responseBytesMax)
+    const fetched = await needing('source', 'Read', fetching)
     try {
       await this.#importing
       if (fetched.hasHole && (await this.#mayLackTombstone())) return 'may-lack-tombstone'
@@ -194,7 +203,8 @@ export class PartitionMirror {
     const deletesRecords = this.#targetStart < Math.min(wantedStart, expectedEnd)
     const logStartOffset = deletesRecords && (await this.#hasSwitched()) ? 0 : wantedStart
     if (endOffset === expectedEnd && logStartOffset <= this.#targetStart) return
-    await this.#context.importer.import(target, { expectedEnd, endOffset, logStartOffset, records })
+    const part = { expectedEnd, endOffset, logStartOffset, records }
+    await needing('target', 'Write and Delete', this.#context.importer.import(target, part))
     this.progress.targetEnd = endOffset
     this.#targetStart = Math.max(this.#targetStart, logStartOffset)
     this.#retries.progressed()
@@ -221,6 +231,15 @@ export class PartitionMirror {
     if (this.#hasPassedHole) return false
     const { isCompacted, tombstoneMs } = await this.#context.source.cleanup(this.progress.topic)
     return isCompacted && this.#nowMs - this.#completeMs >= tombstoneMs
+  }
+
+  /**
+   * Whether a following copy has continued an earlier one, which may have ended between a hole and the comparison. A run
+   * without `follow` ends with its own comparison.
+   */
+  async #resumesCompacted(): Promise<boolean> {
+    if (!this.#follow || this.#completeMs > -Infinity) return false
+    return (await this.#context.source.cleanup(this.progress.topic)).isCompacted
   }
 
   async #compareContents(): Promise<void> {

@@ -15,12 +15,12 @@ import { Aborted, type TopicPartition } from '../../../../client/client.ts'
 import { CancellationScope, type Cluster, partitionName } from '../../../../client/internal.ts'
 import { Semaphore } from '../../../io/waiting.ts'
 import { comparePartition } from './compare-partition.ts'
-import type { CopyContext } from './copy-context.ts'
+import { type CopyContext, Retries } from './copy-context.ts'
 import { Fetcher } from './fetcher.ts'
 import { Importer } from './importer.ts'
 import { LogClient } from './log-client.ts'
 import { PartitionMirror } from './partition-mirror.ts'
-import type { PartitionComparison, PartitionProgress } from './reports.ts'
+import type { ComparisonDepth, CopyProblem, PartitionComparison, PartitionProgress } from './reports.ts'
 
 export * from './reports.ts'
 
@@ -53,9 +53,9 @@ export class RecordCopier {
     const [from, to] = [untilAborted(source, signal), untilAborted(target, signal)]
     this.#follow = follow
     this.#context = {
-      source: new LogClient(from, 'read_committed'),
+      source: new LogClient(from, 'read_committed', 'source'),
       // The target has no transactions of its own, and those of a different producer must not stay hidden.
-      target: new LogClient(to, 'read_uncommitted'),
+      target: new LogClient(to, 'read_uncommitted', 'target'),
       fetcher: new Fetcher(from, 'read_committed', heldBytesMax),
       importer: new Importer(to),
       verifications: new Semaphore(verificationsMax),
@@ -69,6 +69,15 @@ export class RecordCopier {
    */
   checkTarget(): Promise<void> {
     return this.#context.importer.checkBrokers()
+  }
+
+  /** Resolves with the reason why the records of a topic cannot be read in the source, or with null. */
+  checkSource(topic: string): Promise<CopyProblem | null> {
+    const { source } = this.#context
+    return new Retries(this.#context, source.cluster.settings.callTimeoutMs).run(async () => {
+      const log = await source.open({ topic, partition: 0 })
+      await source.fetch(log, log.end, 1)
+    })
   }
 
   /** Starts to copy partitions that exist on both sides. Ignores those that were added before. */
@@ -86,7 +95,7 @@ export class RecordCopier {
 
   /** The present state of all added partitions. */
   progress(): PartitionProgress[] {
-    return [...this.#copies.values()].map(({ progress }) => ({ ...progress }))
+    return [...this.#copies.values()].map((copy) => copy.report())
   }
 
   /** Resolves when all added partitions are in a final state, or `signal` has aborted. Problems do not reject it. */
@@ -96,14 +105,13 @@ export class RecordCopier {
   }
 
   /**
-   * Compares partitions, which need not have been added. Writes nothing. 'ends' compares the start and end offsets and
-   * the last copied batch, and 'contents' also compares every record.
+   * Compares partitions, which need not have been added. Writes nothing.
    * @param onCompared called for each partition as soon as its result is known
    * @throws Aborted
    */
   compare(
     partitions: readonly TopicPartition[],
-    depth: 'ends' | 'contents',
+    depth: ComparisonDepth,
     onCompared?: (comparison: PartitionComparison) => void,
   ): Promise<PartitionComparison[]> {
     this.#forgetTopics()

@@ -1,6 +1,6 @@
 /** What the copier reports about a partition. */
 
-import type { TopicPartition } from '../../../../client/client.ts'
+import { KafkaError, type TopicPartition } from '../../../../client/client.ts'
 
 export type ProblemKind =
   /** The target has records that were not copied from the source. */
@@ -34,6 +34,22 @@ export class CopyProblem extends Error {
   }
 }
 
+/** Converts a denied request to a problem that names the side and the right. */
+export function needing<T>(side: 'source' | 'target', right: string, request: Promise<T>): Promise<T> {
+  return request.catch((cause: unknown) => {
+    if (!(cause instanceof KafkaError) || cause.code !== 'TOPIC_AUTHORIZATION_FAILED') throw cause
+    throw new CopyProblem('failed', `the user of the ${side} needs ${right} on the topic`, { cause })
+  })
+}
+
+export type ComparisonDepth =
+  /** The start and end offsets, and the last copied batch. */
+  | 'ends'
+  /** Also every record of a compacted partition, because its ends do not show a missed tombstone. */
+  | 'compacted'
+  /** Also every record of every partition. */
+  | 'contents'
+
 export type CopyState =
   /** The copier checks that the target's records come from the source. */
   | 'verifying'
@@ -42,6 +58,8 @@ export type CopyState =
   | 'retrying'
   /** The target has all that was asked for. Without `follow`, this state is final. */
   | 'caught-up'
+  /** A following copy had caught up, but has not seen the source's end for some seconds. */
+  | 'stale'
   /** The copy has ended with `problem`. With `follow`, it begins anew when the target's topic is re-created. */
   | 'stopped'
 

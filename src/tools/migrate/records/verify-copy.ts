@@ -37,8 +37,10 @@ export async function verifyCopy(logs: LogPair): Promise<void> {
 function verifyOrigin(last: Buffer, source: OpenedLog): BatchOrigin {
   const origin = originOf(last)
   if (origin === null) {
-    const what = `the target has records that were not copied from the source, up to offset ${nextOffset(last, 0) - 1}`
-    throw new CopyProblem('foreign-records', what)
+    const what = `the target has records that were not copied from the source; the last is at offset ${nextOffset(last, 0) - 1}`
+    const advice =
+      'If its producers have switched, leave the topic out with --exclude-topic. Otherwise delete it in the target, and run again'
+    throw new CopyProblem('foreign-records', `${what}. ${advice}`)
   }
   // Topics have no id before Kafka 2.8, and get one at the upgrade.
   if ([source.topicId, zeroUuid].map(topicHashOf).includes(origin.topicHash)) return origin

@@ -271,6 +271,7 @@ t.test('schemas keep their ids, versions, references, deletions and configs', as
     metadata: { properties: { owner: 'shop' } },
   })
   await call(`${from}/config/money`, 'PUT', { compatibility: 'FULL' })
+  await call(`${from}/config/cash`, 'PUT', { alias: 'money' })
   t.match(await agree(), 'note: topic _schemas: the schemas are copied only with --source-registry')
 
   const flags = ['--source-registry', from, '--registry', to]
@@ -282,6 +283,7 @@ t.test('schemas keep their ids, versions, references, deletions and configs', as
     '/schemas?deleted=true&subjectPrefix=:*:',
     '/config',
     '/config/money',
+    '/config/cash',
     '/mode/money?defaultToGlobal=true',
   ])
     t.strictSame(await call(to + path), await call(from + path))
@@ -375,7 +377,7 @@ t.test('each side gets its own credentials, and needs only the documented rights
   t.equal(code, 1)
   t.match(stdout, 'problem: topic orders: the user of the source needs DescribeConfigs on the topic')
   t.match(stdout, 'problem: cluster: the user of the source needs Describe on the cluster to list the ACLs')
-  t.match(stdout, /note: .*needs Describe on the topic '\*'/)
+  t.match(stdout, /problem: .*needs Describe on the topic '\*'/)
   t.match(await migrate(...as('reader', 'writer').slice(2)), {
     code: 1,
     stderr: /the source: .* in a file for --source-config/,

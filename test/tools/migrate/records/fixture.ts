@@ -83,7 +83,7 @@ export class Side {
   }
 
   open(): Promise<OpenedLog> {
-    const client = new LogClient(this.cluster, 'read_committed')
+    const client = new LogClient(this.cluster, 'read_committed', 'source')
     return this.cluster.retry('open', () => client.open(first))
   }
 

@@ -13,7 +13,7 @@ t.test('a target with other records is refused', async (t) => {
   const sides = await startSides(t)
   await sides.source.send(['a', 'b'])
   await sides.target.send(['a', 'b'], 0, { idempotent: false })
-  await expectRefusal(t, sides, 'foreign-records', /up to offset 1/)
+  await expectRefusal(t, sides, 'foreign-records', /the last is at offset 1/)
   await sides.source.send(['c', 'd'])
   await sides.source.admin.deleteRecords([{ ...first, before: 3 }])
   await expectRefusal(t, sides, 'foreign-records')

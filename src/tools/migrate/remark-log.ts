@@ -1,0 +1,49 @@
+/** Decides what a following migration reports: remarks when they arise, and problems also when they clear. */
+import { groupBy } from '../../base/maps.ts'
+import { abridged, counted, noteOn, type Remark, resourceKey } from './findings.ts'
+
+export class RemarkLog {
+  /** The last remarks of each part of the migration. */
+  readonly #remarks = new Map<unknown, readonly Remark[]>()
+
+  get problems(): Remark[] {
+    return [...this.#remarks.values()].flat().filter(({ type }) => type === 'problem')
+  }
+
+  /** Takes the remarks of a part's latest round, and returns what is to be reported. */
+  update(part: unknown, remarks: readonly Remark[]): Remark[] {
+    const [previous, problemsBefore] = [this.#remarks.get(part) ?? [], this.problems]
+    const known = new Set(previous.map(identityOf))
+    const arisen = remarks.filter((one) => !known.has(identityOf(one)))
+    // A round that has failed as a whole says nothing about the single resources.
+    const hasFailed = remarks.some(({ type, name }) => type === 'problem' && name === '')
+    const current = new Set(remarks.map(resourceKey))
+    const kept = hasFailed ? previous.filter((one) => !current.has(resourceKey(one))) : []
+    this.#remarks.set(part, [...remarks, ...kept])
+    const failing = new Set(this.problems.map(resourceKey))
+    const cleared = new Map(
+      problemsBefore.filter((one) => !failing.has(resourceKey(one))).map((one) => [resourceKey(one), one]),
+    )
+    return folded([...arisen, ...[...cleared.values()].map((one) => noteOn(one, 'the problem has cleared'))])
+  }
+}
+
+const wordsOf = ({ message }: Remark): string => message.replace(/\d+/g, '')
+
+/** Remarks that differ only in their numbers are reported once. */
+const identityOf = (remark: Remark): string => `${resourceKey(remark)} ${wordsOf(remark)}`
+
+/** Joins the like remarks of several partitions, because an outage affects all of them. */
+function folded(remarks: readonly Remark[]): Remark[] {
+  const alike = groupBy(remarks, (one) =>
+    one.kind === 'partition' ? `${one.type} ${wordsOf(one)}` : `${resourceKey(one)} ${one.message}`,
+  )
+  return [...alike.values()].flatMap(([first, ...others]) => {
+    if (first?.kind !== 'partition' || others.length === 0) return first ?? []
+    const names = abridged(others.map(({ name }) => name))
+    return {
+      ...first,
+      message: `${first.message}; likewise for ${counted(others.length, 'other partition')}: ${names}`,
+    }
+  })
+}

@@ -1,0 +1,86 @@
+/** Finds missing rights that no failed request would reveal: a broker omits what its client may not describe. */
+import { BrokerRefused } from '../../../client/client.ts'
+import { refused } from '../../../client/internal.ts'
+import { type Acl, aclWildcard } from '../../protocol/acl.ts'
+import { aclOperations } from '../../protocol/acl-codes.ts'
+import { DescribeGroups } from '../../protocol/apis/describe-groups.ts'
+import {
+  abridged,
+  forEachResource,
+  orProblem,
+  problemWith,
+  type Remark,
+  type Resource,
+  wholeCluster,
+} from './findings.ts'
+import type { NameSelection } from './selection.ts'
+import { nullOn, type Side } from './side.ts'
+
+/** Only a user who may describe a topic learns that it does not exist. */
+const absentName = 'lograft-migrate-probe'
+
+/** Returns a problem if the source may hide selected topics or groups. Exact names are checked when they are listed. */
+export function findHidden(source: Side, topics: NameSelection, groups: NameSelection): Promise<Remark[]> {
+  return orProblem(wholeCluster, async () => {
+    if (topics.wildcards.length + groups.wildcards.length === 0) return []
+    const acls = await topicAclsOf(source)
+    const patterns = await hiddenTopicPatterns(source, topics, acls ?? [])
+    const problems: string[] = []
+    if (patterns.length > 0)
+      problems.push(
+        `topics may be hidden: the user of the source needs Describe on the topic ${abridged(patterns.map((one) => `'${one}'`))}. ` +
+          'Grant it, or select other topics with --topic or --exclude-topic',
+      )
+    if (acls === null && groups.wildcards.length > 0)
+      problems.push(
+        'groups may be hidden: the user of the source needs Describe on the cluster. ' +
+          "Grant it, name each group with --group, or pass --exclude-group '*'",
+      )
+    return problems.map((text) => problemWith(wholeCluster, text))
+  })
+}
+
+/** Resolves with null if the user lacks Describe on the cluster, which is also the right to list all groups. */
+function topicAclsOf(source: Side): Promise<Acl[] | null> {
+  const request = source.call('Describe on the cluster', (admin) =>
+    admin.describeAcls({ resourceType: 'Topic' }),
+  )
+  const acls = nullOn(['SECURITY_DISABLED', 'UNSUPPORTED_VERSION'], request).then((found) => found ?? [])
+  return nullOn(['CLUSTER_AUTHORIZATION_FAILED'], acls)
+}
+
+/** Asks for one name of each selected pattern, and of each ACL, because an ACL may hide a part of a pattern. */
+async function hiddenTopicPatterns(
+  source: Side,
+  topics: NameSelection,
+  acls: readonly Acl[],
+): Promise<string[]> {
+  if (topics.wildcards.length === 0) return []
+  const sampleOf = (pattern: string) => pattern.replace(/\*+/g, absentName)
+  const restricted = acls
+    .filter(({ resourceName }) => resourceName !== aclWildcard)
+    .map(({ patternType, resourceName }) => (patternType === 'Prefixed' ? `${resourceName}*` : resourceName))
+    .filter((pattern) => topics.has(sampleOf(pattern)))
+  const patterns = [...new Set([...topics.wildcards, ...restricted])]
+  const { errors } = await source.callCluster('Describe on the topics', (cluster) =>
+    cluster.retry('list of topics', () => cluster.metadata.fetch(patterns.map(sampleOf), false)),
+  )
+  return patterns.filter((pattern) => errors.get(sampleOf(pattern)) === 'TOPIC_AUTHORIZATION_FAILED')
+}
+
+/** Returns a problem for each group to which the target's user may not commit (KIP-430). */
+export function findForbiddenGroups(target: Side, groups: readonly Resource[]): Promise<Remark[]> {
+  return forEachResource(groups, ({ name }) =>
+    target.callCluster('Read on the group', (cluster) =>
+      cluster.retry(`group ${name}`, async (): Promise<never[]> => {
+        const request = { groups: [name], includeAuthorizedOperations: true }
+        // Version 6 responds with an error for a group that does not exist.
+        const response = await cluster.requestCoordinator(name, DescribeGroups, request, { maxVersion: 5 })
+        const [row] = response.groups
+        if (row?.errorCode !== 0) throw refused(row?.errorCode ?? -1, `group ${name}`)
+        if ((row.authorizedOperations & (1 << aclOperations.Read)) !== 0) return []
+        throw new BrokerRefused('GROUP_AUTHORIZATION_FAILED', `group ${name}`)
+      }),
+    ),
+  )
+}
