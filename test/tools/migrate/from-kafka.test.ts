@@ -249,6 +249,16 @@ t.test(
       t.equal(lines.length === 0, name === 'emptied')
     }
 
+    for (const group of Object.keys(consumers)) {
+      const committedIn = async (client: Client) =>
+        (await client.admin().committedOffsets(group)).map(textOf).sort()
+      t.strictSame(
+        await committedIn(to),
+        await committedIn(from),
+        `${group} has the same offsets on both sides`,
+      )
+    }
+
     // Compaction is turned off, so that the records that the groups must get stay the same.
     await to.admin().alterConfigs({ type: 'topic', name: 'compacted' }, { 'cleanup.policy': 'delete' })
     const fresh = topics.flatMap(({ name, partitions }) =>
