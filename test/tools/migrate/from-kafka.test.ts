@@ -172,6 +172,8 @@ t.test(
       'offsets.topic.num.partitions': 3,
       'transaction.state.log.num.partitions': 1,
       'group.initial.rebalance.delay.ms': 0,
+      // Kafka would otherwise forget the deletion of records in its crash.
+      'log.flush.start.offset.checkpoint.interval.ms': 200,
       'log.cleaner.backoff.ms': 200,
       'log.cleaner.dedupe.buffer.size': 2_000_000,
     }
