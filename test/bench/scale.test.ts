@@ -10,21 +10,30 @@ import { beginFrame, endFrame } from '../../src/peers/frames.ts'
 
 t.setTimeout(300_000)
 
-t.test('in small clusters no count grows more than linearly, and a lost rack loses no record', async (t) => {
-  const results: Results = {}
-  for await (const [{ name }, samples] of scale.run(scale.scenarios, { quick: true, run: 1 }))
-    results[name] = [runOf(samples)]
-  const countOf = (phase: string, metric: string, brokers: number) =>
-    valueIn(results[phase] ?? [], metric, `${brokers} brokers`)?.median ?? Number.NaN
-  t.strictSame(excessesIn(results), [])
-  t.ok(countOf('rack', 'acknowledged records, none lost', 15) > 1000)
-  const perFurtherPeer =
-    (countOf('idle', 'broker: messages', 15) - countOf('idle', 'broker: messages', 9)) / 6
-  t.ok(
-    perFurtherPeer < 0.2,
-    `an idle broker pays ${perFurtherPeer} messages a second for a broker it shares nothing with`,
-  )
-})
+t.test(
+  'in small clusters counts grow no faster than the manual says, and a lost rack loses no record',
+  async (t) => {
+    const results: Results = {}
+    for await (const [{ name }, samples] of scale.run(scale.scenarios, { quick: true, run: 1 }))
+      results[name] = [runOf(samples)]
+    const countOf = (phase: string, metric: string, brokers: number) =>
+      valueIn(results[phase] ?? [], metric, `${brokers} brokers`)?.median ?? Number.NaN
+    // The controller sends each registration to each broker at a start, so that cost may grow with the square of the size.
+    t.strictSame(
+      excessesIn(results).filter((excess) => !excess.startsWith('start: controller: ')),
+      [],
+    )
+    for (const metric of ['controller: messages', 'controller: kB'])
+      t.ok(countOf('start', metric, 15) / countOf('start', metric, 9) < (15 / 9) ** 2, metric)
+    t.ok(countOf('rack', 'acknowledged records, none lost', 15) > 1000)
+    const perFurtherPeer =
+      (countOf('idle', 'broker: messages', 15) - countOf('idle', 'broker: messages', 9)) / 6
+    t.ok(
+      perFurtherPeer < 0.2,
+      `an idle broker pays ${perFurtherPeer} messages a second for a broker it shares nothing with`,
+    )
+  },
+)
 
 t.test('the published results have no excess but the one that the manual names', async (t) => {
   const results = readResults('scale')
