@@ -84,16 +84,18 @@ export class Phases {
 
   /**
    * On disks that only brokers have filled, the space that deletions need must be free or in the reserve (R-46). Records
-   * that other brokers have accepted, and the changes of coordinators, may use most of it.
+   * that other brokers have accepted, and the changes of coordinators, may use most of it. A single broker refuses records
+   * in time, so it must keep its free space without counting the reserve.
    */
   #makeRoom(): void {
     const { plan, recorder } = this.#context
     if (plan.freeBytes === undefined) return
     const reservedBytes = Number(plan.settings['lograft.disk.free.bytes.min'])
-    const keptBytes = reservedBytes * (plan.brokers.length === 1 ? 0.75 : 0.1)
+    const isSingle = plan.brokers.length === 1
+    const keptBytes = reservedBytes * (isSingle ? 0.75 : 0.15)
     for (const machine of this.#cluster.machines) {
       const { nodeId } = machine
-      const freeBytes = machine.freeBytes + machine.reserveBytes
+      const freeBytes = machine.freeBytes + (isSingle ? 0 : machine.reserveBytes)
       if (freeBytes < keptBytes)
         recorder.violate(`n${nodeId} has used up its reserve: ${freeBytes} bytes are free`)
       machine.fillDisk(null)

@@ -32,7 +32,7 @@ const slowlyFilled =
 
 /** A follower that is out of space is still sent the changes of the coordinators. */
 const committingOffsets = (plan: Plan): Plan => {
-  const filled = slowlyFilled(4, 1_000_000, 1_000_000, 50_000)(plan)
+  const filled = slowlyFilled(4, 1_000_000, 1_000_000, 30_000)(plan)
   return {
     ...filled,
     durationMs: 3500,
@@ -95,14 +95,14 @@ export const fullDiskBugs: readonly Bug[] = [
     caughtBy: /has used up its reserve/,
     seed: 0,
     scenario: committingOffsets,
-    edits: [edit('broker/storage/write-purposes', 'coordinator: 3 / 16', 'coordinator: -1')],
+    edits: [edit('broker/storage/disk-space', 'Math.ceil(keptShares[purpose] * this.#reserveBytes)', '0')],
   },
   {
-    name: 'the metadata log may not use the reserve',
+    name: 'the reserve is never released',
     caughtBy: /cannot be deleted to make room/,
-    seed: 4,
+    seed: 0,
     scenario: noRoom,
-    edits: [edit('broker/storage/write-purposes', 'metadata: 1 / 16', 'metadata: 1')],
+    edits: [edit('broker/storage/disk-space', 'this.#reserve.bytes - bytes)', 'Infinity)')],
   },
   {
     name: 'partitions that were created without room stay offline',
