@@ -155,7 +155,7 @@ write(
 const copies = {
   'build/client/kafkajs/types.d.ts': 'types/index.d.ts',
   'docs/kafkajs.md': 'README.md',
-  'docs/kafkajs-differences.md': 'kafkajs-differences.md',
+  'docs/reference/kafkajs-differences.md': 'reference/kafkajs-differences.md',
   LICENSE: 'LICENSE',
   [`${zstd}/dist/common/zstd.js`]: 'lib/zstd/zstd.js',
   [`${zstd}/dist/common/zstd.wasm`]: 'lib/zstd/zstd.wasm',

@@ -1,4 +1,4 @@
-/** Points in time as people and other programs write them (docs/units.md). */
+/** Points in time as people and other programs write them (docs/reference/units.md). */
 import { parseDuration } from './units.ts'
 
 export interface Instant {

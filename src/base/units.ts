@@ -1,4 +1,4 @@
-/** Durations and sizes as people write them, such as 7d and 10GiB (docs/units.md). */
+/** Durations and sizes as people write them, such as 7d and 10GiB (docs/reference/units.md). */
 
 export const timeUnits = { ms: 1, s: 1000, min: 60_000, h: 3_600_000, d: 86_400_000 } as const
 

@@ -118,7 +118,7 @@ export function checkPeerPort(
     (listeners.some(({ protocol }) => protocol !== 'PLAINTEXT') &&
       listeners.every((one) => isSecured(one) || isLocal(one)))
   if (!isBypass || settings.get('lograft.peer.allow.anonymous'))
-    return warning(openPortEvent, `${fault}. ${remedy} (docs/security/listeners.md)`)
+    return warning(openPortEvent, `${fault}. ${remedy} (docs/security.md)`)
   throw new Refused(
     'INVALID_CONFIG',
     `${fault}, whatever the listeners and ACLs allow. ${remedy}. ` +

@@ -1,5 +1,5 @@
 // @integration compiles and starts each example
-/** The examples of docs/client.md, docs/queues.md, docs/dead-letters.md and the Avro section of docs/serdes.md compile and run. */
+/** The examples of docs/client.md, docs/queues.md, docs/queues.md and the Avro section of docs/registry.md compile and run. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,8 +17,8 @@ const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 const page = readFileSync(join(root, 'docs/client.md'), 'utf8')
 const queues = readFileSync(join(root, 'docs/queues.md'), 'utf8')
-const deadLetters = readFileSync(join(root, 'docs/dead-letters.md'), 'utf8')
-const serdes = readFileSync(join(root, 'docs/serdes.md'), 'utf8')
+const deadLetters = readFileSync(join(root, 'docs/queues.md'), 'utf8')
+const serdes = readFileSync(join(root, 'docs/registry.md'), 'utf8')
 /** The first example of docs/client.md creates the client that the later ones use. */
 const preamble = `import { Client } from 'lograft/client'
 await using client = new Client({ bootstrap: '127.0.0.1:9092' })

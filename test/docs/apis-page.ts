@@ -1,4 +1,4 @@
-/** docs/apis.md, generated from the table of handlers. */
+/** docs/reference/apis.md, generated from the table of handlers. */
 import { apiHandlers } from '../../src/handlers/table.ts'
 import { compatibilityTable } from './compatibility-table.ts'
 
@@ -8,7 +8,7 @@ export function apisPage(): string {
 
 <!-- written by \`npm run docs\` from src/handlers and test/docs/required-acls.ts; a test compares them -->
 
-The APIs that a broker serves, and the [ACLs](security/authorization.md) that they need. "Flexible from" is the first version with
+The APIs that a broker serves, and the [ACLs](../security.md#authorization) that they need. "Flexible from" is the first version with
 tagged fields. Keys from 30000 are lograft's own.
 
 ${compatibilityTable(served)}`

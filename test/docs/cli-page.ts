@@ -1,4 +1,4 @@
-/** docs/cli.md, generated from the declarations that also produce `--help`. */
+/** docs/reference/cli.md, generated from the declarations that also produce `--help`. */
 import { Command, type Option } from 'commander'
 import { addClientFlags } from '../../src/tools/cli/declarations/client-flags.ts'
 import { program } from '../../src/tools/cli/program.ts'
@@ -27,14 +27,14 @@ ${index.join('\n')}
 
 ## Client flags
 
-Commands that connect to a running cluster accept these flags. [Using the command line](command-line.md#precedence) says which takes
-precedence, and [Securing clients](security/clients.md) describes the file for \`--command-config\`.
+Commands that connect to a running cluster accept these flags. [Using the command line](../command-line.md#precedence) says which takes
+precedence, and [Securing clients](../security.md#connect-clients-to-a-secured-cluster) describes the file for \`--command-config\`.
 
 ${flagTable(root, clientFlags)}
 
 ## When a command refuses or asks
 
-If \`KAFKA_BROKERS\` has chosen the cluster, a command that [changes something](command-line.md#commands-that-change-something) first looks for others:
+If \`KAFKA_BROKERS\` has chosen the cluster, a command that [changes something](../command-line.md#commands-that-change-something) first looks for others:
 
 | besides \`KAFKA_BROKERS\` | the command |
 |---|---|
@@ -49,7 +49,7 @@ The \`schema\` commands compare \`SCHEMA_REGISTRY_URL\` in the same way with
 \`lograft run\` adds the addresses of its cluster to \`LOGRAFT_RUN_ADDRESSES\`, and addresses in that list are used without a check. A script under it
 can still point \`KAFKA_BROKERS\` at a different cluster.
 
-Whether a [destructive command](command-line.md#questions) asks first depends on who has started it:
+Whether a [destructive command](../command-line.md#questions) asks first depends on who has started it:
 
 | the command is | asks |
 |---|---|

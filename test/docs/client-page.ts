@@ -1,4 +1,4 @@
-/** docs/client-reference.md, generated from the TSDoc of the client's public types and from its defaults. */
+/** docs/reference/client.md, generated from the TSDoc of the client's public types and from its defaults. */
 import { settingsOf } from '../../client/base/settings.ts'
 import { consumerSettingsOf } from '../../client/consumer/consumer-settings.ts'
 import { producerSettingsOf } from '../../client/producer/producer-settings.ts'
@@ -55,7 +55,7 @@ export function clientPage(): string {
 
 <!-- written by \`npm run docs\` from the comments and defaults in client/; a test compares them -->
 
-The classes, options and errors of \`lograft/client\`. [The client](client.md) is the guide. A dotted name is that of the same setting in Kafka.
+The classes, options and errors of \`lograft/client\`. [The client](../client.md) is the guide. A dotted name is that of the same setting in Kafka.
 
 ${Object.entries(chapters)
   .map(([title, names]) => `## ${title}\n\n${names.map(section).join('\n\n')}`)

@@ -5,7 +5,7 @@ import { program } from '../../src/tools/cli/program.ts'
 
 const root = new URL('../../../', import.meta.url)
 const pages = readdirSync(new URL('docs', root), { recursive: true, encoding: 'utf8' })
-  .filter((name) => name.endsWith('.md') && name !== 'cli.md')
+  .filter((name) => name.endsWith('.md') && name !== 'reference/cli.md')
   .map((name) => `docs/${name}`)
 const lograft = program([])
 

@@ -1,7 +1,7 @@
 import type { AnyApi } from '../../src/protocol/notation.ts'
 import { requiredAcls } from './required-acls.ts'
 
-/** The API table of docs/apis.md, with a row for each API. */
+/** The API table of docs/reference/apis.md, with a row for each API. */
 export function compatibilityTable(apis: Iterable<AnyApi>): string {
   const rows = [...apis].map(
     (api) =>

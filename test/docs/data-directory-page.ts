@@ -1,4 +1,4 @@
-/** docs/data-directory.md, generated from the declared layout. */
+/** docs/reference/data-directory.md, generated from the declared layout. */
 import {
   brokerEntries,
   entriesAnywhere,
@@ -20,7 +20,7 @@ export function dataDirectoryPage(): string {
 <!-- written by \`npm run docs\` from src/broker/storage/layout.ts; the simulation fails on any other file -->
 
 This page lists everything that a broker's data directory may hold. Delete an entry only while the broker is stopped. If one is
-gone that may not be deleted, see [missing files](recovery.md#missing-files).
+gone that may not be deleted, see [missing files](../recovery.md#missing-files).
 
 Topic names never reach the file system. \`<replica>\` is \`<topic id>-<partition index>\`, followed by \`.<number>\` for a replica that was
 added later or has replaced a lost one. The offset that begins a name has 20 digits, and times are milliseconds since 1970. A synced entry is durable before

@@ -13,22 +13,22 @@ import { metricsPage } from './metrics-page.ts'
 import { settingsPage } from './settings-page.ts'
 import { testKitPage } from './test-kit-page.ts'
 
-const pathOf = (page: string): URL => new URL(`../../../docs/${page}`, import.meta.url)
+const pathOf = (page: string): URL => new URL(`../../../docs/reference/${page}`, import.meta.url)
 
 const pages = {
   'apis.md': apisPage,
   'cli.md': cliPage,
-  'client-reference.md': clientPage,
+  'client.md': clientPage,
   'data-directory.md': dataDirectoryPage,
   'events.md': eventsPage,
-  'http-reference.md': httpPage,
+  'http.md': httpPage,
   'metrics.md': metricsPage,
   'settings.md': settingsPage,
-  'testing-reference.md': testKitPage,
+  'testing.md': testKitPage,
 }
 
 for (const [page, generate] of Object.entries(pages)) {
-  t.test(`docs/${page} matches the code`, async (t) => {
+  t.test(`docs/reference/${page} matches the code`, async (t) => {
     const wanted = await generate()
     if (process.env.LOGRAFT_WRITE_README === '1') writeFileSync(pathOf(page), wanted)
     t.equal(readFileSync(pathOf(page), 'utf8'), wanted, '`npm run docs` regenerates the page')

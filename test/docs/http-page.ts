@@ -1,4 +1,4 @@
-/** docs/http-reference.md, generated from the OpenAPI document that a broker serves. */
+/** docs/reference/http.md, generated from the OpenAPI document that a broker serves. */
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { cell, markdownTable } from './markdown.ts'
 
@@ -44,7 +44,7 @@ export async function httpPage(): Promise<string> {
 
 <!-- written by \`npm run docs\` from src/services/http/operations; a test compares them -->
 
-The routes of the [HTTP API](http.md) and the [schema registry](registry.md), with the ACLs that they need. Response fields whose names say
+The routes of the [HTTP API](../http.md) and the [schema registry](../registry.md), with the ACLs that they need. Response fields whose names say
 it all are left out: \`/api/openapi.json\` has the complete schemas and statuses.
 
 ${chapters.join('\n\n')}

@@ -47,7 +47,7 @@ t.test('only the table in upgrades.md names a release by its commit', async (t) 
 t.test('the install commands name the tarball of this version', async (t) => {
   const { version } = JSON.parse(read('package.json')) as { version: string }
   t.strictSame(
-    new Set(read('docs/install.md').match(/lograft-\S+\.tgz/g)),
+    new Set(read('docs/tutorial.md').match(/lograft-\S+\.tgz/g)),
     new Set([`lograft-${version}.tgz`]),
   )
 })

@@ -1,4 +1,4 @@
-/** docs/metrics.md, generated from the declarations of the metrics. */
+/** docs/reference/metrics.md, generated from the declarations of the metrics. */
 import { groupSeriesMax } from '../../src/services/http/metrics/group-metrics.ts'
 import { hostMetrics } from '../../src/services/http/metrics/host-metrics.ts'
 import { otherLabel } from '../../src/services/http/metrics/metric.ts'
@@ -19,10 +19,10 @@ export function metricsPage(): string {
 
 <!-- written by \`npm run docs\` from src/services/http/metrics; a test compares them -->
 
-\`GET /metrics\` on the [HTTP port](http.md) returns the metrics of one broker in Prometheus' text format. Scrape every broker.
-[\`docker/monitoring\`](../docker/monitoring) has alert rules and a Grafana dashboard; both expect the job to be named \`lograft\`.
+\`GET /metrics\` on the [HTTP port](../http.md) returns the metrics of one broker in Prometheus' text format. Scrape every broker.
+[\`docker/monitoring\`](../../docker/monitoring) has alert rules and a Grafana dashboard; both expect the job to be named \`lograft\`.
 
-- With [\`--brokers\`](cores.md), one scrape covers all brokers of the host, and every sample has the label \`broker\`.
+- With [\`--brokers\`](../deployment.md#several-cores), one scrape covers all brokers of the host, and every sample has the label \`broker\`.
 - Counters start at 0 with the broker. Elections, reassignments and retention do not change them.
 - A broker labels up to ${labelledTopicsMax} of its topics, and sums the rest as \`topic="${otherLabel}"\`.
 - A group is reported by its coordinator. Of more than ${groupSeriesMax.toLocaleString('en-US')} pairs of a group and a topic, those with the smallest lag are

@@ -1,4 +1,4 @@
-/** docs/settings.md, generated from the tables of the settings. */
+/** docs/reference/settings.md, generated from the tables of the settings. */
 import { brokerDefaultOf, groupConfigRows } from '../../src/config/group-settings.ts'
 import type { Row } from '../../src/config/row.ts'
 import { table } from '../../src/config/table.ts'
@@ -20,13 +20,13 @@ export function settingsPage(): string {
 A setting has Kafka's name, or one that begins with \`lograft.\`. Later sources in this list override earlier ones:
 
 1. a file in Kafka's format: \`lograft start --config server.properties\`,
-2. the environment: \`LOGRAFT_LOG_SEGMENT_BYTES=1048576\` for \`log.segment.bytes\`, and [the variables of Kafka's images](containers.md),
+2. the environment: \`LOGRAFT_LOG_SEGMENT_BYTES=1048576\` for \`log.segment.bytes\`, and [the variables of Kafka's images](../migration.md#replacing-kafkas-image),
 3. the command line: \`--set log.segment.bytes=1048576\`,
 4. AlterConfigs while the broker runs (\`lograft topic alter\`, \`lograft cluster alter\`, \`kafka-configs\`), where the table says so.
 
 \`log.retention.ms\` overrides \`log.retention.minutes\`, which overrides \`log.retention.hours\`, wherever they are set. Kafka settings that
 have no effect on lograft are accepted, and listed in one warning at startup; one that lograft cannot honor, and that would change a result, is rejected. Numbers may have any of Java's formats; the few values that
-only one of the two brokers accepts are listed in [Kafka compatibility](compatibility.md#values-of-settings).
+only one of the two brokers accepts are listed in [Kafka compatibility](../compatibility.md#values-of-settings).
 
 ## Topics
 

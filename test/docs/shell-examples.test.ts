@@ -48,7 +48,7 @@ t.test('backup.md: the second backup copies one record, and restores both', asyn
 
 t.test('security/http.md: HTTP has the users and ACLs of the listener', async (t) => {
   const [port, httpPort] = await freePorts(2)
-  const example = sectionOf('docs/security/http.md', '## An example')
+  const example = sectionOf('docs/reference/security.md', '## An example')
     .replace(/9092|8081/g, (shown) => String(shown === '9092' ? port : httpPort))
     .replace('curl', "curl --noproxy '*'")
   t.equal(await runPage(t, example, { lograft: lograftCommand }, patienceMs), 4)

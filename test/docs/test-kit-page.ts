@@ -1,4 +1,4 @@
-/** docs/testing-reference.md, generated from the TSDoc of the test kit's public types. */
+/** docs/reference/testing.md, generated from the TSDoc of the test kit's public types. */
 import { declarationSection, declarationsOf } from './declarations.ts'
 
 // biome-ignore format: one line per chapter
@@ -19,7 +19,7 @@ export function testKitPage(): string {
 
 <!-- written by \`npm run docs\` from the comments in src/testkit/embedded; a test compares them -->
 
-The options and methods of \`startCluster\` from \`lograft\`. [Brokers in your tests](testing.md) is the guide.
+The options and methods of \`startCluster\` from \`lograft\`. [Brokers in your tests](../testing.md) is the guide.
 
 ${sections.join('\n\n')}
 `

@@ -1,5 +1,5 @@
 // @integration installs the packed tarball and starts other test runners
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { root } from '../runner/tiers.ts'
@@ -20,8 +20,7 @@ function passes(t: Test, { code, output }: Result): void {
   t.notMatch(output, /did not exit|open handle|force exited|torn down|ExperimentalWarning: Common/i)
 }
 
-const pages = readdirSync(join(root, 'docs/testing')).map((name) => `docs/testing/${name}`)
-for (const page of ['docs/testing.md', ...pages, 'test/package/runners.md']) {
+for (const page of ['docs/testing.md', 'docs/simulate.md', 'test/package/runners.md']) {
   const examples = examplesOf(page)
   if (examples.length === 0) throw new Error(`${page} has no example`)
   for (const { title, command, files, bug } of examples) {

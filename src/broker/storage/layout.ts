@@ -1,5 +1,5 @@
 /**
- * Everything that a data directory may hold. docs/data-directory.md is generated from this file, and the simulation
+ * Everything that a data directory may hold. docs/reference/data-directory.md is generated from this file, and the simulation
  * fails when a broker creates anything else.
  */
 

@@ -1,4 +1,4 @@
-/** The members of a record in JSON (docs/records.md), and typed access to them. */
+/** The members of a record in JSON (docs/reference/records.md), and typed access to them. */
 import { parseChoice } from '../../base/choices.ts'
 import { bytesOfJson, describeJson, integerOfJson, isText } from '../registry/json-scalars.ts'
 import { JsonSpan } from '../registry/json-span.ts'

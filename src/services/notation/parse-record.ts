@@ -1,5 +1,5 @@
 /**
- * The parser of records in JSON (docs/records.md), for the command line, HTTP and the declaration file. Each of them
+ * The parser of records in JSON (docs/reference/records.md), for the command line, HTTP and the declaration file. Each of them
  * finds schemas in its own way, between `parseJsonRecord` and `serializeContent`.
  */
 

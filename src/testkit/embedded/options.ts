@@ -32,7 +32,7 @@ export interface ClusterOptions {
    */
   readonly topics?: readonly (string | TopicOptions)[] | undefined
   /**
-   * The path of a [declaration file](testing/declaration-file.md) in YAML or JSON, with topics, schemas and seed
+   * The path of a [declaration file](../testing.md#the-declaration-file) in YAML or JSON, with topics, schemas and seed
    * records.
    */
   readonly file?: string | undefined

@@ -1,6 +1,6 @@
 /**
  * Runs an application's code against a cluster on virtual time, with random faults that a seed determines.
- * docs/testing/simulate.md is the manual.
+ * docs/simulate.md is the manual.
  *
  *     await simulate({ seeds: 100, topics: ['orders'] }, async ({ cluster }) => {
  *       const client = new Client({ bootstrap: cluster.bootstrap })

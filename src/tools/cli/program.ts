@@ -68,7 +68,7 @@ async function runCommand(words: readonly string[], hooks: Hooks): Promise<numbe
 }
 
 /**
- * Declares the group of commands that the first word names, which shortens the start, or else all of them. docs/cli.md
+ * Declares the group of commands that the first word names, which shortens the start, or else all of them. docs/reference/cli.md
  * is generated from the result.
  */
 export function program(words: readonly string[], hooks: Hooks = {}): Command {

@@ -142,7 +142,7 @@ t.test('what cannot be honoured is refused', async (t) => {
   })
 })
 
-t.test('the aggregate in docs/event-sourcing.md prints what the page says', async (t) => {
+t.test('the aggregate in docs/retention.md prints what the page says', async (t) => {
   const { bootstrap } = await startBroker(t)
   const [code = ''] = blocksOf('event-sourcing.md', 'js')
   t.equal(

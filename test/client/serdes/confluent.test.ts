@@ -69,7 +69,7 @@ t.test("Confluent's serializers read what the serdes write, and the reverse", { 
   }
 })
 
-t.test('the example in docs/serdes.md prints what the page says', async (t) => {
+t.test('the example in docs/registry.md prints what the page says', async (t) => {
   const [code = ''] = blocksOf('serdes.md', 'js')
   const local = code.replace('127.0.0.1:9092', bootstrap).replace('http://127.0.0.1:8081', url)
   t.equal(await runExample(local), blocksOf('serdes.md', 'text')[0])

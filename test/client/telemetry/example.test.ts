@@ -3,7 +3,7 @@ import t from 'tap'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { blocksOf, runExample } from '../pages.ts'
 
-t.test('the example in docs/opentelemetry.md prints what the page says', async (t) => {
+t.test('the example in docs/client.md prints what the page says', async (t) => {
   const cluster = await startCluster({ topics: ['orders'] })
   t.teardown(cluster.stop)
   const [code = ''] = blocksOf('opentelemetry.md', 'js')

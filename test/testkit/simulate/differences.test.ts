@@ -66,7 +66,7 @@ const path = project(t, {
 })
 
 t.test('the table of the reference has a row for each case', (t) => {
-  const page = readFileSync(join(root, 'docs/simulate-reference.md'), 'utf8')
+  const page = readFileSync(join(root, 'docs/reference/simulate.md'), 'utf8')
   const table = /^## How a program differs from a process\n.*?^\|---.*?\n(.*?)\n\n/ms.exec(page)?.[1] ?? ''
   t.strictSame(table.match(/(?<=^\| )[^|]+(?= \|)/gm), Object.keys(cases))
   t.end()

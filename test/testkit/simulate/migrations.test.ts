@@ -11,7 +11,7 @@ import { project } from './project.ts'
 
 const { skip, modules } = programTools
 const read = (file: string): string => readFileSync(join(root, file), 'utf8')
-const guide = /^### Migrations\n.*?```js\n(.*?)```/ms.exec(read('docs/testing/simulate.md'))?.[1]
+const guide = /^### Migrations\n.*?```js\n(.*?)```/ms.exec(read('docs/simulate.md'))?.[1]
 t.setTimeout(600_000)
 
 /** Each service has a table `outbox`. It stores the id of a request, and sends it to its own topic. */

@@ -163,11 +163,11 @@ t.test('kafkajs', (t) =>
 )
 
 t.test(
-  'the examples in docs/security/clients.md',
+  'the examples in docs/security.md',
   { skip: missing('kcat', 'kafka') || kafkaJars.skip },
   async (t) => {
     const root = fileURLToPath(new URL('../../../../', import.meta.url))
-    const page = readFileSync(join(root, 'docs/security/clients.md'), 'utf8')
+    const page = readFileSync(join(root, 'docs/security.md'), 'utf8')
       .replaceAll('kafka.example.com:9094', broker.addresses.BOTH)
       .replaceAll('https://login.example.com/token', broker.tokenUrl)
       .replaceAll('/etc/kafka/ca.crt', broker.alice.ca)

@@ -59,7 +59,7 @@ type Scrape = HttpContext &
     readonly remote: RemoteMetrics | undefined
   }
 
-/** By the headings of docs/metrics.md. */
+/** By the headings of docs/reference/metrics.md. */
 export const metricSections: Readonly<Record<string, readonly Metric<Scrape>[]>> = {
   Health: [...healthMetrics, outOfSpaceMetric],
   Requests: requestMetrics,

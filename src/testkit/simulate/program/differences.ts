@@ -1,4 +1,4 @@
-/** Reports where a program meets a difference from Node. docs/simulate-reference.md has a row for each name. */
+/** Reports where a program meets a difference from Node. docs/reference/simulate.md has a row for each name. */
 
 /** Node refuses these, but bundlers and TypeScript's loaders accept them. */
 export type Leniency =

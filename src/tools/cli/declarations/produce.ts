@@ -76,7 +76,7 @@ function addInputFlags(command: Command): Command {
 SCHEMA is SUBJECT for its latest version, SUBJECT@VERSION, or a schema id.
 With --input json a line is like {"key":"a","value":"b","headers":[{"name":"c","value":"d"}]}.
 The output of consume --json, of the HTTP API and of the console's export is restored byte for byte,
-with its partitions and timestamps. docs/records.md describes the notation. --key-schema and
+with its partitions and timestamps. docs/reference/records.md describes the notation. --key-schema and
 --value-schema override the schemas of the lines, as a copy to a different registry needs.
 The command stops at the first invalid line, and reports it and how many records were stored.`,
     )

@@ -1,5 +1,5 @@
 /**
- * Translates the environment of a Kafka container into settings (docs/kafka-variables.md). Every variable becomes a
+ * Translates the environment of a Kafka container into settings (docs/reference/kafka-variables.md). Every variable becomes a
  * setting, a problem or part of a warning. Messages name variables and never quote a value that is not understood.
  */
 import { Refused } from '../../../base/errors.ts'

@@ -10,7 +10,7 @@ import { freePortsAt } from '../../../support/ports.ts'
 import { until } from '../../../support/until.ts'
 import { clientFor, clusterFor, valuesOf } from '../fixture.ts'
 
-const page = readFileSync(new URL('../../../../../docs/testing/declaration-file.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../../../../docs/testing.md', import.meta.url), 'utf8')
 const example = /```yaml\n# kafka.yaml\n(.*?)```/s.exec(page)?.[1] ?? ''
 
 /** Returns a function that writes kafka.yaml and returns its path. */

@@ -4,7 +4,7 @@ import type { Content, ShownRecord } from './shown-record.ts'
 export interface ExportFormat {
   readonly mediaType: string
   readonly head: string
-  /** The file can be produced again (docs/records.md), so it has every byte, and the oldest record first. */
+  /** The file can be produced again (docs/reference/records.md), so it has every byte, and the oldest record first. */
   readonly isLoadable: boolean
   line(record: ShownRecord): string
 }

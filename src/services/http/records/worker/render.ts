@@ -239,7 +239,7 @@ function decoded(bytes: Buffer, encoding: ReadEncoding): Field {
   return encoding === 'auto' && controlCharacter.test(text) ? base64() : field('text', text)
 }
 
-/** The further members that a reader needs to restore the bytes (docs/records.md), each after a comma. */
+/** The further members that a reader needs to restore the bytes (docs/reference/records.md), each after a comma. */
 function restoringMembers(
   part: Part,
   field: Field | null,

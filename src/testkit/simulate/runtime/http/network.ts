@@ -1,4 +1,4 @@
-/** The servers of a run, and which of them an address reaches. docs/simulate-reference.md has the rules as a table. */
+/** The servers of a run, and which of them an address reaches. docs/reference/simulate.md has the rules as a table. */
 import { isIP } from 'node:net'
 import type { Address } from '../../../../../client/internal.ts'
 import type { Connection } from '../../../../io/world.ts'
