@@ -8,9 +8,21 @@ import { environment } from '../support/processes.ts'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 
-/** The blocks of a page in one language. */
-export function blocksOf(page: string, language: 'js' | 'text'): string[] {
-  const text = readFileSync(join(root, 'docs', page), 'utf8')
+/** The section of `markdown` under a heading, with its subsections. A `#` in a code block starts no section. */
+function sectionOf(markdown: string, heading: string): string {
+  const headings = [...markdown.matchAll(/^```.*?^```$|^(#+) ([^\n]*)$/gms)].flatMap(
+    ({ 1: marks, 2: title, index }) => (marks === undefined ? [] : [{ level: marks.length, title, index }]),
+  )
+  const start = headings.find(({ title }) => title === heading)
+  if (start === undefined) throw new Error(`The page has no heading "${heading}".`)
+  const end = headings.find(({ level, index }) => index > start.index && level <= start.level)
+  return markdown.slice(start.index, end?.index)
+}
+
+/** The blocks of a page in one language. With `heading`, only the blocks of that section and its subsections. */
+export function blocksOf(page: string, language: 'js' | 'ts' | 'text', heading?: string): string[] {
+  const whole = readFileSync(join(root, 'docs', page), 'utf8')
+  const text = heading === undefined ? whole : sectionOf(whole, heading)
   return [...text.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, 'gms'))].map(
     ([, code = '']) => code,
   )
