@@ -144,9 +144,9 @@ t.test('what cannot be honoured is refused', async (t) => {
 
 t.test('the aggregate in docs/retention.md prints what the page says', async (t) => {
   const { bootstrap } = await startBroker(t)
-  const [code = ''] = blocksOf('event-sourcing.md', 'js')
+  const [code = ''] = blocksOf('retention.md', 'js', 'Event sourcing')
   t.equal(
     await runExample(code.replace('127.0.0.1:9092', bootstrap)),
-    blocksOf('event-sourcing.md', 'text')[0],
+    blocksOf('retention.md', 'text', 'Event sourcing')[0],
   )
 })
