@@ -1,5 +1,5 @@
 // @integration runs three brokers and a dozen commands as processes
-/** Runs the commands of docs/security.md in one shell, with free ports, and compares their output with the page. */
+/** Runs the first section of docs/security.md in one shell, with free ports, and compares its output with the page. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -9,7 +9,8 @@ import t from 'tap'
 import { freePortsAt } from './support/ports.ts'
 import { executable } from './tools/cli/executable.ts'
 
-const page = readFileSync(new URL('../../docs/security.md', import.meta.url), 'utf8')
+const sections = readFileSync(new URL('../../docs/security.md', import.meta.url), 'utf8').split(/^## /m)
+const page = sections.find((section) => section.startsWith('A secured cluster of three brokers')) ?? ''
 const [begin, end] = ['<<<', '>>>']
 
 /** A `sh` block must succeed. Each command of a `console` block must print what follows it; `...` is any text. */

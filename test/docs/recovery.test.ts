@@ -222,7 +222,7 @@ const scenarios: Record<string, (t: Test, runNext: RunNext) => Promise<void>> = 
     await checkHealthy(t, cluster)
   },
 
-  async 'An only replica is corrupt or offline'(t, runNext) {
+  async 'A partition with one replica is corrupt or offline'(t, runNext) {
     const cluster = await filledCluster(t, 1)
     const { dataDir } = cluster.node(1)
     const [orders] = await cluster.withClient((client) => client.admin().describeTopics(['orders']))

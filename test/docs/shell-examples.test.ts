@@ -46,12 +46,20 @@ t.test('backup.md: the second backup copies one record, and restores both', asyn
   })
 })
 
-t.test('security/http.md: HTTP has the users and ACLs of the listener', async (t) => {
+t.test('security.md: HTTP needs the token, except for the probes', async (t) => {
   const [port, httpPort] = await freePorts(2)
-  const example = sectionOf('docs/reference/security.md', '## An example')
+  const example = sectionOf('docs/security.md', '## Open HTTP')
     .replace(/9092|8081/g, (shown) => String(shown === '9092' ? port : httpPort))
     .replace('curl', "curl --noproxy '*'")
-  t.equal(await runPage(t, example, { lograft: lograftCommand }, patienceMs), 4)
+  t.equal(await runPage(t, example, { lograft: lograftCommand }, patienceMs), 3)
+})
+
+t.test('security.md: the commands set three quotas', async (t) => {
+  await using cluster = await startCluster()
+  const example = sectionOf('docs/security.md', '## Set a quota')
+  await runPage(t, example, { lograft: lograftFor(cluster.bootstrap) }, patienceMs)
+  const { stdout } = await lograft(['quota', 'list', '--bootstrap', cluster.bootstrap.join(',')])
+  for (const text of ['consumer_byte_rate', 'alice', 'connection_creation_rate']) t.match(stdout, text)
 })
 
 t.test('recovery.md: a repair loses only the damaged record', async (t) => {

@@ -167,7 +167,15 @@ t.test(
   { skip: missing('kcat', 'kafka') || kafkaJars.skip },
   async (t) => {
     const root = fileURLToPath(new URL('../../../../', import.meta.url))
-    const page = readFileSync(join(root, 'docs/security.md'), 'utf8')
+    const sectionOf = (path: string, heading: string) =>
+      readFileSync(join(root, path), 'utf8')
+        .split(/^## /m)
+        .find((section) => section.startsWith(heading))
+    const page = [
+      sectionOf('docs/security.md', 'Connect clients to a secured cluster'),
+      sectionOf('docs/reference/security.md', 'Client configuration files'),
+    ]
+      .join('\n')
       .replaceAll('kafka.example.com:9094', broker.addresses.BOTH)
       .replaceAll('https://login.example.com/token', broker.tokenUrl)
       .replaceAll('/etc/kafka/ca.crt', broker.alice.ca)
