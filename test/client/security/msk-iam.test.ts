@@ -50,7 +50,7 @@ t.test(
     // Nothing is inherited, so the signer finds only these credentials and asks no metadata service.
     const run = (secretKey: string) =>
       runExample(
-        blocksOf('hosted-clusters.md', 'js')[0] ?? '',
+        blocksOf('client.md', 'js', 'Hosted and older clusters')[0] ?? '',
         {
           HOME: home,
           NODE_EXTRA_CA_CERTS: join(home, 'ca.pem'),

@@ -70,7 +70,8 @@ t.test("Confluent's serializers read what the serdes write, and the reverse", { 
 })
 
 t.test('the example in docs/registry.md prints what the page says', async (t) => {
-  const [code = ''] = blocksOf('serdes.md', 'js')
+  const heading = 'JSON, JSON Schema and Protobuf'
+  const [code = ''] = blocksOf('registry.md', 'js', heading)
   const local = code.replace('127.0.0.1:9092', bootstrap).replace('http://127.0.0.1:8081', url)
-  t.equal(await runExample(local), blocksOf('serdes.md', 'text')[0])
+  t.equal(await runExample(local), blocksOf('registry.md', 'text', heading)[0])
 })
