@@ -9,7 +9,7 @@ import { probedTopic, type RecordedVerdicts, verdictsFile, verdictsOf, type Way 
 const recorded = JSON.parse(readFileSync(verdictsFile, 'utf8')) as RecordedVerdicts
 
 interface Difference {
-  /** docs/compatibility.md has this text, with the reason. */
+  /** docs/reference/kafka-differences.md has this text. */
   readonly documented: string
   readonly setting: RegExp
   /** What this broker does, unlike Kafka. */
@@ -161,7 +161,7 @@ t.test(
             : await verdictsOf((api, request) => node.ask(api, request), way, name, values)
         for (const [at, value] of values.entries()) {
           compared++
-          // For a broker, Kafka has a different error code; see docs/compatibility.md.
+          // For a broker, Kafka has a different error code; see docs/reference/kafka-differences.md.
           if (way.startsWith('topic') ? kafka[at] === ours[at] : (kafka[at] === '+') === (ours[at] === '+'))
             continue
           const here = ours[at] === '+' ? 'accepted' : 'refused'
@@ -187,8 +187,8 @@ t.test(
   },
 )
 
-t.test('docs/compatibility.md names every difference', async (t) => {
-  const text = readFileSync(new URL('../../../docs/compatibility.md', import.meta.url), 'utf8')
+t.test('docs/reference/kafka-differences.md names every difference', async (t) => {
+  const text = readFileSync(new URL('../../../docs/reference/kafka-differences.md', import.meta.url), 'utf8')
   t.strictSame(
     differences.map(({ documented }) => documented).filter((one) => !text.includes(one)),
     [],

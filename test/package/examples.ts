@@ -5,7 +5,7 @@
  * and a command, a section may link to files in examples/bugs, and quote from them.
  */
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, posix } from 'node:path'
 import { root } from '../runner/tiers.ts'
 import type { Files } from './installed.ts'
 
@@ -29,8 +29,10 @@ export function examplesOf(page: string, checkout = root): Example[] {
         return name === undefined ? [] : [[name, code]]
       }),
     )
-    const linked = [...section.matchAll(/\(\.\.\/\.\.\/(examples\/bugs\/([\w.]+))\)/g)]
-    for (const [, path = '', name = ''] of linked) files[name] = readFileSync(join(checkout, path), 'utf8')
+    const linked = [...section.matchAll(/\]\(([\w./]+\.m?js)\)/g)]
+      .map(([, link = '']) => posix.join(posix.dirname(page), link))
+      .filter((path) => path.startsWith('examples/bugs/'))
+    for (const path of linked) files[posix.basename(path)] = readFileSync(join(checkout, path), 'utf8')
     for (const quote of linked.length > 0 ? blocks('js') : []) {
       if (!Object.values(files).some((code) => code.includes(quote)))
         throw new Error(`no file has:\n${quote}`)

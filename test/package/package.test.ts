@@ -20,16 +20,28 @@ function passes(t: Test, { code, output }: Result): void {
   t.notMatch(output, /did not exit|open handle|force exited|torn down|ExperimentalWarning: Common/i)
 }
 
-for (const page of ['docs/testing.md', 'docs/simulate.md', 'test/package/runners.md']) {
+/** The examples must run in a project that `npm init -y` has created. */
+const newProject = { 'package.json': '{ "type": "commonjs" }' }
+const run = (command: string, files: Files): Promise<Result> =>
+  installation.run(command, { ...files, ...newProject })
+
+const exampleCounts = {
+  'docs/testing.md': 4,
+  'docs/simulate.md': 2,
+  'examples/bugs/README.md': 4,
+  'test/package/runners.md': 11,
+}
+
+for (const [page, count] of Object.entries(exampleCounts)) {
   const examples = examplesOf(page)
-  if (examples.length === 0) throw new Error(`${page} has no example`)
+  if (examples.length !== count) throw new Error(`${page} has ${examples.length} examples, not ${count}`)
   for (const { title, command, files, bug } of examples) {
     t.test(`${page}: ${title}`, { skip }, async (t) => {
-      if (bug === null) return passes(t, await installation.run(command, await withFreePort(files)))
-      const { code, output } = await installation.run(command, files)
+      if (bug === null) return passes(t, await run(command, await withFreePort(files)))
+      const { code, output } = await run(command, files)
       t.equal(code, 1, 'the test fails before the fix', { output })
       for (const line of bug.failure) t.ok(output.includes(line.trim()), `it prints: ${line}`, { output })
-      passes(t, await installation.run(command, bug.fixed))
+      passes(t, await run(command, bug.fixed))
     })
   }
 }

@@ -1,4 +1,4 @@
-/** Reads and checks a declaration file (docs/testing.md). This needs no broker. */
+/** Reads and checks a declaration file (docs/reference/declaration-file.md). This needs no broker. */
 import type { SchemaType } from '../../../../client/client.ts'
 import { parseChoice } from '../../../base/choices.ts'
 import { Refused } from '../../../base/errors.ts'
