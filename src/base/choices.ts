@@ -1,4 +1,4 @@
-/** Choices as people write them (docs/reference/units.md). */
+/** Parses values that are one of a fixed set of words (docs/reference/units.md). */
 
 /** Only a separator after a letter is dropped, so that -1 is not taken for 1. */
 const folded = (text: string): string =>

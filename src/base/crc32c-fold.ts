@@ -78,7 +78,7 @@ export class Crc32cFold {
     for (let i = 0; i < slices * 256; i++) this.#words.setInt32(4 * i, tables[i]!, true)
   }
 
-  /** Returns the state of the checksum after the bytes in [from, to), of which there are 512 to `foldedBytesMax`. */
+  /** Returns the CRC register after the bytes in [from, to). Their length must be 512 to `foldedBytesMax`. */
   update(register: number, bytes: Buffer, from = 0, to = bytes.length): number {
     const { fold, finish } = this.#exports
     const restBytes = spanBytes + ((to - from - spanBytes) % strideBytes)
@@ -93,7 +93,7 @@ export class Crc32cFold {
     return finish(restEnd - Math.ceil(restBytes / slices) * slices, 0, restEnd)
   }
 
-  /** Copies the input to `frontAt`. Clearing the few bytes before a batch's checksummed part is cheaper than a slice. */
+  /** Copies the input to `frontAt`. If `from` is small, zeroing the skipped bytes is cheaper than a slice. */
   #load(bytes: Buffer, from: number, to: number): void {
     const isWhole = from <= strideBytes && to === bytes.length
     const skipped = isWhole ? from : 0

@@ -74,7 +74,7 @@ export class OutOfResources extends Faulted {
   }
 }
 
-/** Whether `error` says that the file system has refused space. */
+/** Whether `error` reports a full disk. */
 export function isDiskFull(error: unknown): boolean {
   return error instanceof OutOfResources && error.isDiskFull
 }

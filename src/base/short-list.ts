@@ -1,12 +1,12 @@
 /**
- * An empty list that is shared, and that nobody changes. V8 types `[]` as a list of integers. A loop that sees both
- * such a list and lists of objects allocates its iterator, so this list is derived from a list of objects.
+ * A shared empty list, which must never be changed. It is sliced from a list of objects because V8 types `[]` as a list
+ * of integers, and a loop that sees both types of list allocates an iterator.
  */
 export const noItems = [{}].slice(1) as never[]
 
 /**
- * Appends to a list that usually has one or two items, and returns the list to use from now on. An empty list is
- * replaced and never changed, so it may be `noItems`. A `push` would make V8 reserve memory for 17 items.
+ * Appends `item` and returns the list to use from now on. Short lists are copied, because `push` would make V8 reserve
+ * memory for 17 items. An empty list is never changed, so it may be `noItems`.
  */
 export function withItem<Item>(list: Item[], item: Item): Item[] {
   if (list.length === 0) return [item]

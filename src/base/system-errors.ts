@@ -1,12 +1,12 @@
 /**
- * Node takes the `code` of a system error from libuv, which has no name for some, such as EDQUOT and ESTALE. Their code
- * is "Unknown system error -122" or "UNKNOWN", and only `errno` identifies them.
+ * Matches the `code` of a system error for which libuv has no name, such as EDQUOT or ESTALE. Node reports such a code
+ * as "Unknown system error -122" or "UNKNOWN", so only `errno` identifies the error.
  */
 import { constants } from 'node:os'
 
 const unnamedCode = /^unknown/i
 
-/** Gives a system error that libuv has left unnamed its usual `code`, also in its message. Returns `error`. */
+/** Replaces an "unknown" error code by the name of the errno, in `code` and in the message. Returns `error`. */
 export function withErrnoName<Thrown>(error: Thrown): Thrown {
   const system = error as Partial<NodeJS.ErrnoException> | null | undefined
   if (typeof system?.code !== 'string' || !unnamedCode.test(system.code)) return error

@@ -32,10 +32,10 @@ function scaled(decimal: string, factor: number): Amount {
   }
 }
 
-/** Whether an amount such as 0.1ms is rounded to 0, which means something else for most settings. */
+/** Whether a positive amount such as 0.1ms rounds to 0. For most settings 0 has a special meaning. */
 const vanishes = ({ whole, written }: Amount): boolean => whole === 0n && written > 0
 
-/** Multiplies a number such as 1.5 without losing digits, and rounds the product. Returns null if that makes it 0. */
+/** Multiplies a decimal such as 1.5 exactly, then rounds. Returns null if a positive product rounds to 0. */
 export function scaleDecimal(decimal: string, factor: number): bigint | null {
   const amount = scaled(decimal, factor)
   return vanishes(amount) ? null : amount.whole
@@ -122,8 +122,8 @@ function amountOf(text: string, unit: Unit): Amount | null {
 }
 
 /**
- * Converts a duration or size to `unit` for a setting. It rounds only to milliseconds or bytes, and never to 0. Returns
- * the reason if the amount or its unit does not fit, as the end of an error message, and null for text without a unit.
+ * Converts a setting's duration or size to `unit`. Only milliseconds and bytes are rounded, and never to 0. Returns
+ * null for text without a unit. For an invalid amount or unit it returns a `fault`: the end of an error message.
  */
 export function wholeAmount(text: string, unit: Unit): number | { readonly fault: string } | null {
   const amount = amountOf(text, unit)
