@@ -1,7 +1,7 @@
 /**
- * Tracks which files of a log have unsynced changes, syncs them, and records in the recovery point how far the log
- * is durable in them. The caller ensures that syncs do not overlap (see DiskQueue). Beyond that, the log may be durable
- * through the write-ahead log (wal/wal-tail.ts).
+ * Tracks which files of a log have unsynced changes, syncs them, and then advances the recovery point. The caller
+ * ensures that syncs do not overlap (see DiskQueue). Entries above the recovery point may still be durable through the
+ * write-ahead log (wal/wal-tail.ts).
  */
 import { OutOfResources } from '../base/errors.ts'
 import { logNameOf } from './files/names.ts'
@@ -19,7 +19,7 @@ export class Durability implements WalTailListener {
   readonly #files: Recovered
   readonly #positions: LogPositions
   readonly #onProgress: () => void
-  /** Segments written since the last sync. An index is synced only when it is sealed, truncated or at a producer checkpoint. */
+  /** The segments written since the last sync. `withIndex` is set if the segment's index needs a sync too. */
   readonly #dirtySegments = new Map<Segment, { withIndex: boolean }>()
   /**
    * Whether the directory has entries that may not be durable. It starts as true for a new log, so that a power loss
@@ -28,7 +28,7 @@ export class Durability implements WalTailListener {
   #isDirectoryDirty: boolean
   /** Whether the directory's own entry in its parent may not be durable, which holds until the first sync. */
   #isParentDirty: boolean
-  /** The end up to which the sync in progress makes the log durable. Truncations lower it. */
+  /** The offset and position that the running sync will make durable. A truncation lowers them. */
   #syncEnd: DurableEnd = { offset: 0, position: 0 }
 
   constructor(context: LogContext, recovered: Recovered, positions: LogPositions, onProgress: () => void) {
@@ -104,9 +104,9 @@ export class Durability implements WalTailListener {
   }
 
   /**
-   * Whether the recovery point must be synced too. Recovery notices a lost segment only if the synced recovery point lies above both
-   * the segment's base and the log start. An announced start counts, because it may be durable once it is written.
-   * A producer checkpoint survives a power loss only if the synced recovery point has reached it.
+   * Whether the recovery point's own file must be synced too. Recovery detects a lost segment only if the synced
+   * recovery point is above both the segment's base offset and the log start, including a log start that is only
+   * proposed. A producer checkpoint is usable after a power loss only if the synced recovery point has reached it.
    */
   get #needsRecoveryPointSync(): boolean {
     const { recoveryPoint, segments, controlLog, snapshots } = this.#files
@@ -120,10 +120,7 @@ export class Durability implements WalTailListener {
     )
   }
 
-  /**
-   * Durably lowers the recovery point to the durable end of the files, so that they may be truncated to there.
-   * @throws Faulted
-   */
+  /** Durably lowers the recovery point to the synced position, before the files are truncated. @throws Faulted */
   async lowerRecoveryPoint(): Promise<void> {
     const { recoveryPoint, controlLog } = this.#files
     const position = this.#positions.synced
@@ -175,7 +172,7 @@ export class Durability implements WalTailListener {
     const isControlLogNew = controlLog.isDirty && this.#positions.synced === 0
     if (controlLog.isDirty) work.push(controlLog.sync())
     if (snapshots.isDirty) work.push(snapshots.sync())
-    // Also sync the directory for a new control log: a full disk may have delayed its creation past an earlier sync.
+    // A new control log needs a directory sync too, because a full disk may have delayed the file's creation.
     if (this.#isDirectoryDirty || isControlLogNew) work.push(this.syncDirectory())
     if (this.#isParentDirty) work.push(this.#syncParent())
     await allOf(work)

@@ -7,7 +7,7 @@ export interface LogEvent extends BrokerEvent<LogEventName> {
 }
 
 export type LogEventName =
-  /** Recovery has truncated bytes above the recovery point that a crash had torn. */
+  /** Recovery has truncated a partial write that a crash left above the recovery point. */
   | 'log.tail.cut'
   /** Recovery has renamed a segment without acknowledged records to `*.cut`, because it lies after a gap. */
   | 'log.segment.aside'

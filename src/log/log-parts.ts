@@ -6,7 +6,7 @@ import type { Recovered } from './recovery/recovery.ts'
 import { CleanMarker } from './state/clean-marker.ts'
 import { logFaulted } from './state/sync-failed.ts'
 
-/** The state of an open log, which all code that changes the log shares. */
+/** The components of an open log, shared by all code that changes the log. */
 export interface LogParts
   extends Pick<Recovered, 'controlLog' | 'segments' | 'producers' | 'snapshots' | 'recoveryPoint'> {
   readonly context: LogContext
@@ -14,7 +14,7 @@ export interface LogParts
   readonly diskQueue: DiskQueue
   readonly durability: Durability
   readonly cleanMarker: CleanMarker
-  /** Reports that the positions or the state of the tail have changed in the background. */
+  /** Called when background work has changed the log's positions or the state of its unwritten tail. */
   readonly onProgress: () => void
 }
 

@@ -1,6 +1,6 @@
 /**
- * The changes of a log. Each takes effect in memory at once and in order. The files follow: the unwritten tail (tail/)
- * brings entries into them, and the disk queue runs syncs and deletions one after the other.
+ * Performs all changes to a log. Each change takes effect in memory at once, and reaches the files later: the unwritten
+ * tail (tail/) writes the entries, and the disk queue runs syncs and deletions one at a time.
  */
 import { assert } from '../base/assert.ts'
 import { Faulted, OutOfResources } from '../base/errors.ts'
@@ -28,7 +28,7 @@ export class LogWriter {
   truncations = 0
   readonly #parts: LogParts
   readonly #producerCheckpoints: ProducerCheckpoints
-  /** The log start up to which segments are deleted. A full disk may keep it behind. */
+  /** The log start offset below which segments have been deleted. On a full disk it may lag behind the log start. */
   #deletedStart: number
 
   constructor(parts: LogParts, isClean: boolean) {
@@ -44,7 +44,7 @@ export class LogWriter {
     return this.#deletedStart >= this.#parts.controlLog.controlEntries.start
   }
 
-  /** Syncs what recovery has found: after a crash it may exist in the page cache only, and consensus counts it as durable. */
+  /** Syncs the recovered files. After a crash their data may be only in the page cache, yet Raft relies on it. */
   async finishRecovery({ obsolete }: Recovered): Promise<void> {
     const { context, cleanMarker, recoveryPoint, controlLog, durability, positions, segments } = this.#parts
     if ((cleanMarker.exists && recoveryPoint.exists) || controlLog.bytes === 0) return
@@ -230,7 +230,7 @@ export class LogWriter {
     const { diskQueue, controlLog, segments, recoveryPoint, snapshots } = this.#parts
     this.tail.close()
     await diskQueue.enqueue(async () => {
-      // The last flush serves the readers that have pinned the files.
+      // Flush before closing, because readers that have pinned a segment file still read from it.
       await this.tail.flushed()
       segments.active?.dropUnflushed()
       this.tail.recount()

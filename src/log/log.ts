@@ -1,6 +1,5 @@
 /**
- * One partition on one disk: segments of record batches with their indexes, the control log of control entries, and the
- * states of producers.
+ * One partition on one disk: segments of record batches with their indexes, the control log, and the producer states.
  *
  * A log has two coordinates. An *offset* counts records and is what Kafka's users see. A *position* is what
  * consensus counts: records and control entries. A control entry is an entry of the quorum itself (the start of an
@@ -27,7 +26,7 @@
  * Faults. After a write or a sync has failed with Faulted, `fault` is set and every later change throws it.
  * Nothing is retried, because the kernel may have dropped the pages. What was durable can still be read.
  *
- * A write that finds the disk full, or no free descriptor, is no fault: `writeStall` is set, the files keep their
+ * A write that finds the disk full, or no free descriptor, is not a fault: `writeStall` is set, the files keep their
  * last whole batch, and what was appended stays in memory until a later `sync` can write it.
  *
  * Invariants:
@@ -52,7 +51,7 @@ import type {
 import type { SegmentSummary } from './segment/summary.ts'
 import type { ManifestControlEntry, ManifestState } from './state/manifest.ts'
 
-/** What anyone may ask of a log. Nothing here changes it. */
+/** The read-only interface of a log. */
 export interface LogView {
   readonly directory: string
   /**
@@ -64,8 +63,8 @@ export interface LogView {
   /** Where the files and consensus begin: at the batch that holds `start`. */
   readonly base: Base
   /**
-   * What is in the object store, by the control entries that `commitControlEntries` has applied. After a `reset` it may
-   * describe records above `end`, until the log has caught up.
+   * Lists the log's objects in the object store, as of the last `commitControlEntries`. After a `reset` the manifest
+   * may describe records above `end`, until the log has caught up.
    */
   readonly manifest: ManifestState
   /** The log end offset: the exclusive end of everything appended, whether written or not. */
@@ -90,9 +89,9 @@ export interface LogView {
   readonly unwrittenBytes: number
   readonly lastEpoch: number
   readonly fault: Faulted | null
-  /** The lack of disk space or descriptors that has stopped the writes, or null. Each `sync` retries, until one ends it. */
+  /** The error that has paused writes (no disk space or no file descriptor), or null. Each `sync` retries them. */
   readonly writeStall: OutOfResources | null
-  /** The time that an append gets now, in ms since 1970. */
+  /** Returns the time to record for a batch that is appended now, in ms since 1970. */
   appendTime(): number
   /** When the batches in [from, until) were appended, by segment. */
   appendTimes(from: number, until: number): AppendTime[]
@@ -180,12 +179,12 @@ export interface LogView {
   compactionRange(limits: CompactionLimits): { readonly from: number; readonly end: number }
 }
 
-/** The upkeep of a log, which each replica does for itself. It moves no offset and no position. */
+/** Maintenance that each replica performs on its own log. It changes no offset and no position. */
 export interface LogMaintenance {
   readonly producers: ProducerStates
   /**
-   * Reads and verifies about `bytesMax` that an earlier process wrote and that were not read since. Returns
-   * the number of bytes verified; 0 when everything is verified. @throws Faulted 'bytes' when a batch is damaged
+   * Verifies about `bytesMax` bytes that an earlier process wrote and that have not been read since. Returns the number
+   * of bytes verified; 0 when everything is verified. @throws Faulted 'bytes' when a batch is damaged
    */
   scrub(bytesMax: number): Promise<number>
   /**
@@ -196,8 +195,7 @@ export interface LogMaintenance {
    */
   compact(options: CompactionOptions): Promise<CompactionResult>
   /**
-   * Frees the space of the deleted records in the first segment by copying the others, if that frees enough. Returns
-   * the bytes that are freed.
+   * Rewrites the first segment without its deleted records, if that frees enough disk space. Returns the bytes freed.
    * @param boundOffset the last stable offset
    * @throws OutOfResources if the copy does not fit on the disk, Faulted
    */
@@ -214,36 +212,31 @@ export interface LogMaintenance {
   /** Whether an opening after a crash would have to check the log, because it has entries and no clean marker. */
   readonly needsRecovery: boolean
   /**
-   * Reduces what an opening after a crash would read: syncs the log with a producer checkpoint if it has grown enough, and
-   * leaves the clean marker if it `isIdle`. A failure is reported by `fault`.
+   * Shortens recovery after a crash. Syncs the log with a producer checkpoint if the log has grown enough, and writes
+   * the clean marker if `isIdle`. A failure sets `fault` instead of throwing.
    */
   shortenRecovery(isIdle: boolean): Promise<void>
 }
 
-/** The whole log, for its one writer: its replica, or a tool while the broker is stopped. */
+/** The writable interface of a log. Its only user is the replica, or a tool while the broker is stopped. */
 export interface Log extends LogView, LogMaintenance {
   readonly producers: ProducerStates
-  /**
-   * Called when one of the positions, `needsSync`, `writeStall` or `fault` has changed in the background, and not by a
-   * call.
-   */
+  /** Called when background work has changed a position, `needsSync`, `writeStall` or `fault`. */
   onWritten: () => void
   /**
-   * Appends one batch and updates the producer states. Its CRC was verified, and its base offset (`end`) and
-   * leader epoch are set. The buffer must not change any more.
-   * @param appendedMs when the leader has appended it, by its `appendTime`; absent: now
+   * Appends one batch and updates the producer states. The caller has verified the batch's CRC, and has set its base
+   * offset (`end`) and leader epoch. The buffer must not change afterwards.
+   * @param appendedMs the leader's `appendTime` for the batch; the default is now
    */
   append(batch: Buffer, appendedMs?: number): void
-  /**
-   * Appends a control entry and returns its position. An epoch start begins `epoch`, which must be above `lastEpoch`.
-   */
+  /** Appends a control entry and returns its position. For an epoch start, `epoch` must be above `lastEpoch`. */
   appendControlEntry(controlEntry: ControlEntry, epoch: number): number
   /**
-   * Makes what was appended readable, and starts it on its way to a file. Entries that have to wait follow in the
-   * background; tail/next-step.ts lists the reasons. @throws Faulted
+   * Makes the appended entries readable, and hands them over to be written. Entries that have to wait are staged later
+   * in the background; tail/next-step.ts lists the reasons. @throws Faulted
    */
   stage(): void
-  /** Begins to write what is readable to its segment, for a caller that will not wait for a commit round. @throws Faulted */
+  /** Starts writing the readable batches to their segment file now, without a sync. @throws Faulted */
   flush(): void
   /**
    * Stages and flushes what was appended, and makes it durable. Returns the durable end position, which is below the
@@ -252,14 +245,11 @@ export interface Log extends LogView, LogMaintenance {
    */
   sync(): Promise<number>
 
-  /** Removes the control entries and batches at and above `position`, and what the producer states know of them. */
+  /** Removes the control entries and batches at and above `position`, and rolls back the producer states. */
   truncate(position: number): void
-  /**
-   * Applies the control entries below `position`, which are committed, to `manifest`. Returns the last one that this
-   * call has applied, if any.
-   */
+  /** Applies the committed control entries below `position` to `manifest`. Returns the last newly committed entry. */
   commitControlEntries(position: number): PlacedControlEntry | undefined
-  /** Takes over the committed manifest of another replica, if that is newer. It is stored with the next log start. */
+  /** Adopts another replica's committed manifest if it is newer. The next `advanceLogStart` stores it. */
   adoptManifest(manifest: ManifestState): void
   /**
    * Advances `start` to `offset` and `base` to the batch that holds it, and deletes the segments, producer
@@ -269,8 +259,8 @@ export interface Log extends LogView, LogMaintenance {
   advanceLogStart(offset: number): Promise<void>
 
   /**
-   * Replaces the log, durably, by an empty one that begins at `start`, above `base.position`: the leader has
-   * trimmed what this follower lacks. The log must not change until this has resolved. @throws Faulted
+   * Durably replaces the log by an empty log that begins at `start`, above `base.position`. A follower does this when
+   * its leader has deleted entries that it lacks. The log must not change until the promise resolves. @throws Faulted
    */
   reset(start: NewStart): Promise<void>
 
@@ -429,9 +419,9 @@ export interface LogSettings {
   readonly preallocatedBytesMax: number
   /** Whether every write must become durable at once. Small ones are then copied to the write-ahead log. */
   readonly syncsEveryWrite?: boolean
-  /** Smaller writes to a segment run on the event loop. Without it all do. */
+  /** Smaller writes to a segment run on the event loop. If unset, all writes run on the event loop. */
   readonly threadPoolWriteBytesMin?: number
-  /** A sync leaves a producer checkpoint after this many bytes (producer-checkpoints.ts). Without it there are none. */
+  /** The bytes between two producer checkpoints (producer-checkpoints.ts). If unset, no checkpoints are written. */
   readonly recoveryPointBytes?: number
   readonly indexIntervalBytes: number
   readonly indexBytesMax: number

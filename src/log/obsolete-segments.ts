@@ -6,8 +6,8 @@ import { rollStalledTail } from './tail/stalled-roll.ts'
 import type { UnwrittenTail } from './tail/tail.ts'
 
 /**
- * Makes the base durable, and deletes the segments below it. Returns the log start that it has dealt with. Call it from
- * an action in the disk queue. @throws Faulted
+ * Makes the log's new base durable, then deletes the segments below it. Returns the log start offset that is now
+ * durable. Call it from an action in the disk queue. @throws Faulted
  */
 export async function deleteObsolete(parts: LogParts, tail: UnwrittenTail): Promise<number> {
   const { controlLog, segments, diskQueue, durability, cleanMarker } = parts
@@ -21,7 +21,7 @@ export async function deleteObsolete(parts: LogParts, tail: UnwrittenTail): Prom
     if (controlLog.isWorthCompacting && (await compactControlLog(parts))) await durability.syncDirectory()
     else if (controlLog.isDirty) await controlLog.sync()
   })
-  // Delete closed segments first, which on a full disk frees the space for the snapshot that the active one needs.
+  // Delete closed segments first. On a full disk that frees space for the active segment's producer snapshot.
   const { active } = segments
   if (active !== null && active.baseOffset < offset) await deleteBelow(parts, tail, active.baseOffset)
   await deleteBelow(parts, tail, offset)
@@ -41,7 +41,7 @@ async function compactControlLog({ controlLog }: LogParts): Promise<boolean> {
 
 async function deleteBelow(parts: LogParts, tail: UnwrittenTail, offset: number): Promise<void> {
   const { context, segments, snapshots, diskQueue, durability } = parts
-  // Make the producer states below `offset` durable in snapshots. The active segment needs one if it gets no more batches.
+  // Make the producer snapshots durable before deleting batches. A fully deleted active segment is sealed to get one.
   await diskQueue.guard(async () => {
     rollStalledTail(parts, tail, offset)
     const next = tail.queue.first
@@ -52,7 +52,7 @@ async function deleteBelow(parts: LogParts, tail: UnwrittenTail, offset: number)
     }
     if (snapshots.isDirty) await Promise.all([snapshots.sync(), durability.syncDirectory()])
   })
-  // Apply truncations that came meanwhile first, because they may change a segment that is deleted here.
+  // Apply pending truncations first, because they may change a segment that is about to be deleted.
   while (tail.hasTruncation) await tail.applyTruncations()
   diskQueue.guardSync(() => {
     for (const segment of segments.takeBelow(offset)) {

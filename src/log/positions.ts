@@ -1,5 +1,5 @@
 /**
- * How far the entries of a log have come. Each position is an exclusive end, and they keep this order:
+ * Tracks the end of each stage of a log's write path. Every position is exclusive, and this order always holds:
  *
  *     synced <= flushed <= written <= readable <= end
  *     synced <= durable <= written
@@ -9,18 +9,18 @@ import type { ControlEntries } from './state/control-entries.ts'
 
 export class LogPositions {
   readonly #controlEntries: Pick<ControlEntries, 'positionOf'>
-  /** The entries below it are appended. */
+  /** The end of the appended entries. */
   end = 0
   endOffset = 0
-  /** The entries below it are staged: the control log has the control entries, and the segments serve the batches. */
+  /** The end of the staged entries: those that readers can see, although they may be only in memory. */
   readable = 0
   readableOffset = 0
-  /** The entries below it are in the log's own files. */
+  /** The end of the entries that are written to the log's own files. */
   flushed = 0
   flushedOffset = 0
-  /** The entries below it survive a power loss, in the log's own files or in the write-ahead log. */
+  /** The end of the entries that survive a power loss, in the log's own files or in the write-ahead log. */
   durable = 0
-  /** The entries below it survive a power loss in the log's own files. */
+  /** The end of the entries that are synced in the log's own files. */
   synced = 0
 
   constructor(controlEntries: Pick<ControlEntries, 'positionOf'>, endOffset: number, isSynced: boolean) {
@@ -29,25 +29,25 @@ export class LogPositions {
     if (isSynced) this.synced = this.durable = this.end
   }
 
-  /** The entries below it survive the process. */
+  /** The end of the entries that survive a crash of the process. */
   get written(): number {
     return Math.max(this.flushed, this.durable)
   }
 
-  /** The batches below `offset` are staged, and so are the control entries at it. */
+  /** Records that the batches below `offset`, and the control entries at `offset`, are readable. */
   stagedTo(offset: number): void {
     this.readableOffset = offset
     this.readable = this.#controlEntries.positionOf(offset)
     if (this.flushedOffset === offset) this.flushed = this.readable
   }
 
-  /** A flush of the batches below `offset` has ended. Some of them may have been truncated meanwhile. */
+  /** Records that the batches below `offset` are flushed, except any that were truncated during the flush. */
   flushedTo(offset: number): void {
     this.flushedOffset = Math.min(offset, this.readableOffset)
     this.flushed = Math.min(this.#controlEntries.positionOf(offset), this.readable)
   }
 
-  /** `Durability.truncate` lowers `durable` and `synced`. */
+  /** Lowers the positions after a truncation, except `durable` and `synced`, which `Durability.truncate` lowers. */
   truncate(offset: number, position: number): void {
     this.end = position
     this.endOffset = offset
@@ -57,7 +57,7 @@ export class LogPositions {
     this.flushedOffset = Math.min(this.flushedOffset, offset)
   }
 
-  /** The files hold the whole log, which ends here. */
+  /** Moves the end of the log to `offset` and `position`, and counts all entries as flushed. */
   reset(offset: number, position: number): void {
     this.end = this.readable = this.flushed = position
     this.endOffset = this.readableOffset = this.flushedOffset = offset

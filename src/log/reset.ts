@@ -1,9 +1,8 @@
 /**
- * Replaces a log by an empty one that begins at a later batch, because no replica has what lies between.
+ * Replaces a log by an empty log that begins at a later offset, when the leader has deleted the entries in between.
  *
- * The control log's rename is the commit point. After a crash before it, recovery finds the whole old log, with a
- * recovery point that is lower than it could be. After a crash after it, recovery finds the new start and old files
- * below, as after an interrupted advance of the log start.
+ * Renaming the new control log is the commit point. A crash before the rename leaves the whole old log, with a lowered
+ * recovery point. A crash after the rename leaves old segments below the new log start, and recovery deletes them.
  */
 import { Faulted } from '../base/errors.ts'
 import type { NewStart } from './log.ts'

@@ -105,7 +105,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
   }
 }
 
-/** Joins the parts that write, read and compact a log. */
+/** Implements `Log` by delegating to the components that write, read and compact it. */
 export class SegmentedLog implements face.Log, CheckpointedLog {
   readonly directory: string
   readonly images: ImageFiles
@@ -229,7 +229,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   get needsSync(): boolean {
     const { pendingPosition, walTail } = this.#parts.durability
     const { state } = this.writer.tail
-    // Leave out batches that wait for the ring or a flush, because the write-ahead log may still take them.
+    // Batches that wait for the ring or a flush do not count yet, because the write-ahead log may make them durable.
     const isUndecided = (state === 'awaitingRing' || state === 'awaitingFlush') && walTail?.isInUse === true
     return pendingPosition < (isUndecided ? this.readablePosition : this.endPosition)
   }

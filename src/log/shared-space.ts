@@ -1,4 +1,4 @@
-/** The free disk space, which all logs of a broker share. broker/storage/write-purposes.ts says who may use how much. */
+/** The free disk space, which all logs of a broker share. broker/storage/write-purposes.ts defines the limits. */
 export interface SharedSpace {
   /** The bytes that may be used to preallocate files. */
   readonly spareBytes: number
@@ -6,6 +6,6 @@ export interface SharedSpace {
   take(bytes: number): void
   /** Whether the log in `directory` may write this many bytes of batches. */
   allowsAppend(directory: string, bytes: number): boolean
-  /** Measures how large a cleaned segment may become. */
+  /** Measures the free disk space, and returns the size limit for a segment that compaction writes. */
   rewriteBytesMax(): number
 }

@@ -88,8 +88,8 @@ export class BatchFilter {
   }
 
   /**
-   * Keeps all further tombstones and markers, and gives them no delete horizon, because an earlier segment keeps records
-   * that they cancel. A consumer that reads those records later must still have `delete.retention.ms` to get here.
+   * Keeps all later tombstones and markers, and gives them no delete horizon. Call it when an earlier segment could not
+   * be cleaned. A consumer may still read the old records there, and must then find their tombstones and markers.
    */
   keepTombstones(): void {
     this.#keepsTombstones = true

@@ -2,8 +2,8 @@
  * A segment that compaction writes to replace one or several others. Until it is complete its files have
  * temporary names, so that recovery and the next round of cleaning can delete them.
  *
- * Batches without records are joined, but never across a control entry, an epoch or the base of the log: these lie
- * between two batches on every replica.
+ * Adjacent empty batches are merged, but never across a control entry, an epoch change or the base of the log, because
+ * every replica needs a batch boundary there.
  */
 import { sizeOf } from '../../base/bytes.ts'
 import type { Disk, File } from '../../io/world.ts'
@@ -46,7 +46,7 @@ export class CleanedSegment {
     this.segment = new Segment(options.baseOffset, this.#store, null)
   }
 
-  /** The size of the segment with its pending and its dropped batches. */
+  /** The size of the segment, including the batches that are not written yet or were dropped by `dropPending`. */
   get bytes(): number {
     return this.segment.bytes + sizeOf(this.#pending) + this.#droppedBytes
   }

@@ -50,7 +50,7 @@ export class CleaningRound {
   readonly #offsets: OffsetMap
   readonly #compression: BatchCompression
   #isStopped = false
-  /** The error of the first group of segments that did not fit on the disk; null if all have fitted. */
+  /** The error for the first group of segments that did not fit on the disk; null if every group has fit. */
   #shortage: OutOfResources | null = null
   readonly #stopped: Promise<void>
   stop: () => void = () => {}
@@ -86,14 +86,14 @@ export class CleaningRound {
       ({ baseOffset, endOffset }) => baseOffset < cleanEnd && endOffset <= this.#range.end,
     )
     const transactions = new CleanedTransactions()
-    // Join only as many segments as fit on the disk, even if all their records stay.
+    // Merge only as many segments as would fit on the disk if no record were removed.
     const segmentBytesMax = Math.min(settings().segmentBytesMax, rewriteBytesMax(this.#options))
     for (const group of groupsOf(segments, { ...settings(), segmentBytesMax }))
       await this.#cleanGroup(group, filter, transactions)
     this.heldOffset = filter.heldOffset
     this.malformed = filter.malformed
     if (this.#shortage === null) return cleanEnd
-    // The next round has the space that this one has freed.
+    // This round has freed disk space, so the next round may be able to clean the skipped groups.
     if (this.totals.bytesAfter < this.totals.bytesBefore) return this.#range.from
     throw this.#shortage
   }
@@ -148,8 +148,8 @@ export class CleaningRound {
   }
 
   /**
-   * Replaces the segments of `group` by one segment without their obsolete records. If that does not fit on the disk, the
-   * group is only read, because later groups depend on its transactions.
+   * Replaces the segments of `group` by one segment without their obsolete records. If the new segment does not fit on
+   * the disk, the group stays unchanged. It is still read, because later groups depend on its transactions.
    */
   async #cleanGroup(
     group: readonly Segment[],
@@ -219,7 +219,7 @@ export class CleaningRound {
   }
 }
 
-/** How large a cleaned segment may become. @throws Faulted */
+/** The size limit for a cleaned segment, given the free disk space. @throws Faulted */
 export function rewriteBytesMax({ space, disk, directory }: LogContext): number {
   return space?.rewriteBytesMax() ?? disk.freeBytes(directory)
 }
@@ -239,14 +239,14 @@ export function rewriteShortage(
   return new OutOfResources('disk', `rewrite the segment at offset ${baseOffset} of ${directory}: ${reason}`)
 }
 
-/** The aborted transactions in the range. All others count as committed, so none may be open. @throws LogChanged */
+/** Returns the aborted transactions in [from, to). @throws LogChanged if a transaction in the range is still open */
 export async function abortedIn(
   log: CompactedLog,
   from: number,
   to: number,
 ): Promise<readonly AbortedTransaction[]> {
   const aborted = await log.abortedTransactions(from, to)
-  // A truncation during the round may have removed an abort marker, and the list then lacks that transaction.
+  // A truncation during the round may have removed an abort marker, so the list may be incomplete.
   if (log.producers.lastStableOffset(Infinity) < to) throw new LogChanged()
   return aborted
 }

@@ -38,7 +38,7 @@ export class LogCompaction {
   #cleanEnd: number | null = null
   #removalOffset: number | null = null
   #heldOffset: number | null = null
-  /** The `end` of the last `reclaimDeleted`. A second copy for the same offset would free nothing. */
+  /** The `end` of the last `reclaimDeleted` call. Repeating the call with the same `end` would free nothing. */
   #reclaimedEnd = 0
   #round: CleaningRound | null = null
   #running: Promise<unknown> = Promise.resolve()
@@ -63,7 +63,7 @@ export class LogCompaction {
     return this.#inTurn(() => this.#compact(options))
   }
 
-  /** See Log.reclaimDeleted. @param end the batches below this offset are deleted, durably */
+  /** See `Log.reclaimDeleted`. @param end the offset below which all batches are durably deleted */
   reclaimDeleted(segment: Segment, end: number, budget: CompactionOptions['budget']): Promise<number> {
     const pause = async (): Promise<void> => {
       await budget.yieldIfSpent()

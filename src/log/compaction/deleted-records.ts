@@ -1,7 +1,7 @@
 /**
- * Frees the space of deleted records in a segment that the log start cuts. Retention deletes only whole segments, which
- * is not enough on a full disk. As in compaction, a copy with empty batches in place of those records replaces the
- * segment. The copy keeps what a replay needs to rebuild the producer states, because their snapshots are only a cache.
+ * Frees the disk space of deleted records in the segment that contains the log start offset. Retention deletes only
+ * whole segments, which is not enough on a full disk. As in compaction, the segment is replaced by a copy that has
+ * empty batches in place of the deleted records. The copy keeps what is needed to rebuild the producer states.
  */
 import * as batch from '../../records/batch.ts'
 import { withoutRecords } from '../../records/empty-batch.ts'
@@ -13,19 +13,19 @@ import { CleanedSegment } from './cleaned-segment.ts'
 import { CleanedTransactions } from './cleaned-transactions.ts'
 import { abortedIn, type CompactedLog, rewriteBytesMax, rewriteShortage } from './cleaning-round.ts'
 
-/** A segment is not copied to free less than this, or less than this share of the copy. */
+/** A segment is copied only if that frees at least this many bytes, and this fraction of the copy's size. */
 const freedBytesMin = 16_384
 const freedShareMin = 1 / 8
 
 /**
- * Whether a copy of the log's first segment frees enough.
- * @throws OutOfResources if such a copy does not fit on the disk, Faulted
+ * Whether copying the log's first segment without its deleted records would free enough disk space.
+ * @throws OutOfResources if the copy does not fit on the disk, Faulted
  */
 export function isWorthCopying(log: CompactedLog, segment: Segment, context: LogContext): boolean {
   const { offset } = log.controlEntries.base
   if (offset <= segment.baseOffset || offset >= segment.endOffset || segment.bytes < freedBytesMin)
     return false
-  // The index is exact enough, and spares each check a read of the file.
+  // Estimate the deleted bytes from the index, which avoids reading the segment file.
   const deletedBytes = segment.floorOfOffset(offset).position
   const keptBytes = segment.bytes - deletedBytes
   if (deletedBytes < Math.max(freedBytesMin, keptBytes * freedShareMin)) return false
@@ -35,8 +35,8 @@ export function isWorthCopying(log: CompactedLog, segment: Segment, context: Log
 }
 
 /**
- * Replaces a closed segment of committed records. Returns the bytes that are freed.
- * @param end the batches below this offset are deleted, durably
+ * Replaces the closed, committed segment `source` by a copy without its deleted records. Returns the bytes freed.
+ * @param end the offset below which all batches are durably deleted
  * @param pause is awaited after each chunk, and may throw
  * @throws LogChanged, Faulted
  */
@@ -79,8 +79,8 @@ export async function copyWithoutDeleted(
 }
 
 /**
- * Returns a function that tells, for each marker of a segment in turn, whether the producer states depend on it. As in
- * compaction, such a marker ends a transaction from an earlier segment, or is the last batch of its producer.
+ * Returns a predicate that tells whether the producer states depend on a transaction marker: the marker ends a
+ * transaction from an earlier segment, or is its producer's last batch. Call it for each marker in order.
  */
 function neededMarkers(
   { swap, producers }: CompactedLog,

@@ -10,7 +10,7 @@ export interface CompactionLimits {
   readonly boundOffset: number
   /** `min.compaction.lag.ms`: segments stay as they are for this long after the last append to them. */
   readonly minLagMs: number
-  /** Checks the times of a segment against the clocks of all replicas. Absent: this broker's wall clock decides. */
+  /** Checks a segment's append times against the clocks of all replicas. If unset, the local clock is trusted. */
   readonly aged?: (segment: SegmentSummary) => AgedSegment
 }
 
@@ -33,9 +33,9 @@ export interface CompactionBacklog {
 }
 
 export interface CompactionOptions extends CompactionLimits {
-  /** The time from which new delete horizons count. Absent: this broker's wall clock. */
+  /** The time from which new delete horizons are computed. The default is this broker's wall clock. */
   readonly nowMs?: number
-  /** Returns the time by which the delete horizon at an offset expires. Absent: `nowMs` for all offsets. */
+  /** Returns the current time to compare with the delete horizon at `offset`. The default is `nowMs`. */
   readonly expiryTimeOf?: (offset: number) => number
   /** `delete.retention.ms`: how long records without a value stay after their first cleaning (KIP-534). */
   readonly deleteRetentionMs: number

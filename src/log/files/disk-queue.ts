@@ -39,8 +39,8 @@ export class DiskQueue {
   }
 
   /**
-   * Like `guardSync`, for an asynchronous operation, which does not start after a fault. Only actions given to
-   * `enqueue` may call it, so that operations do not overlap.
+   * Like `guardSync`, for an asynchronous operation. After a fault it throws without starting the operation. Only
+   * actions passed to `enqueue` may call it, so that operations do not overlap.
    */
   async guard<Value>(action: () => Promise<Value>): Promise<Value> {
     this.throwIfFaulted()
@@ -80,7 +80,7 @@ export class DiskQueue {
     })
   }
 
-  /** Stops the log if `error` is a fault. Returns `error`. */
+  /** Marks the log as failed if `error` is a disk fault other than OutOfResources. Returns `error`. */
   recordFault(error: unknown): unknown {
     if (!(error instanceof Faulted) || error instanceof OutOfResources || this.#fault !== null) return error
     this.#fault = error

@@ -83,8 +83,8 @@ export class FilePool {
   }
 
   /**
-   * Frees the blocks that XFS has allocated beyond the end of growing files, which can be as many as a file has. A
-   * truncation to the same size does that.
+   * Frees the blocks that XFS preallocates beyond the end of a growing file, which can double the file's disk usage.
+   * Truncating a file to its current size releases those blocks.
    */
   trimAll(): void {
     for (const file of [...this.#clean.files, ...this.#dirty.files]) file.trim()
@@ -291,7 +291,7 @@ class PooledFile implements File {
       })
     } catch (error) {
       if (!isDiskFull(error) || this.isClosed) throw error
-      // Only a synchronous write can use the disk's reserve (broker/storage/reserve-disk.ts).
+      // Retry synchronously: only such a write can use the reserved disk space (broker/storage/reserve-disk.ts).
       this.write(buffers, position)
     } finally {
       // Mark the file as dirty again, because a sync that ended during the write may have missed a part of it.
@@ -355,7 +355,7 @@ class PooledFile implements File {
     this.#acquireForWriting().truncate(size)
   }
 
-  /** See `FilePool.trimAll`. It changes no byte, so the file needs no sync, and a fault does not matter. */
+  /** See `FilePool.trimAll`. Trimming changes no data, so it needs no sync and its errors are ignored. */
   trim(): void {
     if (!this.isIdle || this.#trimmedWrites === this.#writes) return
     this.#trimmedWrites = this.#writes

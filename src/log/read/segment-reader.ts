@@ -22,7 +22,7 @@ export interface ReadableLog {
   readonly end: number
   /** The exclusive offset up to which the segments hold the log. */
   readonly readableEnd: number
-  /** The number of truncations and of replaced segments so far. A read that spans one starts over. */
+  /** Counts truncations and segment replacements. A read restarts if the count changes while it runs. */
   readonly truncations: number
   readonly controlEntries: Pick<ControlEntries, 'epochOf' | 'epochEnd'>
 }

@@ -1,11 +1,8 @@
-/** Completes the swaps of compaction/segment-swap.ts after a crash. */
+/** Completes the segment replacements (compaction/segment-swap.ts) that a crash has interrupted. */
 import * as names from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 
-/**
- * Completes any swap among `fileNames` that a crash has interrupted. Returns the file names afterwards.
- * @throws Faulted
- */
+/** Completes each interrupted swap in `fileNames`, and returns the updated file names. @throws Faulted */
 export async function completeSwaps(
   { disk, directory }: Pick<LogContext, 'disk' | 'directory'>,
   fileNames: readonly string[],
@@ -14,7 +11,7 @@ export async function completeSwaps(
   for (const name of fileNames) {
     const swap = names.offsetsInSwapName(name)
     if (swap === null) continue
-    // Remove the clean marker, which a power loss may have brought back and which describes the old files.
+    // Remove the clean marker, because it describes the old files. A power loss may have undone its deletion.
     disk.remove(`${directory}/${names.cleanName}`)
     for (const suffix of Object.values(names.segmentSuffixes)) {
       for (const offset of names.offsetsIn(fileNames, suffix)) {

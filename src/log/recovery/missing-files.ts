@@ -6,16 +6,14 @@ import type { LogContext } from '../log-context.ts'
 type Context = Pick<LogContext, 'disk' | 'directory'>
 
 /**
- * Throws if a log that has been synced has no recovery point. It is created atomically, so an empty one counts as missing.
+ * Throws if the recovery point's file is missing or empty. Call it for a log that has been synced.
  * @throws Faulted 'bytes'
  */
 export function requireRecoveryPoint(context: Context): void {
   requireFile(context, barrierName, 'so it is unknown whether the log is complete')
 }
 
-/**
- * Throws if the control log is missing or empty. Call it if the recovery point covers entries. @throws Faulted 'bytes'
- */
+/** Throws if the control log is missing or empty. Call it for a log with durable entries. @throws Faulted 'bytes' */
 export function requireControlLog(context: Context): void {
   requireFile(context, journalName, 'although the log had durable entries')
 }

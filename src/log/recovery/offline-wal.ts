@@ -114,7 +114,7 @@ export class OfflineTail {
     return walFiles.forgetFreed() ? 'flushed' : 'complete'
   }
 
-  /** Adds what the control log knows. Without one, the previous batch alone identifies the next. */
+  /** Completes `last` with the position and epoch from the control log. The position is null if that file is lost. */
   #endAt(last: Omit<LogEnd, 'position'>): LogEnd {
     try {
       const { bytes, controlEntries } = ControlLog.load(this.#log)

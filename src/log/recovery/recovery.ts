@@ -7,13 +7,12 @@
  *     intact bytes ... | bad bytes     at or above the recovery point: torn by a crash, truncated
  *                                      below the recovery point: durable bytes are damaged, the log does not open
  *
- * With a clean marker recovery checks the sizes of the files and the batches after the last index entry.
- * Otherwise it checks every batch after the last producer snapshot below the recovery point, which lies at the start of a
- * segment or at a producer checkpoint, and in older segments the batches after the last index entry. The others are checked
- * when they are first read (Segment#verify).
+ * With a clean marker recovery checks the sizes of the files and the batches after the last index entry. Otherwise it
+ * also checks every batch after the last producer snapshot below the recovery point. Such a snapshot lies at the start
+ * of a segment or at a producer checkpoint. All other batches are checked when they are first read (Segment#verify).
  *
- * A batch is intact only in its place: offsets are consecutive, and its epoch is the one in the control log. So batches
- * that a truncation has left behind do not count as part of the log.
+ * A batch counts as intact only if its offset follows the previous batch and its epoch matches the control log. So
+ * batches that a truncation has left behind do not count as part of the log.
  */
 import { Faulted } from '../../base/errors.ts'
 import * as names from '../files/names.ts'
@@ -68,10 +67,10 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const kept = endingAbove(baseOffsets, base.offset)
 
   const marker = readCleanMarker(context, fileNames, controlLog, kept)
-  // The marker of a clean close proves that the log is complete, as the recovery point does.
+  // A synced log needs either a clean marker or a recovery point, to prove that it is complete.
   if (wasSynced && marker === null) requireRecoveryPoint(context)
   const recoveryPoint = readRecoveryPoint(context, fileNames)
-  // A recovery point above the marker shows that the marker and the segments are older copies.
+  // Ignore a clean marker that lies below the recovery point: the marker and the segments are then older copies.
   const clean = marker !== null && marker.position >= (recoveryPoint?.durable.position ?? 0) ? marker : null
   const syncedOffset = recoveryPoint?.durable.offset ?? 0
   if (controlLog.bytes === 0 && (recoveryPoint === null || recoveryPoint.durable.position > 0))
@@ -263,9 +262,8 @@ const inDoubtBytesMax = 16 * chunkBytes
  * After a failed sync the page cache shows pages that never reached the disk, but considers them clean, and
  * another sync would report success (R-15).
  *
- * A process that is killed during a sync cannot say that it has failed. So a small part is always written
- * again. For a large one that would cost more than reading it, and it is done only after a failed sync,
- * or when the write-ahead log has made it durable.
+ * A process that is killed during a sync cannot record that the sync failed, so a small part is always rewritten. A
+ * large part is expensive, so it is rewritten only after a recorded failure, or if the write-ahead log made it durable.
  */
 function rewriteInPlace(segment: Segment, fromOffset: number, isAlways: boolean): void {
   if (fromOffset >= segment.endOffset) return
@@ -283,8 +281,8 @@ function rewriteInPlace(segment: Segment, fromOffset: number, isAlways: boolean)
 }
 
 /**
- * Renames a segment after a gap. It lies above the recovery point and was never acknowledged, but only an operator
- * may delete it.
+ * Renames a segment that follows a gap in the log, instead of deleting it. The segment lies above the recovery point
+ * and was never acknowledged, but only an operator may delete it.
  */
 function setAside({ disk, directory, onEvent }: LogContext, baseOffset: number, end: number): void {
   const path = `${directory}/${names.offsetName(baseOffset, names.segmentSuffixes.batches)}`

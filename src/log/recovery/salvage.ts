@@ -5,7 +5,7 @@
  *     missing at the start     the log starts at the first segment that is left
  *     missing further on       empty batches take the place of the records, as after compaction
  *     missing marker           written again in the gap (lost-markers.ts)
- *     missing control log          rebuilt from the epochs of the batches
+ *     missing control log      rebuilt from the epochs of the batches
  *     missing, but uploaded    the local log starts after the gap, and the object store serves what lies below
  *
  * A state machine cannot skip changes, so its log ends at the first gap after its image. Nothing is deleted:
@@ -352,7 +352,7 @@ class Salvage {
     this.#controlLog = ControlLog.load(this.#options)
   }
 
-  /** Writes a segment of markers, followed by empty batches. A batch has one epoch, and never spans a control entry. */
+  /** Fills a gap with transaction markers and empty batches. No batch spans an epoch change or a control entry. */
   async #fill({ from, to }: OffsetRange, markerAt: ReadonlyMap<number, Buffer>): Promise<void> {
     const { controlEntries } = this.#controlLog
     const batches: Buffer[] = []
@@ -380,7 +380,7 @@ class Salvage {
     const controlLog = this.#controlLog
     const epoch = epochAfterRepair(controlLog.controlEntries.lastEpoch, clock.now())
     const { manifest } = controlLog.controlEntries
-    // Lost control entries may have named objects, which would now count as garbage.
+    // Lost control entries may have listed uploaded objects, which garbage collection must not delete.
     const mayLackObjects = manifest.revision > 0 && !this.#wasControlLogComplete
     this.#appendControlEntry({ kind: 'epochStart', leaderId: brokerOf(member) }, end, epoch)
     if (mayLackObjects) this.#appendControlEntry(disowningControlEntry(manifest, epoch), end, epoch)

@@ -24,7 +24,7 @@ import type { DurableEnd } from '../state/recovery-point.ts'
 export interface CheckedSegment extends SegmentContent {
   readonly baseOffset: number
   readonly fileBytes: number
-  /** Whether the segment was searched for its end, from its start or from a producer checkpoint. */
+  /** Whether the segment's batches were scanned, from its start or from a producer checkpoint. */
   readonly isScanned: boolean
   /**
    * What is wrong with the bytes after the last intact batch; null if there are none, or only preallocated
@@ -220,8 +220,8 @@ export class SegmentChecker {
   }
 
   /**
-   * Relies on the index below a producer checkpoint. The scan begins at least one batch before the point, which tells a wrong
-   * index from a torn tail. Returns null if it does not get there, so that every batch has to be read.
+   * Scans a segment from a producer checkpoint, and trusts the index below it. The scan begins at least one batch
+   * earlier, to tell a wrong index from a torn tail. Returns null if the scan ends before the checkpoint.
    */
   #checkFrom(baseOffset: number, recoveryPoint: number): Promise<CheckedSegment | null> {
     return this.#withIndex(baseOffset, async (file, index) => {
@@ -308,7 +308,7 @@ export class SegmentChecker {
     return { ...segment, firstAppendMs: lastAppendMs, lastAppendMs }
   }
 
-  /** What contradicts the control log in an intact batch; null if nothing does. */
+  /** Describes how an intact batch contradicts the control log; null if the two agree. */
   #misplaced(buffer: Buffer, at: number): string | null {
     const { controlEntries } = this.#options
     const offset = batch.baseOffset(buffer, at)

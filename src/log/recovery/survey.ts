@@ -34,7 +34,7 @@ export interface SurveyedSegment {
 
 export interface SurveyOptions extends Pick<LogContext, 'files' | 'directory'> {
   readonly member: number
-  /** The log's control log. The survey adds the epoch starts that it has lost, in memory only. */
+  /** The survey adds lost epoch starts to this control log, in memory only. */
   readonly controlLog: ControlLog
   readonly durable: DurableEnd
 }
@@ -106,8 +106,8 @@ export class Survey {
   }
 
   /**
-   * Whether a batch agrees with the control log. After the last control entry a newer epoch is allowed: its control
-   * entry may be lost.
+   * Whether a batch agrees with the control log. A batch after the last control entry may have a newer epoch, because
+   * the entry that began that epoch may be lost.
    */
   #fitsControlLog(buffer: Buffer, at: number): boolean {
     const { controlEntries } = this.#options.controlLog

@@ -109,7 +109,7 @@ function isReplaced(disk: Disk, { path, bytes, nextBaseOffset }: SegmentFile): b
   return nextBaseOffset === undefined ? size < bytes : size !== bytes
 }
 
-/** What the control log and the recovery point say about the segments; null if they are missing or damaged. */
+/** The control entries and the recovery point of the checked log. Each is null if its file is missing or damaged. */
 interface Context {
   readonly controlEntries: ControlEntries | null
   readonly durable: DurableEnd | null

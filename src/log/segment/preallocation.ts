@@ -29,9 +29,9 @@ export class Preallocation {
   }
 
   /**
-   * Writes `batches` at `position`, the end of the segment. When too few zeros are left there, it writes new ones after
-   * them: as many bytes as the segment holds then, up to `bytesMax`, and none on a full disk. Returns by how many
-   * zeros the file has grown. @throws Faulted
+   * Writes `batches` at `position`, the end of the segment. If the preallocated zeros run out, more are written after
+   * the batches: as many as the segment has bytes, up to `bytesMax`, and none on a full disk. Returns the number of
+   * zeros added. @throws Faulted
    */
   write(batches: readonly Buffer[], position: number, bytesMax: number): number {
     const bytes = sizeOf(batches)

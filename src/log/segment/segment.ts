@@ -300,8 +300,8 @@ export class Segment implements SegmentSummary {
   }
 
   /**
-   * Removes the entries of truncated batches from the index file. Returns whether it had any; it must then be synced with
-   * the segment, because recovery relies on the entries below the recovery point. @throws Faulted
+   * Removes the entries of truncated batches from the index file. Returns true if any were removed. The caller must
+   * then sync the index, because recovery trusts its entries below the recovery point. @throws Faulted
    */
   trimIndex(): boolean {
     return this.#index.trim()
@@ -501,7 +501,7 @@ export function headerProblem(buffer: Buffer, at: number, expectedOffset: number
   return offset === expectedOffset ? null : `offset ${offset} where ${expectedOffset} should be`
 }
 
-/** What is wrong with a batch whose header is intact, or null. `epoch` -1: the control log no longer knows it. */
+/** Describes the damage in a batch with an intact header, or returns null. An `epoch` of -1 is not checked. */
 export function contentProblem(buffer: Buffer, at: number, epoch: number): string | null {
   const found = batch.leaderEpoch(buffer, at)
   const size = batch.batchSize(buffer, at)

@@ -13,7 +13,7 @@ export type SegmentsOptions = Pick<LogContext, 'disk' | 'files' | 'directory' | 
 export class Segments implements SegmentStore {
   readonly #options: SegmentsOptions
   readonly #list: Segment[] = []
-  /** The last segment, to which batches are staged; null if the next batch begins one. */
+  /** The segment that receives new batches; null if the next batch begins a new segment. */
   active: Segment | null = null
   /** How often cleaned segments have taken the place of others. */
   replacements = 0
@@ -111,7 +111,7 @@ export class Segments implements SegmentStore {
     return first < 0 ? [] : this.#list.splice(first)
   }
 
-  /** As `takeFrom`, for the segments that end at or below `offset`, except the active one. */
+  /** Removes and returns the segments that end at or below `offset`, except the active segment. */
   takeBelow(offset: number): Segment[] {
     const count = this.#list.findIndex((segment) => segment.endOffset > offset || segment === this.active)
     return this.#list.splice(0, count < 0 ? this.#list.length : count)

@@ -23,7 +23,7 @@ export class Unflushed {
     this.bytes += buffer.length
   }
 
-  /** Adds batches that stay in their own buffers. */
+  /** Adds batches without copying them, and retains their buffers. */
   retain(batches: readonly Buffer[]): void {
     retainAll(batches)
     for (const batch of batches) this.add(batch)

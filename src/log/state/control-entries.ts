@@ -2,7 +2,7 @@
  * The control entries of a log in memory. They give each offset its position and each record its epoch.
  *
  * The control entries below the base are deleted, except for two that still have an effect above it: the start of the
- * epoch that is current at the base, and the newest voters. What the others did to the manifest is kept in it.
+ * epoch that is current at the base, and the newest voters. The manifest keeps the effect of the deleted entries.
  *
  *     offsets        0   1   2       3   4           5
  *     entries     E  r   r   r   E   r   r   S   V   r        E epoch start, S log start, V voters, r record
@@ -48,9 +48,7 @@ export class ControlEntries {
     return this.#base.start
   }
 
-  /**
-   * The highest log start that a control entry has announced. The start cannot pass it without a further control entry.
-   */
+  /** The highest log start offset that any control entry has asked for, committed or not. */
   get announcedStart(): number {
     return Math.max(this.#announcedStart, this.start)
   }
@@ -84,7 +82,7 @@ export class ControlEntries {
 
   /** See `Log.commitControlEntries`. */
   commit(position: number): PlacedControlEntry | undefined {
-    // This runs whenever the high watermark rises, and there is rarely a new control entry.
+    // Return early in the usual case: the high watermark has risen, but there is no new control entry.
     if ((this.#list.at(-1)?.position ?? -1) < this.#committed) return undefined
     const committed = this.between(this.#committed, position)
     for (const { controlEntry, position } of committed) {
@@ -175,7 +173,7 @@ export class ControlEntries {
     return this.#epochBelow(this.#firstAtOffset(offset + 1))
   }
 
-  /** The epoch of the record at `offset`; -1 if the control entries that would tell are deleted. */
+  /** The epoch of the record at `offset`; -1 if the start of that epoch has been deleted. */
   epochOf(offset: number): number {
     if (offset < this.#base.offset && this.manifest.entries.length > 0)
       return this.manifest.epochs.findLast((start) => start.offset <= offset)?.epoch ?? -1
@@ -229,7 +227,7 @@ export class ControlEntries {
     return { epoch: starts[next - 1]?.epoch ?? epoch, endOffset }
   }
 
-  /** The number of control entries, deleted ones included, before the control entry at `index` of the list. */
+  /** Counts the control entries before `#list[index]`, including the deleted entries. */
   #controlEntriesBefore(index: number): number {
     return this.#base.position - this.#base.offset + Math.max(0, index - this.#below)
   }
@@ -255,7 +253,7 @@ function startAnnouncedBy(controlEntry: ControlEntry): number {
   return change.type === 'localStart' ? change.offset : 0
 }
 
-/** The first index from `from` on of a control entry whose offset or position is at least `value`. */
+/** Binary search: returns the first index at or after `from` whose entry has a `field` of at least `value`. */
 function lowerBound(
   list: readonly PlacedControlEntry[],
   from: number,

@@ -1,6 +1,5 @@
 /**
- * The file format of the control log: a sequence of entries, to which new ones are appended until the control log is
- * compacted.
+ * The file format of the control log: a sequence of entries, which only grows until the file is compacted.
  *
  *     entry: uint32 size of the body, uint32 crc32c of the body, body
  *     body:  uint8 kind, then
@@ -16,8 +15,7 @@
  *       manifest    int64 offset, int64 position, int32 epoch, a change of the manifest (manifest-format.ts)
  *       committed   the whole manifest, with at least those control entries applied that the next `base` deletes
  *
- * A truncation is an entry instead of a shorter file, so that what a crash leaves of a control log is always a
- * prefix of it.
+ * A truncation appends an entry instead of shortening the file, so a crash always leaves a prefix of the control log.
  */
 
 import { assert } from '../../base/assert.ts'
@@ -54,16 +52,13 @@ const kinds = {
 } as const
 /** Size and checksum of the body. */
 const prefixSize = 8
-/** Kind, offset, position and epoch, with which the bodies of a base and of all control entries begin. */
+/** The size of the kind, offset, position and epoch, which begin the body of a base or a control entry. */
 const bodyHeaderSize = 21
 const diskSize = 16
 
 type VotersControlEntry = Extract<ControlEntry, { kind: 'voters' }>
 
-/**
- * Whether the releases below feature level 4 cannot read a control entry: it has a manifest, a revision or an
- * incarnation.
- */
+/** Whether a control entry needs feature level 4, because it has a manifest, a revision or an incarnation. */
 export function needsLevel4(controlEntry: ControlEntry): boolean {
   if (controlEntry.kind !== 'voters') return controlEntry.kind === 'manifest'
   return (

@@ -1,9 +1,9 @@
 /**
- * The control entries of a log and the file that holds them. A change is in `controlEntries` at once and reaches the
- * file with the next `write`.
+ * The control entries of a log and the file that holds them. A change takes effect in `controlEntries` at once, and
+ * reaches the file with the next `write`.
  *
- * The file is compacted when most of its entries have no effect any more: a new one is written and synced
- * under another name, and then renamed. Entries that are appended meanwhile are copied.
+ * The file is compacted when most of its entries have no effect any more: a new file is written and synced under
+ * another name, and then renamed. Entries that are appended meanwhile are copied.
  */
 import { AssertionFailed } from '../../base/assert.ts'
 import { Malformed, sizeOf } from '../../base/bytes.ts'
@@ -49,8 +49,8 @@ export class ControlLog {
     bytes: number,
     readonly tornBytes: number,
     /**
-     * A recovery point at this position or above proves that the loaded entries were synced. Only control entries have
-     * positions.
+     * The position after the last entry loaded from the file; Infinity if that entry is not a control entry. A recovery
+     * point at or above this position proves that the file was synced.
      */
     readonly loadedEnd: number,
   ) {
@@ -76,7 +76,7 @@ export class ControlLog {
       const { controlEntries, at, end } = replayAll(bytes)
       return new ControlLog(options, controlEntries, at, bytes.length - at, end)
     } catch (cause) {
-      // `ControlEntries` asserts what must hold between entries. Here they come from a file, so a violation is damage.
+      // These entries come from a file, so a failed assertion in `ControlEntries` means corruption, not a bug.
       if (!(cause instanceof Malformed || cause instanceof AssertionFailed)) throw cause
       throw new Faulted('bytes', `${path}: an entry is invalid`, { cause })
     }
@@ -96,9 +96,9 @@ export class ControlLog {
   }
 
   /**
-   * Whether batches after the last control entry must not be written yet: it is not an epoch start, and not durable.
-   * If a crash lost the control entry and kept a batch after it, that batch would silently move to the control entry's
-   * position. A lost epoch start is noticed, because the batches after it have another epoch.
+   * Whether later batches must wait, because a control entry is not durable yet. If a crash lost the entry but kept a
+   * batch after it, the batch would silently move to the entry's position. Epoch starts do not block: recovery detects
+   * their loss from the epoch of the following batches.
    */
   get blocksBatches(): boolean {
     return this.#nonEpochControlEntries !== this.#durableNonEpochControlEntries
@@ -152,7 +152,7 @@ export class ControlLog {
     )
   }
 
-  /** Counts the file as synced, because the clean marker or the recovery point shows that it is. */
+  /** Marks the file as synced. Recovery calls this when the clean marker or the recovery point proves it. */
   markDurable(): void {
     this.#isDirty = false
   }
@@ -179,9 +179,9 @@ export class ControlLog {
   }
 
   /**
-   * Replaces the file by the shortest one with the same meaning. Pending entries are written, so none of them
-   * may be a truncation that has to wait for the recovery point. No sync may be in progress. The caller syncs the
-   * directory; until then a crash may bring the old file back, which has the same meaning. @throws Faulted
+   * Rewrites the file without its obsolete entries. This also writes the pending entries, so no truncation may be
+   * waiting for the recovery point to be lowered. No sync may be in progress. The caller syncs the directory; until
+   * then a crash may bring back the old file, which is equivalent. @throws Faulted
    */
   async compact(): Promise<void> {
     const { disk, files } = this.#options
@@ -204,8 +204,8 @@ export class ControlLog {
     let copied = this.#bytes
     let nonEpochControlEntries = this.#nonEpochControlEntries
     await file.sync()
-    // Entries that were written to the old file during the sync may have been acknowledged, so they are
-    // copied. Pending ones may be truncations that have to wait for the recovery point, and stay pending.
+    // Copy the entries that were written to the old file during the sync, because they may have been acknowledged.
+    // Pending entries stay pending, because a truncation among them must wait for the recovery point.
     while (copied < this.#bytes) {
       const added = this.#read(copied)
       file.write([added], bytes)
@@ -219,14 +219,13 @@ export class ControlLog {
   }
 
   /**
-   * Replaces the file by one for a log that begins at `start`. The file and `controlEntries` change together, with no
-   * wait in between. The caller syncs the directory. @throws Faulted
+   * Replaces the file by the control log of an empty log that begins at `start`. The file and `controlEntries` change
+   * together, with no await in between. The caller syncs the directory. @throws Faulted
    */
   async reset({ offset, position, epoch, start, voters, manifest }: NewStart): Promise<void> {
     const { disk, files } = this.#options
     const base = { offset, position, epoch, start }
-    // The leader does not send the position of the voters control entry. Any position below the base has the same
-    // effect.
+    // The leader does not send the position of the `voters` entry. Any position below the base is equivalent.
     const placed = { controlEntry: voters, offset: Math.max(0, offset - 1), position: position - 1, epoch }
     const entries = [
       encodeEntry({ kind: 'base', base }),
@@ -272,7 +271,7 @@ export class ControlLog {
     return bytes
   }
 
-  /** The entries of the shortest control log with the same meaning. */
+  /** Encodes the current state without obsolete entries: the base, the control entries and the manifest. */
   #compactedEntries(): Buffer[] {
     return [
       encodeEntry({ kind: 'base', base: this.controlEntries.base }),
@@ -289,10 +288,7 @@ function manifestEntries(manifest: ManifestState | undefined): Buffer[] {
     : [encodeEntry({ kind: 'committed', manifest })]
 }
 
-/**
- * Builds the control entries from the bytes of a control log. `at` is the end of the last complete entry; `end` is
- * `loadedEnd`.
- */
+/** Parses a control log. `at` is the byte offset after the last complete entry; for `end`, see `loadedEnd`. */
 function replayAll(bytes: Buffer): { controlEntries: ControlEntries; at: number; end: number } {
   let controlEntries = new ControlEntries({ offset: 0, position: 0, epoch: 0, start: 0 })
   let at = 0

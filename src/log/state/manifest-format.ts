@@ -1,9 +1,9 @@
 /**
- * The bytes of a manifest and of its control entries, in the control log and between brokers.
+ * The binary format of a manifest and of its changes, in the control log and between brokers.
  *
  *     state    int64 revision, manifest
  *     manifest int64 start, int64 local start, int32 owned epoch, ranges, epochs, and snapshots if there are any
- *     control entry     int64 revision, int8 type, then for `uploaded` a range and epochs, for `indexed` ranges, for
+ *     change   int64 revision, int8 type, then for `uploaded` a range and epochs, for `indexed` ranges, for
  *              `localStart` an int64, and for `replaced` a manifest
  *     range    int8 depth (0: records), string key, int64 base offset, end offset, bytes and size of the object,
  *              float64 time of the last append and largest timestamp

@@ -1,13 +1,13 @@
 /**
- * What a partition has in the object store. Control entries change it once they are committed, so all replicas agree on
- * it.
+ * The manifest lists a partition's objects in the object store. Only committed control entries change the manifest, so
+ * all replicas agree on it.
  *
  *     offsets    start                  log.start          end          log.end
  *     remote   [ records | index | index | records | records ]
  *     local                                 [ segment | segment | segment ]
  *
- * The entries are contiguous, and reach at least to the local log's start, unless `isAheadOfManifest`. An index object lists many objects and takes
- * their place here, so the manifest stays small however many there are.
+ * The entries are contiguous, and reach at least to the local log's start, unless `isAheadOfManifest`. An index object
+ * lists many objects and replaces their entries, so the manifest stays small.
  *
  * Applying a control entry again changes nothing. So a manifest may be stored, or sent to a new replica, without its
  * position in the log, and the control entries above the base are then applied to it.
@@ -105,15 +105,15 @@ export function headOf({ start, entries }: Manifest): number {
   return entries[0]?.baseOffset ?? start
 }
 
-/** A log with the start of its local records. */
+/** A log's manifest, and the offset at which its local records start. */
 interface TieredLog {
   readonly manifest: ManifestState
   readonly start: number
 }
 
 /**
- * Whether a tiered log has deleted records that are not uploaded, ahead of the control entry that removes them from the
- * manifest. That happens only without a majority that has disk space (replica/replica-space.ts).
+ * Whether a tiered log has deleted records that were never uploaded, before the manifest shows the deletion. This
+ * happens only while no majority of the voters has disk space (replica/replica-space.ts).
  */
 export function isAheadOfManifest({ manifest, start }: TieredLog): boolean {
   return manifest.revision > 0 && start > uploadedEnd(manifest)
@@ -135,9 +135,7 @@ export function restoredManifest(manifest: Manifest): ManifestState {
   return { start, entries, epochs, revision: 1, localStart: uploadedEnd(manifest), ownedEpoch: 0 }
 }
 
-/**
- * The control entry that begins a new history in `epoch`, and so leaves the objects in the store to the one before it.
- */
+/** Returns a control entry that raises `ownedEpoch`, so that the log no longer owns the objects uploaded so far. */
 export function disowningControlEntry(
   { revision, ...manifest }: ManifestState,
   epoch: number,

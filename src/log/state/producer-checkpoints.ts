@@ -1,18 +1,18 @@
 /**
- * A producer checkpoint is an offset inside the active segment from which recovery can continue without the batches before
- * it. It consists of what the end of a sealed segment has: a producer snapshot, and an index that reaches that far.
- * It counts once the recovery point has reached it. Both files are caches, so without them recovery only reads more.
+ * A producer checkpoint is an offset in the active segment from which recovery can scan, skipping the earlier batches.
+ * It consists of a producer snapshot and an index that reaches the offset. Recovery uses a checkpoint only if the
+ * recovery point has reached it. Both files are caches: without them recovery just reads more.
  * @see docs/internals/durability.md
  */
 import { OutOfResources } from '../../base/errors.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { ProducerSnapshot } from './producer-snapshots.ts'
 
-/** The share of `recoveryPointBytes` after which a checkpoint is due. It is lower when no acknowledgement waits for it. */
+/** A checkpoint is due after this fraction of `recoveryPointBytes`. Background syncs delay no acknowledgement. */
 const shares = { foreground: 1, background: 1 / 8 }
 export type SyncKind = keyof typeof shares
 
-/** With more producers and aborted transactions than this, snapshots are large, and checkpoints are further apart in proportion. */
+/** Above this many producers and aborted transactions, the checkpoint interval grows with the snapshot's size. */
 const statesPerInterval = 512
 
 export class ProducerCheckpoints {
@@ -32,7 +32,7 @@ export class ProducerCheckpoints {
     }
   }
 
-  /** Stops counting on the last checkpoint, because a truncation or a repair may have removed a part of it. */
+  /** Makes a new checkpoint due, because a truncation or a repair may have invalidated the last checkpoint. */
   invalidate(): void {
     this.bytes = Infinity
   }
@@ -59,7 +59,7 @@ export class ProducerCheckpoints {
     }
   }
 
-  /** Writes a checkpoint for the next sync, unless it lies outside the active segment or the disk is full. @throws Faulted */
+  /** Writes a checkpoint, unless its offset is outside the active segment or the disk is full. @throws Faulted */
   write({ offset, epoch, entries }: ProducerSnapshot): void {
     const { segments, snapshots, durability } = this.#parts
     const { active } = segments

@@ -27,7 +27,7 @@ export function rebuildProducers(parts: LogParts, queued: Iterable<Buffer>, end:
   for (const bytes of queued) producers.append(bytes, 0)
 }
 
-/** Reads the producer states at `end`, where the flushed segments end, without changing the current ones. @throws Faulted */
+/** Computes the producer states at `end`, the end of the flushed segments. Changes nothing. @throws Faulted */
 export function producersAt(parts: LogParts, end: number): ProducerEntry[] {
   const producers = new Producers(parts.context.settings(), parts.context.clock)
   rebuildProducers({ ...parts, producers }, [], end)

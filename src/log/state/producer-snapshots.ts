@@ -3,9 +3,9 @@
  * `<offset>.producers` holds the states at that offset and is written when a segment is sealed there, and at a
  * producer checkpoint (producer-checkpoints.ts). The clean marker has the states at the end of the log.
  *
- * The last two are kept, and the one at the start of each segment: if the log start advances to that segment,
- * nothing else tells what the deleted batches said of producers, and a later snapshot may be useless after a
- * truncation or above the recovery point.
+ * The last two snapshots are kept, and so is the snapshot at the start of each segment. Once the earlier segments are
+ * deleted, that snapshot is the only reliable source of their producer states: a later snapshot may be truncated, or
+ * may lie above the recovery point.
  *
  *     uint32 crc32c of the rest, uint8 version, int64 offset, int32 epoch before it, uint32 count, entries,
  *     int64 last append ms (-1 unknown), aborted transactions
@@ -168,9 +168,8 @@ export class ProducerSnapshots {
   }
 
   /**
-   * Writes the snapshots at and above `recoveryPoint` again, so that the next sync covers them; see
-   * `rewriteInPlace` in recovery.ts. Deletes damaged ones, so that `prune` does not keep them in place of
-   * others. @throws Faulted
+   * Rewrites the snapshots at and above `recoveryPoint`, so that the next sync covers them; see `rewriteInPlace` in
+   * recovery.ts. Deletes damaged snapshots, so that `prune` does not keep them instead of intact ones. @throws Faulted
    */
   rewriteInPlace(recoveryPoint: number): void {
     for (const offset of this.#offsets.filter((other) => other >= recoveryPoint)) {

@@ -1,12 +1,12 @@
 /**
- * The end up to which a log's own files are known to be synced, as in Kafka. Its file is named `barrier`. Recovery
- * treats bad bytes above it as a write that was torn by a crash, and truncates them. Bad bytes below it are damage: the
- * log does not open.
+ * As in Kafka, the recovery point is the offset up to which a log's own files are known to be synced. Its file is named
+ * `barrier`. Recovery treats bad bytes above it as a write that was torn by a crash, and truncates them. Bad bytes
+ * below it are damage: the log does not open.
  *
- * It is written after each sync, but synced itself only once for each segment and producer checkpoint, and before the
- * log start passes it, so that the loss of a whole segment is always noticed. If it is too low after a crash, damage of
- * the last writes is taken for a torn tail. It must never be too high, so it is lowered, durably, before a truncation
- * below it changes a file.
+ * The file is written after each sync of the log. It is synced only once per segment and producer checkpoint, and
+ * before the log start passes it, which is enough to detect a lost segment. If the recovery point is too low after a
+ * crash, damage to the last writes looks like a torn tail. It must never be too high, so it is durably lowered before a
+ * truncation changes a file.
  *
  *     value: int64 offset, int64 position, int64 time of the last append (missing at feature level 1)
  */
@@ -80,8 +80,8 @@ export class RecoveryPoint {
   }
 
   /**
-   * Whether a power loss could reset the recovery point to 0, or to `offset` or below. Recovery would then miss the loss of
-   * the control log, or of the records from `offset` on.
+   * Whether a power loss could reset the recovery point to 0, or to `offset` or below. Recovery would then not detect a
+   * lost control log, or lost records from `offset` on.
    */
   needsSyncFor(offset: number): boolean {
     const [now, synced] = [this.#durable, this.#synced]

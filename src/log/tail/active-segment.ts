@@ -1,12 +1,12 @@
-/** Ends the active segment of a log, to which batches are staged. */
+/** Seals the active segment of a log, and writes producer snapshots. */
 import { assert } from '../../base/assert.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { ProducerEntry } from '../state/producers.ts'
 
 /**
  * Seals the active segment, and writes a snapshot of the producer states at its end. @throws Faulted
- * @param entries those states; null if no batch is queued, so that they are the current ones
- * @param isObsolete the segment is about to be deleted, so its index is not written: a full disk may lack the space
+ * @param entries the producer states at the end of the segment; null for the current states
+ * @param isObsolete skips writing the index, because the segment is about to be deleted and the disk may be full
  */
 export function sealActive(
   parts: LogParts,

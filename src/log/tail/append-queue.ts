@@ -1,9 +1,9 @@
 /**
- * Appended batches that are not staged yet, grouped into writes: consecutive batches for one segment, with no control
- * entry between them.
+ * Queues the batches that are appended but not readable yet. They are grouped into writes: consecutive batches for one
+ * segment, with no control entry between them.
  *
- * The queue decides at append time which batch begins a new segment. A snapshot of the producer states goes
- * with each new segment, and at the time of the write those states already cover later batches.
+ * The queue decides at append time which batch begins a new segment. Each new segment needs a snapshot of the producer
+ * states, and by the time of the write those states would already include later batches.
  */
 import { releaseAll, retain } from '../../base/buffer-pool.ts'
 import { sizeOf } from '../../base/bytes.ts'
@@ -26,7 +26,7 @@ export class QueuedWrite implements SegmentWrite {
   previousCrc = 0
   /** Whether a control entry may lie directly before the first batch. */
   followsControlEntry = false
-  /** The producer states below `baseOffset` if the write begins a new segment; null if it continues the last one. */
+  /** If this write begins a new segment, the producer states before its first batch; otherwise null. */
   producersBefore: readonly ProducerEntry[] | null = null
 }
 
@@ -38,11 +38,11 @@ const indexEntryBytes = 16
 export class AppendQueue {
   readonly #parts: LogParts
   readonly #writes = new Deque<QueuedWrite>()
-  /** The segment of the last batch as it will be once the queue is staged; null if the next batch begins one. */
+  /** The active segment as it will be after all queued writes; null if the next batch begins a new segment. */
   #target: { baseOffset: number; bytes: number; firstAppendMs: number; indexBytes: number } | null = null
   /** The position after the last batch; -1 if it is not known. */
   #batchEnd: number
-  /** The last write that was staged. The next one reuses it, so that a batch allocates no write of its own. */
+  /** The last dequeued write object, kept for reuse so that an append usually allocates nothing. */
   #spare: QueuedWrite | null = null
 
   constructor(parts: LogParts) {
@@ -61,7 +61,7 @@ export class AppendQueue {
     return bytes
   }
 
-  /** Adds the batch that follows the end of the log, before the positions and the producer states count it. */
+  /** Queues a batch at the end of the log. Call it before updating the positions and the producer states. */
   push(bytes: Buffer, count: number, appendedMs: number): void {
     const { context, positions, producers } = this.#parts
     const { end: position, endOffset: baseOffset } = positions
@@ -93,7 +93,7 @@ export class AppendQueue {
     this.#target.indexBytes += indexEntryBytes * Math.min(1, bytes.length / settings.indexIntervalBytes)
   }
 
-  /** Removes the first write, which is staged, and releases its buffers. */
+  /** Removes the first write after it has been staged, and releases its buffers. */
   dequeue(): void {
     const write = this.#writes.shift() as QueuedWrite
     releaseAll(write.batches)
@@ -118,7 +118,7 @@ export class AppendQueue {
     this.#writes.unshift(write)
   }
 
-  /** Follows a roll at `offset` that the queue has not decided. @param stagedBytes what the new segment has already */
+  /** Records a segment roll at `offset` that the queue did not plan. The new segment already holds `stagedBytes`. */
   rolledAt(offset: number, stagedBytes: number): void {
     if (this.#target !== null && this.#target.baseOffset < offset)
       this.#target = { ...this.#target, baseOffset: offset, bytes: stagedBytes + this.bytes }
@@ -141,7 +141,7 @@ export class AppendQueue {
     return this.#parts.segments.baseOf(offset)
   }
 
-  /** If the queue is empty, makes the next batch continue the active segment, or begin one if there is none. */
+  /** If the queue is empty, directs the next batch to the active segment, or to a new segment if none is active. */
   continueActive(): void {
     if (this.first !== null) return
     const { active } = this.#parts.segments
@@ -152,7 +152,7 @@ export class AppendQueue {
     }
   }
 
-  /** Drops the batches at and above `offset`. If one of them began a segment, the next batch begins one again. */
+  /** Drops the batches at and above `offset`. If a dropped batch began a new segment, the next batch does so too. */
   truncate(offset: number): void {
     this.#batchEnd = -1
     for (let write = this.#writes.last; write !== undefined; write = this.#writes.last) {

@@ -1,37 +1,34 @@
-/** Decides what the unwritten tail of a log does next. tail.ts supplies the facts and performs the step. */
+/** Decides the next step in writing a log's appended entries. tail.ts supplies the facts and performs the step. */
 
 export type TailState =
-  /** Everything that `stage` was called for is readable. */
+  /** All entries that were appended before the last `stage` call are readable. */
   | 'idle'
-  /** The ring has no space for a small write. It ends when a commit round or a flush of any log frees some. */
+  /** A small write waits for space in the write-ahead log's ring buffer. Commit rounds and flushes free space. */
   | 'awaitingRing'
-  /** A new segment, or a large write behind a backlog, has to wait. It ends with the flush in progress. */
+  /** The next write waits for the running flush, because it begins a new segment or too many bytes are unflushed. */
   | 'awaitingFlush'
-  /**
-   * The next batch follows a control entry that is not durable (`ControlLog.blocksBatches`). It ends with a sync of the
-   * control log.
-   */
+  /** The next batch waits until the control entry before it is synced (`ControlLog.blocksBatches`). */
   | 'awaitingControlLogSync'
-  /** The files still hold truncated entries. It ends when truncations.ts has removed them. */
+  /** Writes wait until truncations.ts has removed truncated entries from the files. */
   | 'awaitingTruncation'
-  /** A write stall: disk space or a file descriptor is lacking. Each `sync` retries, and the first to succeed ends it. */
+  /** Writes wait for disk space or a file descriptor. Each `sync` retries them. */
   | 'stalled'
-  /** These two never end. */
+  /** 'faulted' and 'closed' are final states. */
   | 'faulted'
   | 'closed'
 
 export type TailAction =
   /** Writes the control log's new entries to its file. */
   | 'writeControlLog'
-  /** Seals the active segment and begins the next. */
+  /** Seals the active segment and begins a new segment. */
   | 'roll'
-  /** Stages the next write as a copy in the ring, which a commit round of the write-ahead log makes durable. */
+  /** Copies the next write into the write-ahead log's ring buffer, which makes its batches readable. */
   | 'stageInRing'
-  /** Stages the next write in its own buffers, and requests their flush. */
+  /** Makes the batches of the next write readable without copying them, and requests a flush. */
   | 'stageDirectly'
   /** Begins to write the staged batches to the file of their segment. */
   | 'flush'
-  /** Divides the next write, because the disk may have space for a part of it. */
+  /** Splits the next write in two, because the disk may have space for the first half. */
   | 'split'
   /** Begins a write stall, because the remaining disk space is reserved. */
   | 'stall'
@@ -41,16 +38,16 @@ export interface TailFacts {
   readonly isClosed: boolean
   readonly isStalled: boolean
   readonly hasTruncation: boolean
-  /** Whether the control log has entries to write, or control entries are not readable yet. */
+  /** Whether the control log has entries to write, or entries that are not readable yet. */
   readonly hasUnstagedControlEntries: boolean
   /** 'pending' if staged batches are only in memory, and no flush is running. */
   readonly flushStatus: 'done' | 'pending' | 'running'
   readonly isFlushRequested: boolean
-  /** Whether enough batches are staged for an efficient flush. */
+  /** Whether enough unflushed bytes have accumulated for an efficient flush. */
   readonly hasChunk: boolean
-  /** Whether so many are staged that large writes have to wait. */
+  /** Whether so many bytes are unflushed that large writes have to wait. */
   readonly hasBacklog: boolean
-  /** Whether there is a next write. The remaining facts describe it. */
+  /** Whether a write is queued. The facts below describe the first queued write. */
   readonly hasQueuedWrite: boolean
   readonly followsUnsyncedControlEntry: boolean
   readonly hasDiskSpace: boolean
@@ -60,7 +57,7 @@ export interface TailFacts {
   readonly fitsRing: boolean
 }
 
-/** @param isStaging whether a call of `stage` has not been completed yet */
+/** @param isStaging whether a `stage` call still has entries to make readable */
 export function nextTailStep(facts: TailFacts, isStaging: boolean): TailAction | TailState {
   if (facts.isFaulted) return 'faulted'
   const { flushStatus, isStalled } = facts

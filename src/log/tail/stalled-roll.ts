@@ -1,6 +1,6 @@
 /**
- * Ends the active segment of a stalled log if it holds deleted records. The batches that wait for disk space would keep
- * that segment active, although they may need its space. They move to a new segment instead.
+ * Rolls the active segment if it holds deleted records while writes are stalled by a full disk. The waiting batches
+ * move to a new segment. Otherwise they would keep the old segment active, and its space could not be freed.
  */
 import type { LogParts } from '../log-parts.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -8,13 +8,13 @@ import { producersAt } from '../state/producer-replay.ts'
 import { sealActive } from './active-segment.ts'
 import type { UnwrittenTail } from './tail.ts'
 
-/** Call it from an action in the disk queue. @param base the batches below this offset are deleted @throws Faulted */
+/** Call it from an action in the disk queue. `base` is the offset below which batches are deleted. @throws Faulted */
 export function rollStalledTail(parts: LogParts, tail: UnwrittenTail, base: number): void {
   const { segments, positions, controlLog } = parts
   const { active } = segments
   if (!tail.isStalled || tail.hasTruncation || tail.flushStatus === 'running') return
   if (active === null || active.bytes === 0 || active.baseOffset >= base) return
-  // A batch that only the write-ahead log makes durable stays, because its replay needs the batch before it.
+  // Do not move batches that are durable only in the write-ahead log: replaying them needs the preceding batch.
   const offset = Math.max(
     base,
     positions.flushedOffset,
@@ -29,7 +29,7 @@ export function rollStalledTail(parts: LogParts, tail: UnwrittenTail, base: numb
   }
 }
 
-/** Moves the staged batches from `offset` on. Nothing awaits, so they are readable all the time. @throws Faulted */
+/** Moves the unflushed batches from `offset` on to a new segment. They stay readable throughout. @throws Faulted */
 function moveStaged(parts: LogParts, tail: UnwrittenTail, active: Segment, offset: number): void {
   const { segments, positions, durability, controlLog } = parts
   const place = active.locate(offset)
@@ -45,7 +45,7 @@ function moveStaged(parts: LogParts, tail: UnwrittenTail, active: Segment, offse
     segments.active = segments.add(offset, null)
     tail.queue.rolledAt(offset, moved.length)
   } finally {
-    // After a failure the batches return to their segment.
+    // If the roll has failed, the batches go back to the old segment.
     const target = segments.active ?? active
     target.addUnflushed([moved], active.lastAppendMs).add(moved)
     tail.recount()

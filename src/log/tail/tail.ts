@@ -1,11 +1,12 @@
 /**
- * The entries of a log that its files lack. A batch waits in the queue until it is staged. From then on its segment
- * serves it from memory, until a flush has written it to the file:
+ * Holds the entries of a log that are not in its files yet. A batch waits in the queue until it is *staged*: added to
+ * its segment in memory, where readers can see it. A *flush* then writes the batch to the segment's file:
  *
  *     | in the file | staged: in the ring, or in their own buffers | queued |
  *                   ^ flushed                                      ^ readable ^ end
  *
- * `#run` performs what `nextTailStep` decides, until that is a state. Whatever ends a state calls `#resume`.
+ * `#run` performs the actions that `nextTailStep` returns, until the tail is idle or has to wait. `#resume` continues
+ * after a wait.
  */
 import { assert } from '../../base/assert.ts'
 import { Faulted, OutOfResources } from '../../base/errors.ts'
@@ -20,8 +21,8 @@ import { nextTailStep, type TailFacts, type TailState } from './next-step.ts'
 import { Truncations } from './truncations.ts'
 
 /**
- * The limit for staged batches that bypass the ring. Followers read them from memory and commit them, so a leader whose
- * disk hangs would otherwise go on accepting records.
+ * The limit for unflushed batches that bypass the write-ahead log. Followers read such batches from memory and commit
+ * them, so without a limit a leader whose disk hangs would keep accepting records.
  */
 const backlogBytesMax = 8 * 1024 * 1024
 
@@ -35,7 +36,7 @@ interface Flush {
 export class UnwrittenTail implements TailFacts, FlushedLog {
   readonly queue: AppendQueue
   readonly truncations: Truncations
-  /** Whether the batches come from the write-ahead log. They do not return to it. */
+  /** Whether the batches are being replayed from the write-ahead log, and so must not be copied to it again. */
   isReplaying = false
   readonly #parts: LogParts
   readonly #flusher: Flusher | undefined
@@ -44,10 +45,10 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   #isStallReported = false
   /** A flush is requested for the batches below this offset. */
   #requestedOffset = 0
-  /** The flush in the thread pool, and the wait for space in the ring. Each resolves after `#resume`. */
+  /** The running thread-pool flush, and the wait for ring buffer space. Each calls `#resume` before it resolves. */
   #flushing: Promise<void> | null = null
   #ringWait: Promise<void> | null = null
-  /** Keeps the batches in the ring that were staged since the last flush began. */
+  /** Keeps the ring buffer from reusing the memory of the batches that were staged since the last flush began. */
   #hold: RingHold | null = null
   /** The size of the staged batches that are only in memory. */
   #unflushedBytes = 0
@@ -75,7 +76,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#parts.diskQueue.throwIfFaulted()
   }
 
-  /** See `Log.flush`. With `isOnLoop` it has ended on return, unless another flush is running. @throws Faulted */
+  /** See `Log.flush`. With `isOnLoop` the write is synchronous, unless a flush is already running. @throws Faulted */
   flush(isOnLoop = false): void {
     if (this.isStalled || this.hasTruncation || this.flushStatus === 'done') return
     this.#requestedOffset = this.#parts.positions.readableOffset
@@ -90,17 +91,17 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#requestedOffset = offset
     this.#resume()
     await this.#flushing
-    // That flush may have begun before the last of these batches were staged. The next one has them.
+    // The awaited flush may have begun before the last batches were staged. If so, wait for the next flush too.
     if (positions.flushedOffset < offset) await this.#flushing
   }
 
   /**
-   * Retries after a write stall, and brings all entries appended so far into the files, unless the writes stall.
+   * Writes all entries appended so far to the files, unless the writes stall. An earlier write stall is retried first.
    * Call it from an action in the disk queue. @throws Faulted
    */
   async drain(): Promise<void> {
     if (this.isStalled) {
-      // Stage no more batches unless those in memory can be written.
+      // End the stall only if the batches that are already staged can be flushed.
       await this.flushed()
       if (this.flushStatus === 'done') this.#stall = null
     }
@@ -110,7 +111,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#parts.diskQueue.throwIfFaulted()
   }
 
-  /** Call it from an action in the disk queue. The batches that stay are flushed first. @throws Faulted */
+  /** Flushes, then applies the pending truncations. Call it from an action in the disk queue. @throws Faulted */
   async applyTruncations(): Promise<void> {
     while (this.hasTruncation) {
       await this.flushed()
@@ -118,12 +119,12 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     }
   }
 
-  /** Continues after a truncation, which may begin or end a state. */
+  /** Re-evaluates the state after a truncation, which may begin or end a wait. */
   truncated(): void {
     this.#run()
   }
 
-  /** Follows a change of the staged batches. A hold ends with the last of them, even if those were truncated. */
+  /** Updates the count of unflushed bytes. If none are left, releases their memory in the ring buffer. */
   recount(): void {
     const bytes = this.#parts.segments.active?.unflushed?.bytes ?? 0
     if (this.#flusher !== undefined) this.#flusher.unflushedBytes += bytes - this.#unflushedBytes
@@ -138,7 +139,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#resume()
   }
 
-  /** Reports that writes have resumed, if a sync has ended without a write stall after one was reported. */
+  /** Emits `log.resumed` if a write stall was reported and has now ended. Called after each sync. */
   syncEnded(): void {
     if (this.isStalled || !this.#isStallReported) return
     this.#isStallReported = false
@@ -146,7 +147,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     onEvent({ level: 'info', event: 'log.resumed', message: `${folder}: writes have resumed`, folder })
   }
 
-  /** Drops the queued batches. The staged ones can still be flushed. */
+  /** Drops the queued batches. Staged batches can still be flushed. */
   close(): void {
     this.#state = 'closed'
     this.queue.clear()
@@ -189,7 +190,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   get followsUnsyncedControlEntry(): boolean {
     return this.#next.followsControlEntry && this.#parts.controlLog.blocksBatches
   }
-  /** The disk space is reserved before the batches can be acknowledged. */
+  /** Whether the disk has space for the next write and all unflushed batches. Checked before any acknowledgement. */
   get hasDiskSpace(): boolean {
     const { directory, space } = this.#parts.context
     return space?.allowsAppend(directory, this.#next.bytes + (this.#flusher?.unflushedBytes ?? 0)) !== false
@@ -222,7 +223,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
 
   // The loop
 
-  /** @param stages whether to begin staging. A tail that is not idle continues to stage anyway. */
+  /** Performs steps until the tail is idle or waits. `stages` makes an idle tail stage its queued entries. */
   #run(stages = false): void {
     const isStaging = stages || this.#state !== 'idle'
     let state: TailState | null = null
@@ -253,7 +254,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     return null
   }
 
-  /** Starts what ends `state`, unless that is under way. */
+  /** Starts the work that ends the wait in `state`, unless that work is already running. */
   #await(state: TailState): void {
     if (state === 'awaitingRing') {
       this.#ringWait ??= this.#walTail.whenFreed().then(() => {
@@ -270,7 +271,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
       this.#parts.diskQueue.enqueueInBackground(() => this.#endWaits(false))
   }
 
-  /** Runs the loop in the background. A flush of batches that are durable already is not reported: nobody waits for it. */
+  /** Continues after background work, and calls `onProgress` if entries became readable or written, or a wait began. */
   #resume(stages = false, written = this.#parts.positions.written): void {
     const { positions, onProgress } = this.#parts
     const { readable } = positions
@@ -281,8 +282,8 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   }
 
   /**
-   * Ends each state that holds up the entries appended so far, except a write stall. It runs in the disk queue, because
-   * a truncation or a sync of the control log must not overlap another sync. @throws Faulted
+   * Waits until the entries appended so far are staged, or the writes stall. Call it from an action in the disk queue,
+   * because a truncation or a sync of the control log must not overlap another sync. @throws Faulted
    */
   async #endWaits(stages: boolean): Promise<void> {
     const { positions, diskQueue, controlLog } = this.#parts
@@ -361,7 +362,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     return this.#parts.context.settings().threadPoolWriteBytesMin ?? Infinity
   }
 
-  /** Flushes all staged batches. @param poolBytesMin a smaller flush runs on the event loop */
+  /** Flushes all staged batches: in the thread pool from `poolBytesMin` bytes on, otherwise on the event loop. */
   #beginFlush(poolBytesMin: number): void {
     const segment = this.#parts.segments.active as Segment
     const hold = this.#hold
@@ -375,7 +376,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
 
   #flushOnLoop(flush: Flush): void {
     const { context, durability } = this.#parts
-    // Zeros only speed up syncs of the segment, so a log that the write-ahead log makes durable gets none.
+    // Skip preallocation while the write-ahead log is in use, because it only speeds up syncs of the segment.
     const spareBytes = durability.walTail?.isInUse === true ? 0 : (context.space?.spareBytes ?? Infinity)
     try {
       const zeros = flush.segment.flush(Math.min(context.settings().preallocatedBytesMax, spareBytes))
@@ -398,7 +399,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   #flushEnded({ segment, endOffset, hold, createsFile }: Flush): void {
     const { durability, positions } = this.#parts
     durability.markSegmentDirty(segment, false)
-    // While the first flush waited for disk space or a thread, the directory may have been synced without the file.
+    // The first flush creates the file, possibly after the last directory sync, so the directory needs another sync.
     if (createsFile) durability.markDirectoryDirty()
     positions.flushedTo(endOffset)
     this.recount()
@@ -416,7 +417,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     }
   }
 
-  /** Copies batches that cannot be flushed out of the ring, so that one log cannot stop the others. */
+  /** Copies unflushed batches out of the shared ring buffer after a failure, so that this log cannot block others. */
   #leaveRing(failed: RingHold | null): void {
     if (failed !== null || this.#hold !== null) this.#parts.segments.active?.unflushed?.detach()
     if (failed !== null) this.#flusher?.release(failed)

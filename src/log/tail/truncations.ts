@@ -1,5 +1,5 @@
 /**
- * Truncates the segments of a log: in memory at once, and their files in the order in which that has to become durable.
+ * Truncates the segments of a log. Memory changes at once, and the files change in this crash-safe order:
  *
  * 1. The recovery point is lowered. Otherwise recovery after a power loss would report the missing bytes as damage.
  * 2. The files are truncated.
@@ -12,11 +12,11 @@ import type { LogParts } from '../log-parts.ts'
 
 export interface Truncation {
   readonly truncateFiles: () => void
-  /** Whether step 3 applies. */
+  /** Whether the truncated files must be synced before the control log is written (step 3 above). */
   readonly mustSync: boolean
 }
 
-/** The truncation of entries that no segment has. */
+/** A truncation that changes no segment file. */
 export const noFiles: Truncation = { truncateFiles: () => {}, mustSync: false }
 
 export class Truncations {
@@ -28,7 +28,7 @@ export class Truncations {
     this.#parts = parts
   }
 
-  /** Truncates the segments to `offset` in memory, and returns what is left to do. @throws Faulted */
+  /** Truncates the segments to `offset` in memory, and returns the remaining work on their files. @throws Faulted */
   truncateSegments(offset: number, mustSync: boolean): Truncation {
     const { segments, snapshots, durability } = this.#parts
     const removed = segments.takeFrom(offset)
@@ -36,7 +36,7 @@ export class Truncations {
     const last = segments.last ?? null
     const truncatesLast = last !== null && last.endOffset > offset
     if (truncatesLast) last.truncate(last.locate(offset))
-    // A sealed segment that stays whole stays sealed, because compaction may be replacing it.
+    // Do not reactivate a sealed segment that was not truncated, because compaction may be replacing it.
     segments.active = truncatesLast || last === segments.active ? last : null
     const truncateFiles = (): void => {
       for (const segment of removed) segments.remove(segment)
@@ -50,7 +50,7 @@ export class Truncations {
     return { truncateFiles, mustSync }
   }
 
-  /** Truncates the files at once, or leaves that to `apply` if disk space or a descriptor is lacking. @throws Faulted */
+  /** Truncates the files at once. Without disk space or a file descriptor, defers that to `apply`. @throws Faulted */
   applyOrQueue(truncation: Truncation): void {
     try {
       truncation.truncateFiles()
@@ -60,7 +60,7 @@ export class Truncations {
     }
   }
 
-  /** Applies the pending truncations, unless another one arrives. No flush may be running. @throws Faulted */
+  /** Applies the pending truncations, unless a new truncation arrives. No flush may be running. @throws Faulted */
   async apply(): Promise<void> {
     const { diskQueue, durability } = this.#parts
     const { pending } = this

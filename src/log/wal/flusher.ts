@@ -1,6 +1,6 @@
 /**
- * Decides when the batches in the ring (ring.ts) are written to their segments. The write-ahead log has made them
- * durable, so nobody waits for that, and one large write costs far less than many small ones. A log is flushed when
+ * Decides when the batches in the ring (ring.ts) are written to their segments. The write-ahead log makes the batches
+ * durable, so these writes can be delayed and combined, which is far cheaper. A log is flushed when
  *
  * - it has collected a chunk,
  * - the ring needs the space of its oldest batch, or
@@ -55,7 +55,7 @@ export class Flusher {
     this.chunkBytes = Math.min(chunkBytesMax, ring.bytes / 16)
   }
 
-  /** Keeps the newest region of the ring, and all later ones, until `log` has flushed. */
+  /** Keeps the ring's newest region, and all later regions, from being reused until `log` has flushed. */
   hold(log: FlushedLog): RingHold {
     const region = this.#ring.newest
     const hold = { log, region, isWaiting: true }

@@ -7,7 +7,7 @@ import { fileIdBytes } from './frames.ts'
 import { type StoredRecords, scanWalFile } from './stored-records.ts'
 
 const namePattern = /^(\d{20})-([0-9a-f]{16})\.wal$/
-/** The limit for preallocating zeros ahead of the frames, in a file that is used for the first time. */
+/** The most zeros that are preallocated after the last frame of a new file. */
 const zerosMax = 1_048_576
 
 /**

@@ -1,10 +1,10 @@
 /**
- * The end of one log that is durable through the write-ahead log.
+ * Tracks the newest entries of one log, which the write-ahead log makes durable.
  *
- * Replay only appends batches to an intact segment. So a write is copied only if it directly follows another one in
- * the same segment. Everything else needs a sync of the log's own files: a control entry, a new segment, a truncation,
- * the first write after opening. The copied writes after it form a run, which counts once the files are synced up to
- * its start.
+ * Replay only appends batches to an intact segment. So a write is copied to the write-ahead log only if it directly
+ * follows another write in the same segment. Everything else needs a sync of the log's own files: a control entry, a
+ * new segment, a truncation, the first write after opening. Consecutive copied writes form a *run*, which is durable
+ * only once the log's files are synced up to the run's start.
  */
 import * as batch from '../../records/batch.ts'
 import type { WalRun, WriteAheadLog } from './write-ahead-log.ts'
@@ -16,7 +16,7 @@ export interface SegmentWrite {
   readonly appendedMs: number
   readonly position: number
   readonly endPosition: number
-  /** The CRC of the batch before the first, which `WalTail.copy` fills in. */
+  /** The CRC of the batch that precedes this write. `WalTail.copy` sets it. */
   previousCrc: number
 }
 
@@ -60,7 +60,7 @@ export class WalTail {
     return run?.isAbandoned === false && run.start <= synced ? Math.max(synced, run.end) : synced
   }
 
-  /** Whether the write-ahead log can make a write durable that continues its segment. */
+  /** Whether this write may go to the write-ahead log. The caller has checked that it begins no new segment. */
   accepts({ bytes, position }: SegmentWrite): boolean {
     return position === this.#end && position > this.#truncatedAt && this.#wal.accepts(bytes)
   }
@@ -73,7 +73,7 @@ export class WalTail {
     return this.#wal.whenFreed()
   }
 
-  /** Copies a write that it `accepts` to the write-ahead log, and returns the copy. */
+  /** Copies a write to the write-ahead log, and returns the copy. The caller has checked `accepts`. */
   copy(write: SegmentWrite): Buffer {
     if (this.#run?.isAbandoned !== false)
       this.#run = new Run(this.#name, this.#encodedName, write.position, this.#listener)

@@ -107,8 +107,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Adds `record`, the newest of `run`, to a commit round. The caller has checked `accepts` and `hasSpaceFor`. Returns the
-   * copy of its batches, which lies in the newest region of the ring.
+   * Adds `record` to `run` and to the next commit round (one write and sync). The caller has checked `accepts` and
+   * `hasSpaceFor`. Returns the copy of the record's batches in the newest region of the ring.
    */
   append(run: WalRun, record: WalRecord, bytes: number): Buffer {
     const round = this.#roundFor(recordBytes(run.encodedName, bytes))
@@ -125,8 +125,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Frees the files if nothing was written since the last call, so that a start after a crash need not read them. On a
-   * nearly full disk they are removed instead of being kept for reuse.
+   * Checkpoints the write-ahead log if nothing was written since the last call, so that recovery after a crash need not
+   * read it. On a nearly full disk its files are deleted instead of being kept for reuse.
    */
   async checkpointIfIdle(): Promise<void> {
     if (this.#options.space?.spareBytes === 0) this.erase(Infinity)
