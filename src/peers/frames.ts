@@ -77,8 +77,8 @@ export class PeerFrameDecoder extends FrameDecoder {
   }
 
   /**
-   * The next frame, or null until it is complete. The caller takes over the reference to its memory. A frame of
-   * messages without a payload is valid only until the socket reads again.
+   * Returns the next frame, or null if it is incomplete. The caller takes over the reference to the frame's memory. A
+   * message frame without a payload is valid only until the socket's next read.
    * @throws InvalidFrame
    */
   next(): ReceivedFrame | null {
@@ -89,7 +89,7 @@ export class PeerFrameDecoder extends FrameDecoder {
     return { head: frame.subarray(0, this.#headBytes), payload: frame.subarray(this.#headBytes) }
   }
 
-  /** Replies and heartbeats are decoded where the socket has put them, because no message keeps a slice of its head. */
+  /** Returns a message frame without a payload as a view, not a copy. Decoded messages keep no slice of the head. */
   protected override extract(chunk: Buffer, start: number, end: number): Buffer {
     const isBorrowed = this.#headBytes === end - start && chunk[start] === frameKinds.messages
     return isBorrowed ? chunk.subarray(start, end) : super.extract(chunk, start, end)

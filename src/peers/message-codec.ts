@@ -20,7 +20,7 @@ import {
   sections,
 } from './message-sections.ts'
 
-/** The target size of a frame of batches or image chunks. An urgent frame waits for at most one such frame. */
+/** The target size of a frame of batches or image chunks. It limits how long an urgent frame has to wait. */
 const bulkBytesMax = 1_048_576
 const messagesMax = 10_000
 

@@ -46,7 +46,7 @@ interface Columns<In, Out> {
   ): void
 }
 
-/** A section whose layout decodes the messages themselves. */
+/** Builds a section whose wire layout encodes and decodes messages directly, without conversion. */
 function plain<M>(kind: number, layout: Columns<NoInfer<M>, M>): Section<M> {
   return {
     kind,
@@ -55,7 +55,7 @@ function plain<M>(kind: number, layout: Columns<NoInfer<M>, M>): Section<M> {
   }
 }
 
-/** A section whose messages are converted to the fields of its layout, and back. */
+/** Builds a section that converts its messages to and from the fields of a wire layout. */
 function section<M, In, Out>(
   kind: number,
   layout: Columns<In, Out>,
@@ -126,7 +126,7 @@ export const sections: { readonly [T in QuorumMessage['type']]: Section<SharingK
     ({ membership, manifest, chunk, ...fields }): InstallRequest => ({
       type: 'installRequest',
       ...fields,
-      // The receiver keeps these bytes for longer than the frame is valid.
+      // Copy the bytes, because the receiver keeps them after the frame's memory is reused.
       chunk: Buffer.from(chunk),
       ...(manifest.length > 0 && { manifest: checkManifest(Buffer.from(manifest)) }),
       membership: { position: membership.position, ...membershipOf(membership) },
@@ -143,10 +143,7 @@ export const sectionByKind: ReadonlyMap<number, Section<QuorumMessage>> = new Ma
 type AppendIn = ValueInput<typeof wire.appendRequests>['messages'][number]
 type AppendOut = ValueOf<typeof wire.appendRequests>['messages'][number]
 
-/**
- * The size of what can make a message large: the batches of an append, or a chunk of an image. 0 for all
- * other messages.
- */
+/** Returns the size of a message's batches or image chunk; 0 for a message that has neither. */
 export function bulkBytes(message: QuorumMessage): number {
   if (message.type === 'installRequest') return message.chunk.length
   return message.type === 'appendRequest' ? batchesBytes(message) : 0

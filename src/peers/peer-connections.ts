@@ -1,5 +1,6 @@
 /**
- * The two connections from this broker to one peer. Nothing large ever delays a heartbeat (R-28):
+ * The two connections from this broker to one peer. Large messages have their own connection, so they never delay a
+ * heartbeat (R-28):
  *
  *     control   votes, broker heartbeats, heartbeats, replies, probes, small requests
  *     data      appends with their batches, in order; chunks of images; large requests
@@ -306,7 +307,7 @@ function isData({ message }: PeerMessage): boolean {
 
 const isControl = (message: PeerMessage): boolean => !isData(message)
 
-/** As `filter`, but without a copy in the usual case that all messages of a turn take the same connection. */
+/** Like `filter`, but returns `messages` itself in the usual case that all of them match. */
 function select(messages: readonly PeerMessage[], matches: typeof isData): readonly PeerMessage[] {
   return messages.every(matches) ? messages : messages.filter(matches)
 }
