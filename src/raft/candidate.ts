@@ -43,8 +43,8 @@ export class Candidate<Entries> implements Role<Entries> {
       if (this.#preVote) state.send(voter, request)
       else state.sendAfterHardState(voter, request)
     }
-    // A real vote counts when it is durable, also the candidate's own (R-07): see `hardStateDurable`. The vote
-    // of a member that is not in the newest configuration is recorded here, but not counted.
+    // A real vote counts only once it is durable, even the candidate's own (R-07): see `hardStateDurable`. A vote from
+    // outside the newest configuration is recorded, but not counted.
     if (this.#preVote) this.#votes.set(state.id, true)
   }
 

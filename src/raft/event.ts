@@ -23,7 +23,7 @@ export type Event<Entries> =
    * ignored (R-11).
    */
   | { readonly type: 'logDurable'; readonly position: number; readonly truncations: number }
-  /** `Ready.hardState` of this epoch is durable. */
+  /** The driver has durably stored the `Ready.hardState` of this epoch. */
   | { readonly type: 'hardStateDurable'; readonly epoch: number; readonly nowMs: number }
   /**
    * The result of a `LogRead`: the entries [from, until), of `bytes` bytes. Ignored when the follower no
@@ -43,9 +43,9 @@ export type Event<Entries> =
   /** A leader whose epoch is at most `above` steps down, and campaigns in a higher one. */
   | { readonly type: 'raiseEpoch'; readonly above: number; readonly nowMs: number }
   /**
-   * On a leader: asks whether it still leads (Raft's ReadIndex). `readIndexId` must rise. The notice
-   * `leadershipConfirmed` returns it, unless the member loses its role first. The high watermark then covers all earlier
-   * commits only if the leader is ready.
+   * Asks a majority to confirm that this member still leads (Raft's ReadIndex). `readIndexId` must increase. A
+   * `leadershipConfirmed` notice follows, unless the member loses its leadership first. The high watermark then covers
+   * all earlier commits, provided that the leader is ready.
    */
   | { readonly type: 'confirmLeadership'; readonly readIndexId: number; readonly nowMs: number }
   /**
@@ -56,8 +56,8 @@ export type Event<Entries> =
   /** On the leader: step down at once, and tell `to` to campaign. For a leader that cannot replicate its whole log. */
   | { readonly type: 'resign'; readonly to: number; readonly nowMs: number }
   /**
-   * On the leader: make `voters` the voters, once new ones have caught up. Ignored during another change: see
-   * `LeaderView.voterChange`.
+   * Asks the leader to change the voters to `voters`, once the new voters have caught up. The event is ignored during
+   * another change: see `LeaderView.voterChange`.
    */
   | {
       readonly type: 'changeVoters'

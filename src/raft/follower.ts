@@ -13,19 +13,19 @@ export class Follower<Entries> implements Role<Entries> {
   #leaderId: number
   #heardMs: number
   #deadlineMs: number
-  /** The randomized election timeout, which is drawn once for each leader; 0 until a leader is heard. */
+  /** The randomized election timeout, chosen once per leader; 0 until the leader's first message. */
   #electionDelayMs = 0
   /** Below this position the log is known to equal the leader's. */
   #matched: number
   /** The durable position that the leader was last told, outside of heartbeat replies. */
   #acknowledged: number
   #isReplyDue = false
-  /** This leader has sent a chunk of an image, so an image that is installed now is its own. */
+  /** Whether the current leader has sent an image chunk, so that an image installed now comes from this leader. */
   #hasChunk = false
   /** Below this position the leader may have removed tombstones. It tells only a follower that is so far behind. */
   #removalPosition = 0
   #leaderHighWatermark = 0
-  /** The first high watermark that the leader has sent. A non-electable voter has caught up once it reaches this. */
+  /** The first high watermark received from the leader. A non-electable voter has caught up when it gets there. */
   #firstHighWatermark = Infinity
   readonly #lag: FollowerLag
   /** The session in which the leader gave its quiesce promise (0: none), and the send time of that heartbeat. */
@@ -261,7 +261,7 @@ export class Follower<Entries> implements Role<Entries> {
     return this.#agrees(Math.min(range.until, log.start), range.epoch)
   }
 
-  /** A new member or a non-electable voter is behind too, but has copied only what compaction had left. */
+  /** Whether the leader has compacted away tombstones that this voter lacks. New and rebuilt members are exempt. */
   #hasMissedRemoval(position: number): boolean {
     const { log, membership, id, isNonElectable } = this.#state
     return (
@@ -359,7 +359,7 @@ export class Follower<Entries> implements Role<Entries> {
   }
 }
 
-/** The range of the entry before `position`, or the last range if they all end earlier. */
+/** Returns the epoch range that holds the entry before `position`, or the last range if all end earlier. */
 function rangeUpTo(ranges: readonly EpochRange[], position: number): EpochRange | undefined {
   return ranges.find(({ until }) => until >= position) ?? ranges.at(-1)
 }

@@ -4,11 +4,11 @@
  *
  * Check-quorum: a leader that was not in contact with a majority for an election timeout steps down.
  *
- * A follower that has acknowledged an entry which was appended after the last round was in contact since that round. It
- * gets no heartbeat in the next one, unless it has become idle.
+ * Acknowledging an entry that was appended after the last round of heartbeats also proves contact. Such a follower is
+ * skipped in the next round, unless it has become idle.
  *
- * ReadIndex: a leader that was replaced may not know it yet, and would serve reads from old state. So before a read
- * it has a majority confirm its leadership, by replying to a later heartbeat. Each round of heartbeats has a distinct
+ * ReadIndex: a leader that was replaced may not know it yet, and would serve reads from old state. So a read waits
+ * until a majority has replied to a heartbeat that was sent after the request. Each round of heartbeats has a distinct
  * `sentMs`, so a late reply to an earlier round never confirms a later request.
  *
  * Quiescence: a follower for which nothing is under way gets the leader's *quiesce promise* with a heartbeat:
@@ -40,8 +40,8 @@ export class Heartbeats<Entries> {
   /** The id of the newest request to confirm leadership; -1: none. */
   #readIndexId = -1
   /**
-   * The round of heartbeats that confirms leadership: the newest request that it covers, and when it was sent.
-   * `sentMs` is Infinity while no round is open.
+   * The heartbeat round that confirms leadership: the newest request that it covers, and when it was sent. `sentMs` is
+   * Infinity while no round is open.
    */
   #round = { readIndexId: -1, sentMs: Infinity }
   /** Some follower was given a quiesce promise in the current session. */
@@ -136,14 +136,14 @@ export class Heartbeats<Entries> {
     return this.#reached(nowMs, ({ contactMs, isQuiescent }) => (isQuiescent ? nowMs : contactMs))
   }
 
-  /** Requests a confirmation that this member still leads; see `Notice`. `readIndexId` must rise. */
+  /** Requests a confirmation that this member still leads; see `Notice`. `readIndexId` must increase. */
   confirmLeadership(readIndexId: number): void {
     this.#readIndexId = readIndexId
   }
 
   /**
-   * Ends a round to which a majority has replied, and begins one for newer requests. One round is open at a time
-   * (R-24).
+   * Completes the open confirmation round if a majority has replied, then starts a round for any newer requests. At
+   * most one round is open at a time (R-24).
    */
   confirmPending(nowMs: number): void {
     this.#maybeConfirm()

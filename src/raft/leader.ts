@@ -3,13 +3,13 @@
  * durably.
  *
  * A leader is *ready* to serve when the control entry that begins its epoch is committed: only then does it know
- * everything that earlier leaders committed (R-08). A single voter is ready at once. It appends the control entry
- * together with its first proposal, or when other members are to receive the log.
+ * everything that earlier leaders committed (R-08). A single voter is ready at once. It appends that entry together
+ * with its first proposal, or when other members are to receive the log.
  *
- * A change of voters takes two control entries, see membership.ts. The leader appends the first when it was asked to
- * and the new voters have caught up. Whoever leads appends the second as soon as the first is committed.
- * Until that is committed, too, the removed voters still receive the log. A leader that is removed leads
- * until then, and hands over (R-31).
+ * A change of voters takes two control entries, see membership.ts. The leader appends the first entry when the new
+ * voters have caught up. Whoever leads appends the second entry as soon as the first is committed. Removed voters
+ * receive the log until the second entry is committed. A removed leader leads until then, and then transfers its
+ * leadership (R-31).
  *
  * @source Raft 5.3, 5.4.2, 6, 8; thesis 4.2.2
  */
@@ -34,11 +34,11 @@ export interface FollowerStatus {
   readonly contactMs: number
   /** The latest time at which the leader's log held no more than the follower holds now. */
   readonly caughtUpMs: number
-  /** The follower is a voter that has lost durable entries, and counts again when it has caught up (R-32). */
+  /** Whether this voter has lost durable entries. It counts for majorities again when it has caught up (R-32). */
   readonly isCatchingUp: boolean
 }
 
-/** What only a leader knows. `Leader` documents the members. */
+/** The read-only view of a leader's state. `Leader` documents each property. */
 export type LeaderView = Readonly<
   Pick<
     Leader<unknown>,
@@ -82,8 +82,7 @@ export class Leader<Entries> implements Role<Entries> {
     this.#heartbeats = new Heartbeats(state, this.#replication, nowMs)
     this.#transfer = new LeadershipTransfer(state, this.#replication)
     this.#nowMs = nowMs
-    // Add the followers before the epoch's control entry is appended, so that the first probe asks for the end of the
-    // log as it was before this epoch.
+    // Add the followers before appending the epoch start, so that the first probe asks for the previous end of the log.
     this.#replication.add(members(state.membership), nowMs)
     this.#heartbeats.tick(nowMs)
     this.#isCommittedFromStart = state.isSingleVoter && state.log.durable === state.log.end
@@ -151,7 +150,7 @@ export class Leader<Entries> implements Role<Entries> {
     return this.#state.membership.voters.filter((voter) => this.#isInSync(voter, nowMs))
   }
 
-  /** The position up to which a voter counts for a majority. */
+  /** The position up to which a voter's log counts as durable for a commit. */
   readonly durableOf = (voter: number): number => this.#replication.durableOf(voter)
 
   #isInSync(member: number, nowMs: number): boolean {
@@ -266,8 +265,8 @@ export class Leader<Entries> implements Role<Entries> {
     if (!this.#maybeChangeVoters()) return
     this.#maybeUpdateFollowers()
     this.#heartbeats.confirmPending(this.#nowMs)
-    // Send nothing of this epoch before its control entry is committed. A single voter wrote no hard state, so if a
-    // crash lost the control entry, it would begin the same epoch again with other entries.
+    // Send no entries before a single voter's epoch start is committed. The voter wrote no hard state, so after a crash
+    // that lost the epoch start it would reuse the epoch for different entries.
     if (this.#isEpochStartCommitted || !this.#isCommittedFromStart) this.#replication.sendPending(this.#nowMs)
     this.#isIdle =
       isSingleVoter(this.#state.membership, this.#state.id) &&
@@ -342,7 +341,7 @@ export class Leader<Entries> implements Role<Entries> {
   #conflict(from: number, reply: Conflict, nowMs: number): void {
     if (!this.#replication.conflict(from, reply, nowMs)) return
     // The follower has lost entries that it had reported as durable. Exclude a voter from majorities until it has
-    // caught up (R-32), unless the configuration allows such a loss. No commit has relied on an observer.
+    // caught up (R-32), unless the settings allow such a loss. An observer never counts for a majority anyway.
     const { membership, catchingUp, output, log, mayLoseCommitted } = this.#state
     if (isVoter(membership, from)) {
       if (!catchingUp.has(from)) output.notify({ type: 'voterLostEntries', peer: from })
@@ -430,7 +429,7 @@ export class Leader<Entries> implements Role<Entries> {
     for (const { id: to, phase } of this.#replication.followers) {
       if (wanted.has(to)) continue
       this.#replication.remove(to)
-      // Tells the member that the control entry that removes it is committed.
+      // Tell the removed member that its removal is committed.
       if (phase === 'replicate') this.#state.send(to, { type: 'commitNotification', epoch, highWatermark })
     }
   }

@@ -12,7 +12,7 @@ import type { EpochRange } from './message.ts'
 
 export interface EpochStart {
   readonly epoch: number
-  /** Position of the epoch's first entry, its epoch-start control entry. */
+  /** The position of the control entry that begins the epoch. */
   readonly from: number
 }
 

@@ -4,8 +4,8 @@
  *
  *     {1 2 3}  --- control entry: {1 2 3} to {2 3 4} --->  joint  --- committed; control entry: {2 3 4} --->  {2 3 4}
  *
- * A membership is in force as soon as its control entry is appended, committed or not, and until the control entry is
- * truncated (R-31). A change that keeps the voters, and only raises the revision, takes one control entry.
+ * A membership takes effect as soon as its control entry is appended, committed or not. Truncating the entry undoes the
+ * change (R-31). A change that keeps the voters, and only raises the revision, takes one control entry.
  *
  * Changes by one server at a time (thesis 4.1) were rejected: to replace one of three voters takes two such
  * changes, and the quorum of two or four voters in between is less available than either end.
@@ -24,7 +24,7 @@ export interface Membership {
 }
 
 export interface PlacedMembership extends Membership {
-  /** The position of its control entry; -1 for the membership that the quorum began with. */
+  /** The position of the membership's control entry; -1 for the initial membership. */
   readonly position: number
 }
 
@@ -80,9 +80,8 @@ export class MembershipHistory {
   }
 
   /**
-   * Whether `id` votes in the current membership, or in an earlier one that a truncation may still bring
-   * back. A voter that is being removed may have the only log that is long enough to win, until the control entry that
-   * removes it is committed.
+   * Whether `id` votes in the current membership, or in an earlier membership that a truncation may still bring back. A
+   * voter that is being removed may have the only log that is long enough to win, until its removal is committed.
    * @source thesis 4.2.2
    */
   mayCampaign(id: number, highWatermark: number): boolean {

@@ -147,9 +147,9 @@ export interface Fenced {
 }
 
 /**
- * Replaces the log of a follower that needs entries which the leader has trimmed. The new log begins at
- * `position`, with the image of the state below it. The image is sent in chunks, each when the one before was
- * acknowledged. A log without a machine has no image (`size` 0), and takes one request.
+ * Replaces the log of a follower that needs entries which the leader has trimmed. The new log begins at `position`,
+ * with the image of the state below it. The image is sent in chunks, each after the previous chunk is acknowledged. An
+ * empty image (`size` 0) takes one request.
  * @source Raft 7; R-27
  */
 export interface InstallRequest {
@@ -172,7 +172,7 @@ export interface InstallRequest {
   /** Bytes of the whole image, and their crc32c. */
   readonly size: number
   readonly crc: number
-  /** Where in the image `chunk` lies. */
+  /** The byte offset of `chunk` in the image. */
   readonly at: number
   readonly chunk: Buffer
 }

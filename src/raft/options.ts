@@ -5,8 +5,8 @@ import type { HardState } from './ready.ts'
 export interface RaftOptions<Entries> {
   readonly id: number
   /**
-   * The memberships that the log holds, in the order of their positions. The first is the one in force at the
-   * log's start, whose control entry may lie below it.
+   * The memberships in the log, ordered by position. The first membership is in force at the log's start, so its
+   * control entry may lie below the start.
    */
   readonly memberships: readonly PlacedMembership[]
   /** Finds the memberships in entries that are appended: the core never reads entries. */
@@ -18,9 +18,9 @@ export interface RaftOptions<Entries> {
   readonly highWatermark?: number
   readonly settings: RaftSettings
   /**
-   * Whether a crash may take durable entries from a member, because its disk is not synced (flush.messages
-   * above 1). Then committed entries may be lost, too, and are truncated where a leader lacks them. The event
-   * `configure` changes it. Default: false.
+   * Whether a crash may lose entries that count as durable, because writes are not synced (flush.messages above 1).
+   * Committed entries may then be lost too, and followers truncate those that the leader lacks. The `configure` event
+   * changes this option. Default: false.
    */
   readonly mayLoseCommitted?: boolean
   /**
@@ -31,15 +31,15 @@ export interface RaftOptions<Entries> {
   /** Whether followers act on each commit, so that they must hear of it at once. Default: false. */
   readonly announcesEachCommit?: boolean
   /**
-   * For a non-electable voter that has given up a diverged log: the epoch of the contradicting leader. The voter votes
-   * only for logs that have reached this epoch, because they hold all that it had in common with that leader.
+   * Set for a voter that has discarded its diverged log: the epoch of the leader that contradicted the log. The voter
+   * votes only for candidates whose log has reached this epoch, because only those surely hold its valid entries.
    */
   readonly divergedEpoch?: number
   /** Lets a non-electable voter campaign with an empty log, because the operator has given up the quorum's log. */
   readonly mayStartOver?: boolean
   /**
-   * Whether to postpone an election that is due: hard states wait long for the disk, as when many quorums elect leaders at
-   * once, or another member would be a better leader. Default: never.
+   * Whether to postpone an election that is due. The reason may be a backlog of hard-state writes, as when many quorums
+   * elect leaders at once, or that another member would be a better leader. Default: never.
    */
   readonly shouldPutOffElection?: () => boolean
   /** Returns a uniform random number in [0, 1). */
@@ -77,8 +77,8 @@ export interface RaftSettings {
   /** Lets this member vote at once after a start, without waiting an election timeout. Set if no leader can exist. */
   readonly votesAtStart?: boolean
   /**
-   * Sends a follower at most one commit notification in a heartbeat interval, which saves a busy partition a message for
-   * each batch. Set if consumers do not read from followers. `announcesEachCommit` overrides it.
+   * Sends a follower at most one commit notification per heartbeat interval, instead of one per commit. Set it if
+   * consumers do not read from followers. `announcesEachCommit` overrides it.
    */
   readonly limitsCommitNotifications?: boolean
   /** The approximate size of one append. */

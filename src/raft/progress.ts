@@ -212,7 +212,7 @@ export class Progress {
     this.isReading = false
   }
 
-  /** Starts the transfer of the image over. The follower's reply to the first chunk tells how much it still has. */
+  /** Restarts the image transfer. The follower's reply to the first chunk says how many bytes it already has. */
   restartInstall(): void {
     this.#install = { position: -1, received: 0, isDue: true, sentMs: -Infinity }
   }

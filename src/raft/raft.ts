@@ -15,7 +15,7 @@
  *   heartbeats.ts          heartbeats, check-quorum, ReadIndex, quiescence
  *   membership.ts          who votes                   catch-up.ts    new voters before they count
  *   quorum.ts              majorities                  leadership-transfer.ts
- *   restores.ts            disks that have gone back   epochs.ts      when an epoch comes from the clock
+ *   restores.ts            disks restored from a copy  epochs.ts      when an epoch comes from the clock
  *   well-formed.ts         the messages that are accepted
  *
  * Additions to the algorithm of the paper: pre-vote, check-quorum and leader stickiness, which need each
@@ -23,14 +23,14 @@
  * quiescence.
  *
  * A single voter elects itself and writes no hard state: no other member can win the epoch, and the control entry that
- * begins the epoch proves it. The control entry is appended with the first proposal, and no other member learns of
+ * begins the epoch records the election. That entry is appended with the first proposal, and no other member learns of
  * either before they are durable. So a restart writes nothing for an unused partition.
  *
  * An observer receives the log and does not vote. It still replies to vote requests, because the candidate may
  * know a newer membership (R-12).
  *
  * The core relies on one precondition: no id is used again by a member that has lost its state (base/member.ts).
- * Its assertions are about itself and its driver: no message and no stored state reaches one.
+ * Assertions check only the core and its driver: no message or stored state can make an assertion fail.
  *
  * @source "In Search of an Understandable Consensus Algorithm (Extended Version)", cited as Raft; Diego
  * Ongaro's dissertation "Consensus: Bridging Theory and Practice", cited as thesis; docs/internals/reliability.md for
@@ -92,7 +92,7 @@ export class Raft<Entries> {
   get leaderId(): number {
     return this.#role.leaderId
   }
-  /** Null unless this member leads. The view is valid until the next event. */
+  /** The leader's state; null unless this member leads. The view is valid until the next event. */
   get leader(): LeaderView | null {
     return this.#role instanceof Leader ? this.#role : null
   }
@@ -118,7 +118,7 @@ export class Raft<Entries> {
   get isNonElectable(): boolean {
     return this.#state.isNonElectable
   }
-  /** Computes the present status. `Ready.status` announces its changes. */
+  /** Computes the current status. `Ready.status` reports each change. */
   get status(): Status {
     const { role, epoch, leaderId, isReady, membership, isMembershipCommitted, isNonElectable } = this
     const hasCommittedInEpoch = this.#state.log.epochBefore(this.highWatermark) === epoch
@@ -136,7 +136,7 @@ export class Raft<Entries> {
       divergence: this.#state.divergence,
     }
   }
-  /** The leader and the followers with which this member exchanges messages in its role. */
+  /** The members that this member replicates with: a leader's followers, or a follower's leader. */
   get peers(): readonly number[] {
     if (this.#role instanceof Leader) return this.#role.followers
     return this.leaderId === -1 ? [] : [this.leaderId]
@@ -173,7 +173,7 @@ export class Raft<Entries> {
     return this.#state.memberships.at(position)
   }
 
-  /** Whether this member leads, or is in contact with a leader. An observer's `leaderId` outlasts that contact. */
+  /** Whether this member leads, or is in contact with a leader. An observer keeps `leaderId` after losing contact. */
   hasLeader(nowMs: number): boolean {
     return this.leaderId !== -1 && this.#role.hasLeader(nowMs)
   }

@@ -17,7 +17,7 @@ const emptyReady: Ready<never> = new PendingReady()
 
 /** Collects the outputs of the core for the next `Ready`. Events without output allocate nothing. */
 export class ReadyBuilder<Entries> {
-  /** Code that changes an input of `Status` sets this, so that the steady state never computes the status. */
+  /** Set by any code that may change the `Status`. The status is recomputed only then. */
   statusMayChange = true
   #pending: PendingReady<Entries> | null = null
   #status: Status | null = null
@@ -55,7 +55,7 @@ export class ReadyBuilder<Entries> {
     this.#ready.highWatermark = position
   }
 
-  /** Adds the status, unless it equals the last one. */
+  /** Adds `status` to the next `Ready`, unless it is unchanged. */
   setStatus(status: Status): void {
     this.statusMayChange = false
     const last = this.#status
@@ -70,7 +70,7 @@ export class ReadyBuilder<Entries> {
     ready.notices = withItem(ready.notices, notice)
   }
 
-  /** Drops the received chunks, because the role or the log for which they were accepted has changed. */
+  /** Drops the pending `chunkReceived` notices, which are stale after a change of role or of the log. */
   dropChunks(): void {
     const ready = this.#pending
     if (ready === null || ready.notices.length === 0) return

@@ -3,17 +3,16 @@
  * returns only what has changed since the last call, so the driver never has to compare states. The driver
  *
  *   1. applies `operations` to the log at once, in order; writing and syncing may follow later;
- *   2. makes `hardState` durable, if there is one, and then steps `hardStateDurable`;
- *   3. sends `messages` at any time, also while the disk is at work;
+ *   2. makes `hardState` durable, if it is set, and then steps `hardStateDurable`;
+ *   3. sends `messages` at any time, without waiting for the disk;
  *   4. sends `messagesAfterHardState` when the hard states of this and of every earlier Ready are durable;
  *   5. reads the log for each of `reads`, and steps `read`;
  *   6. acts on `highWatermark`, `status` and `notices`.
  *
  * While a leader replicates to followers that keep up, `hardState` and `status` are null and there are no notices.
  *
- * Messages that need a durable log are not in a Ready before the driver has stepped `logDurable`: a
- * follower's acknowledgement, and the leader's own share in a commit. etcd/raft separates the same two kinds
- * as `msgs` and `msgsAfterAppend`.
+ * A follower acknowledges entries, and a leader counts its own log toward a commit, only after the driver has stepped
+ * `logDurable`. etcd/raft holds such messages back in `msgsAfterAppend`.
  */
 import type { PlacedMembership } from './membership.ts'
 import type { Envelope, EpochRange, InstallRequest } from './message.ts'
@@ -36,7 +35,7 @@ export interface Ready<Entries> {
 export interface Status {
   readonly role: RoleName
   readonly epoch: number
-  /** -1 when unknown. */
+  /** The id of the leader; -1 when unknown. */
   readonly leaderId: number
   /** Whether this member leads and may serve; see leader.ts. */
   readonly isReady: boolean
@@ -44,7 +43,7 @@ export interface Status {
   readonly acceptsProposals: boolean
   /** Whether this member is a follower that keeps up with its leader. */
   readonly isInSync: boolean
-  /** Whether the committed entries are known to be those of a leader that this member follows or is. */
+  /** Whether this member is a ready leader, or knows its leader and has committed an entry of the current epoch. */
   readonly isVerified: boolean
   readonly membership: PlacedMembership
   readonly isMembershipCommitted: boolean
@@ -54,26 +53,25 @@ export interface Status {
   readonly divergence: Divergence | null
 }
 
-/** Something that does not happen in the steady state. */
+/** An occasional event that the core reports to the driver. Steady replication produces no notices. */
 export type Notice =
   /** The driver sends the next chunk of an image, as an InstallRequest. */
   | ({ readonly type: 'chunkDue' } & ChunkRequest)
   /**
-   * The driver collects the chunks, and replies to each but the last with an InstallReply. When the image is complete
-   * it steps `installing`, replaces the log durably by an empty one that begins at the image's position, and steps
-   * `reset`.
+   * The driver collects the chunks, and replies to each but the last with an InstallReply. When the image is complete,
+   * the driver steps `installing`, durably resets the log to the image's position, and steps `reset`.
    */
   | { readonly type: 'chunkReceived'; readonly request: InstallRequest }
-  /** A majority has confirmed the `confirmLeadership` event with this id, and so all earlier ones. */
+  /** A majority has confirmed the `confirmLeadership` request with this id, and all earlier requests. */
   | { readonly type: 'leadershipConfirmed'; readonly readIndexId: number }
-  /** This member cannot keep its quiesce promise, so the driver ends the session of its broker (heartbeats.ts). */
+  /** This member breaks a promise that let its idle quorum skip heartbeats, so the broker's session must end. */
   | { readonly type: 'promiseBroken' }
   /**
    * A voter has lost entries that it had reported as durable. Unless `RaftOptions.mayLoseCommitted` allows that, the
    * voter counts again only when it has caught up (R-32).
    */
   | { readonly type: 'voterLostEntries'; readonly peer: number }
-  /** A follower claims entries that this log lacks, and does not count until it has been emptied. */
+  /** A follower claims entries that the leader's log lacks. It counts for no majority until its log is emptied. */
   | { readonly type: 'followerAhead'; readonly peer: number }
 
 /** The state that a member must never lose: the newest epoch that it has seen, and its vote in it (-1: none). */
@@ -106,8 +104,8 @@ export type Operation<Entries> =
     }
 
 /**
- * Asks for the next chunk of an image for follower `to`, which needs entries that were trimmed here. It has `received`
- * bytes of the image at `position`; `position` is -1 if it has not reported any.
+ * Asks for the next chunk of an image for follower `to`, which needs entries that the leader has deleted. The follower
+ * has `received` bytes of the image at `position`. `position` is -1 until the follower has reported progress.
  */
 export interface ChunkRequest {
   readonly to: number
@@ -126,8 +124,8 @@ export interface LogRead {
 
 export interface Divergence {
   readonly leaderId: number
-  /** Where this log was found to differ from the leader's; its start, if the two cannot be compared entry by entry. */
+  /** The position at which this log differs from the leader's; the log's start if the exact position is unknown. */
   readonly position: number
-  /** False if no entry was found to differ, and the member has only missed the removal of tombstones. */
+  /** True if entries conflict. False if the member only lacks tombstones that the leader has compacted away. */
   readonly isConflict: boolean
 }

@@ -158,9 +158,9 @@ export class Replication<Entries> {
   }
 
   /**
-   * Asks for one read per follower, however many proposals there were, and sends a new high watermark that no
-   * append carries. While more entries await their commit, that can be left to the next append, commit or heartbeat.
-   * So can all but one notification in each heartbeat interval, unless the followers serve consumers.
+   * Requests one log read per follower, however many proposals there were. A new high watermark that no append carries
+   * is sent as a commit notification. The notification may be skipped while more entries await their commit, or under
+   * `limitsCommitNotifications`: a later append or heartbeat then carries the high watermark.
    */
   sendPending(nowMs: number): void {
     const { log, settings, epoch, highWatermark, announcesEachCommit } = this.#state

@@ -9,7 +9,7 @@ import { RestoreGuard } from './restores.ts'
 
 const putOffMax = 6
 
-/** The state of a member that outlives its role. Its methods record each change in `output`. */
+/** The state of a member that persists across role changes. The methods record each change in `output`. */
 export class State<Entries> {
   readonly id: number
   readonly memberships: MembershipHistory
@@ -62,9 +62,9 @@ export class State<Entries> {
     this.divergedEpoch = options.divergedEpoch ?? 0
     this.#mayStartOver = options.mayStartOver ?? false
     this.#shouldPutOffElection = options.shouldPutOffElection ?? (() => false)
-    // The log has a newer epoch than the hard state when this member was a single voter, which writes no hard state
-    // (see raft.ts), or received entries of a new leader just before a crash. That epoch has its leader, so
-    // this member has no vote left in it. The same holds for the epoch in which it has diverged.
+    // The log's epoch is ahead of the hard state if this member was a single voter (see raft.ts), or received entries
+    // from a new leader just before a crash. That epoch already has a leader, so this member must not vote in it. The
+    // same holds for `divergedEpoch`.
     const ledEpoch = Math.max(log.lastEpoch, this.divergedEpoch)
     const isHardStateOld = ledEpoch > hardState.epoch
     this.#epoch = isHardStateOld ? ledEpoch : hardState.epoch
@@ -118,9 +118,9 @@ export class State<Entries> {
   }
 
   /**
-   * How long this member postpones an election that is due; 0: it does not. While hard states are delayed, the votes of
-   * the elections under way are late, and one more would only delay them further. After `putOffMax` times in a row
-   * the member campaigns anyway, because the disks may all be that slow.
+   * Returns how long to postpone an election that is due; 0 to start it now. While hard-state writes are backed up,
+   * another election would only delay the votes of the running elections. After `putOffMax` postponements in a row the
+   * member campaigns anyway, because all disks may be that slow.
    */
   putOffElectionMs(): number {
     if (!this.#shouldPutOffElection() || this.#timesPutOff === putOffMax) {
@@ -136,7 +136,7 @@ export class State<Entries> {
     return this.restores.nextEpoch(this.#epoch, this.log.end === 0, this.random)
   }
 
-  /** Enters the next epoch without a hard state to write; see raft.ts. */
+  /** Enters the next epoch without writing a hard state; raft.ts explains why a single voter may do so. */
   enterEpochAsSingleVoter(): void {
     assert(this.isSingleVoter, 'only a single voter leads without a hard state')
     this.#epoch = this.nextEpoch()
@@ -229,10 +229,7 @@ export class State<Entries> {
     this.output.send({ to, message })
   }
 
-  /**
-   * Sends a message when the hard state is durable: it tells that this member has entered the epoch, or voted in
-   * it.
-   */
+  /** Sends a message only once the hard state is durable, because the message reveals this member's epoch or vote. */
   sendAfterHardState(to: number, message: Message<Entries>): void {
     this.output.sendAfterHardState({ to, message })
   }
