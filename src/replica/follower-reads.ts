@@ -12,7 +12,7 @@ import type { MemberContext } from './member-context.ts'
 import type { FollowerThrottle } from './member-host.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
-/** `bytesMax` may be below that of the request, if there is a throttle. */
+/** A read of the log for one follower. A throttle may have lowered `bytesMax` below the requested size. */
 interface StartedRead extends LogRead, EntriesToRead {
   readonly throttle: FollowerThrottle | null
   result: ReturnType<typeof readLogEntries>
@@ -95,7 +95,7 @@ export class FollowerReads {
     return started
   }
 
-  /** Replaces an earlier read for this follower: a pause may outlast many probes, each of which asks for a new one. */
+  /** Queues a read, replacing any queued read for the same follower. Otherwise each probe would add another read. */
   #hold(request: LogRead): void {
     const at = this.#waiting.findIndex((earlier) => earlier.to === request.to)
     this.#waiting[at < 0 ? this.#waiting.length : at] = request
@@ -106,8 +106,8 @@ export class FollowerReads {
   }
 
   /**
-   * The end of what may be sent. A paused follower gets the control entries before its next record, so an idle one
-   * stays in sync.
+   * The position up to which entries may be sent. A follower that is paused for lack of disk space still gets the
+   * control entries before its next record, so that it stays in sync on an idle partition.
    */
   #boundFor({ to, from }: LogRead): number {
     const { log } = this.#context

@@ -37,7 +37,7 @@ export class HandOver implements TurnWatcher {
     this.#context.step({ type: 'transferLeadership', to, nowMs: this.#context.host.nowMs() })
   }
 
-  /** Makes a leader watch its disk, until it has found that the disk has space and is fast. */
+  /** On a leader, starts checking the disk after each turn, until the disk is known to have space and to be fast. */
   checkDisk(): void {
     if (this.#context.raft.role === 'leader') this.#context.watchTurns(this)
   }
@@ -52,7 +52,7 @@ export class HandOver implements TurnWatcher {
     return true
   }
 
-  /** Returns whether the speed of the disk is still in doubt. */
+  /** Transfers leadership if a voter has a far faster disk. Returns whether to keep measuring. */
   #leaveSlowDisk(): boolean {
     const verdict = this.#slowLeader?.endTurn() ?? 'fast'
     if (typeof verdict === 'string') return verdict === 'undecided'

@@ -1,8 +1,8 @@
 /**
- * Stores the hard state of one quorum member in `vote` in its partition's directory.
+ * Stores the hard state (epoch and vote) of one quorum member in the file `vote` in its partition's directory.
  *
  *     uint8 version, int32 epoch, int32 id of the candidate (-1: no vote)
- *     version 3 has an int64 for the candidate, and is written for one whose incarnation is not 0
+ *     version 3 has an int64 for the candidate, and is written if the candidate's incarnation is not 0
  *     version 2, which only the release of feature level 3 writes, appends a copy target: int32 epoch, int64 position
  *
  * A partition that never had more than one voter has no such file; raft.ts explains why.

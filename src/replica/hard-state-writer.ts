@@ -1,6 +1,6 @@
 /**
- * Makes hard states durable, and holds back the messages that depend on them: votes, candidacies and
- * acknowledgements are sent only when a crash can no longer undo the epoch that they name (R-07).
+ * Makes the hard state (epoch and vote) durable, and holds back the messages that depend on it. Votes, vote requests
+ * and acknowledgements are sent only when a crash can no longer undo their epoch (R-07).
  */
 import { OutOfResources } from '../base/errors.ts'
 import type { Envelope } from '../raft/message.ts'
@@ -12,7 +12,7 @@ import type { SyncTask } from './sync-queue.ts'
 
 /** The delay before a hard state is stored again after the disk was full. */
 const shortageRetryMs = 500
-/** On a full disk, each heartbeat adds a waiting reply. Only the newest are kept: Raft tolerates lost messages. */
+/** Limits the replies that pile up on a full disk. The oldest are dropped, because Raft tolerates lost messages. */
 const waitingMessagesMax = 256
 
 export class HardStateWriter implements SyncTask {
@@ -50,7 +50,7 @@ export class HardStateWriter implements SyncTask {
     this.#messages = []
   }
 
-  /** Stores the hard state again, if the disk was full. */
+  /** Retries storing the hard state, if the last attempt lacked disk space. */
   retry(): void {
     if (!this.#isWaitingForSpace) return
     this.#isWaitingForSpace = false
@@ -83,7 +83,7 @@ export class HardStateWriter implements SyncTask {
     this.#sendWaiting()
   }
 
-  /** Records `vote` as a required file (R-50). It runs outside the sync queue, so that many members share one sync. */
+  /** Records that the file `vote` must exist (R-50). It runs outside the sync queue, so that members share a sync. */
   async #require(hardState: HardState): Promise<void> {
     try {
       await this.#context.requiredFiles.add('vote')
@@ -107,7 +107,7 @@ export class HardStateWriter implements SyncTask {
       this.#isWaitingForSpace = true
       this.#context.scheduleSync(shortageRetryMs)
     } else {
-      // Never send the waiting messages, because a restart could forget the hard state that they promise.
+      // Never send the waiting messages, because they depend on a hard state that a restart could lose.
       this.#context.fail(error)
     }
   }

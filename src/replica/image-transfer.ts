@@ -1,11 +1,11 @@
 /**
- * Brings a follower up to date when its leader has trimmed the entries that it needs: the follower's log is
- * replaced by an empty one that begins where an image ends. For the log of a machine that is the newest
- * image of the machine. Any other log begins where the leader's does, and the image holds the producer
- * states of the batches below. The manifest of a tiered partition is sent with it.
+ * Brings a follower up to date when its leader has trimmed the entries that it needs: the follower's log is replaced by
+ * an empty log that begins where an *image* (Raft's snapshot) ends. For a state machine, the image is its newest saved
+ * state. Any other log restarts at the leader's log start, and the image holds the producer states there. A tiered
+ * partition's manifest is sent with the image.
  *
- * ImageSender, on the leader, cuts the image into chunks. ImageReceiver, on the follower, puts them together.
- * Each holds one image at a time.
+ * ImageSender, on the leader, splits the image into chunks. ImageReceiver, on the follower, reassembles them. Each
+ * holds one image at a time.
  */
 import { Reader } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
@@ -27,15 +27,15 @@ export class ImageSender {
   readonly #initial: PlacedMembership
   #loaded: LoadedImage | null = null
 
-  /** `initial` is the configuration that is in force as long as the log has no control entry of voters. */
+  /** `initial` is the membership that applies until the log has a `voters` control entry. */
   constructor(log: Log, initial: PlacedMembership) {
     this.#log = log
     this.#initial = initial
   }
 
   /**
-   * Returns the chunk that `request` asks for, or the first chunk of a newer image when the requested one is
-   * gone. null when this member has no image that reaches its own log start. @throws Faulted
+   * Returns the chunk that `request` asks for, or the first chunk of a newer image if the requested image is gone.
+   * Returns null if this member has no image that reaches its own log start. @throws Faulted
    */
   chunk(request: ChunkRequest, bytesMax: number, hasMachine: boolean): InstallRequest | null {
     if (request.position === -1 || this.#loaded?.position !== request.position) {
@@ -86,7 +86,7 @@ export class ImageSender {
   }
 }
 
-/** The lowest position at `offset`. The control entries at that offset come after it, and may not be committed yet. */
+/** The position before the control entries at `offset`. They are excluded because they may not be committed yet. */
 function positionBefore(log: Log, offset: number): number {
   const record = log.positionOf(offset)
   return log.controlEntriesBetween(0, record).find((placed) => placed.offset >= offset)?.position ?? record
@@ -103,10 +103,7 @@ export class ImageReceiver {
     this.#bytesMax = bytesMax
   }
 
-  /**
-   * Adds a chunk. Repeated chunks, and those that arrive out of order, change nothing. A
-   * damaged image starts over.
-   */
+  /** Adds a chunk. Repeated and out-of-order chunks are ignored. If the image is damaged, the transfer restarts. */
   receive(install: InstallRequest): 'incomplete' | 'complete' | 'damaged' | 'too large' {
     const { position, size, crc, at, chunk } = install
     if (size > this.#bytesMax) return 'too large'

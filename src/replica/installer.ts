@@ -1,4 +1,4 @@
-/** Sends images to followers that need trimmed entries, and replaces the log by an image that has arrived. */
+/** Raft's InstallSnapshot: sends an image to a follower that needs deleted entries, and installs a received image. */
 import { Reader } from '../base/bytes.ts'
 import { brokerOf, formatMember } from '../base/member.ts'
 import { decodeManifestState } from '../log/state/manifest-format.ts'
@@ -9,7 +9,7 @@ import { deletablePosition } from './log-trimmer.ts'
 import type { MemberContext } from './member-context.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
-/** Sizes in bytes: of one chunk of an image, and of the largest image. */
+/** The size limits, in bytes, for one chunk and for a whole image. */
 export interface ImageLimits {
   readonly chunkBytes: number
   readonly bytesMax: number

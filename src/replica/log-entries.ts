@@ -32,10 +32,7 @@ export interface ReadEntries {
   readonly bytes: number
 }
 
-/**
- * Bounds the size of an append. An idle tiered partition collects control entries at its end, some of several
- * kilobytes.
- */
+/** The most control entries in one append. An idle tiered partition accumulates many, some of several kilobytes. */
 const controlEntriesMax = 64
 
 /**
@@ -62,8 +59,7 @@ export function readLogEntries<Read extends EntriesToRead>(
   }
   const found = log.read(Math.max(offset, log.start), { boundOffset, maxBytes: read.bytesMax, minOne: true })
   if (!(found instanceof Promise)) return withControlEntries(log, from, boundPosition, found)
-  // Check again: the log may have been changed or trimmed during the read, and the control entries are still to be
-  // read.
+  // Check again before adding the control entries, because the log may have changed during the read.
   return found.then((batches) =>
     isCurrent(read) && from >= log.base.position
       ? withControlEntries(log, from, boundPosition, batches)
@@ -109,8 +105,8 @@ export function appendLogEntries(log: Log, entries: LogEntries): boolean {
 }
 
 /**
- * Appends the control entries from index `from` on that lie at the end of the log. Returns the next index, or -1 on a
- * mismatch.
+ * Appends the control entries that continue the log, starting at index `from`. Returns the index of the first entry
+ * that was not appended, or -1 if an entry does not match the log.
  */
 function appendControlEntries(log: Log, controlEntries: readonly PlacedControlEntry[], from: number): number {
   let next = from

@@ -2,12 +2,12 @@
  * Decides when a log is synced, and how much of it counts as durable.
  *
  * With `flush.messages` 1, a sync follows every write as soon as the previous sync has ended, and everything that was
- * written meanwhile shares it (group commit). What the write-ahead log has taken needs no sync of its own.
+ * written meanwhile shares it (group commit). Batches in the write-ahead log need no sync of their segment.
  *
- * Above 1, written batches count as durable. A sync follows after so many records or so much time, and when a segment
- * is complete, so that a stop, or a start after a crash, deals with one segment at most. Control entries always wait
- * for a sync: otherwise a power loss could let an epoch begin twice, or remove a trimmed file before the decision to
- * trim it is on disk.
+ * With `flush.messages` above 1, written batches count as durable. A sync follows after that many records or after
+ * `flush.ms`. A full segment is synced too, so that shutdown and recovery handle one segment at most. Control entries
+ * always wait for a sync: otherwise a power loss could let an epoch begin twice, or remove a trimmed file before the
+ * decision to trim it is on disk.
  *
  * Nothing counts as durable before the log is among the required files (required-files.ts). While the log has a
  * write stall, a sync twice a second finds out whether there is disk space again.
@@ -54,7 +54,7 @@ export class LogSync implements SyncTask {
     return this.#settings.flushMessages > 1
   }
 
-  /** Tells the core what counts as durable without a sync of this log. Returns whether there was anything new. */
+  /** Reports to Raft the entries that count as durable without another sync. Returns whether the position advanced. */
   reportDurable(): boolean {
     const log = this.#log
     const { raft } = this.#context
@@ -65,7 +65,7 @@ export class LogSync implements SyncTask {
     return raft.durablePosition === position
   }
 
-  /** A control entry was appended; `end` is the position after it. */
+  /** Records that a control entry was appended. `end` is the position after the entry. */
   controlEntryAppended(end: number): void {
     this.#controlEntryEnd = end
   }
@@ -167,7 +167,7 @@ export class LogSync implements SyncTask {
 
   #synced(position: number, truncations: number): void {
     if (this.#state === 'running') this.#state = 'idle'
-    // Ignore the sync during an installation, when `position` may belong to the old log or to the new one.
+    // Ignore a sync that ends while an image is being installed, because `position` may belong to the old log.
     if (!this.#context.raft.isInstalling) this.#context.step({ type: 'logDurable', position, truncations })
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Proposes and carries out the control entries that advance the log start or change the manifest. The manifest changes
- * as soon as a control entry is committed, and files are deleted when the control entry is also durable here. After a
- * restart the control entries in the control log are committed again, which completes what was interrupted.
+ * Proposes and applies the control entries that advance the log start or change the manifest. The manifest changes as
+ * soon as such an entry is committed. Files are deleted once the entry is also durable on this replica. After a restart
+ * the entries are applied again, which completes any interrupted deletion.
  */
 import { assert } from '../base/assert.ts'
 import { Refused } from '../base/errors.ts'
@@ -15,7 +15,7 @@ import type { ReplicaSpace } from './replica-space.ts'
 interface Advance {
   /** The position of the control entry. */
   readonly position: number
-  /** The start of the local log that it asks for. */
+  /** The local log start offset that the control entry asks for. */
   readonly offset: number
 }
 
@@ -26,10 +26,10 @@ interface Waiter extends Advance {
 
 type Driver = Pick<RaftDriver, 'highWatermark' | 'proposeControlEntry' | 'storeHighWatermark'>
 
-/** How long a caller waits while no majority has disk space. It may have other logs to trim, which could free some. */
+/** How long a caller waits while no majority has disk space. The timeout lets it free space in other logs. */
 const spaceTimeoutMs = 3000
 
-/** The end of the entries that are committed, and durable here. */
+/** The position below which entries are both committed and durable on this replica. */
 export function deletablePosition({ raft, log }: MemberContext): number {
   return Math.min(raft.highWatermark, log.durablePosition)
 }
@@ -38,7 +38,7 @@ export class LogTrimmer implements TurnWatcher {
   readonly #context: MemberContext
   readonly #driver: Driver
   readonly #space: ReplicaSpace
-  /** The committed advances that are not carried out yet, in the order of their control entries. */
+  /** The committed advances of the log start that are not applied yet, in log order. */
   #advances: Advance[] = []
   #waiters: Waiter[] = []
   /** The position of the newest committed control entry. */
@@ -46,9 +46,9 @@ export class LogTrimmer implements TurnWatcher {
   #isTrimming = false
   /** The first offset that this member must keep; see `Replica.retainFrom`. */
   #retainedFrom: number
-  /** The start up to which the leader has allowed a deletion in this turn, ahead of the control entries; 0 for none. */
+  /** A log start that the leader has sent directly in this turn, ahead of its control entry; 0 for none. */
   #earlyStart = 0
-  /** The log start of which listeners have heard. */
+  /** The last log start offset that was reported to listeners. */
   #announcedStart: number
 
   constructor(context: MemberContext, driver: Driver, space: ReplicaSpace) {
@@ -66,7 +66,7 @@ export class LogTrimmer implements TurnWatcher {
     const { highWatermark } = this.#driver
     if (offset > highWatermark)
       throw new Refused('OFFSET_OUT_OF_RANGE', `${offset} is above the high watermark ${highWatermark}`)
-    // A full replica deletes ahead of its control entry, so its own start does not show that a deletion is committed.
+    // On a full disk the log start may advance before the commit, so also check for an uncommitted control entry.
     const proposed = this.#proposed(offset, raft.highWatermark)
     if (offset <= logStartOf(log) && proposed === undefined) return logStartOf(log)
     if (offset > this.#retainedFrom) {
@@ -87,32 +87,30 @@ export class LogTrimmer implements TurnWatcher {
     this.#wake()
   }
 
-  /**
-   * Deletes the records below `start` at the end of this turn, without waiting for a control entry (replica-space.ts).
-   */
+  /** Deletes the records below `start` at the end of this turn, ahead of the control entry (replica-space.ts). */
   trimEarly(start: number): void {
     this.#earlyStart = start
     this.#wake()
   }
 
-  /** Makes the other replicas delete what this new leader has deleted for a control entry that was then lost. */
+  /** On a new leader, proposes the log start again if its control entry was lost, so that followers delete too. */
   elected(): void {
     const { log, raft, hasMachine } = this.#context
     const { start, base, manifest } = log
     if (start === 0 || hasMachine || raft.leader?.acceptsProposals !== true) return
     const mayBeAheadOfOthers = manifest.entries.length === 0 && !isSingleVoter(raft.membership, raft.id)
     if (!mayBeAheadOfOthers && !isAheadOfManifest(log)) return
-    // A trim keeps its own control entry, which lies at or above the new start.
+    // If the control entry for this log start is still in the log, nothing was lost.
     if (this.#proposed(start, base.position) !== undefined) return
     try {
       this.#driver.proposeControlEntry({ kind: 'logStart', offset: start })
     } catch (error) {
-      // The member has failed, and has reported that.
+      // Ignore the refusal: it means that the member has failed, which is already reported.
       if (!(error instanceof Refused)) throw error
     }
   }
 
-  /** Drops the advances whose control entries a truncation at `position` has removed, and refuses their callers. */
+  /** Drops the advances whose control entries were truncated at `position`, and rejects their callers. */
   truncated(position: number): void {
     this.#settle((waiter) => waiter.position >= position, leadershipLost())
     this.#advances = this.#advances.filter((advance) => advance.position < position)
@@ -125,18 +123,18 @@ export class LogTrimmer implements TurnWatcher {
     this.#wake()
   }
 
-  /** Refuses the waiting callers. The control entries stay in the log, and are still carried out. */
+  /** Rejects all waiting callers. Their control entries stay in the log, and may still take effect. */
   rejectAll(refused: Refused): void {
     this.#settle(() => true, refused)
   }
 
-  /** Applies the control entries below the high watermark to the manifest, and queues the advance that they ask for. */
+  /** Applies the committed control entries to the manifest, and queues any resulting advance of the log start. */
   applyCommitted(): void {
     const { log, raft } = this.#context
     const last = raft.isInstalling ? undefined : log.commitControlEntries(raft.highWatermark)
     if (last === undefined) return
     this.#committed = last.position
-    // A manifest that was installed may be ahead of the log, and ask for a start that the log has not reached.
+    // Cap the offset, because a manifest received from the leader may name a start that this log has not reached.
     const offset = Math.min(localStartOf(log.manifest), last.offset)
     if (offset > log.start) this.#advances.push({ position: last.position, offset })
     if (!this.#isTrimming) this.#settleDone()
@@ -153,7 +151,7 @@ export class LogTrimmer implements TurnWatcher {
       const nowMs = context.host.nowMs()
       this.#settle(({ sinceMs }) => nowMs - sinceMs >= spaceTimeoutMs, waitsForSpace())
     }
-    // Readers see a new log start at once, long before its files are removed, so listeners hear of it now.
+    // Notify listeners of a new log start now, because readers see it long before the segments are deleted.
     context.hasChanged ||= logStartOf(log) !== this.#announcedStart
     this.#announcedStart = logStartOf(log)
     if (this.#advances.length + this.#waiters.length > 0) return true
@@ -173,10 +171,7 @@ export class LogTrimmer implements TurnWatcher {
     })
   }
 
-  /**
-   * The position of a control entry from `from` on that asks for at least `offset`, so that a repeated request adds
-   * none.
-   */
+  /** Returns the position of a `logStart` entry at or after `from` that asks for at least `offset`, if there is one. */
   #proposed(offset: number, from: number): number | undefined {
     const { log } = this.#context
     return log
@@ -184,7 +179,7 @@ export class LogTrimmer implements TurnWatcher {
       .find(({ controlEntry }) => controlEntry.kind === 'logStart' && controlEntry.offset >= offset)?.position
   }
 
-  /** The highest log start that may be carried out now. */
+  /** The highest offset to which the log start may advance now. */
   #nextStart(): number {
     const { log, raft } = this.#context
     const boundPosition = deletablePosition(this.#context)
@@ -201,8 +196,8 @@ export class LogTrimmer implements TurnWatcher {
     assert(offset <= this.#driver.highWatermark, 'only committed records are deleted')
     this.#isTrimming = true
     try {
-      // The trimmed control log keeps the effect of all committed control entries, which must not be truncated after a
-      // restart.
+      // Store the high watermark first. Trimming makes the committed control entries permanent, so they must not be
+      // truncated after a restart.
       this.#driver.storeHighWatermark()
       await log.advanceLogStart(offset)
     } catch (error) {

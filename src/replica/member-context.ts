@@ -1,4 +1,4 @@
-/** What the parts of one quorum member share. They tell each other of rare events through notices. */
+/** The state that the components of one quorum member share. They report occasional events to each other as notices. */
 import { Faulted, type Refused } from '../base/errors.ts'
 import { noItems, withItem } from '../base/short-list.ts'
 import { TaskScope } from '../io/task-scope.ts'
@@ -13,7 +13,7 @@ import { isOffline } from './refusals.ts'
 import type { ReplicaEvent } from './replica-event.ts'
 import type { RequiredFiles } from './required-files.ts'
 
-/** The notices of the core, and those of the member's parts. */
+/** An event that the Raft core or another component reports to the quorum member. */
 export type MemberNotice =
   | Notice
   | { readonly type: 'statusChanged'; readonly before: Status; readonly status: Status }
@@ -25,7 +25,7 @@ export type MemberNotice =
 /** A 'closing' member syncs its log and responds to waiting callers, but accepts nothing new. 'failed' is final. */
 export type MemberState = 'running' | 'closing' | 'closed' | 'failed'
 
-/** A part of a member with work that spans several turns. */
+/** A component that is called at the end of each event-loop turn, until its work is done. */
 export interface TurnWatcher {
   /** Returns whether the watcher has to be called at the end of the next turn too. */
   endTurn(): boolean
@@ -33,7 +33,7 @@ export interface TurnWatcher {
 
 export interface MemberResources {
   readonly name: string
-  /** The state of a machine is built from the log, so a follower without its beginning needs an image. */
+  /** Whether the log feeds a state machine. A follower that lacks the start of such a log needs the machine's image. */
   readonly hasMachine: boolean
   readonly host: MemberHost
   readonly log: Log
@@ -98,7 +98,7 @@ export class MemberContext implements MemberResources {
     if (this.isOpen) for (const { to, message } of envelopes) this.host.post(this.#key, to, message)
   }
 
-  /** Calls `watcher` at the end of each of this member's turns, until it is done. */
+  /** Calls `watcher.endTurn` at the end of each of this member's turns, until it returns false. */
   watchTurns(watcher: TurnWatcher): void {
     if (!this.#watchers.includes(watcher)) this.#watchers = withItem(this.#watchers, watcher)
   }
@@ -111,8 +111,8 @@ export class MemberContext implements MemberResources {
   }
 
   /**
-   * Takes the member offline after a fault of the disk. Returns the refusal for callers.
-   * @throws `error` when it is not a fault of the disk
+   * Takes the member offline after a disk fault. Returns the error with which to reject callers.
+   * @throws `error` if it is not a disk fault
    */
   fail(error: unknown): Refused {
     if (!(error instanceof Faulted)) throw error

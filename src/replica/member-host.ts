@@ -32,11 +32,11 @@ export interface MemberHost {
   isConnected(broker: number): boolean
   /** Something has happened to the member: `processReady` is called at the end of this turn. */
   markDirty(member: HostedMember): void
-  /** The member has appended a batch in memory: `stageProposals` is called at the end of this turn. */
+  /** Schedules `stageProposals` for the end of this turn, after the member has appended a batch in memory. */
   markProposed(member: HostedMember): void
   /** Like `markDirty`, but after `delayMs` or a little later. */
   scheduleReady(member: HostedMember, delayMs: number): void
-  /** `syncDue` is called after `delayMs`, or a little later. */
+  /** Schedules a call of the member's `syncDue` after `delayMs`, or a little later. */
   scheduleSync(member: HostedMember, delayMs: number): void
   /** The message is sent at the end of this turn, to the broker of member `to`. */
   post(from: HostedMember, to: number, message: Message<LogEntries>): void
@@ -61,7 +61,7 @@ export interface HostedMember {
   /** When the member needs its next tick, in monotonic ms; Infinity for never. */
   readonly deadlineMs: number
   tick(nowMs: number): void
-  /** Stages a leader's new batches. The member marks itself as dirty if more is to be done before their sync. */
+  /** Makes a leader's new batches readable. The member marks itself dirty if it also needs `processReady`. */
   stageProposals(): void
   /** Whether a caller waits until its batch is written (`acks=1`). */
   readonly awaitsWrite: boolean

@@ -1,10 +1,10 @@
 /**
- * One member of one quorum, as its broker and its host see it. This class checks calls, routes notices, and closes the
- * member. Its parts do the work, and only the first of them runs in the steady state:
+ * One member of one quorum, as its broker and its host see it. This class validates calls, routes notices, and closes
+ * the member. These components do the work, and only raft-driver.ts runs in the steady state:
  *
  *     raft-driver.ts     appends, sends and commits       log-trimmer.ts     advances the log start
  *     installer.ts       sends and installs images        voter-changes.ts   changes the voters
- *     restores.ts        handles disks that went back     hand-over.ts       leaves a full or slow disk
+ *     restores.ts        handles restored disks           hand-over.ts       moves leadership off a full or slow disk
  */
 import { assert } from '../base/assert.ts'
 import { releaseAll } from '../base/buffer-pool.ts'
@@ -92,7 +92,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.configure(options.settings)
   }
 
-  /** Neither failed nor closed. A member that is closing stays open until it has synced its log. */
+  /** Whether the member has neither failed nor closed. A closing member stays open until it has synced its log. */
   get isOpen(): boolean {
     return this.#context.isOpen
   }
@@ -136,7 +136,7 @@ export class QuorumMember implements Replica, HostedMember {
   get areVotersFinal(): boolean {
     return this.isMembershipCommitted && !isJoint(this.membership)
   }
-  /** A new leader is ready only at the end of the turn, because until then `highWatermark` is too low (R-08). */
+  /** A new leader becomes ready only at the end of the turn, when `highWatermark` has been updated (R-08). */
   get isReady(): boolean {
     const { isReady, epoch } = this.#driver.status
     return isReady && epoch === this.#raft.epoch && this.role === 'leader'
@@ -168,7 +168,7 @@ export class QuorumMember implements Replica, HostedMember {
     return this.#driver.acknowledgements.awaitsWrite
   }
 
-  // Calls of the broker
+  // Methods that the broker calls
 
   propose(batch: Buffer): Proposed {
     assert(batchSize(batch, 0) === batch.length, 'one batch is proposed at a time')
@@ -301,7 +301,7 @@ export class QuorumMember implements Replica, HostedMember {
     if (!this.#isRunning || !this.#acceptsProposals) throw notLeader()
   }
 
-  // Calls of the host
+  // Methods that the host calls
 
   /** @param from the sending member */
   receive(from: number, message: Message<LogEntries>, nowMs = this.#context.host.nowMs()): void {
@@ -349,7 +349,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#context.host.deadlineChanged(this)
   }
 
-  /** A broker has run out of disk space, or has enough again. */
+  /** Called when a broker has run out of disk space, or has enough again. */
   spaceChanged(): void {
     if (this.role !== 'leader') return
     this.#handOver.checkDisk()
@@ -446,7 +446,7 @@ export class QuorumMember implements Replica, HostedMember {
     )
       context.report('debug', 'replica.role', `${role}${isReady ? ', ready' : ''}, epoch ${epoch}`)
     if (before.role === 'leader' && !isSameRole) {
-      // The last turn of a leader may have committed what its callers wait for, such as its own removal.
+      // Resolve callers before rejecting the rest: the leader's last turn may have committed their changes.
       this.#trimmer.applyCommitted()
       this.#voterChanges.endTurn()
       this.#rejectAll(leadershipLost(), notLeader())
@@ -466,7 +466,7 @@ export class QuorumMember implements Replica, HostedMember {
   #onElected(epoch: number): void {
     this.#untilReady.resolveAll()
     this.#trimmer.elected()
-    // Listeners hear once in each epoch that all voters are in sync.
+    // Notify listeners once per epoch, as soon as all voters are in sync.
     const endTurn = (): boolean => {
       if (!this.isReady || this.epoch !== epoch) return false
       const areAllInSync = this.inSync.length === this.membership.voters.length

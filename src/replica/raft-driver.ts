@@ -1,6 +1,6 @@
 /**
- * The path of a replicated write. The driver does what the core's `Ready` asks, in the order that raft/ready.ts states:
- * it appends, sends, and acts on the high watermark. Everything else is passed on as a notice.
+ * Drives the Raft core by carrying out each `Ready` in the order that raft/ready.ts states: it appends, sends, and acts
+ * on the high watermark. Everything else is passed on as a notice. A replicated write takes three steps:
  *
  *     propose        appends to the log in memory, and steps 'proposed'
  *     end of turn    processReady stages the log, requests a sync and sends appends. The sync later steps 'logDurable'
@@ -50,7 +50,7 @@ export class RaftDriver {
   readonly #followerReads: FollowerReads
   #highWatermark: number
   #status: Status
-  /** What the `Ready` values of this turn have changed; -1 and null for nothing. */
+  /** The high watermark and the status that Raft has reported in this turn; -1 and null if unchanged. */
   #newHighWatermark = -1
   #newStatus: Status | null = null
 
@@ -76,7 +76,7 @@ export class RaftDriver {
   get highWatermark(): number {
     return this.#highWatermark
   }
-  /** The status at the end of the last turn, to which `highWatermark` belongs. */
+  /** The status at the end of the last turn. It is consistent with `highWatermark`. */
   get status(): Status {
     return this.#status
   }
@@ -99,7 +99,7 @@ export class RaftDriver {
     return { baseOffset, endOffset: log.end, epoch }
   }
 
-  /** Returns the position of the entry. @throws Refused */
+  /** Appends a control entry on the leader, and returns its position. @throws Refused */
   proposeControlEntry(controlEntry: ControlEntry): number {
     try {
       this.#maybeStartEpoch()
@@ -111,7 +111,7 @@ export class RaftDriver {
     }
   }
 
-  /** Stages a leader's new batches. A single voter then only has to wait for their sync, and needs no `Ready`. */
+  /** Makes a leader's new batches readable. A single voter then only requests a sync, and skips `processReady`. */
   stageProposals(): void {
     const { leader } = this.#raft
     if (leader === null || !this.#context.isOpen) return
@@ -138,14 +138,14 @@ export class RaftDriver {
     }
     this.uncommitted.endTurn(this.#log.end)
     if (this.#newHighWatermark >= 0) this.#updateHighWatermark()
-    // The status comes first, because a member that has lost its leadership must acknowledge nothing.
+    // Update the status first, because a member that has lost its leadership must acknowledge nothing.
     if (this.#newStatus !== null) this.#updateStatus(this.#newStatus)
     this.acknowledgements.release(this.#highWatermark)
     if (this.#log.writeStall !== null) this.#context.notify({ type: 'writeStalled' })
     return true
   }
 
-  /** A single voter stores no high watermark, and neither does a member with `flush.messages` above 1. @throws Faulted */
+  /** Stores the high watermark, except for a single voter or with `flush.messages` above 1. @throws Faulted */
   storeHighWatermark(): void {
     const { membership, highWatermark } = this.#raft
     if ((membership.voters.length > 1 || isJoint(membership)) && !this.sync.isWrittenDurable)
@@ -154,18 +154,18 @@ export class RaftDriver {
 
   /** @throws Faulted */
   #drainReady(): void {
-    // A leader's batches are in the log already. Stage them first, so that the same `Ready` can send and commit them.
+    // Make a leader's new batches readable first, so that this `Ready` can already send and commit them.
     if (this.#raft.role === 'leader') this.#stage()
     this.sync.reportDurable()
     const hasRead = this.#followerReads.start(this.#applyReady())
-    // Entries that were read from memory, and writes that count as durable, are events with a `Ready` of their own.
+    // A read served from memory, or a write that counts as durable, produces another `Ready` at once.
     if (this.sync.reportDurable() || hasRead) {
       do this.#followerReads.postpone(this.#applyReady())
       while (this.sync.reportDurable())
     }
   }
 
-  /** Takes the core's `Ready`, and does all of it except the reads, which it returns. */
+  /** Carries out the next `Ready`, except for its log reads, which are returned to the caller. */
   #applyReady(): readonly LogRead[] {
     const context = this.#context
     const log = this.#log

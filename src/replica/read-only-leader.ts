@@ -1,6 +1,6 @@
 /**
- * A new leader is ready when it has committed its epoch (R-08). If that needs a voter without disk space, the wait can
- * last until an operator acts, so the leader becomes *read-only*:
+ * A new leader is ready when it has committed an entry of its epoch (R-08). If that needs a voter without disk space,
+ * the wait can last until an operator acts, so the leader becomes *read-only*:
  *
  *     elected ──► read-only ──► ready          after an election timeout without a majority that has space
  *        └────────────────────────▲
@@ -17,7 +17,7 @@ import type { ReplicaSpace } from './replica-space.ts'
 export function watchUntilReady(context: MemberContext, space: ReplicaSpace, onReadOnly: () => void): void {
   const { raft, host } = context
   const { epoch } = raft
-  // Right after an election no follower is in sync, so a single full disk would look like the lack of a majority.
+  // Wait an election timeout: no follower is in sync at first, so one full disk would look like a lost majority.
   const dueMs = host.nowMs() + raft.electionTimeoutMs
   const watcher: TurnWatcher = {
     endTurn: () => {

@@ -22,7 +22,7 @@ export function tooMuchUncommitted(replica: string, bytes: number): Refused {
   )
 }
 
-/** The refusal for a control entry that stays in the log behind records which a majority cannot write. */
+/** The error for a control entry that cannot commit, because a majority lacks space for the records before it. */
 export function waitsForSpace(): Refused {
   return new Refused(
     'REQUEST_TIMED_OUT',

@@ -46,10 +46,10 @@ export interface HostSettings {
   readonly tickMs: number
   readonly electionTimeoutMs: number
   readonly heartbeatMs: number
-  /** See `RaftSettings` for these two. */
+  /** `RaftSettings` documents `votesAtStart` and `limitsCommitNotifications`. */
   readonly votesAtStart?: boolean
   readonly limitsCommitNotifications?: boolean
-  /** The limit for logs and hard states that are synced at the same time. */
+  /** The most syncs of logs and hard states that may run at the same time. */
   readonly syncsInFlightMax: number
   /** The size of one append to a follower, approximately. Default: 1 MiB. */
   readonly appendBytesMax?: number
@@ -93,9 +93,7 @@ export interface OpenOptions {
    * the first voter stands for election at once.
    */
   readonly voters: readonly number[]
-  /**
-   * Returns a broker's disk id, which `voters` control entries carry for the release of feature level 3 (log/log.ts).
-   */
+  /** Returns a broker's disk id. Brokers of feature level 3 expect these ids in `voters` entries (log/log.ts). */
   readonly diskOf?: ((broker: number) => string) | undefined
   /**
    * The state of a machine is built from this log, which is trimmed only where an image
@@ -150,7 +148,7 @@ export class ReplicaHost implements MemberHost {
   /** Members to which something has happened in this turn. */
   #dirty: HostedMember[] = []
   #isProcessing = false
-  /** The time of the messages of this turn; -1 before the first. */
+  /** The receive time that all messages of this turn share; -1 before the first message. */
   #receivedMs = -1
   /** The messages of this turn, by peer. */
   readonly #outgoing = new Map<number, PeerMessage[]>()
@@ -292,7 +290,7 @@ export class ReplicaHost implements MemberHost {
     if (incarnationOf(member.member) !== toIncarnation) return false
     // Retain the batches until `RaftDriver.#applyOperation` appends and releases them at the end of the turn.
     if (message.type === 'appendRequest' && message.entries !== null) retainAll(message.entries.batches)
-    // The messages of one turn share one reading of the clock. That turn has begun once a member is dirty.
+    // Read the clock once per turn. If no member is dirty yet, this message is the first of its turn.
     if (this.#dirty.length === 0 || this.#receivedMs < 0) this.#receivedMs = this.nowMs()
     member.receive(memberOf(from, fromIncarnation), this.#withValidSession(from, message), this.#receivedMs)
     return true
@@ -404,8 +402,7 @@ export class ReplicaHost implements MemberHost {
     const messages = this.#outgoing.get(to)
     if (messages !== undefined) messages.push(sent)
     else {
-      // Messages that waited for a hard state are posted outside of #processDirty, and leave at
-      // the end of their turn, too.
+      // Messages that waited for a hard state are posted outside `#processDirty`, so their send is scheduled here.
       if (this.#outgoing.size === 0 && !this.#isProcessing) this.clock.soon(this.#sendAll)
       this.#outgoing.set(to, [sent])
       this.#brokerHeartbeats.meet(to)
@@ -491,7 +488,7 @@ function stageProposals(members: readonly HostedMember[]): void {
   for (const member of members) {
     if (member.due !== 'stageProposals') continue
     member.stageProposals()
-    // The member may have marked itself as dirty.
+    // Keep `due` if the member has marked itself dirty during the call.
     if (member.due === 'stageProposals') member.due = 'nothing'
   }
 }

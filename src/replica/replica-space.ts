@@ -1,16 +1,16 @@
 /**
- * What a lack of disk space means for one replica (R-46). docs/internals/full-disks.md has the reasons.
+ * Decides how a replica behaves when disk space runs out (R-46). docs/internals/full-disks.md has the reasons.
  *
  *     state       when                                     as a leader               as a follower
  *     available
  *     low         its broker is out of space               hands over                is sent only control entries
  *     stalled     a write of its log has found no space    hands over, or resigns    accepts no more entries
  *
- * A replica that is not available also lets the others campaign first. The state follows from the disk and is not
- * stored, so it ends by itself.
+ * A 'low' or 'stalled' replica also lets the others campaign first. The state is not stored, and ends when the disk has
+ * space again.
  *
- * A control entry that advances the log start cannot overtake the records before it. A replica that cannot write those
- * learns of the deletion directly instead (`deletionFor`, `accept`).
+ * A control entry that advances the log start is replicated after the records before it. A replica that cannot write
+ * those records is told of the deletion directly instead (`deletionFor`, `accept`).
  */
 import { Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
@@ -49,7 +49,7 @@ export class ReplicaSpace {
     return outOfSpace.size === 0 || !outOfSpace.has(brokerOf(member))
   }
 
-  /** Whether this member is out of space, or leads a quorum that needs members which are. */
+  /** Whether this member is out of disk space, or leads a quorum in which no majority has disk space. */
   get isShort(): boolean {
     return this.state !== 'available' || this.lacksMajority
   }
@@ -71,8 +71,8 @@ export class ReplicaSpace {
   }
 
   /**
-   * The refusal for new records while they could not be committed; else null.
-   * @param mayUseReserve whether voters that are out of space store these records in their reserve
+   * Returns the error for new records if a lack of disk space would prevent their commit; otherwise null.
+   * @param mayUseReserve whether voters with a full disk may store these records in their reserved space
    */
   refusal(partition: string, mayUseReserve = false): Refused | null {
     const { writeStall } = this.#context.log
@@ -110,8 +110,8 @@ export class ReplicaSpace {
   }
 
   /**
-   * The newest start of the local log that is committed. Without a majority that has space, a proposed start counts too,
-   * because its commit may need the space that it frees.
+   * The newest committed start of the local log. If no majority has disk space, a proposed start counts too, because
+   * committing the proposal may need the space that the deletion frees.
    */
   #decidedStart(): number {
     const { log, raft } = this.#context
@@ -126,9 +126,9 @@ export class ReplicaSpace {
   }
 
   /**
-   * The log start to which a leader without a majority advances ahead of its control entries; else null. It does so if it
-   * needs the space itself, if a full voter then need not store the deleted records first, or if an earlier leader may
-   * have acknowledged the deletion.
+   * While no majority has disk space, the log start that a leader applies before its commit; otherwise null. The leader
+   * deletes early if it needs the space itself, if that spares a full voter from storing the deleted records, or if an
+   * earlier leader may have acknowledged the deletion.
    */
   get leaderEarlyStart(): number | null {
     const { log, raft, hasMachine } = this.#context
@@ -156,8 +156,8 @@ export class ReplicaSpace {
   }
 
   /**
-   * Whether to drop an append with entries, so that a stalled log does not grow in memory. One that overlaps the log is accepted,
-   * because it may truncate what could not be written.
+   * Whether to drop an append request, so that a stalled log does not grow in memory. A request that overlaps the log
+   * is accepted, because it may truncate the entries that could not be written.
    */
   drops({ from }: AppendRequest<LogEntries>): boolean {
     return this.#context.log.writeStall !== null && from >= this.#context.raft.endPosition

@@ -39,15 +39,15 @@ export interface Replica {
   readonly isSingleVoter: boolean
   /** Whether `voters` is committed and no longer joint with the former voters. */
   readonly areVotersFinal: boolean
-  /** On the serving leader, the voters that keep up with it, itself included; [] otherwise. */
+  /** On a serving leader, the voters that are in sync, including the leader. Empty on any other member. */
   readonly inSync: readonly number[]
   /** On the leader, the brokers that receive the log without being voters; [] otherwise. */
   readonly observers: readonly number[]
-  /** This member leads and the start of its epoch is committed. Only then may it accept records (R-08). */
+  /** Whether this member leads and the start of its epoch is committed. Only then may it accept records (R-08). */
   readonly isReady: boolean
-  /** This member leads, and is not ready for lack of disk space; see read-only-leader.ts. */
+  /** Whether this member leads, but cannot become ready for lack of disk space; see read-only-leader.ts. */
   readonly isReadOnly: boolean
-  /** This member is ready or read-only: it serves the records below its high watermark, and may delete them. */
+  /** Whether this member is a ready or read-only leader. Both serve committed records, and may delete them. */
   readonly isServing: boolean
   /** Whether this follower is in sync. Unless it is 'out-of-sync', consumers may read below its high watermark. */
   readonly followerSync: FollowerSync
@@ -68,9 +68,9 @@ export interface Replica {
    */
   propose(batch: Buffer): Proposed
   /**
-   * Whether this member leads, but would refuse a batch of this size for the moment: it is not ready yet, is handing
-   * over its leadership, or has too many uncommitted bytes. `onChange` announces the end of each. A leader that is
-   * waiting for disk space is not busy, because that wait may not end.
+   * Whether this member leads, but would refuse a batch of this size for the moment: it is not ready yet, is
+   * transferring its leadership, or has too many uncommitted bytes. `onChange` fires when such a wait ends. A leader
+   * that is waiting for disk space is not busy, because that wait may never end.
    */
   isBusy(bytes: number): boolean
   /**
@@ -94,7 +94,7 @@ export interface Replica {
   advanceLogStart(offset: number): Promise<number>
   /**
    * Proposes a change of `log.manifest`, and resolves when its control entry is committed and applied. The change has
-   * no effect if it does not fit the manifest by then, or if another one was proposed first. Needs feature level 4.
+   * no effect if it does not fit the manifest by then, or if another change was proposed first. Needs feature level 4.
    * @throws Refused NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT (leadership lost: the manifest may
    * yet change)
    */
@@ -120,7 +120,7 @@ export interface Replica {
    * Resolves when this member is known to have led after the call, so that its high watermark is not
    * older than the call (a read barrier, R-35): a majority has replied to a heartbeat that was sent since.
    * A single voter knows it at once.
-   * @param state 'serving' also confirms a read-only leader. Only its log end is sure to cover all earlier commits.
+   * @param state 'serving' also confirms a read-only leader. Its high watermark may lag behind earlier commits.
    * @throws Refused NOT_LEADER_OR_FOLLOWER, within an election timeout; KAFKA_STORAGE_ERROR
    */
   confirmLeadership(state?: 'ready' | 'serving'): Promise<void>
@@ -145,10 +145,10 @@ export interface Replica {
    */
   whenVerified(): Promise<void>
   /**
-   * The listener is called at most once per turn, when the high watermark, the log start, the role, the epoch,
-   * the leader, the membership, `isReadOnly` or `followerSync` has changed, when all voters of a new leader
-   * are in sync, when a transfer of leadership begins or is abandoned, and when the replica closes or fails. Returns
-   * the unsubscriber.
+   * The listener is called at most once per turn, when the high watermark, the log start, the role, the epoch, the
+   * leader, the membership, `isReadOnly` or `followerSync` has changed, when all voters of a new leader are in sync,
+   * when a transfer of leadership begins or is abandoned, and when the replica closes or fails. Returns a function that
+   * unsubscribes.
    */
   onChange(listener: (replica: Replica) => void): () => void
   configure(settings: ReplicaSettings): void

@@ -7,9 +7,8 @@ import { emptyBatch, emptyBatchOffsetsMax } from '../records/empty-batch.ts'
 import type { Replica } from './replica.ts'
 
 /**
- * Call it on the leader, and again after a retriable refusal; it does nothing once it has succeeded. Empty batches
- * move the log's end to the manifest's, and the control entry that installs the manifest deletes them. Needs feature
- * level 4.
+ * Installs `manifest` in an empty partition. Call it on the leader; it is safe to retry. Empty batches advance the log
+ * to the manifest's end offset, and are deleted when the manifest is installed. Needs feature level 4.
  * @throws Refused INVALID_REQUEST when the partition has records of its own; NOT_LEADER_OR_FOLLOWER, also while the
  *   leader epoch is being raised; otherwise as `Replica.changeManifest`
  */

@@ -1,4 +1,4 @@
-/** What a member does about disks that have gone back to an older state; raft/restores.ts has the rules. */
+/** Handles the effects of disks that were restored to an older state. raft/restores.ts explains the rules. */
 import { formatMember } from '../base/member.ts'
 import type { AppendRequest, InstallRequest } from '../raft/message.ts'
 import { divergedFault } from './diverged.ts'
@@ -7,7 +7,7 @@ import type { LogEntries } from './log-entries.ts'
 import type { MemberContext } from './member-context.ts'
 import type { RaftDriver } from './raft-driver.ts'
 
-/** Saves the records between two offsets. It never rejects. */
+/** Saves a copy of the records in [offset, endOffset) before they are truncated. The promise never rejects. */
 export type KeepTail = (offset: number, endOffset: number) => Promise<void>
 
 type Driver = Pick<RaftDriver, 'highWatermark' | 'sync'>
@@ -16,7 +16,7 @@ export class Restores {
   readonly #context: MemberContext
   readonly #driver: Driver
   readonly #keepTail: KeepTail | undefined
-  /** The end of the log is being copied before a truncation, so no message may change the log. */
+  /** Whether records are being saved before a truncation. No message may change the log meanwhile. */
   isSavingTail = false
 
   constructor(context: MemberContext, driver: Driver, keepTail: KeepTail | undefined) {
@@ -26,8 +26,8 @@ export class Restores {
   }
 
   /**
-   * Delays a request until the records that it discards are saved, if they may be committed. Other requests are dropped
-   * meanwhile. Returns false if the core may receive the request now.
+   * Delays a request that would discard possibly committed records, until those records are saved. Other requests are
+   * dropped meanwhile. Returns false if the Raft core may receive the request now.
    */
   holdsBack(from: number, message: AppendRequest<LogEntries> | InstallRequest): boolean {
     if (this.isSavingTail) return true
@@ -35,7 +35,7 @@ export class Restores {
     const { log, raft, host } = context
     const keepTail = this.#keepTail
     const position = raft.possiblyCommittedTail(message)
-    // What is not readable yet has not been acknowledged by this member.
+    // Entries that are not readable yet were never acknowledged by this member, so they need no saving.
     if (position < 0 || position >= log.readablePosition || keepTail === undefined) return false
     const covered = message.type === 'installRequest' ? coveredEnd(message, log.lastEpoch) : 0
     const offset = Math.max(log.offsetAt(position), log.start, covered)

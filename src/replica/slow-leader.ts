@@ -1,12 +1,12 @@
 /**
- * Detects a leader whose disk has become very slow without failing (R-47): its heartbeats continue, so no
- * election replaces it, while every commit waits for its syncs. The leader compares its disk with those of
- * its voters, and hands over to a far faster one.
+ * Detects a leader whose disk has become very slow without failing (R-47): its heartbeats continue, so no election
+ * replaces it, while every commit waits for its syncs. The leader compares its disk with those of its voters, and
+ * transfers leadership to a far faster voter.
  *
- * It samples one position of the log at a time: how long until the position is durable here, and how long
- * until the first other voter has reported it as durable? The second time includes a round trip. A process
- * that was paused finds both times long, and so does a cluster in which all disks are slow.
- * A leader takes one sample for each heartbeat, and samples continuously only after a slow one.
+ * A sample measures two times for one log position: until it is durable here, and until the first other voter reports
+ * it as durable. The second time includes a round trip. A process that was paused finds both times long, and so does a
+ * cluster in which all disks are slow. A leader takes one sample per heartbeat, and samples continuously only after a
+ * slow sample.
  */
 import type { Raft } from '../raft/raft.ts'
 import type { LogEntries } from './log-entries.ts'
@@ -57,7 +57,7 @@ export class SlowLeader {
     this.#host = host
   }
 
-  /** Called at the end of each turn, until the result is 'fast'. */
+  /** Updates the current sample. Called at the end of each turn, until it returns 'fast'. */
   endTurn(): Successor | 'fast' | 'undecided' {
     const raft = this.#raft
     if (!raft.isReady || raft.membership.voters.length === 1) return 'fast'

@@ -1,4 +1,4 @@
-/** Changes the voters of one quorum for one caller at a time. */
+/** Changes the voters of one quorum. Only one change may be in progress at a time. */
 import { Refused } from '../base/errors.ts'
 import { brokerOf, formatMember } from '../base/member.ts'
 import { isInForce, isJoint, type Membership } from '../raft/membership.ts'
@@ -48,7 +48,7 @@ export class VoterChanges implements TurnWatcher {
     })
   }
 
-  /** Cancels a change that is not in the log yet. Its caller is rejected at once, so another can begin in this turn. */
+  /** Cancels a change that is not in the log yet. Its caller is rejected at once, so a new change can begin. */
   cancel(): void {
     const wasWaiting = this.#context.raft.leader?.voterChange === 'waiting'
     this.#context.step({ type: 'cancelVoterChange' })

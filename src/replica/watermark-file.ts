@@ -1,12 +1,12 @@
 /**
- * Stores the high watermark of a member in `watermark` in its partition's directory: two slots that are
+ * Stores the high watermark of a member in the file `watermark` in its partition's directory: two slots that are
  * written in turn, never synced.
  *
  *     slot: uint32 crc32c of the position, int64 position
  *
- * The file is a hint (R-36). An old position is still true, because what is committed stays committed; and
- * when the file is torn or lost the member learns its high watermark from the leader. It is separate from the hard state's
- * file, where every write must be synced.
+ * The file is a hint (R-36). An old position is still valid, because committed entries stay committed. If the file is
+ * torn or lost, the member learns the high watermark from the leader. The hard state has a separate file, because its
+ * writes must be synced.
  */
 import { int64At, putInt64 } from '../base/big-endian.ts'
 import { crc32c } from '../base/crc32c.ts'
