@@ -257,7 +257,7 @@ export class Client {
 
   /**
    * Waits for the handlers and loops of consumers, flushes all producers, makes all consumers leave their groups, and
-   * closes all connections. Loops, handlers and `rebalance.revoked` can create and use producers until they have ended.
+   * closes all connections. Loops, handlers and `rebalance.revoked` can still create and use producers during the wait.
    */
   close(options: { timeoutMs?: number } = {}): Promise<void> {
     this.#closing ??= this.#close(options)

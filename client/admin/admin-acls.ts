@@ -42,7 +42,7 @@ export async function createAcls(cluster: Cluster, list: readonly NewAcl[]): Pro
   await storeAcls(cluster, list.map(completeAcl))
 }
 
-/** Creates ACLs exactly as they are given, also with a host that is no IP address. */
+/** Creates ACLs exactly as they are given, even if a host is not an IP address. */
 export async function storeAcls(cluster: Cluster, list: readonly Acl[]): Promise<void> {
   await untilSettled(cluster, 'createAcls', list, async (acls) => {
     const creations = acls.map(encodeAcl).map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))

@@ -81,10 +81,13 @@ export async function describeConfigs(
   return entries
 }
 
-/** Bounds the size of a request. */
+/** The most topics or groups in one DescribeConfigs request. */
 const resourcesPerRequest = 1_000
 
-/** Returns one config of many topics or groups, by their names. Leaves out those that are gone, or denied to the user. */
+/**
+ * Returns the value of one config for many topics or groups, keyed by name. Omits the topics and groups that do not
+ * exist or that the user may not describe.
+ */
 export async function configOfEach(
   cluster: Cluster,
   type: 'topic' | 'group',
@@ -151,8 +154,8 @@ function plainConfig(name: string, value: ConfigValue): string {
 }
 
 /**
- * A value of null restores the default.
- * @param ifAbsent the changes that apply only to configs without a value. Brokers before lograft 0.7 apply them all
+ * Changes the configs of a resource. A value of null restores the default.
+ * @param ifAbsent the configs to set only if they have no value yet. Brokers before lograft 0.7 always set them
  */
 export async function alterConfigs(
   cluster: Cluster,

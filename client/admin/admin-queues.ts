@@ -1,6 +1,6 @@
 /**
- * The creation of a queue. Each step does only what is missing, so a call can be repeated, run in several processes at
- * once, and complete one that was interrupted.
+ * Creates a queue. Each step does only the work that is still missing. A call can therefore be repeated, run in several
+ * processes at once, or complete an interrupted call.
  */
 
 import { queueConfig, queuesSinceLevel } from '../../src/protocol/queues.ts'
@@ -53,7 +53,7 @@ export interface CreatedQueue {
   readonly deadLetterTopic: string
 }
 
-/** A config that is `given` replaces a stored value, and one of the `defaults` never does. */
+/** A config in `given` replaces a stored value. A config in `defaults` is set only if no value is stored. */
 interface WantedConfigs {
   readonly defaults?: Configs
   readonly given: Configs
@@ -119,7 +119,7 @@ export async function createQueue(
     (!exists && (await createIfMissing(cluster, topic))) || (await updateTopic(cluster, topic, given.topic))
   const size = await sizeOf(cluster, name)
   await ensureGroup(cluster, name, size.partitions)
-  // A concurrent call may have named a different topic.
+  // Read the dead-letter topic's name again, because a concurrent call may have configured a different topic.
   const deadLetterTopic =
     options.deadLetterTopic ?? ((await ownConfigs(cluster, group))[deadLetterConfig] || letters)
   return { name, isNew, ...size, deadLetterTopic }
@@ -165,7 +165,9 @@ async function checkSupported(cluster: Cluster, name: string): Promise<void> {
     )
 }
 
-/** @throws KafkaError if the topic cannot be created, has a different use, or differs in what cannot change */
+/**
+ * @throws KafkaError if the topic cannot be created, is used for something else, or differs in an unchangeable option
+ */
 async function checkTopicCanBeQueue(
   cluster: Cluster,
   topic: NewTopic,
@@ -183,7 +185,7 @@ async function checkTopicCanBeQueue(
       advice: `to make its records jobs, set its config ${queueConfig}=true, and create the queue again`,
     })
   const fault = await sizeFaultOf(cluster, topic)
-  // If a job came first, the topic has the cluster's defaults. That must not keep the application from starting.
+  // A topic that an early job auto-created has the cluster's defaults. Only warn, so that the application starts.
   if (fault !== null && !(await isAutoCreated(cluster, name))) throw new InvalidArgument(fault)
   if (fault !== null)
     cluster.delays.warn({ queue: name }, `${fault}; it was created by a job that came before createQueue`)
@@ -211,7 +213,7 @@ async function isMoving(cluster: Cluster, topic: string): Promise<boolean> {
   return (await listPartitionReassignments(cluster, [{ topic, partition: 0 }])).length > 0
 }
 
-/** Returns whether this has made the topic a queue. */
+/** Applies a queue's options to an existing topic. Returns true if the topic was not a queue before. */
 async function updateTopic(cluster: Cluster, topic: NewTopic, given: Configs): Promise<boolean> {
   const { name, partitions = 1 } = topic
   const resource = { type: 'topic', name } as const
@@ -249,8 +251,9 @@ async function ensureGroup(cluster: Cluster, name: string, count: number): Promi
 }
 
 /**
- * Sends only what differs, so that a repeated call needs no right to alter anything. The controller decides whether a
- * default applies, because a concurrent call may have set the config since `stored` was read.
+ * Sends only the configs that differ from `stored`, so that a repeated call needs no AlterConfigs
+ * permission. The controller decides whether a default applies, because a concurrent call may have set the
+ * config since `stored` was read.
  */
 async function setConfigs(
   cluster: Cluster,

@@ -60,8 +60,9 @@ export interface RestoreTopicOptions {
   /** Leaves partitions with a damaged manifest empty. Otherwise the topic is not restored. */
   readonly skipDamaged?: boolean | undefined
   /**
-   * Records keep their age. If retention deletes some at once or within an hour, this is called before the topic opens.
-   * An error that it throws leaves the restore interrupted, and no record is deleted. Defaults to logging a warning.
+   * Called before the topic opens if retention will delete restored records within an hour, which can happen because
+   * records keep their original age. If the callback throws, the restore stays unfinished and no record is deleted.
+   * Defaults to logging a warning.
    */
   readonly onExpiry?: ((expiry: RestoreExpiry) => void) | undefined
 }
@@ -196,7 +197,7 @@ export async function restoreTopic(
   return { name: topic, topicId, source, partitions }
 }
 
-/** Ends the restore, which starts retention. What that deletes soon is reported first. */
+/** Ends the restore, which enables retention. First reports the records that retention is about to delete. */
 async function openTopic(
   cluster: Cluster,
   topic: string,
@@ -213,7 +214,7 @@ async function openTopic(
   const preview = await describeRetention(cluster, partitions, { settings }).catch(nullIfUndescribed)
   if (preview !== null) report(preview)
   await alterConfigs(cluster, { type: 'topic', name: topic }, { ...configs, [restoreSourceConfig]: null }, {})
-  // Brokers of earlier releases describe a topic only after its restore.
+  // Brokers of earlier releases describe a topic's retention only after the restore has ended.
   if (preview === null) await describeRetention(cluster, partitions, {}).then(report, nullIfUndescribed)
 }
 

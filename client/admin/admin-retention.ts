@@ -21,7 +21,7 @@ export interface SegmentRetention {
   readonly rule: string | null
   /** Why it stays although it exceeds a limit, such as 'high watermark'; null when the next check removes it. */
   readonly heldBy: string | null
-  /** What would hold it back if it exceeded a limit, such as 'unfinished jobs'. Absent if nothing would. */
+  /** What would delay the segment's deletion once it exceeds a limit, such as 'unfinished jobs'. Absent if nothing. */
   readonly holdAtExpiry?: string
   /** How long until retention.ms removes it, if nothing is appended to it; null: never. */
   readonly expiresInMs: number | null
@@ -97,7 +97,7 @@ export interface PartitionRetention extends TopicPartition {
   readonly isUploadFailing?: true
   /** For how long that has lasted on the present leader. Absent from brokers of older releases. */
   readonly uploadFailingMs?: number
-  /** Why the topic cannot have the assumed settings. Absent if it can, and from brokers of older releases. */
+  /** Why the previewed settings would be rejected. Absent if they are valid, or if the broker runs an older release. */
   readonly settingsRefusal?: string
 }
 

@@ -40,7 +40,7 @@ export function describeUserScramCredentials(
   if (users !== null) checkList('describeUserScramCredentials', users)
   // Send no request for an empty list, which the protocol reads as all users.
   if (users?.length === 0) return Promise.resolve([])
-  // Null also means all users, but Kafka 4.3 never responds when it denies a request with null.
+  // Request all users with an empty list instead of null: Kafka 4.3 never responds when it denies a request with null.
   const request = { users: [...new Set(users ?? [])].map((name) => ({ name: checkUser(name) })) }
   return cluster.retry(what, async () => {
     const { errorCode, errorMessage, results } = await cluster.request(

@@ -108,14 +108,14 @@ export class Admin {
 
   /**
    * Creates a queue: a topic and a share group of this name, with backoff and a dead-letter topic. If the queue exists,
-   * the given options are applied and all else is kept, so a program can call this at every start. Jobs that were sent
-   * before it are kept. Rejects with UNSUPPORTED_VERSION at Apache Kafka, and below feature level 6.
+   * only the given options change, so a program can call this method at every start. Jobs that were sent before the
+   * queue was created are kept. Rejects with UNSUPPORTED_VERSION on Apache Kafka, and below feature level 6.
    */
   createQueue(name: string, options: QueueOptions = {}): Promise<CreatedQueue> {
     return this.#run('createQueue', (cluster) => createQueue(cluster, name, options))
   }
 
-  /** Lists the declared queues by name. It leaves out those without DescribeConfigs on their topic. */
+  /** Lists the declared queues by name. Omits a queue if the user lacks DescribeConfigs on its topic. */
   listQueues(): Promise<QueueListing[]> {
     return this.#run('listQueues', listQueues)
   }
@@ -129,8 +129,9 @@ export class Admin {
   }
 
   /**
-   * Deletes a queue without workers: its jobs, its group with its configs, and the topic `dlq.NAME`, unless
-   * `keepDeadLetters` is set or a different group uses that topic. A call after an interruption continues the work.
+   * Deletes a queue that has no workers: its jobs, its group, the group's configs, and the topic `dlq.NAME`.
+   * `dlq.NAME` is kept if `keepDeadLetters` is set or a different group uses it. Calling the method again
+   * completes an interrupted deletion.
    * @throws KafkaError NON_EMPTY_GROUP; UNKNOWN_TOPIC_OR_PARTITION, also for a topic that is not a queue
    */
   deleteQueue(name: string, options: DeleteQueueOptions = {}): Promise<DeletedQueue> {

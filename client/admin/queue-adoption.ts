@@ -1,6 +1,7 @@
 /**
- * A job that is sent before its queue is declared creates an ordinary topic, which `createQueue` then adopts. Any other
- * topic is refused, because a queue runs its records, limits its size, and is deleted as a whole.
+ * Decides whether `createQueue` may turn an existing topic into a queue. Sending a job before its queue is declared
+ * auto-creates an ordinary topic, and only such a topic is accepted. Any other topic is refused, because a queue would
+ * run its records as jobs, limit its size, and delete it when the queue is deleted.
  */
 import { autoCreatedConfig } from '../../src/protocol/queues.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -10,17 +11,17 @@ import { describeGroup, type GroupListing, listGroups } from './group-descriptio
 import { type Configs, unless } from './queue-parts.ts'
 import { startOffsets } from './share-group-offsets.ts'
 
-/** Thousands of groups at once would overflow the queue of a connection. */
+/** How many groups are described concurrently. Thousands at once would overflow a connection's request queue. */
 const groupsAtOnce = 50
 
 export async function isAutoCreated(cluster: Cluster, name: string): Promise<boolean> {
   return (await topicConfig(cluster, name, autoCreatedConfig)) === 'true'
 }
 
-/** Returns what shows that the topic holds something other than early jobs; null if nothing does. */
+/** Returns the reason why an existing topic cannot become a queue; null if the topic seems to hold only jobs. */
 export async function otherUseOf(cluster: Cluster, name: string, own: Configs): Promise<string | null> {
   if (!(await isAutoCreated(cluster, name))) return 'it was not created by sending a job'
-  // A reassignment sets throttles on any topic.
+  // Ignore the throttle configs, because a reassignment may set them on any topic.
   const config = Object.keys(own).find((one) => !one.endsWith('.throttled.replicas'))
   if (config !== undefined) return `it has the config ${config}`
   const policy = await topicConfig(cluster, name, 'cleanup.policy')
@@ -38,7 +39,7 @@ export async function otherUseOf(cluster: Cluster, name: string, own: Configs): 
 }
 
 async function reads(cluster: Cluster, { groupId, type }: GroupListing, topic: string): Promise<boolean> {
-  // Describe on the cluster lists groups that the user may not describe.
+  // A user with Describe on the cluster can list groups without being allowed to describe them. Skip such groups.
   const group = await unless('GROUP_AUTHORIZATION_FAILED', describeGroup(cluster, groupId))
   if (group === null) return false
   const offsets = await (type === 'share'

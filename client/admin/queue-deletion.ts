@@ -1,6 +1,7 @@
 /**
- * Deletes a queue as a whole. Its topic goes first, because its finished jobs would run again without the group. The
- * group's configs go last, because they tell the next call what an interrupted one has left.
+ * Deletes a queue: its topic, its group and its dead letters. The topic is deleted first, because finished jobs would
+ * run again if the topic outlived the group. The group's configs are deleted last, because a repeated call reads them
+ * to complete an interrupted deletion.
  */
 import { queueConfig } from '../../src/protocol/queues.ts'
 import { describeValue } from '../base/describe-value.ts'
@@ -31,7 +32,10 @@ export interface DeleteQueueOptions {
 
 export interface DeletedQueue {
   readonly name: string
-  /** Its dead-letter topic if that still exists: it was to be kept, has a name other than `dlq.NAME`, or has a different use. */
+  /**
+   * The name of the dead-letter topic if it was kept; otherwise null. The topic is kept if `keepDeadLetters` is set, if
+   * it is not named `dlq.NAME`, or if a different group or queue uses it.
+   */
   readonly keptDeadLetterTopic: string | null
 }
 
@@ -104,7 +108,10 @@ async function checkGroupIsUnused(cluster: Cluster, name: string): Promise<boole
   return true
 }
 
-/** A topic that the application has named may be older than the queue, or serve groups that this user cannot see. */
+/**
+ * Decides whether the dead-letter topic is deleted with its queue. A topic with a custom name is always kept, because
+ * it may be older than the queue or serve groups that this user cannot see.
+ */
 async function fateOfDeadLetters(
   cluster: Cluster,
   queue: string,
@@ -115,7 +122,7 @@ async function fateOfDeadLetters(
   const configs = await topicConfigs(cluster, letters)
   if (configs === null) return 'missing'
   if (configs[queueConfig] === 'true') return 'kept'
-  // A queue whose group was deleted still has that group's configs, and its dead letters.
+  // Check queues as well as groups: a queue whose group was deleted still has a dead-letter topic in its configs.
   const [groups, queues] = await Promise.all([listGroups(cluster, { types: ['share'] }), listQueues(cluster)])
   const names = new Set([...groups.map(({ groupId }) => groupId), ...queues.map(({ name }) => name)])
   const others = [...names].filter((name) => name !== queue)

@@ -9,7 +9,7 @@ import { jobCounts } from './job-counts.ts'
 import { checkQueueName, deadLetterConfig, noSuchQueue, sizeOf, unless } from './queue-parts.ts'
 
 export interface QueueListing {
-  /** The name of its topic and of its group. */
+  /** The name of the queue, which is also the name of its topic and of its group. */
   readonly name: string
   readonly partitions: number
   readonly replicationFactor: number
@@ -18,18 +18,21 @@ export interface QueueListing {
 export interface QueueDescription extends QueueListing {
   readonly attempts: number
   readonly backoffMs: number
-  /** The limit of each partition; null without one. */
+  /** The size limit of each partition; null if there is no limit. */
   readonly bytesMax: number | null
   /** null if failed jobs are discarded. */
   readonly deadLetterTopic: string | null
-  /** The members of its group. */
+  /** The number of members in the queue's group. */
   readonly workers: number
-  /** null while its group has no state for it, as after a deletion of the group: all jobs then run again. */
+  /**
+   * The job counts; null if the group has no state for the topic, as after the group was
+   * deleted. All jobs then run again.
+   */
   readonly jobs: QueueJobs | null
 }
 
 export interface QueueJobs extends Readonly<Record<JobState, number>> {
-  /** The states whose counts may be too low. */
+  /** The job states whose counts may be too low. */
   readonly incomplete: readonly JobState[]
 }
 

@@ -1,4 +1,4 @@
-/** What a declared queue consists of: a topic, the share group of the same name, and a topic for its dead letters. */
+/** Helpers for the parts of a declared queue: a topic, the share group of the same name, and a dead-letter topic. */
 import { describeValue } from '../base/describe-value.ts'
 import {
   asKafkaError,
@@ -43,7 +43,7 @@ export async function sizeOf(cluster: Cluster, name: string) {
   return { partitions: partitions.length, replicationFactor: partitions[0]?.replicas.length ?? 0 }
 }
 
-/** The configs that are set on the topic or group itself. */
+/** Returns the configs that are set explicitly on the topic or group, without inherited defaults. */
 export async function ownConfigs(cluster: Cluster, resource: ConfigResource): Promise<Configs> {
   const entries = await describeConfigs(cluster, resource, null)
   return Object.fromEntries(

@@ -1,4 +1,4 @@
-/** The records of a restored topic that retention deletes soon, because they keep their age. */
+/** Finds the restored records that retention will delete soon. Restored records keep their original age. */
 import { sumOf } from '../../src/base/sum.ts'
 import type { PartitionRetention } from './admin-retention.ts'
 import { forecastOf } from './retention-forecast.ts'
@@ -6,9 +6,9 @@ import { forecastOf } from './retention-forecast.ts'
 export interface RestoreExpiry {
   /** The number of offsets that retention deletes at once or within an hour. */
   readonly records: number
-  /** The time until the first of them expires; 0 if some have expired already. */
+  /** The time until the first of these records expires; 0 if some have expired already. */
   readonly inMs: number
-  /** The topic configs that delete them. With -1 for each, the records stay. */
+  /** The topic configs that cause the deletion. Set each to -1 to keep the records. */
   readonly configs: readonly string[]
 }
 
@@ -31,7 +31,7 @@ export function expiryOf(
     const expiredEnd = Math.min(endOffset, forecastOf(retention).held.logStart)
     if (expiredEnd <= logStart) return []
     const records = expiredEnd - logStart
-    // A deleted segment no longer tells which limit it has exceeded.
+    // Some segments are already deleted, and it is unknown which limit they exceeded, so name both limits.
     if (retention.logStart > logStart) return [{ records, inMs: 0, configs: limitNames }]
     const due = retention.segments.filter(({ baseOffset }) => baseOffset < expiredEnd)
     const isTooLarge = due.some(({ bytesLeft }) => bytesLeft === 0)

@@ -1,28 +1,28 @@
-/** What a leader's verdicts on the segments of a partition add up to. Previews and restores warn by this. */
+/** Sums up a leader's per-segment retention decisions for one partition. Previews and restores use the sums to warn. */
 import { sumOf } from '../../src/base/sum.ts'
 import { soonMs } from '../../src/protocol/apis/describe-retention.ts'
 import type { PartitionRetention, SegmentRetention } from './admin-retention.ts'
 
 export interface Deletion {
-  /** The log start offset afterwards. */
+  /** The log start offset after the deletion. */
   readonly logStart: number
-  /** The number of offsets. A compacted log holds fewer records. */
+  /** The number of deleted offsets. In a compacted log the number of records is lower. */
   readonly records: number
   readonly segments: number
   readonly bytes: number
 }
 
-/** Three consecutive ranges of offsets, from the log start on. Each may be empty. */
+/** The upcoming deletions, as three consecutive offset ranges that begin at the log start. Each may be empty. */
 export interface RetentionForecast {
-  /** What the next retention check deletes. */
+  /** The records that the next retention check deletes. */
   readonly now: Deletion
-  /** What expires within `soonMs` if nothing is appended. The last of these records expires after `inMs`. */
+  /** The records that expire within `soonMs` if nothing is appended. The last of them expires after `inMs`. */
   readonly soon: Deletion & { readonly inMs: number }
-  /** What exceeds a limit by then too, but stays until `heldBy` ends. */
+  /** The records that also exceed a limit within `soonMs`, but whose deletion is delayed by `heldBy`. */
   readonly held: Deletion & { readonly heldBy: string | null }
 }
 
-/** @param logStartMin the log start offset that a cause other than age and size demands, such as a snapshot */
+/** @param logStartMin the offset below which records are deleted regardless of age and size, as after a snapshot */
 export function forecastOf({ logStart, segments }: PartitionRetention, logStartMin = 0): RetentionForecast {
   const filled = segments.filter(({ bytes }) => bytes > 0)
   const between = (from: number, to: number) =>
@@ -56,7 +56,7 @@ function isDueSoon({ rule, expiresInMs }: SegmentRetention): boolean {
   return rule !== null || (expiresInMs ?? Infinity) <= soonMs
 }
 
-/** The segment's own hold. A wait for an earlier segment ends with that segment. */
+/** Returns what delays this segment's deletion; null if nothing does, or if it only waits for an earlier segment. */
 function holdOf({ heldBy, holdAtExpiry }: SegmentRetention): string | null {
   return heldBy === null || heldBy === 'earlier segment' ? (holdAtExpiry ?? null) : heldBy
 }

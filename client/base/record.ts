@@ -97,7 +97,10 @@ const jobOptions = {
   repeat: 'let the handler send the next job with deliverAt',
 }
 
-/** Unlike `checkRecordFields`, this is cheap enough for every record. */
+/**
+ * Finds a field that other job queues accept as an option, such as `priority`. Unlike `checkRecordFields`, this check
+ * is cheap enough to run on every record.
+ */
 function jobOptionOf(record: object): [name: string, advice: string] | undefined {
   const given = record as Record<string, unknown>
   const { jobId, deduplication, attempts, backoff, priority, lifo, repeat } = given
@@ -106,7 +109,10 @@ function jobOptionOf(record: object): [name: string, advice: string] | undefined
   return Object.entries(jobOptions).find(([name]) => given[name] !== undefined)
 }
 
-/** Such a field may be the application's own, as a counter that a retry adds to its record, so the record is still sent. */
+/**
+ * Warns if a record has a field that looks like an unsupported job option. The record is still sent, because the field
+ * may be the application's own, such as a retry counter.
+ */
 export function warnOfJobOptions(record: object, warnings: Pick<DelayWarnings, 'warn'>): void {
   const found = jobOptionOf(record)
   if (found !== undefined)

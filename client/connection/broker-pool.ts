@@ -33,7 +33,7 @@ export const connectMs = 1_500
 interface PooledConnection {
   connection: Connection | null
   opening: Promise<Connection> | null
-  /** Fails `opening`; null until the attempt has taken `connectMs`. */
+  /** Rejects the `opening` promise. It is null until the connection attempt has lasted `connectMs`. */
   abandonOpening: ((reason: KafkaError) => void) | null
   /** Monotonic milliseconds of the last attempt to connect. */
   openedAt: number
@@ -57,7 +57,7 @@ export class BrokerPool {
   readonly #silenceWatch: SilenceWatch
   /** When a known broker was last missing from a Metadata response, monotonic milliseconds. */
   #lostBrokerAt = -Infinity
-  /** False before the first Metadata response, when the pool may know only a coordinator. */
+  /** Whether a Metadata response has listed the brokers. Before that, the pool may know only a coordinator. */
   #knowsBrokers = false
   readonly delays: DelayWarnings
   /** True once any broker has completed a handshake. */
@@ -137,7 +137,7 @@ export class BrokerPool {
     }
   }
 
-  /** The connections that are silent, or slow to open. */
+  /** Lists the connections that have waited too long for a response or are slow to open. */
   #silent(): { address: string; openedAt: number }[] {
     return [...this.#pool]
       .filter(
@@ -146,7 +146,10 @@ export class BrokerPool {
       .map(([key, { openedAt }]) => ({ address: addressInKey(key), openedAt }))
   }
 
-  /** Prefers an idle connection that is open. A request on a busy one could wait for the silent broker too. */
+  /**
+   * Returns a connection to a responsive broker, which can be asked which brokers are alive. Prefers an open, idle
+   * connection, because the requests on a busy connection may themselves be waiting for the unresponsive broker.
+   */
   #witness(turn: number): Promise<Connection> | null {
     const { localBroker } = this.#settings.transport
     const isAlone = this.#knowsBrokers && this.#nodes.size < 2 && this.#lostBrokerAt === -Infinity
@@ -166,8 +169,9 @@ export class BrokerPool {
   }
 
   /**
-   * `update` spares the bootstrap addresses. One of those can lead to any broker, so a silent connection to it counts
-   * as dead if the cluster has lost a broker since it was opened, or may have.
+   * Closes the connections to brokers that are not in `alive`. `update` keeps the connections to bootstrap addresses,
+   * which can lead to any broker. Such a connection is closed here if it is unresponsive and the cluster may have lost
+   * a broker since the connection was opened.
    */
   #dropDead(alive: readonly (Address & { readonly nodeId: number })[]): void {
     const { localBroker, clock } = this.#settings.transport

@@ -194,7 +194,7 @@ export class Cluster {
     return (await this.retry('brokers', () => this.metadata.fetch([], false))).brokers
   }
 
-  /** Retries `attempt` with all live brokers. These are looked up for each attempt, because one may have died. */
+  /** Runs `attempt` for every live broker, with retries. Each retry lists the brokers again, in case one has died. */
   retryAtAllBrokers<T>(what: string, attempt: (nodeId: number) => Promise<readonly T[]>): Promise<T[]> {
     return this.retry(what, async () => {
       const { brokers } = await this.metadata.fetch([], false)

@@ -169,7 +169,7 @@ export class Connection {
     return this.#options.clock.monotonic() < this.#throttledUntil
   }
 
-  /** Whether the broker has owed a response for a while. It may be waiting on purpose, or its machine may be dead. */
+  /** Whether a response is overdue by `silenceMs`. The broker may be delaying it on purpose, or may be dead. */
   get isSilent(): boolean {
     return this.#options.clock.monotonic() >= this.#silentAt
   }

@@ -1,7 +1,7 @@
 /**
- * Finds out whether a broker that does not respond is dead. A dead machine closes no connection, and a request such as
- * JoinGroup may rightly wait for minutes, so no timeout can tell. The cluster knows within seconds: while a connection
- * is silent, a different broker is asked which brokers are alive.
+ * Finds out whether an unresponsive broker is dead. A timeout cannot decide this: a dead machine does not close its
+ * connections, and a healthy broker may hold a request such as JoinGroup for minutes. The cluster detects a dead broker
+ * within seconds, so the client asks a different broker which brokers are alive.
  */
 import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import type { Address } from '../base/address.ts'
@@ -12,9 +12,9 @@ import type { Connection } from './connection.ts'
 
 export interface WatchedConnections {
   hasSilent(): boolean
-  /** Returns a connection to a broker that is not silent, if there is one. A different `turn` selects a different broker. */
+  /** Returns a connection to a responsive broker, or null. A different `turn` selects a different broker. */
   witness(turn: number): Promise<Connection> | null
-  /** Closes the silent connections whose brokers are not among these. */
+  /** Closes the unresponsive connections whose brokers are not in `alive`. */
   dropDead(alive: readonly (Address & { readonly nodeId: number })[]): void
 }
 
@@ -33,7 +33,7 @@ export class SilenceWatch {
     this.#connections = connections
   }
 
-  /** Watches until no connection is silent. */
+  /** Starts the periodic checks, which continue until every connection is responsive again. */
   start(): void {
     if (!this.#isWatching) this.#watch()
   }
@@ -41,7 +41,7 @@ export class SilenceWatch {
   #watch(): void {
     this.#isWatching = this.#connections.hasSilent()
     if (!this.#isWatching) return
-    // The next round does not wait for this one, because the witness may be dead too.
+    // Do not await the response before the next check, because the broker that is asked may be dead too.
     this.#ask().catch((cause: unknown) => {
       this.#turn++
       this.#settings.logger.debug({}, `could not ask which brokers are alive: ${asKafkaError(cause).message}`)
@@ -54,7 +54,7 @@ export class SilenceWatch {
     if (witness === null) return
     // Ask without topics, because a response with topics still lists a broker that has just failed.
     const response = await witness.request(Metadata, { topics: [] }, this.#settings.requestTimeoutMs)
-    // A broker without a controller may be the one that is cut off.
+    // A broker that knows no controller may itself be cut off from the cluster, so ask a different broker next.
     if (response.errorCode !== 0 || response.controllerId < 0) this.#turn++
     else this.#connections.dropDead(response.brokers)
   }

@@ -1,9 +1,10 @@
 /**
- * Commits the offsets of quiet partitions again. A coordinator deletes an offset `offsets.retention.minutes` after its
- * last commit, unless a member subscribes to its topic (KIP-211).
+ * Commits the offsets of idle partitions again, so that they do not expire. A coordinator deletes an offset
+ * `offsets.retention.minutes` after its last commit, unless a member subscribes to its topic (KIP-211).
  *
- * A renewal repeats what the coordinator has, with its metadata. It is not part of the consumer's history of commits,
- * and gives way to any commit of the application or of an operator, and to the deletion of an offset or its group.
+ * A renewal commits the same offset and metadata that the coordinator has stored. The consumer does not count a
+ * renewal among its own commits. A renewal yields to any commit by the application or an operator, and to the
+ * deletion of an offset or its group.
  */
 import { asKafkaError } from '../base/errors.ts'
 import type { OffsetToCommit } from '../base/offsets.ts'

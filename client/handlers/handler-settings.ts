@@ -28,11 +28,11 @@ export interface HandlerOptions {
   /** How many handlers run at the same time. */
   readonly concurrency?: number
   /**
-   * How long a record whose handler has failed waits for its next delivery. It occupies no handler meanwhile. By
-   * default 500 ms, doubling up to 30 s. A function gets the number of failed attempts. In a share group the record
-   * waits at the broker. There is no delay after the group's last attempt, and by default none if the group has a backoff.
-   * Without leases, as on Apache Kafka, these two rules need DescribeConfigs on the group, the record stays locked
-   * meanwhile, and a shutdown or crash ends the delay early.
+   * How long a record waits for its next delivery after its handler has failed. The record occupies no handler
+   * meanwhile. By default 500 ms, doubling up to 30 s. A function gets the number of failed attempts. In a share group
+   * the record waits at the broker. There is no delay after the group's last attempt, and by default none if the group
+   * has a backoff. Without leases, as on Apache Kafka, these two exceptions need DescribeConfigs on the group, the
+   * record stays locked during the delay, and a shutdown or crash ends the delay early.
    */
   readonly retryDelayMs?: number | ((deliveryCount: number) => number)
   /**

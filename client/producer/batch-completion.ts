@@ -21,9 +21,11 @@ import type { ProducerSettings } from './producer-settings.ts'
 export interface BatchListener {
   /** A batch was acknowledged or has failed. */
   batchCompleted(batch: ProducerBatch): void
-  /** The batch's partition is full. Returns one that may have room for its records without a key, if there is one. */
+  /**
+   * Called when the batch's partition is full. Returns a different partition for the records without a key, or null.
+   */
   partitionFull(batch: ProducerBatch): PartitionQueue | null
-  /** Queues a batch that has come from a full partition. */
+  /** Enqueues a batch whose records were moved from a full partition. */
   batchMoved(batch: ProducerBatch): void
 }
 
@@ -92,11 +94,15 @@ export class BatchCompletion {
     else this.#scheduleRetry(batch, error, isLeaderKnown)
   }
 
-  /** A full partition of a declared queue has refused the batch. */
+  /**
+   * Handles a batch that a full queue partition has rejected: moves its records to a different
+   * partition, or fails them.
+   */
   #moveOrFail(batch: ProducerBatch, error: KafkaError): void {
     const { sequencer } = batch.partition
     const target = this.#listener.partitionFull(batch)
-    // An earlier attempt may have stored the records, and a transaction cannot continue after a gap in its sequence.
+    // Do not move records that an earlier attempt may have stored. Do not move transactional records either, because a
+    // transaction cannot continue after a gap in its sequence numbers.
     const mayMove =
       batch.hasMovable &&
       !batch.isCompleted &&

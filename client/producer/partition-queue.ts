@@ -167,7 +167,7 @@ export class ProducerBatch implements SequencedBatch {
   readonly #callbacks: IndexedDeliveryCallback[] = []
   readonly #indexes: number[] = []
   readonly #timestamps: number[] = []
-  /** Whether any partition will do for each record. */
+  /** For each record, whether it may be sent to any partition. */
   readonly #isMovable: boolean[] = []
   /** The indexes of the records with `deliverAt` or `delayMs`, ascending. */
   readonly delayed: number[] = []
@@ -312,7 +312,10 @@ export class ProducerBatch implements SequencedBatch {
     return this.#isMovable.includes(true)
   }
 
-  /** Moves the records for which any partition will do into a batch for `target`, and the others into a second one. */
+  /**
+   * Splits the batch in two: a batch for `target` with the records that may go to any partition,
+   * and a batch with the rest.
+   */
   splitMovable(target: PartitionQueue): readonly [ProducerBatch, ProducerBatch] {
     return this.splitBy((i) => this.#isMovable[i] === true, target)
   }

@@ -22,15 +22,15 @@ export function partitionOfKey(key: Buffer, partitionCount: number): number {
 const avoidFullMs = 5_000
 
 /**
- * Keeps records without a key on one partition until it has received `switchBytes`, so that batches fill
- * (KIP-480, KIP-794). Ten partitions in turn would cause ten batches of a tenth of the size.
+ * Keeps records without a key on one partition until it has received `switchBytes`, so that batches fill (KIP-480,
+ * KIP-794). Round-robin over ten partitions would produce ten batches, each a tenth of the size.
  *
- * A partition of a declared queue refuses records while it is full, and its workers may need days to free it.
+ * Full partitions are avoided: a full partition of a declared queue rejects records, possibly for days.
  */
 export class StickyPartition {
   readonly #switchBytes: number
   readonly #random: { float(): number }
-  /** When each partition has last been full, in monotonic milliseconds. */
+  /** The time at which each partition was last reported full, in monotonic milliseconds. */
   readonly #fullAt = new Map<number, number>()
   #current = -1
   #bytes = 0
@@ -66,8 +66,9 @@ export class StickyPartition {
   }
 
   /**
-   * Returns a different partition for refused records; null when every partition has been full since they were sent.
-   * @param sentAt monotonic milliseconds, as is `now`
+   * Returns a different partition for records that a full partition has rejected; null if every partition has been
+   * reported full since the records were sent.
+   * @param sentAt monotonic milliseconds, like `now`
    */
   nextWithRoom(partitions: readonly PartitionMetadata[], sentAt: number, now: number): number | null {
     const candidates =

@@ -50,7 +50,10 @@ import { type Line, Waiter } from './waiting-records.ts'
 interface PendingRecord {
   readonly topic: TopicQueue
   readonly content: RecordContent
-  /** The partition that the application chose, if any; in a sorted record also that of its key or partitioner. */
+  /**
+   * The partition that the application chose, if any. The choice of the key hash or the
+   * partitioner is stored here later.
+   */
   partition: number | undefined
   readonly callback: IndexedDeliveryCallback
   readonly index: number
@@ -433,7 +436,7 @@ export class RecordAccumulator implements SenderListener {
   }
 
   /**
-   * Returns undefined when any partition will do.
+   * Returns the partition that the record must go to; undefined if it may go to any partition.
    * @throws InvalidArgument, or what the application's partitioner throws
    */
   #requiredPartition(topic: TopicQueue, content: RecordContent): number | undefined {
@@ -502,7 +505,7 @@ function fail(waiter: Waiter<PendingRecord>, error: KafkaError): void {
   callback(error, null, index)
 }
 
-/** Spares the records that the callbacks add. */
+/** Fails the waiting records. Records that a failure callback enqueues are not failed. */
 function failLine(line: Line<PendingRecord>, error: KafkaError): void {
   for (let left = line.size; left > 0 && line.first !== undefined; left--) fail(line.first, error)
 }

@@ -1,6 +1,7 @@
 /**
- * The rule for crashes: after three crashes a record runs alone in its process, and after five it has failed, provided
- * that it ran alone at the last. Most crashes have nothing to do with any record, so the first ones cost no concurrency.
+ * Isolates records that may be crashing their process. After three crashes, a record runs alone in its process. After
+ * five crashes the record fails, provided that it ran alone at the last crash. The first crashes do not reduce
+ * concurrency, because most crashes are not caused by a record.
  */
 import { crashesMax } from '../../src/protocol/leases.ts'
 import { isNodeNetwork, type Transport } from '../base/transport.ts'
@@ -16,14 +17,14 @@ export function causesCrashes({ crashes, hasCrashedAlone }: Lease): boolean {
   return hasCrashedAlone && crashes >= crashesMax
 }
 
-/** The handlers of one share consumer. */
+/** One share consumer, as `JobIsolation` sees it. */
 export interface IsolationMember {
   hasRunningHandlers(): boolean
-  /** Called when an isolation has begun or ended, or when a handler has ended during one. */
+  /** Called when a record begins or stops running alone, and when any handler ends while a record is isolated. */
   isolationChanged(): void
 }
 
-/** Keeps all share consumers of a process from starting handlers while one record runs alone, or waits to. */
+/** Keeps all share consumers of a process from starting handlers while one record runs alone or waits to run alone. */
 export class JobIsolation {
   readonly #members = new Set<IsolationMember>()
   #holder: { readonly member: IsolationMember; readonly lock: object } | null = null
@@ -47,13 +48,16 @@ export class JobIsolation {
     this.#notify()
   }
 
-  /** No isolation may be active. */
+  /** Isolates the record of `lock`. The caller must check that `isActive` is false. */
   begin(member: IsolationMember, lock: object): void {
     this.#holder = { member, lock }
     this.#notify()
   }
 
-  /** Reports that a record no longer runs or waits to. That ends its own isolation, and may let that of another proceed. */
+  /**
+   * Reports that a record has stopped running or waiting. If the record was isolated, the isolation ends. Otherwise the
+   * isolated record may now be able to start.
+   */
   recordEnded(lock: object): void {
     if (this.#holder === null) return
     if (this.#holder.lock === lock) this.#holder = null
@@ -65,11 +69,13 @@ export class JobIsolation {
   }
 }
 
-/** The table is global, because a process may load several copies of the client. They all use the methods above. */
+/**
+ * The table is global, because a process may load several copies of the client, which must share one `JobIsolation`.
+ */
 const key = Symbol.for('lograft.isolations')
 const holder = globalThis as { [key]?: WeakMap<object, JobIsolation> }
 
-/** Simulated processes share a real one, but each has its own network. */
+/** Returns the `JobIsolation` of this process. Simulated processes are told apart by their network objects. */
 export function isolationOf({ net }: Transport): JobIsolation {
   holder[key] ??= new WeakMap()
   const process = isNodeNetwork(net) ? globalThis : net

@@ -14,19 +14,19 @@ export type ShareHandler<R = ShareRecord> = Handler<R>
 /** The second argument of a share consumer's handler. */
 export interface JobContext extends HandlerContext {
   /**
-   * 1 at first, and one more after each failure. Crashes, shutdowns and postponements do not count. Without leases, as on
-   * Apache Kafka, it is the record's `deliveryCount`.
+   * The attempt number: 1 at first, and one more after each failure. Crashes, shutdowns and postponements do not count.
+   * Without leases, as on Apache Kafka, it is the record's `deliveryCount`.
    */
   readonly attempt: number
   /**
-   * Whether a failure of this attempt is final. Without leases, that needs DescribeConfigs on the group or the option
-   * `deadLetter`; otherwise the limit is assumed to be 5.
+   * Whether a failure of this attempt is final. Without leases, the consumer knows the attempt limit only with
+   * DescribeConfigs on the group or with the option `deadLetter`; otherwise it assumes 5.
    */
   readonly isLastAttempt: boolean
   /**
-   * Aborted when the consumer begins to close. Unlike after `signal`, the handler's result still counts. If the handler
-   * throws this signal's reason, or an error with that `cause`, a different worker gets the job, and with leases no
-   * attempt is used.
+   * Aborted when the consumer begins to close. The handler's result still counts afterwards, unlike after an abort of
+   * `signal`. If the handler throws this signal's reason, or an error with the reason as its `cause`, a different
+   * worker gets the job. With leases, such a handover does not use up an attempt.
    */
   readonly shutdownSignal: AbortSignal
 }
@@ -61,7 +61,7 @@ export class LockLost extends KafkaError {
 export interface Lease extends LeaseTerms {
   /** The earlier deliveries that have ended without an acknowledgement. They are part of `deliveryCount`. */
   readonly crashes: number
-  /** Whether the record ran alone in its process at the last of them. */
+  /** Whether the record ran alone in its process at the last crash. */
   readonly hasCrashedAlone: boolean
 }
 
@@ -84,7 +84,7 @@ export class RecordLock extends Delivery implements JobContext {
   /** null for a plain lock, which ends with its connection or leader, and whose every delivery uses an attempt. */
   readonly lease: Lease | null
   readonly attempt: number
-  /** Set before the handler starts. */
+  /** Whether a failure of this delivery is final. It is set before the handler starts. */
   isLastAttempt = false
   /** Monotonic milliseconds. */
   renewAt = Infinity
@@ -104,7 +104,7 @@ export class RecordLock extends Delivery implements JobContext {
   /** With OpenTelemetry, from the outcome until its confirmation. */
   endSettlement: EndSettlement | null = null
   readonly #owner: LockOwner
-  /** Created on first use, like the controller of `signal`. */
+  /** The controller of `shutdownSignal`, created on first use. */
   #shutdown: AbortController | null = null
   #onAnnounced: ((isConfirmed: boolean) => void) | null = null
 
@@ -126,14 +126,17 @@ export class RecordLock extends Delivery implements JobContext {
     this.#shutdown.abort(new ClientClosed('share consumer'))
   }
 
-  /** Whether the handler has thrown this because of `shutdownSignal`. Node's APIs wrap the reason in an AbortError. */
+  /** Whether `thrown` was caused by `shutdownSignal`. Node's APIs wrap the signal's reason in an AbortError. */
   isShutdownError(thrown: unknown): boolean {
     const signal = this.#shutdown?.signal
     if (signal?.aborted !== true) return false
     return thrown === signal.reason || attempt(() => (thrown as Error).cause) === signal.reason
   }
 
-  /** Tells the broker that the handler is about to start alone. Resolves with whether the broker has stored that. */
+  /**
+   * Tells the broker that this record is about to run alone in its process. Resolves with true once the broker has
+   * stored the announcement, and with false if it has not.
+   */
   announceAlone(): Promise<boolean> {
     return new Promise((resolve) => {
       this.#onAnnounced = resolve

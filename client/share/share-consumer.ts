@@ -47,7 +47,7 @@ export class ShareConsumer {
   readonly #settings: ShareSettings
   readonly #member: ShareMember
   readonly #fetcher: ShareFetcher
-  /** The topics that are the declared queues of other groups. */
+  /** The subscribed topics that have turned out to be the queues of other groups. Each is reported only once. */
   readonly #otherQueues = new Set<string>()
   /** null until the consumer has started. */
   #workers: Workers | null = null
@@ -194,8 +194,9 @@ export class ShareConsumer {
   }
 
   /**
-   * Only the group with a queue's name finishes its jobs. An ordinary group may want a copy of each job, but in the
-   * group of a different queue, the topic can only be meant as a second queue.
+   * Warns or fails when the consumer reads the queue of a different group, whose jobs it cannot finish. An ordinary
+   * group gets a warning, because it may want a copy of each job. The group of another queue fails, because the
+   * application evidently meant to work on both queues.
    */
   #checkQueue(topic: string, isInQueueGroup: boolean): void {
     const { groupId } = this.#settings

@@ -53,7 +53,10 @@ export class ShareDeadLetters {
     return Math.min(this.#options.deliveriesMax ?? Infinity, lease.deliveryLimit)
   }
 
-  /** Whether the record's next attempt is the one that leases add to the default of plain locks. */
+  /**
+   * Whether the record's next attempt is its last under the default limit, which is one higher
+   * with leases than without.
+   */
   isExtraRetry(lock: RecordLock): boolean {
     return this.#options.deliveriesMax === undefined && lock.attempt === this.attemptsMaxOf(lock) - 1
   }

@@ -42,7 +42,10 @@ export interface SessionListener extends LockListener {
   /** The leases that no session holds. */
   readonly unclaimed: HeldLocks
   acquired(locks: readonly RecordLock[]): void
-  /** A topic is the queue of a different group. This precedes its records. @param isInQueueGroup the group is that of any queue */
+  /**
+   * Called before the records of a topic are delivered, if the topic is the queue of a different group.
+   * @param isInQueueGroup whether this consumer's own group belongs to a queue
+   */
   queueFound(topic: string, isInQueueGroup: boolean): void
   /** A request has ended, or the connection has. */
   sessionChanged(session: ShareSession, error: KafkaError | null): void

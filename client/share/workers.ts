@@ -172,7 +172,7 @@ export class Workers implements IsolationMember {
     lock.acknowledge('released', undefined, unstarted)
   }
 
-  /** Only one record of a process is isolated at a time. The others are left to the broker, which offers them again. */
+  /** Runs a record alone. If another record is already isolated in this process, releases the record to the broker. */
   #isolate(lock: RecordLock): void {
     if (this.#isStopped || this.#isolation.isActive) {
       this.#giveBack(lock)
@@ -188,7 +188,7 @@ export class Workers implements IsolationMember {
     this.#startSuspect()
     for (const lock of this.#waiting.keys()) {
       if (this.#isolation.isActive) {
-        // A crash would count for a waiting lease too.
+        // Release a leased record that is waiting, or a crash of the isolated record would count against it too.
         if (lock.lease !== null) this.#giveBack(lock)
         continue
       }
@@ -236,7 +236,7 @@ export class Workers implements IsolationMember {
       this.#isolation.recordEnded(lock)
       return this.#giveBack(lock)
     }
-    // The limit of a plain lock is at least 2, so a first delivery need not wait for the configs.
+    // Without leases the delivery limit is at least 2, so a first delivery need not wait for the group's configs.
     const configs =
       lock.lease === null && lock.attempt > 1 && this.#deadLetters === null
         ? await this.#configs.recent()
@@ -391,7 +391,10 @@ export class Workers implements IsolationMember {
     }
   }
 
-  /** Serves a table of delays that was written for plain locks, and is therefore one entry short. */
+  /**
+   * Falls back to the previous attempt's delay. A list of delays that was written for a group without leases is one
+   * entry short, because leases allow one more attempt by default.
+   */
   #previousRetryDelayMs({ attempt: failures }: RecordLock): number {
     this.#cluster.delays.warn(
       { groupId: this.#settings.groupId },

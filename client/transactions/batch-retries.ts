@@ -5,9 +5,10 @@
 import { type ErrorCode, type KafkaError, TransactionAborted } from '../base/errors.ts'
 
 /**
- * - wait: the cause is outside the batch, and passes.
+ * What to do after a batch has failed:
+ * - wait: the cause is temporary and unrelated to the batch.
  * - shrink: the batch is too large.
- * - repeat: the cause may be in the batch, so the attempts are limited.
+ * - repeat: the batch itself may be the cause, so the number of attempts is limited.
  */
 export type Remedy = 'wait' | 'shrink' | 'repeat' | 'giveUp'
 
@@ -15,13 +16,13 @@ export interface Attempt {
   readonly records: number
   /** Its duration, as a share of the time that a batch may take. */
   readonly timeShare: number
-  /** When it began and ended, in monotonic ms. */
+  /** When the attempt began and ended, in monotonic milliseconds. */
   readonly startedAt: number
   readonly endedAt: number
 }
 
 const repeatsMin = 5
-/** A database that is slow for a while, or a buffer that an outage has filled, looks like a fault of the batch. */
+/** Retries last at least this long, because a slow database or a full buffer looks like a fault of the batch. */
 const repeatMsMin = 120_000
 
 const ofRebalance = new Set<ErrorCode>([
@@ -32,7 +33,10 @@ const ofRebalance = new Set<ErrorCode>([
   'FENCED_MEMBER_EPOCH',
 ])
 
-/** Kafka calls these retriable, but the batch itself causes them. A missing topic or partition is not among them: it may be created. */
+/**
+ * Whether the batch itself causes the error, although Kafka marks the error as retriable. A missing topic or partition
+ * does not count, because it may still be created.
+ */
 const isOfBatch = (error: KafkaError): boolean =>
   error.code === 'CORRUPT_MESSAGE' || error.code === 'BUFFER_EXHAUSTED'
 
@@ -46,7 +50,7 @@ export class BatchRetries {
     return this.#recordsMax
   }
 
-  /** The attempts in a row whose failure may be the batch's fault. */
+  /** The number of consecutive failures that the batch itself may have caused. */
   get repeats(): number {
     return this.#repeats
   }
