@@ -38,7 +38,9 @@ interface Reading {
   readonly skewMs: number
 }
 
-/** The latest time by the clocks of `voters`, when this broker's wall clock showed `wallMs`. */
+/**
+ * A cached upper bound of the current time by the clocks of `voters`, computed when the local clock showed `wallMs`.
+ */
 interface ComputedTime {
   readonly voters: readonly number[]
   readonly wallMs: number
@@ -65,7 +67,10 @@ export class AgreedClock extends BackgroundLoop {
   /** Each clock minus the monotonic time, as of the last call of `onChanged`. */
   #offsets: readonly number[] = []
   #reportedJump: Jump | null = null
-  /** Keyed by the sum of the voters, so that partitions with the same ones share an entry. Each reading clears it. */
+  /**
+   * Caches `appendTime` until the next clock reading. The key is the sum of the voters' ids, so that partitions with
+   * the same voters share an entry.
+   */
   readonly #appendTimes = new Map<number, ComputedTime>()
   #saved = { atMs: -Infinity, offsetMs: 0 }
 
@@ -101,7 +106,10 @@ export class AgreedClock extends BackgroundLoop {
     return majorityRange(known, voters.length) ?? { earliestMs: -Infinity, latestMs }
   }
 
-  /** The time of an append to a partition with these voters. A computed time is briefly continued on the wall clock. */
+  /**
+   * Returns the append timestamp for a partition with these voters. A cached result is briefly advanced by the local
+   * wall clock instead of being recomputed.
+   */
   appendTime(voters: readonly number[]): number {
     const wallMs = this.#options.world.clock.now()
     let key = 0

@@ -1,25 +1,29 @@
 /**
- * The time by which the delete horizons of one replica expire. A horizon is the latest time of the replicas' clocks plus
- * `delete.retention.ms`, so the earliest time alone would keep a new tombstone for as long as the clocks differ.
+ * Chooses the time against which a replica checks delete horizons, the times after which compaction removes tombstones.
+ * The replicas' clocks give a range for the current time, from `earliestMs` to `latestMs`. A horizon is set to
+ * `latestMs` plus `delete.retention.ms`. Checking it against `earliestMs` is always safe, but keeps a tombstone longer
+ * by the difference between the clocks.
  *
- * The latest time is safe for a batch that this replica has held for `delete.retention.ms` without a jump of that time. A
- * horizon from before the jump or from another replica has then lasted that long, and any other was set by the same clock.
+ * Checking against `latestMs` is safe once this replica has held the batch for `delete.retention.ms` and `latestMs` has
+ * not jumped meanwhile. A horizon that was set before a jump or by another replica has then lasted long enough. Any
+ * other horizon was set by the same clock that checks it.
  */
 import type { Sighting } from './segment-ages.ts'
 import { clockToleranceMs } from './steady-clock.ts'
 import type { Present } from './time-range.ts'
 
-/** About this many sightings are kept, so a tombstone may stay longer by one part in that many. */
+/** How often the log end is sampled per `delete.retention.ms`. A tombstone may stay one sampling interval longer. */
 const sightingsPerRetention = 16
 
 export class HorizonClock {
-  /** The latest time minus the monotonic time, as of the last reading. */
+  /** `latestMs` minus the monotonic time at the last `observe`. A change of this difference reveals a clock jump. */
   #offsetMs = Infinity
-  /** The ends of the log since the last jump of the latest time, oldest first. */
+  /** Samples of the log end offset since the last clock jump, oldest first. */
   #sightings: Sighting[] = []
 
   /**
-   * Must be called before each compaction, so that no horizon is set after a jump that this clock has missed.
+   * Samples the log end and detects clock jumps. Call it before each compaction, so that no delete horizon is set
+   * after an undetected jump.
    * @param endOffset the end of the committed records
    */
   observe(
@@ -37,7 +41,9 @@ export class HorizonClock {
     while (monotonicMs - (sightings[1]?.atMs ?? Infinity) > deleteRetentionMs) sightings.shift()
   }
 
-  /** Returns a function that gives the time by which the horizon at an offset expires. Call `observe` first. */
+  /**
+   * Returns a function from an offset to the time against which its delete horizon is checked. Call `observe` first.
+   */
   expiryTimes({ earliestMs, latestMs, monotonicMs }: Present, deleteRetentionMs: number) {
     const [oldest] = this.#sightings
     const heldEnd =

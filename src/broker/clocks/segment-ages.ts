@@ -14,7 +14,7 @@ export interface Sighting {
   readonly atMs: number
 }
 
-/** The present by the clocks of a partition's replicas, and the ages of its segments at that time. */
+/** The current time according to a partition's replicas, and the ages of the partition's segments at that time. */
 export interface PartitionTime extends Present {
   readonly aged: (segment: SegmentSummary) => AgedSegment
 }
@@ -59,7 +59,7 @@ export class SegmentAges {
   }
 }
 
-/** Whether a majority of the clocks finds a segment younger than the latest time does. */
+/** Whether the segment's age by `latestMs` exceeds the age that a majority of the clocks agree on. */
 export function isAgeInDoubt({ lastAppendMs, agreedAgeMs }: AgedSegment, latestMs: number): boolean {
   return latestMs - lastAppendMs - agreedAgeMs > clockToleranceMs
 }

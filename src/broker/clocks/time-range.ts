@@ -20,7 +20,7 @@ export function majorityRange(known: readonly TimeRange[], count: number): TimeR
   if (known.length < majority) return null
   let earliestMs = -Infinity
   let latestMs = Infinity
-  // There are few clocks, and counting them allocates nothing, unlike a sort.
+  // Count instead of sorting: there are few clocks, and counting allocates nothing.
   for (const candidate of known) {
     let reached = 0
     let notPassed = 0

@@ -98,7 +98,11 @@ export class Coordinators {
       : found
   }
 
-  /** Where one share group, or each on a partition of the groups' topic, has come to in some partitions. @throws Refused */
+  /**
+   * Returns the start offsets of share groups in `partitions`.
+   * @param groupId null for all share groups that partition `index` of the groups' topic coordinates
+   * @throws Refused
+   */
   async readGroupStarts(
     index: number,
     {

@@ -9,7 +9,9 @@ export interface ReplicaCounts {
   /** The expected number of replicas. During a reassignment, it is the smaller of the old and the new number. */
   readonly replicas: number
   readonly minInSync: number
-  /** How many of the replicas are on brokers that are out of disk space, and how many of the others are in sync. */
+  /**
+   * The number of replicas on brokers that are out of disk space. `inSyncWithSpace` counts the other in-sync replicas.
+   */
   readonly full: number
   readonly inSyncWithSpace: number
 }

@@ -1,10 +1,10 @@
 /**
- * Publishes to all other brokers which partitions this one leads: a partition as soon as its leader serves
- * or its in-sync replicas change, and all of them to a broker that has just connected. An entry is kept for
- * each broker until that broker has taken it, one entry a partition, so that the memory is bounded.
+ * Tells all other brokers which partitions this broker leads. A partition is published as soon as its leader serves
+ * clients or its in-sync replicas change. A broker that has just connected is sent all partitions. At most one update
+ * per partition is pending for each broker, which bounds the memory.
  *
- * A failover changes partitions one by one, and a request for each to every broker would flood a large cluster. So
- * requests are limited to a steady rate after a burst, and the changes that wait meanwhile share the next one.
+ * A failover changes partitions one by one, and a request per change to every broker would flood a large cluster.
+ * Requests are therefore rate-limited after an initial burst, and pending changes are batched into the next request.
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -106,7 +106,7 @@ export class LeadershipBroadcast implements PartitionListener {
   partitionChanged(partition: Partition): void {
     const { replica } = partition
     if (replica.isServing && partition.publishedEpoch === replica.epoch) return
-    // A replica is named by its partition's key.
+    // The name of a replica is the key of its partition.
     const published = this.#published.get(replica.name)
     if (replica.isServing) {
       if (published?.epoch === replica.epoch) return

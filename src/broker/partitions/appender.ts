@@ -100,13 +100,13 @@ export class Appender {
         'OFFSET_OUT_OF_RANGE',
         `${name} ends at offset ${replica.log.end}, not at ${expectedEnd}`,
       )
-    // An import without batches only deletes records, which a full disk must allow.
+    // Skip the checks for an import without batches: it only deletes records, which must work on a full disk.
     if (batches.length === 0) return
     const refusal = inSyncRefusal(partition) ?? this.#options.space?.refusal() ?? replica.space.refusal(name)
     if (refusal) throw refusal
     for (const bytes of batches) {
       const { baseOffset, epoch } = replica.propose(bytes)
-      // The meter takes each offset for a record, so the empty offsets of a batch are left out.
+      // The meter counts one record per offset, so leave out the batch's offsets that have no record.
       const endOffset = baseOffset + batch.recordCount(bytes, 0)
       if (endOffset > baseOffset) this.uncommitted?.add({ baseOffset, endOffset, epoch }, bytes.length)
     }

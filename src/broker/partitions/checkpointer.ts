@@ -1,6 +1,7 @@
 /**
- * Keeps the start after a crash short. It visits one log after the other, so that logs which grow slowly or are never
- * synced get producer checkpoints, and idle ones get the clean marker. @see docs/internals/durability.md
+ * Keeps recovery after a crash short. The checkpointer visits the logs in turn. It writes a producer checkpoint for
+ * logs that grow slowly or are never synced, and the clean marker for idle logs.
+ * @see docs/internals/durability.md
  */
 
 import { BackgroundLoop } from '../../io/background-loop.ts'

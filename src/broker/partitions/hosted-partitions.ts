@@ -45,7 +45,7 @@ export class HostedPartitions {
     return bytes
   }
 
-  /** The number of open logs, and the size of their segments. */
+  /** The number of open logs, and the total size of their segments. */
   get stored(): { logs: number; bytes: number } {
     const stored = { logs: 0, bytes: 0 }
     for (const { replica } of this.all()) {

@@ -40,7 +40,10 @@ export function logKindOf(topic: string): LogKind {
   return isSnapshotsTopic(topic) ? 'snapshots' : 'records'
 }
 
-/** The kind of the log in a replica's directory. @param nameOf returns the name of a topic by its id */
+/**
+ * Returns the `LogKind` of a replica, given the name of its directory.
+ * @param nameOf returns the name of a topic by its id
+ */
 export function logKindOfDirectory(
   directoryName: string,
   nameOf: (id: string) => string | undefined,

@@ -46,7 +46,7 @@ export interface LogCleanerOptions {
 const retryMs = 300_000
 /** After a shortage of disk space or descriptors, the delay is this many times `log.cleaner.backoff.ms`. */
 const shortageBackoffs = 4
-/** A roll takes a few blocks, so a smaller segment is not closed to free space. */
+/** A smaller active segment is not rolled to free disk space, because the roll itself uses a few disk blocks. */
 const urgentRollBytesMin = 16_384
 const memoryShare = 1 / 16
 /** The throttle accumulates shorter delays, because a timer for each would cost more than the delay itself. */
@@ -56,8 +56,8 @@ export class LogCleaner extends BackgroundLoop {
   readonly #options: LogCleanerOptions
   readonly #rounds = new Semaphore(1)
   /**
-   * The partitions whose compaction has failed, each with the monotonic time of its next attempt. That attempt comes
-   * at once if the replica runs out of space, because it may then use the reserve.
+   * The partitions whose compaction has failed, each with the monotonic time of its retry. The retry happens at once if
+   * the replica runs out of disk space, because compaction may then use the disk reserve.
    */
   readonly #failed = new Map<Partition, { readonly retryAtMs: number; readonly space: SpaceState }>()
   /** The partitions that keep expired tombstones or markers, and whether that has been reported. */
@@ -143,7 +143,7 @@ export class LogCleaner extends BackgroundLoop {
     const isWaiting = failed?.space === replica.space.state && clock.monotonic() < failed.retryAtMs
     if (replica.log.fault !== null || isWaiting) return null
     try {
-      // A broker that is out of space compacts all that it may, including the active segment.
+      // When disk space is short, roll the active segment so that its records can be compacted too.
       const isUrgent = replica.space.state !== 'available'
       const activeBytes = replica.log.segmentSummaries.at(-1)?.bytes ?? 0
       replica.maintenance.maybeRoll(isUrgent && activeBytes >= urgentRollBytesMin ? replica.log.end : 0)

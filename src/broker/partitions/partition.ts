@@ -86,7 +86,7 @@ export class Partition {
   readonly replica: Replica
   /** '<topic name>-<index>', for messages. */
   readonly name: string
-  /** Whether it belongs to the internal topic with the snapshots of another topic. */
+  /** Whether this partition belongs to the internal topic that stores the snapshots of another topic. */
   readonly holdsSnapshots: boolean
   /** The log end offset that the replica found on disk; 0 for a new one. */
   readonly endOffsetAtOpen: number
@@ -188,7 +188,10 @@ export class Partition {
     return this.replica.isReady
   }
 
-  /** Whether an earlier leader may have committed records above the high watermark of this read-only one (KIP-207). */
+  /**
+   * Whether this leader is read-only and an earlier leader may have committed records above its
+   * high watermark (KIP-207).
+   */
   get isEndUnknown(): boolean {
     const { replica } = this
     return replica.isReadOnly && replica.highWatermark < replica.log.end
@@ -225,7 +228,8 @@ export class Partition {
   }
 
   /**
-   * Appends the validated batches of ImportRecords, without the rules for producers. Resolves at their commit.
+   * Appends the validated batches of ImportRecords, without the checks that apply to producers. Resolves when
+   * the batches are committed.
    * @throws Refused, possibly after some of the batches; OFFSET_OUT_OF_RANGE unless the log ends at `expectedEnd`
    */
   async appendImported(batches: readonly Buffer[], expectedEnd: number): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * Frees disk space on a full broker, as far as that needs no decision: it removes superseded values of compacted topics,
- * and deleted records that share a segment with others. Every replica does this for its own files.
+ * Frees disk space on a full broker without losing live records. It removes the superseded values of compacted topics,
+ * and the deleted records that share a segment with live records. Every replica does this for its own files.
  */
 import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -21,13 +21,16 @@ export interface ReclaimerOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-/** The pause between two passes is this many times the duration of the earlier pass, so that futile passes cost little. */
+/** The pause after a pass lasts this many times as long as the pass, so that passes that free nothing cost little. */
 const pauseFactor = 2
 
 export class Reclaimer {
   readonly #options: ReclaimerOptions
   readonly #scope: TaskScope
-  /** The log start at which a partition's shortage was reported, so that later passes do not report it again. */
+  /**
+   * For each partition, the log start offset when its lack of disk space was last reported.
+   * This avoids repeated reports.
+   */
   readonly #reportedStarts = new WeakMap<Partition, number>()
   #isBusy = false
 
@@ -43,7 +46,7 @@ export class Reclaimer {
     this.#scope.spawn(() => this.#pass().finally(() => (this.#isBusy = false)))
   }
 
-  /** Resolves when the pass in progress has ended, which may need the logs to be closed. */
+  /** Resolves when the pass in progress has ended. The pass may end only after the logs are closed. */
   stop(): Promise<void> {
     return this.#scope.close()
   }
@@ -71,7 +74,7 @@ export class Reclaimer {
       const message = `${bytes} bytes of deleted records were removed from the first segment of ${name}`
       onEvent({ level: 'info', event: 'log.reclaimed', message, partition: name, bytes })
     } catch (error) {
-      // The next pass tries again after a shortage, and the log reports a failed disk.
+      // An I/O fault does not end the pass: the next pass retries, and the log itself reports a failed disk.
       if (!(error instanceof Faulted)) throw error
       if (error.source === 'bytes') partition.damaged(error)
       else if (error instanceof OutOfResources) this.#reportShortage(partition, error)

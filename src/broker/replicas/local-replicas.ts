@@ -53,7 +53,7 @@ export interface LocalReplicasOptions {
   readonly walFiles: WalFiles
   readonly logMemory: BrokerLogMemory
   readonly space: SharedSpace & { readonly segmentLimits: SegmentLimits }
-  /** See `AgreedClock.appendTime`. */
+  /** Returns the append timestamp for a partition with these voters. See `AgreedClock.appendTime`. */
   readonly appendTime: (voters: readonly number[]) => number
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -218,7 +218,7 @@ export class LocalReplicas {
     const directory = dataDirectory.partitionDirectory(directoryName)
     standings.check(directoryName)
     let replica: Replica | undefined
-    // Retention goes by the time of each append, so a leader with a wrong clock must not use its own.
+    // Retention depends on append times, so use the time that the voters agree on: the leader's clock may be wrong.
     const appendTime = (): number =>
       replica === undefined || hasMachine
         ? world.clock.now()
@@ -257,7 +257,10 @@ export class LocalReplicas {
     }
   }
 
-  /** Whether the replica has a directory here. @throws Faulted */
+  /**
+   * Whether the replica has a directory on this broker.
+   * @throws Faulted
+   */
   exists(replica: Pick<ReplicaOptions, 'name' | 'member'>): boolean {
     return this.#options.dataDirectory.hasPartition(directoryFor(replica))
   }

@@ -66,7 +66,10 @@ export class PartitionRunner {
   #isGone = false
   /** The last fault of a local step, so that a repeated one is reported once. */
   #obstacle: Faulted | null = null
-  /** Whether a shortage was reported since the replica was last open, so that failed retries are not reported. */
+  /**
+   * Whether a lack of resources was reported since the replica was last open. Failed retries
+   * are then not reported again.
+   */
   #isShortageReported = false
 
   constructor(

@@ -43,7 +43,10 @@ export function holdOf(plan: RetentionPlan): Hold | null {
   return isLate ? 'newer records' : null
 }
 
-/** What would hold a segment back if it expired now. The high watermark is left out, because it passes in a moment. */
+/**
+ * Returns what would delay a segment's deletion if it expired now. The high watermark is ignored, because it
+ * normally advances within moments.
+ */
 export function holdAtExpiryOf({ nowMs, ends }: RetentionPlan, segment: AgedSegment): Hold | null {
   if (segment.bytes === 0) return null
   const endOffset = Math.min(segment.endOffset, ends.highWatermark)

@@ -108,7 +108,7 @@ export class Retention extends BackgroundLoop {
     }
   }
 
-  /** Compaction goes by the same ages as retention. */
+  /** Returns the current time and the segment ages of a partition. Compaction uses the same ages as retention. */
   timeOf(partition: Partition): PartitionTime {
     const ages = this.#watched.get(partition)?.ages ?? new SegmentAges()
     const present = this.#presentOf(partition)
@@ -161,7 +161,7 @@ export class Retention extends BackgroundLoop {
     for (const watched of this.#watched.values()) this.#changed(watched)
   }
 
-  /** Notes that a check is due. Until that check, further commits need not be watched. */
+  /** Schedules a retention check. The partition's commits need not be watched until that check has run. */
   #changed(watched: Watched): void {
     if (watched.isChanged || !this.#isStarted) return
     watched.isChanged = true
@@ -258,8 +258,9 @@ export class Retention extends BackgroundLoop {
 }
 
 /**
- * The end of what may be deleted of an expired segment whose last records cannot be committed for lack of disk space; 0
- * if there is no such segment. Waiting for the whole segment would keep the space that the commit needs.
+ * Returns the offset up to which an expired segment can be deleted when a lack of disk space keeps its last records
+ * from being committed; 0 if there is no such segment. Waiting for the whole segment would deadlock, because the commit
+ * needs the space that the deletion frees.
  */
 function startInsideSegment(partition: Partition, { decisions }: RetentionPlan): number {
   const isBlocked =

@@ -53,8 +53,8 @@ export type DecideRetention = (segments: readonly SegmentSummary[]) => Retention
 export type ListedObjects = ReadonlyMap<string, readonly RemoteRange[]>
 
 /**
- * Downloads the index objects within which retention would stop, now or soon, so that a preview is exact to one object.
- * Without the store it is exact to one index object.
+ * Makes a retention preview exact to one remote object, by downloading the index objects in whose range deletion would
+ * stop now or soon. If the object store is unavailable, the preview is exact only to one index object.
  */
 export async function listAtBoundary(
   partition: Partition,

@@ -1,7 +1,7 @@
 /**
- * Has deleted jobs reported for share groups without a running worker. When the log start of a partition has advanced,
- * or this broker has begun to lead it, the coordinators are asked which groups are behind it. Their deliveries are then
- * opened, and report and finish the deleted records as they do at a fetch.
+ * Reports unfinished jobs that were deleted while their share group had no worker. When a partition's log start
+ * advances or this broker becomes its leader, the broker asks the coordinators which groups are behind the log start.
+ * It then opens the `Delivery` of each such group, which reports and finishes the deleted records as at a fetch.
  */
 
 import { Alarm } from '../../io/alarm.ts'

@@ -54,7 +54,7 @@ export interface DeliveryFailure extends DeliveryRange {
   readonly cause: string
   /** Whether the records are never delivered again. */
   readonly isDiscarded: boolean
-  /** What the member has said, if anything. */
+  /** The failure reason that the consumer sent, if any. */
   readonly reason: string | null
 }
 

@@ -76,8 +76,8 @@ function availableSpan(first: number, end: number, attempts: number, crashes = 0
 }
 
 /**
- * Members reject a record that has crashed while it ran alone. After this many crashes beyond `crashesMax` the
- * broker ends it anyway, because it may crash its members before they can isolate it.
+ * Consumers reject a record after `crashesMax` crashes if it ran alone at the last crash. After this many further
+ * crashes the broker fails the record itself, because the record may be crashing consumers before they can isolate it.
  */
 export const spareCrashes = 10
 
@@ -97,7 +97,7 @@ export interface FailedDelivery extends DeliveryRange {
   readonly attempts: number
   /** Whether it was the last delivery of its records. */
   readonly isDiscarded: boolean
-  /** What the member has said, if anything. */
+  /** The failure reason that the consumer sent, if any. */
   readonly reason: string | null
 }
 
@@ -295,7 +295,7 @@ export class SharePartition {
       this.#split(span.first + count)
       lock(span, memberId, isLease ? 'lease' : 'plain', deadlineMs)
       acquisition.add(span.first, span.end - 1, rangeOf(span).deliveryCount, span)
-      // The next crash is the fault of these records only if their new member announces them as alone too.
+      // The next crash is blamed on these records only if their new consumer also announces that they run alone.
       span.isAlone = false
     }
     if (first <= this.#endOffset && this.#endOffset < end) this.#acquireNew(end, acquisition)

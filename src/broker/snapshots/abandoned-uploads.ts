@@ -39,7 +39,7 @@ interface Observation {
   readonly atMs: number
 }
 
-/** The upload timeout on a full disk. It is short, because a stalled upload holds the reserve that the next one needs. */
+/** The upload timeout on a full disk. It is short, because a stalled upload holds space that the next upload needs. */
 const fullDiskTimeoutMs = 10_000
 /** Snapshots are not copied to free less than this share of their size. */
 const freedShareMin = 0.1

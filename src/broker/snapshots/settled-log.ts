@@ -54,7 +54,11 @@ export class SettledLog {
     })
   }
 
-  /** Commits one record. It bypasses `Partition.append`, which leaves more of the disk's reserve. @throws Refused */
+  /**
+   * Appends one record and waits for its commit. It bypasses `Partition.append`, which may use
+   * less of the disk reserve.
+   * @throws Refused
+   */
   async append(key: string, value: Buffer, timestamp: number): Promise<void> {
     const builder = new BatchBuilder({ codec: 'none' })
     builder.append({ key: Buffer.from(key), value, timestamp })

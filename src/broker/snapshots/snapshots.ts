@@ -164,8 +164,8 @@ export class Snapshots extends BackgroundLoop {
   }
 
   /**
-   * Repeats the trims that may now get further, and removes abandoned uploads from a full disk. It leaves the warnings to
-   * the periodic round, or they would flood the log.
+   * Retries the log trims that may now delete more, and removes abandoned uploads from a full disk. Only the periodic
+   * check logs warnings, because these frequent retries would flood the log.
    */
   async #trimPromptly(): Promise<void> {
     await this.scope.sleep(retrimMs)

@@ -1,7 +1,10 @@
 /**
- * Decides whether this broker is out of disk space, and which writes may still use how much. That state begins before the
- * disk is full. Consumers are served all the time, and producers again as soon as there is enough space.
- * health/full-disks.ts tells the replicas and the other brokers. @see docs/internals/full-disks.md
+ * Decides whether this broker is out of disk space, and how many bytes each kind of write may still use. The broker
+ * counts as out of space before the disk is completely full. It keeps serving consumers, and accepts records again as
+ * soon as there is enough space. health/full-disks.ts informs the replicas and the other brokers.
+ *
+ * The *reserve* is disk space that the broker allocates in advance, for the writes that free space (reserve.ts).
+ * @see docs/internals/full-disks.md
  */
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -25,11 +28,11 @@ export interface DiskSpaceOptions {
   readonly dataDir: string
   /** How much must stay free, but at most a sixteenth of the disk. 0 switches the check off. */
   readonly freeBytesMin: number
-  /** A further limit for the size of the reserve. */
+  /** An additional upper limit on the size of the disk reserve. */
   readonly reserveBytesMax?: number
   /**
-   * How many brokers write to this disk; 1 by default. Between two checks none sees the writes of the others, so each
-   * counts its own that many times. Each has its share of the reserve.
+   * How many brokers write to this disk; 1 by default. Between two checks a broker cannot see the writes of the others,
+   * so it multiplies its own writes by this number. The brokers divide the maximum reserve size equally.
    */
   readonly brokers?: number | undefined
   readonly logKinds: LogKinds
@@ -43,30 +46,33 @@ export interface SpaceListener {
   diskLacksSpace(): void
   /** The size of all records that were accepted and are not on the disk yet. */
   unwrittenBytes(): number
-  /** The number of open logs, and the size of their segments. */
+  /** Returns the number of open logs, and the total size of their segments. */
   stored(): { readonly logs: number; readonly bytes: number }
   /** Whether a log is waiting because the file system has refused it space. */
   isWriteRefused(): boolean
 }
 
 /**
- * 'low': too little space is free. 'refused': a log cannot write although there seems to be enough, as without inodes.
- * Only 'low' rejects the records of all partitions, because other logs may still be writable.
+ * - 'low': too little space is free. The broker rejects records for all partitions.
+ * - 'refused': a log cannot write although enough space seems free, as when inodes run out. Other logs may continue.
  */
 type SpaceState = 'available' | 'low' | 'refused'
 
 /** How often free space is measured. In between, appended bytes are subtracted from the last result. */
 export const checkMs = 1000
-/** About what the small files of a replica take. */
+/** The approximate disk space that the small files of one replica use. */
 export const replicaBytes = 16_384
 const largestShare = 1 / 16
-/** A low disk recovers only once free space exceeds the minimum by this share of it, so that its state does not flap. */
+/** To leave the state 'low', free space must exceed the minimum by this fraction. The margin prevents flapping. */
 const recoveryShare = 1 / 8
-/** The reserve grows with the logs, so that a broker with little to free neither writes nor holds much. */
+/** The reserve grows by this fraction of the logs' size, so that a broker with little data has a small reserve. */
 const reserveShareOfLogs = 1 / 4
-/** The smallest reserve, and the unit of its size. */
+/** The reserve's target size is a multiple of this size. */
 const reserveUnitBytes = 65_536
-/** The reserve is written on the event loop, so that no release overlaps a write. One step takes less than 1 ms. */
+/**
+ * The reserve grows by synchronous writes of this size, so that growing never overlaps with releasing space. One
+ * write takes less than 1 ms.
+ */
 const growthStepBytes = 524_288
 const growthPauseMs = 2
 
@@ -76,18 +82,18 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   readonly #reserve: Reserve
   readonly #reserveBytesMax: number
   readonly #reserveBytesMin: number
-  /** Records are refused below this many free bytes. */
+  /** Records are rejected when fewer bytes than this are free. */
   readonly freeBytesMin: number
   readonly segmentLimits: SegmentLimits
-  /** The size that the reserve should have. It does not shrink with the logs. */
+  /** The target size of the reserve. It grows with the logs, but does not shrink when they do. */
   #reserveBytes: number
-  /** The free space, without what is owed to the reserve and to unwritten records. */
+  /** The free disk space, minus the bytes needed to refill the reserve and to write the records already accepted. */
   #freeBytes: number
-  /** `take` acts when `#freeBytes` falls below this. */
+  /** When `#freeBytes` falls below this threshold, `take` calls `#alerted` without waiting for the next check. */
   #alertBytes = -Infinity
   /**
-   * Non-null while the file system refuses space that it reports as free, as with a quota. Nothing counts as free then,
-   * until the reserve has been able to grow to this size.
+   * Set when a write has failed although the file system reports free space, as with a quota. The disk then counts as
+   * full until the reserve has grown to this size, which proves that writes succeed again.
    */
   #probeBytes: number | null = null
   #state: SpaceState = 'available'
@@ -120,7 +126,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     this.#check(listener)
   }
 
-  /** Logs the minimum that is in force if it is lower than the configured minimum. */
+  /** Logs the effective minimum of free space if it is lower than the configured minimum. */
   reportCappedMinimum(): void {
     const { freeBytesMin, dataDir, onEvent } = this.#options
     if (this.freeBytesMin === freeBytesMin) return
@@ -146,7 +152,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     return this.#state !== 'available'
   }
 
-  /** The bytes that preallocation may use: those above twice the minimum, so that it never causes a refusal. */
+  /** The bytes that preallocation may use: the free space beyond twice the minimum, so that it never fills the disk. */
   get spareBytes(): number {
     if (this.freeBytesMin === 0) return this.#state === 'low' ? 0 : Infinity
     return Math.floor(Math.max(0, this.#freeBytes - 2 * this.freeBytesMin) / this.#brokers)
@@ -170,13 +176,18 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     )
   }
 
-  /** A broker that has space does not give it up for a compaction, which may free nothing. */
+  /**
+   * Returns how many bytes a compaction may write. A broker that still has space must stay above the minimum, because
+   * the compaction may free nothing.
+   */
   rewriteBytesMax(): number {
     if (this.isOutOfSpace) return this.#measureFor('rewrite')
     return (this.#measureFree() - this.freeBytesMin) / this.#brokers
   }
 
-  /** Returns the refusal for a produced batch of this size; null if there is disk space for its purpose. */
+  /**
+   * Returns the error with which a produced batch of this size is rejected; null if there is disk space for the batch.
+   */
   refusal(purpose: WritePurpose = 'data', bytes = 0): Refused | null {
     if (this.#state !== 'low') return null
     if (purpose !== 'data' && this.allows(purpose, bytes + (this.#listener?.unwrittenBytes() ?? 0)))
@@ -205,13 +216,13 @@ export class DiskSpace implements SharedSpace, ReserveSource {
       this.#probeBytes = reserve.bytes + reserve.releasedBytes + marginBytes
     }
     this.#freeBytes = 0
-    // The caller is in the middle of a write, so the replicas are told afterwards.
+    // The caller is in the middle of a write, so defer the check that notifies the replicas.
     this.#options.clock.soon(() => {
       if (this.#state !== 'low') this.refresh()
     })
   }
 
-  /** Whether `bytes` fit without a look at their purpose, which is the usual case. */
+  /** The fast path: whether so much space is free that `bytes` can be written for any purpose. */
   #hasPlenty(bytes: number): boolean {
     return this.freeBytesMin === 0 || this.#freeBytes - bytes >= this.#reserveBytes * this.#brokers
   }
@@ -220,10 +231,10 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     return Math.ceil(keptShares[purpose] * this.#reserveBytes)
   }
 
-  /** How many bytes may be written for this purpose now. */
+  /** Measures the free space, and returns how many bytes may be written for this purpose. */
   #measureFor(purpose: WritePurpose): number {
     const freeBytes = this.#measureFree()
-    // Data leaves half of the minimum, so that it never takes what the reserve has released.
+    // New data must leave half of the minimum free, so that it never takes space that the reserve has released.
     if (purpose === 'data') return (freeBytes - this.freeBytesMin / 2) / this.#brokers
     return freeBytes / this.#brokers + this.#reserve.bytes - this.#keptBytes(purpose)
   }
@@ -251,7 +262,9 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     this.#timer = this.#options.clock.setTimer(checkMs, () => this.#check(listener))
   }
 
-  /** Acts between two checks, because producers can fill a small disk within one interval. */
+  /**
+   * Reacts to shrinking free space before the next check, because producers can fill a small disk within one interval.
+   */
   #alerted(): void {
     if (this.#freeBytes < this.freeBytesMin) {
       this.#enter('low')
@@ -279,7 +292,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     )
   }
 
-  /** Writes the next part of the reserve, and continues after a pause. If the disk refuses it, the next check tries again. */
+  /** Grows the reserve by one step, and schedules the next step. If the write fails, the next check tries again. */
   #growReserve(): void {
     const reserve = this.#reserve
     const owedBytes = this.#owedBytes
@@ -295,15 +308,18 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * What the reserve gets before new records do: all that it lacks while those are refused anyway, and else what it has
-   * released.
+   * The free bytes that are set aside to refill the reserve. In the state 'low', these are all the bytes that the
+   * reserve lacks. Otherwise they are only the bytes that the reserve has released.
    */
   get #owedBytes(): number {
     const { bytes, releasedBytes } = this.#reserve
     return this.#state === 'low' ? Math.max(0, this.#reserveBytes - bytes) : releasedBytes
   }
 
-  /** For what it is owed and for its smallest size, the reserve may take half of the minimum. The rest is spare space. */
+  /**
+   * Returns how many bytes the reserve may grow by now. To refill or to reach its smallest size, the reserve may use
+   * free space down to half of the minimum. Any further growth may use only `spareBytes`.
+   */
   #allowedGrowth(): number {
     const { bytes } = this.#reserve
     const missingBytes = (this.#probeBytes ?? this.#reserveBytes) - bytes
@@ -341,14 +357,16 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     onEvent({ level: 'error', event: 'disk.low', message, freeBytes })
   }
 
-  /** Keeps the last value if the free space cannot be read; the partitions handle a failed disk. */
+  /**
+   * Updates `#freeBytes`. Keeps the last value if the free space cannot be read; the partitions handle a failed disk.
+   */
   #measure(listener: SpaceListener): void {
     const freeBytes = this.#probeBytes === null ? this.#reportedFree() : 0
     if (freeBytes === null) return
     this.#freeBytes = freeBytes - (listener.unwrittenBytes() + this.#owedBytes) * this.#brokers
   }
 
-  /** What the file system reports as free; null if that fails. */
+  /** Returns the free bytes that the file system reports; null if the query fails. */
   #reportedFree(): number | null {
     const { disk, dataDir, onEvent } = this.#options
     try {

@@ -1,7 +1,7 @@
 /**
- * A disk that repeats an operation which has found no space, after the reserve has released some for it. Both happen in
- * one turn of the event loop, which leaves other programs almost no time to take the space. An asynchronous write is
- * repeated as a synchronous one by the file pool.
+ * A disk that handles an out-of-space error by releasing space from the reserve (reserve.ts) and retrying the
+ * operation. Both steps happen in one turn of the event loop, so other programs have almost no time to take the space.
+ * The file pool retries an asynchronous write synchronously.
  */
 import { sizeOf } from '../../base/bytes.ts'
 import { isDiskFull } from '../../base/errors.ts'
@@ -9,17 +9,17 @@ import { ForwardingDisk } from '../../io/forwarding-disk.ts'
 import type { File } from '../../io/world.ts'
 
 export interface ReserveSource {
-  /** Releases up to `bytes` for a write to `path`. Returns false if that write may use no more of the reserve. */
+  /** Releases up to `bytes` of the reserve for a write to `path`. Returns false if the write may not use any more. */
   release(path: string, bytes: number): boolean
   /** Called when an operation has succeeded only with space from the reserve. */
   reserveUsed(): void
 }
 
-/** What each attempt releases beyond the bytes of a write. A file system needs space for its own structures too. */
+/** The extra bytes that each successive retry releases, because a file system also needs space for its metadata. */
 const overheads = [16_384, 131_072, 1_048_576]
 
 export class ReserveDisk extends ForwardingDisk {
-  /** null until the data directory is locked. */
+  /** The source of reserve space; null until the data directory is locked. */
   source: ReserveSource | null = null
 
   override open(path: string, mode: 'read' | 'write' | 'create'): File {
@@ -52,7 +52,7 @@ export class ReserveDisk extends ForwardingDisk {
     }
   }
 
-  /** This is a method of its own because a closure in `write` would cost every call an allocation. */
+  /** Retries a failed write. It is a separate method because a closure in `write` would allocate on every call. */
   #repeatWrite(
     error: unknown,
     path: string,

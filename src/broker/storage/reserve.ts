@@ -1,7 +1,8 @@
 /**
- * The directory `reserve`, whose files hold disk space for the writes that free more (write-purposes.ts), so that no other
- * program can take that space. Only their sizes matter: they are never read or synced, and any state is valid after a
- * crash. There are several because btrfs at its quota can remove a file, but not truncate it.
+ * The disk reserve: filler files in the directory `reserve`, which keep other programs from taking the last disk space.
+ * The space is released to writes that help to free more space (write-purposes.ts). Only the sizes of the files matter,
+ * so they are never read or synced, and any state is valid after a crash. There are several files because btrfs at its
+ * quota can remove a file but cannot truncate it.
  */
 import { Faulted } from '../../base/errors.ts'
 import type { Disk, File } from '../../io/world.ts'
@@ -13,7 +14,10 @@ interface Piece {
   bytes: number
 }
 
-/** A full reserve has about this many files, within the limits below. The disk frees a larger file only later. */
+/**
+ * A full reserve has about this many files. Their size is capped, because a file system
+ * frees a large file with a delay.
+ */
 const pieceCount = 32
 const pieceBytesMin = 65_536
 const pieceBytesMax = 2_097_152
@@ -22,7 +26,7 @@ export class Reserve {
   readonly #disk: ReserveFiles
   readonly #directory: string
   readonly #pieceBytes: number
-  /** Ordered by number. */
+  /** The files of the reserve, ordered by number. */
   readonly #pieces: Piece[]
   #bytes: number
   #filledBytes: number
@@ -46,12 +50,12 @@ export class Reserve {
     return this.#bytes
   }
 
-  /** What has been released and is not allocated again. */
+  /** The bytes that the reserve has released and not yet allocated again. */
   get releasedBytes(): number {
     return Math.max(0, this.#filledBytes - this.#bytes)
   }
 
-  /** Allocates more space. Returns false if the disk refuses some of it. */
+  /** Grows the reserve by `bytes`. Returns false if a write fails. */
   grow(bytes: number): boolean {
     const end = this.#bytes + bytes
     const isGrown = succeeds(() => {
@@ -62,7 +66,7 @@ export class Reserve {
     return isGrown
   }
 
-  /** Gives space to the file system, until at most `bytes` are left. Returns whether it has given any. */
+  /** Shrinks the reserve to at most `bytes`. Returns whether any space was released. */
   releaseTo(bytes: number): boolean {
     const before = this.#bytes
     succeeds(() => {
@@ -71,7 +75,7 @@ export class Reserve {
     return this.#bytes < before
   }
 
-  /** As `releaseTo`, but the space is not owed to the reserve afterwards. */
+  /** Like `releaseTo`, but permanent: the space does not count in `releasedBytes`, so it is not refilled. */
   shrinkTo(bytes: number): void {
     this.releaseTo(bytes)
     this.#filledBytes = Math.min(this.#filledBytes, bytes)
@@ -86,12 +90,15 @@ export class Reserve {
     const added = noise(Math.min(bytes, this.#pieceBytes - piece.bytes), this.#bytes)
     this.#change(piece, (file) => {
       file.write([added], piece.bytes)
-      // This frees the blocks that XFS has allocated beyond the end of the file.
+      // The truncation frees the blocks that XFS has preallocated beyond the end of the file.
       file.truncate(piece.bytes + added.length)
     })
   }
 
-  /** Removes up to `bytes` from the last file, or all of that file if it cannot be truncated. @throws Faulted */
+  /**
+   * Removes up to `bytes` from the last file. Deletes the file if it cannot be truncated.
+   * @throws Faulted
+   */
   #shorten(bytes: number): void {
     const piece = this.#pieces.at(-1) as Piece
     const size = piece.bytes - bytes
@@ -118,7 +125,7 @@ export class Reserve {
   }
 }
 
-/** Ignores faults, because a broker works without a reserve, and its logs report a failed disk. */
+/** Returns false if `action` has an I/O fault. A broker works without a reserve, and its logs report a failed disk. */
 function succeeds(action: () => void): boolean {
   try {
     action()
@@ -129,7 +136,10 @@ function succeeds(action: () => void): boolean {
   }
 }
 
-/** Bytes that no file system can compress or deduplicate, as it would zeros. @source Marsaglia, "Xorshift RNGs" */
+/**
+ * Returns pseudorandom bytes. A file system could compress or deduplicate zeros, which would reserve no space.
+ * @source Marsaglia, "Xorshift RNGs"
+ */
 function noise(bytes: number, seed: number): Buffer {
   const words = new Int32Array(Math.ceil(bytes / 4))
   let state = Math.imul(seed + 1, 0x9e3779b1) || 1

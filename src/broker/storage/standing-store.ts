@@ -157,8 +157,8 @@ export class StandingStore {
   }
 
   /**
-   * Checks that a replica has its required files, except for the barrier: recovery checks that, and can sometimes do
-   * without it.
+   * Checks that a replica has its required files. The recovery point file is skipped, because log recovery checks that
+   * file and can sometimes do without it.
    * @throws Faulted 'bytes' when the replica is outdated, or its directory or its hard state is missing
    */
   check(name: string): void {

@@ -1,5 +1,5 @@
 /**
- * A write either adds data or helps to free it, and only the second kind may use the reserve (reserve.ts). This file
+ * A write either adds data or helps to free space. Only the second kind may use the reserve (reserve.ts). This file
  * declares which writes those are.
  *
  *     way to free space             what it writes, on the leader and on followers
@@ -21,25 +21,28 @@
 import { cleanedSuffix, imageSuffix, segmentSuffixes, temporarySuffix } from '../../log/files/names.ts'
 
 /**
- * The share of the reserve that each purpose has to leave. Clients can repeat the writes at the top of this list without
- * freeing anything, so each purpose leaves some space to the purposes below it.
+ * The fraction of the disk reserve that writes of each purpose must leave unused. Clients can repeat the writes at the
+ * top of this list without freeing anything, so each purpose leaves some space for the purposes below it.
  */
 export const keptShares = {
   /** New records and replicas, and files that a broker can do without, such as the write-ahead log. */
   data: 1,
-  /** Records that a leader has accepted. No later entry of their log can be committed before them. */
+  /** Records that a leader has already accepted. They must be written before any later entry can be committed. */
   accepted: 1 / 2,
-  /** A new group or transactional id. The first group of a queue may free space, but such state stays for days. */
+  /**
+   * The state of a new group or transactional id. Such state stays for days, although a queue's
+   * new group may free space.
+   */
   registration: 7 / 16,
   /** The chunks and the description of a snapshot, when a client sends them. */
   upload: 3 / 8,
-  /** The chunks and descriptions that a leader has accepted, and the broker's own copies of snapshots. */
+  /** Snapshot records that a leader has already accepted, and the copies of snapshots that the broker writes itself. */
   snapshot: 1 / 4,
-  /** The changes of the coordinators of groups and transactions. */
+  /** The state changes of the group and transaction coordinators. */
   coordinator: 3 / 16,
-  /** A file that replaces larger ones: a cleaned segment, or the image of a machine. */
+  /** A file that replaces larger files: a compacted segment, or the image of a state machine. */
   rewrite: 1 / 8,
-  /** The changes of the controller. */
+  /** The controller's changes to the cluster metadata. */
   metadata: 1 / 16,
   /** The small files of a replica and of the broker: control logs, hard states, producer states, the inventory. */
   control: 0,
@@ -47,24 +50,30 @@ export const keptShares = {
 
 export type WritePurpose = keyof typeof keptShares
 
-/** What the batches of a log are. */
+/** The kind of data that a log holds. */
 export type LogKind = 'records' | 'snapshots' | 'coordinator' | 'metadata'
 
 /** Returns the kind of a replica's log by the name of its directory. */
 export type LogKinds = (directoryName: string) => LogKind
 
-/** The purpose of creating a replica, of a batch that a client produces to it, and of a batch that is in its log. */
+/**
+ * For each kind of log, the purpose of three writes: creating a replica, accepting a batch from a producer, and writing
+ * a batch that the leader has already accepted.
+ */
 export const purposesOfLogs: Readonly<
   Record<LogKind, Record<'create' | 'produce' | 'append', WritePurpose>>
 > = {
   records: { create: 'data', produce: 'data', append: 'accepted' },
   snapshots: { create: 'data', produce: 'upload', append: 'snapshot' },
-  // The first consumer of a cluster needs new replicas for its coordinator.
+  // Creating a coordinator replica may use the reserve, because a cluster's first consumer needs such replicas.
   coordinator: { create: 'coordinator', produce: 'data', append: 'coordinator' },
   metadata: { create: 'metadata', produce: 'data', append: 'metadata' },
 }
 
-/** The purpose of creating or writing a file or directory. @param path relative to the data directory */
+/**
+ * Returns the `WritePurpose` of creating or writing a file or directory.
+ * @param path relative to the data directory
+ */
 export function purposeOfPath(path: string, logKinds: LogKinds): WritePurpose {
   const [top, replica, file] = path.split('/')
   if (replica === undefined || top === 'deleted') return 'control'
