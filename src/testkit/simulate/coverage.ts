@@ -1,4 +1,4 @@
-/** Counts what gets through in a run, so that a pass can say what it has covered. */
+/** Counts the requests and records that succeed in a run, so that a passing test can report what it has exercised. */
 import { Reader } from '../../base/bytes.ts'
 import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import { Fetch } from '../../protocol/apis/fetch.ts'
@@ -9,7 +9,7 @@ import { isControl, recordCount } from '../../records/batch.ts'
 import { batchPositions } from '../../records/scan.ts'
 import type { Coverage, RequestCount } from './outcome.ts'
 
-/** Gets the response to a request, without its size. */
+/** A callback that receives the response to a request, without the size prefix. */
 export type ResponseCounter = (response: Buffer) => void
 
 const targetsMax = 100
@@ -24,7 +24,7 @@ export class CoverageCounter {
     return { requests, recordsProduced: this.#produced, recordsFetched: this.#fetched }
   }
 
-  /** Returns the function to call if the request succeeds. */
+  /** Counts a sent request. Returns the function to call if the request succeeds. */
   countRequest(target: string): () => void {
     const key = this.#requests.has(target) || this.#requests.size < targetsMax ? target : 'other targets'
     const counts = this.#requests.get(key) ?? { sent: 0, succeeded: 0 }
@@ -33,7 +33,10 @@ export class CoverageCounter {
     return () => void counts.succeeded++
   }
 
-  /** Returns null for a Kafka request that moves no records. @param frame begins with its size */
+  /**
+   * Returns the callback that counts the records of a Kafka request; null if the request neither produces nor fetches.
+   * @param frame the request, including its size prefix
+   */
   countRecords(apiKey: number, version: number, frame: readonly Buffer[]): ResponseCounter | null {
     const responseOf = <T>(api: Decoder<T>, response: Buffer): T => {
       const reader = new Reader(response)
@@ -54,7 +57,7 @@ export class CoverageCounter {
             partitionData.map(({ index, records }) => [`${name} ${index}`, recordsIn(records)] as const),
           ),
         )
-        // No response follows, so the producer has done all that it can.
+        // With acks=0 no response follows, so the records count as produced at once.
         if (acks === 0) for (const count of counts.values()) this.#produced += count
         return (response) => {
           for (const { name, partitionResponses } of responseOf(Produce, response).responses)

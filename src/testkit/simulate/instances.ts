@@ -43,10 +43,10 @@ export class SupervisedInstance<App = unknown> {
   lastProblem: string | null = null
   /** What the current start is waiting for, in full sentences. */
   awaited = awaitedOfMain
-  /** Whether it is up only so that the scenario can call it. A crash would make a job run again. */
+  /** Whether the instance stays up only so that the scenario can call it. Crashing it would make its job run again. */
   isDormant = (): boolean => false
   hasBeenCalled = false
-  /** What `call` gets after a job has ended. */
+  /** The process and the exports of a job that has ended, which `call` still uses. */
   remains: { readonly process: SimulatedProcess; readonly app: App } | null = null
   readonly #main: () => App | Promise<App>
   readonly #supervision: Supervision

@@ -24,9 +24,14 @@ export interface SimulateOptions
   readonly http?: boolean | undefined
   /** The virtual time after which a scenario counts as hung; '10m' by default. Faults stop after half of it. */
   readonly timeLimit?: Duration | undefined
-  /** Whether a program is treated exactly as in Node, or else fails the seed. By default most differences are warnings. */
+  /**
+   * If true, a seed fails when a program meets a difference between the simulation and Node. By default most
+   * differences cause only warnings.
+   */
   readonly strict?: boolean | undefined
-  /** Whether a pass prints what it has covered to stderr, as by default; or a function that gets the text instead. */
+  /**
+   * Whether a passing run prints a coverage summary to stderr; true by default. A function receives the text instead.
+   */
   readonly summary?: boolean | ((text: string) => void) | undefined
 }
 

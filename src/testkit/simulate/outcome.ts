@@ -14,19 +14,21 @@ export interface FiredFault {
 }
 
 export interface RequestCount {
-  /** The method and host of HTTP requests, such as `POST shop`; or `call of shop`. */
+  /**
+   * The method and host of HTTP requests, such as `POST shop`. For calls to an instance, a text such as `call of shop`.
+   */
   readonly target: string
   readonly sent: number
-  /** Those whose client has received a status below 400, and the calls that have returned. */
+  /** The number of requests that got a status below 400, or of calls that returned. */
   readonly succeeded: number
 }
 
-/** What has got through, to and from the scenario and its instances. A repetition counts again. */
+/** Counts of the traffic of the scenario and its instances. Retries and redeliveries are counted again. */
 export interface Coverage {
   readonly requests: readonly RequestCount[]
-  /** The records that a broker has acknowledged to a Kafka client. */
+  /** The number of records that a broker has acknowledged to a Kafka client. */
   readonly recordsProduced: number
-  /** The records in the responses that Kafka clients have received. */
+  /** The number of records in the fetch responses that Kafka clients have received. */
   readonly recordsFetched: number
 }
 
@@ -47,7 +49,7 @@ export interface SeedResult<T> extends SeedReport {
 /** The result of a seed that has passed, with what the seed covered. */
 export interface PassedSeed<T> extends SeedResult<T> {
   readonly coverage: Coverage
-  /** The differences from Node that its programs have met. */
+  /** The differences between the simulation and Node that the seed's programs have met. */
   readonly warnings: readonly string[]
 }
 

@@ -69,7 +69,7 @@ export class PendingAwaits {
     return [...byLine.values()]
   }
 
-  /** Whether a package waits on behalf of the process. */
+  /** Whether code in an installed package is awaiting something in this process. */
   isInPackage(process: SimulatedProcess): boolean {
     for (const wait of this.#waits.values()) {
       const [waiter = ''] = wait.process === process ? framesOf(stackLinesOf(wait.origin).join('\n')) : []

@@ -52,7 +52,7 @@ export interface RunOutcome<T> {
   readonly traceHash: string
   readonly coverage: Coverage
   readonly warnings: readonly string[]
-  /** Set if the run was abandoned by `rerunAfter`. */
+  /** The callback of `rerunAfter`, if the run was abandoned by that function. */
   readonly prepare?: (() => unknown) | undefined
 }
 
@@ -83,7 +83,7 @@ export async function runSeed<T>(
     checkNodeInternals()
     if (options.http !== false || options.file !== undefined) await loadLazyModules()
     for (let reruns = 0; reruns <= rerunsMax; reruns++) {
-      // In a turn of its own, nothing else of the process is queued.
+      // Start in a fresh turn of the event loop, so that no unrelated callbacks are queued.
       await nextTurn(realClock)
       const outcome = await catchingRejections(async (rejected) =>
         new SeedRun<T>(await launch(seed, options), options).play(scenario, rejected),

@@ -49,14 +49,16 @@ export interface Instance<App = unknown> {
 export interface ProgramOptions {
   /** Added to the variables of the test. `undefined` removes one. */
   readonly env?: Readonly<Record<string, string | number | boolean | undefined>> | undefined
-  /** The program's working directory; the test's by default. The entry file is always found from the test's. */
+  /**
+   * The program's working directory; by default the test's. The entry file is always relative to the test's directory.
+   */
   readonly cwd?: string | URL | undefined
   /** `process.argv` from the third element on. */
   readonly args?: readonly string[] | undefined
   /**
-   * The port on which the program listens when it is ready, a check that the scenario repeats until it returns true, or
-   * 'exit' for a job.
-   * By default a program is ready when it listens, has been consuming for a second, or has nothing left to await.
+   * When the program counts as ready: a port on which it listens, a check that the scenario repeats until it
+   * returns true, or 'exit' for a job. By default a program is ready when it listens, has been consuming for a
+   * second, or has nothing left to await.
    */
   readonly ready?: number | 'exit' | (() => boolean | Promise<boolean>) | undefined
   /** What the program gets instead of a package or a file, by the package's name or the file's path. All lives share it. */

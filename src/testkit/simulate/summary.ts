@@ -1,4 +1,6 @@
-/** Says what the seeds that have passed have covered. A pass proves nothing about a seed in which nothing happened. */
+/**
+ * Summarizes the traffic and the faults of the passing seeds, because a seed in which nothing happened proves nothing.
+ */
 import type { Coverage, PassedSeed } from './outcome.ts'
 
 const seedsShownMax = 20

@@ -8,7 +8,7 @@
  *     })
  *
  *   verdict.ts      one seed: its result, or its failure with the fewest faults
- *   summary.ts      what the seeds that have passed have covered (coverage.ts)
+ *   summary.ts      the traffic and faults that the passing seeds have exercised (coverage.ts)
  *   seed-run.ts     one run: the cluster, the scenario, and the clock that drives them
  *   instances.ts    starts, crashes and restarts the application
  *   program/        runs an instance from its entry file, with its own modules and `process` in each life

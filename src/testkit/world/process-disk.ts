@@ -15,7 +15,9 @@ export interface SpaceLimit {
   freeBytes: number
   /** Whether the file at `path` grows regardless of this limit. */
   exempts(path: string): boolean
-  /** Whether the file at `path` cannot shrink. The limit gets no freed space back. */
+  /**
+   * Whether the file at `path` is kept from shrinking. Shrinking would not help, because freed space is never credited.
+   */
   freezes(path: string): boolean
   /** Called for each write that fails with ENOSPC. */
   exceeded(): void

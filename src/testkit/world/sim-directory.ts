@@ -130,7 +130,7 @@ export function failure(operation: string, code: string): Faulted {
   return diskFault(operation, simulated(code))
 }
 
-/** The errors of a disk for which libuv has no name, so that Node reports only their number. */
+/** The disk errors for which libuv has no name. Node reports only their numbers. */
 const unnamedErrnos: Readonly<Record<string, number | undefined>> = {
   EDQUOT: constants.errno.EDQUOT,
   ESTALE: constants.errno.ESTALE,

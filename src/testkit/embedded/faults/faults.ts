@@ -32,8 +32,8 @@ export interface FillDiskOptions {
   /** Its node id. All brokers by default. */
   readonly broker?: number | undefined
   /**
-   * What is left. By default records are rejected, while groups and administration keep working.
-   * With 0 only changes of metadata, such as the deletion of a topic, can be written.
+   * The free space that remains. By default, records are rejected while groups and administration keep working. With 0,
+   * only metadata changes, such as the deletion of a topic, can be written.
    */
   readonly freeBytes?: number | undefined
 }

@@ -43,8 +43,8 @@ export function isolateFromBrokers(
 }
 
 /**
- * The disk stays full until the fault is undone, whatever the broker deletes. So the broker keeps its reserve, which would
- * gain it nothing, and the metadata log grows without one.
+ * Makes a broker's disk full until the fault is undone, whatever the broker deletes. The broker keeps its disk reserve,
+ * because releasing it would free nothing. The metadata log is exempt from the limit instead.
  * @param freeBytes by default just less than the minimum below which the broker rejects records
  */
 export function limitSpace(

@@ -19,7 +19,10 @@ const transfers: Readonly<Record<string, string>> = {
   writev: 'bytesWritten',
 }
 
-/** The number of leading arguments that are paths, where it is not one. A link's target is relative to the link. */
+/**
+ * How many leading arguments of each function are paths; one if the function is not listed. The target of a symlink is
+ * left unchanged, because it is relative to the link.
+ */
 const pathCounts: Readonly<Record<string, number>> = {
   copyFile: 2,
   cp: 2,
@@ -30,7 +33,7 @@ const pathCounts: Readonly<Record<string, number>> = {
 }
 
 export interface FsContext {
-  /** Resolves a path against the program's working directory. It gets file descriptors too. */
+  /** Resolves a path against the program's working directory. The argument may also be a file descriptor. */
   pathOf(this: void, path: unknown): unknown
   onWatch(this: void, name: string): void
 }

@@ -14,7 +14,9 @@ import { createModuleClass, type Loader, type ModuleClass } from './module-class
 const realModule = (name: string): object =>
   nodeProcess.getBuiltinModule?.(`node:${name}`) ?? createRequire(nodeProcess.execPath)(`node:${name}`)
 
-/** Getters are not called, because some load further modules or warn of a deprecation. */
+/**
+ * Copies a module's exports without calling getters, because some getters load modules or print deprecation warnings.
+ */
 function copyExports(module: object, target: object): object {
   for (const name of Object.keys(module)) {
     const { value, get } = Object.getOwnPropertyDescriptor(module, name) as PropertyDescriptor
@@ -36,7 +38,7 @@ const languageClasses = [Object, Function, Array, String, Number, BigInt, Date, 
 /** Undoes the patches of a run's programs when it ends, such as those of a logger or of instrumentation. */
 export class SharedBuiltIns {
   readonly #overrides: Overrides
-  /** The functions that each object had at first. */
+  /** The original functions of each built-in object, for detecting patches. */
   readonly #originals = new Map<object, { readonly name: string; readonly functions: Map<string, unknown> }>()
 
   constructor(overrides: Overrides) {
@@ -59,7 +61,10 @@ export class SharedBuiltIns {
     this.#remember(owner, name)
   }
 
-  /** The names of the functions that have been added or replaced, which a new life would not find in Node. */
+  /**
+   * The names of the built-in functions that a program has added or replaced. In Node, a restart
+   * would undo these patches.
+   */
   get patches(): string[] {
     return [...this.#originals].flatMap(([owner, { name, functions }]) =>
       [...functionsOf(owner)].flatMap(([key, value]) =>
@@ -72,7 +77,10 @@ export class SharedBuiltIns {
     this.#originals.set(owner, { name, functions: functionsOf(owner) })
   }
 
-  /** `process.exit` throws, and the `catch` of a command-line tool would print that as an error. */
+  /**
+   * Discards the output of ended processes. The simulated `process.exit` throws, and a command-line tool would catch
+   * and print that exception.
+   */
   #muteEndedProcesses(): void {
     for (const stream of [process.stdout, process.stderr]) {
       const write = Reflect.get(stream, 'write') as (...args: unknown[]) => boolean
@@ -144,7 +152,8 @@ export class BuiltIns {
       case 'fs':
         return createBlockingFs({
           pathOf: (path) => {
-            // Only a `catch` around `process.exit` can get here, and a real process would have left the file alone.
+            // An ended process gets here only by catching the exception of `process.exit`. It must
+            // not touch files any more.
             if (!this.#life.isAlive) throw new ProcessExited('the simulated process has ended')
             return pathIn(process.cwd(), path)
           },

@@ -1,4 +1,4 @@
-/** The named exports of a CommonJS module. Node finds them in its text, with the same lexer. */
+/** Finds the named exports of a CommonJS module in its source text, with the same lexer as Node. */
 import { readFileSync } from 'node:fs'
 import { initSync, parse } from 'cjs-module-lexer'
 import { isInstalled } from './resolve.ts'

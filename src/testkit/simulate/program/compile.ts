@@ -49,7 +49,10 @@ export interface CompiledScript extends CompiledCode {
   >
 }
 
-/** Its first step declares the module's functions and passes getters of its exported variables; the second runs the code. */
+/**
+ * A module's code as a generator. The first step declares the module's functions and hands over getters for its
+ * exported variables. The second step runs the code.
+ */
 export type ModuleBody = Generator<void, void> | AsyncGenerator<void, void>
 
 export interface CompiledModule extends CompiledCode, Omit<ModuleSyntax, 'body'> {
@@ -101,7 +104,7 @@ function compileSource(source: string, file: string): Compiled {
   try {
     return compileAs('module', source, file)
   } catch (error) {
-    // The error that helps is the one for the format which the author has meant.
+    // Report the error for the module format that the author probably intended.
     if (/^\s*(import|export)\b|\bimport\.meta\b|\bawait\b/m.test(source)) throw error
     return compileAs('commonjs', source, file)
   }

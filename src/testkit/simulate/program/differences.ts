@@ -1,6 +1,6 @@
-/** Reports where a program meets a difference from Node. docs/reference/simulate.md has a row for each name. */
+/** Reports when a program meets a difference between the simulation and Node. docs/reference/simulate.md lists them. */
 
-/** Node refuses these, but bundlers and TypeScript's loaders accept them. */
+/** Mistakes that Node rejects, but that bundlers and TypeScript loaders accept. */
 export type Leniency =
   | 'inexact specifier'
   | 'missing import attribute'
@@ -9,7 +9,7 @@ export type Leniency =
   | 'import.meta.main'
   | 'missing preload'
 
-/** Node does these, and a simulation cannot. */
+/** Features of Node that the simulation cannot reproduce. */
 export type Limitation =
   | 'loader hook'
   | 'native addon'
@@ -35,13 +35,16 @@ export class Differences {
     this.#fail = fail
   }
 
-  /** @throws the error that Node gives to the program, in a strict run */
+  /**
+   * Warns about a mistake that Node would reject.
+   * @throws `error`, as Node would, if the run is strict
+   */
   tolerate(name: Leniency, error: Error): void {
     if (this.isStrict) throw error
     this.warn(describeDifference(name, `${error.message}. Node does not accept that.`))
   }
 
-  /** A strict run fails even if the program catches errors, as instrumentation does. */
+  /** Warns about a limitation, or fails a strict run. It does not throw, because the program might catch the error. */
   report(name: Limitation, detail: string): void {
     if (this.isStrict) this.#fail(describeDifference(name, detail))
     else this.warn(describeDifference(name, detail))
@@ -52,6 +55,6 @@ export class Differences {
   }
 }
 
-/** An error with one of Node's codes, by which libraries tell a missing package from a broken one. */
+/** Creates an error with a Node error code. Libraries use the code to tell a missing package from a broken package. */
 export const nodeError = (code: string, message: string, Class: ErrorConstructor = Error): Error =>
   Object.assign(new Class(message), { code })

@@ -8,13 +8,13 @@ import type { Getter } from './namespace.ts'
 export interface ModuleHost {
   find(specifier: string, attributes: ImportAttributes): Importable
   namespaceOf(module: Importable): object
-  /** Called for an import of a property that Node does not detect as an export. null if that is an error. */
+  /** Called when a module imports a property that Node does not detect as an export. If null, such an import throws. */
   readonly onUndetected: ((error: SyntaxError) => void) | null
 }
 
 type State =
   | { readonly phase: 'new' }
-  /** Its imports have been checked. */
+  /** The module's imports have been checked. */
   | { readonly phase: 'linked' }
   /** `evaluate` is on the stack. */
   | { readonly phase: 'visiting' }
@@ -28,9 +28,9 @@ export class EsModule implements Importable {
   readonly #compiled: CompiledModule
   readonly #host: ModuleHost
   readonly #dependencies = new Map<string, Importable>()
-  /** By the local name. */
+  /** The getters of the exported variables, keyed by local name. */
   #getters: Readonly<Record<string, Getter>> = {}
-  /** The imports that only the values of its dependencies can satisfy. */
+  /** The imports that Node does not detect as exports. They can be checked only after the dependencies have run. */
   readonly #undetected: ImportedName[] = []
   readonly #body: ModuleBody
   readonly #url: string
@@ -77,7 +77,10 @@ export class EsModule implements Importable {
     })
   }
 
-  /** Checks the imports of the whole graph, before any of it runs. @throws SyntaxError */
+  /**
+   * Checks the imports of the whole module graph, before any module runs.
+   * @throws SyntaxError
+   */
   link(): void {
     if (this.#state.phase === 'failed') throw this.#state.error
     if (this.#state.phase !== 'new') return
@@ -91,7 +94,7 @@ export class EsModule implements Importable {
     })
   }
 
-  /** Whether it or a dependency has a top-level await. */
+  /** Whether this module or any of its dependencies has a top-level await. */
   isAsync(visited = new Set<Importable>()): boolean {
     if (visited.has(this)) return false
     visited.add(this)
@@ -115,7 +118,7 @@ export class EsModule implements Importable {
       const waits = [...this.#dependencies.values()].flatMap((dependency) => this.#visit(dependency) ?? [])
       const pending = waits.length === 0 ? this.#run() : Promise.all(waits).then(() => this.#run())
       this.#state = { phase: 'started', pending }
-      // Its importers report a failure.
+      // A rejection is ignored here, because the importing modules report it.
       const markDone = (): void => {
         this.#state = { phase: 'started', pending: undefined }
       }
@@ -215,7 +218,7 @@ export class EsModule implements Importable {
       : owner.resolve(name, asked)
   }
 
-  /** A named export of a value's property is checked when this module runs. */
+  /** Resolves a re-export of a name that Node does not detect. The name is checked later, when this module runs. */
   #undetectedExport(name: string, origin: ImportedName): Resolution {
     return this.#providersOf(origin).length === 0
       ? null

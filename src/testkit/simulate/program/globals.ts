@@ -23,7 +23,7 @@ export class Globals {
     // Modules that all lives share, such as lograft's client, read the environment from the test's `process`.
     for (const owner of processObjects) {
       let { env } = owner
-      // `path.resolve` asks the test's `process`, too.
+      // Override `cwd` on the real `process` too, because `path.resolve` calls it.
       const cwd = owner.cwd.bind(owner)
       overrides.set(owner, 'cwd', () => this.#current()?.cwd() ?? cwd())
       overrides.define(owner, 'env', {

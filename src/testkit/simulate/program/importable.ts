@@ -1,23 +1,26 @@
-/** A module as an ES module sees it, and the modules whose exports are the properties of one value. */
+/** `Importable` is what an ES module can import. `ValueModule` implements it for modules that export a single value. */
 import type { Getter } from './namespace.ts'
 
-/** The variable behind an export. Two exports are the same if `owner` and `name` are. */
+/** The variable behind an export. Two bindings are identical if they have the same `owner` and `name`. */
 export interface ExportBinding {
   readonly owner: Importable
   readonly name: string | null
   readonly get: Getter
 }
 
-/** `ambiguous` if two `export *` provide different variables. */
+/** The result of looking up an export. It is 'ambiguous' if two `export *` provide different variables for the name. */
 export type Resolution = ExportBinding | 'ambiguous' | null
 
-/** The names that a resolution has asked each module for. Exports may form a cycle. */
+/** The names that a lookup has already requested from each module, for detecting cycles of re-exports. */
 export type Asked = Map<Importable, Set<string>>
 
 export interface Importable {
-  /** Returns a promise only if it has to wait. A second call reports the same outcome. */
+  /** Runs the module. Returns a promise only if the evaluation is asynchronous. A second call has the same outcome. */
   evaluate(): Promise<void> | undefined
-  /** @param visited the modules that an `export *` has passed, which may form a cycle */
+  /**
+   * Returns the exported names.
+   * @param visited the modules already reached through `export *`, for detecting cycles
+   */
   names(visited: Set<Importable>): readonly string[]
   resolve(name: string, asked: Asked): Resolution
   /** The modules that may have a property with this name at run time, although Node finds no such export. */
@@ -31,7 +34,9 @@ export interface ValueSource {
   names(): readonly string[]
   /** Called once, after `load`. Returns the function that reads an export. */
   exportsOf(value: unknown): (name: string) => unknown
-  /** Whether any name may be imported, because a replacement has only what the test needs. */
+  /**
+   * Whether any name may be imported. A test's replacement for a module defines only the exports that the test needs.
+   */
   readonly isPartial?: boolean
 }
 
@@ -40,7 +45,9 @@ type State =
   | { readonly phase: 'loaded'; readonly value: unknown; read(name: string): unknown }
   | { readonly phase: 'failed'; readonly error: unknown }
 
-/** CommonJS, JSON, one of Node's modules, or a replacement. */
+/**
+ * A module whose exports are the properties of one value: CommonJS, JSON, a built-in module, or a test's replacement.
+ */
 export class ValueModule implements Importable {
   readonly #source: ValueSource
   #names: Set<string> | null = null
@@ -54,7 +61,7 @@ export class ValueModule implements Importable {
     return this.#source.isPartial === true
   }
 
-  /** An object without properties until the module has run. */
+  /** The module's exports, or an empty object if the module has not run yet. */
   get value(): Record<string, unknown> {
     return Object(this.#state.phase === 'loaded' ? this.#state.value : undefined)
   }

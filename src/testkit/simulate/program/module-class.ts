@@ -1,4 +1,7 @@
-/** node:module for a program. Hooks for Node's loader would not see the program's modules, and would outlive it. */
+/**
+ * The node:module that a simulated program sees. The real module is unsuitable: hooks in Node's loader would not see
+ * the program's modules, and would outlive the program.
+ */
 import { fileURLToPath } from 'node:url'
 import { callingPackage } from '../runtime/call-stack.ts'
 import { loaderHooks } from '../runtime/node-internals.ts'
@@ -20,7 +23,7 @@ export interface ModuleClassOptions {
   onHook(this: void, detail: string): void
 }
 
-/** These compile TypeScript or map stack traces, as `simulate` does itself. */
+/** Packages that compile TypeScript or map stack traces. Their hooks are not needed, because `simulate` does both. */
 const compilers = /^(tsx|ts-node|tsconfig-paths|esbuild-register|(@cspotcode\/)?source-map-support)$/
 
 export function createModuleClass(RealModule: new () => object, options: ModuleClassOptions): ModuleClass {
@@ -30,7 +33,7 @@ export function createModuleClass(RealModule: new () => object, options: ModuleC
     if (!compilers.test(caller))
       onHook(`${caller} uses ${name}, which does not affect the modules of a program.`)
   }
-  /** Reports an assignment to one of the properties, and lets it succeed. */
+  /** Reports each assignment to one of these properties. The assignment still takes effect. */
   const watch = (owner: object, label: string, keys: readonly string[]): void => {
     for (const key of keys) {
       let value: unknown = Reflect.get(owner, key)
@@ -59,7 +62,7 @@ export function createModuleClass(RealModule: new () => object, options: ModuleC
     return { deregister: () => {} }
   }
   const setExtension = (table: object, extension: string | symbol, load: unknown): boolean => {
-    // A hook for TypeScript is not missed, because `simulate` compiles those files itself.
+    // Do not report a hook for TypeScript files, because `simulate` compiles those files itself.
     if (!isTypeScript(String(extension)))
       reportHook(`require.extensions for ${String(extension)}`, setExtension)
     return Reflect.set(table, extension, load)

@@ -24,7 +24,7 @@ const defaultName = '_$default'
 /** What precedes the parameters of an anonymous function. */
 const functionHead = /^(?:[\w\s*]|\/\/[^\r\n]*|\/\*.*?\*\/)*/s
 
-/** acorn knows only `with`, which has replaced `assert` in Node 22. */
+/** Matches the import keyword `assert`, which acorn cannot parse. Node 22 replaced the keyword with `with`. */
 const importAssertion = /((?:\bfrom|\bimport)\s*(?:'[^']*'|"[^"]*")[ \t]*)assert(?=\s*\{)/g
 export const acceptsImportAssertions = Number.parseInt(process.versions.node, 10) < 22
 
@@ -68,7 +68,7 @@ export function rewriteScript(source: string): string {
   return mayImport(source) ? new Rewriter(source, 'script').rewrite().body : source
 }
 
-/** Parsing is slow, so this rules out the most frequent match: a type in a comment that begins a line. */
+/** A quick test for a dynamic `import()`, which avoids slow parsing. It ignores import types in JSDoc comments. */
 export function mayImport(source: string): boolean {
   const call = /\bimport\s*(\(|\/[*/])/
   return call.test(source) && call.test(source.replace(/^[ \t]*\/\*\*\s.*?\*\//gms, ''))

@@ -50,12 +50,12 @@ interface ScriptModule {
 
 interface NamedExports {
   readonly names: readonly string[]
-  /** See `ValueSource`. */
+  /** Whether any name may be imported from the module. See `ValueSource.isPartial`. */
   readonly isPartial: boolean
 }
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-/** Node has added these in versions 23.1, and 22.18 and 24.2. */
+/** Node added the export 'module.exports' in 23.1, and `import.meta.main` in 22.18 and 24.2. */
 const exportsModuleExports = major >= 24 || (major === 23 && minor >= 1)
 const hasMetaMain = major >= 25 || (major === 24 && minor >= 2) || (major === 22 && minor >= 18)
 
@@ -89,7 +89,7 @@ export class Modules {
     })
   }
 
-  /** Those of the entry file. */
+  /** The exports of the entry file. */
   get exports(): unknown {
     const entry = this.#entry
     return entry instanceof EsModule ? this.#namespaceOf(entry) : this.cache[this.#options.entry]?.exports
@@ -106,7 +106,7 @@ export class Modules {
     const module = this.#importable(fileTarget(entry))
     this.#entry = module
     if (module instanceof EsModule) return await this.#evaluate(module)
-    // CommonJS does not run in a microtask, so its ticks come before its promises.
+    // Start in `nextTick`, not in a microtask, so that CommonJS code sees ticks run before promises, as in Node.
     await new Promise<void>((resolve, reject) =>
       process.nextTick(() => {
         try {
@@ -145,7 +145,7 @@ export class Modules {
     })
   }
 
-  /** The NODE_OPTIONS of a deployment may name a file that only its image has. */
+  /** Whether a file that NODE_OPTIONS preloads exists. It may exist only in the deployment's container image. */
   #hasPreload(specifier: string, importer: string, kind: ImportKind): boolean {
     try {
       this.#targets.find(specifier, importer, kind)
@@ -156,7 +156,10 @@ export class Modules {
     }
   }
 
-  /** A TypeScript program runs under a loader or as a compiler's output, so Node's rules do not apply to its sources. */
+  /**
+   * Whether the importer belongs to a TypeScript program. Such a program is normally compiled or run by a loader, so
+   * Node's strict import rules do not apply to its sources.
+   */
   #isCompiled(importer: string): boolean {
     const { entry, nodeOptions } = this.#options
     return isTypeScript(importer) || isTypeScript(entry) || nodeOptions.hasTypeScriptLoader
@@ -195,7 +198,7 @@ export class Modules {
     const getters = gettersOf(module)
     if (getters.has('module.exports')) return getters.get('module.exports')?.()
     if (!getters.has('default') || getters.has('__esModule')) return this.#namespaceOf(module)
-    // Compiled code looks for this property to find the default export.
+    // Transpiled code checks `__esModule` to find the default export.
     return createNamespace(
       getters.set('__esModule', () => true),
       () => undefined,
@@ -240,8 +243,8 @@ export class Modules {
   }
 
   /**
-   * The importer of a dynamic import runs to its end first. And a module with a top-level await needs this pause after
-   * it was linked, or it would begin after the modules that follow it.
+   * Links a module, and evaluates it one microtask later. The pause lets the caller of a dynamic import finish first.
+   * Without the pause, a module with a top-level await would also start after the modules that follow it.
    */
   async #evaluate(module: Importable): Promise<void> {
     if (module instanceof EsModule) module.link()
@@ -337,7 +340,10 @@ export class Modules {
     }
   }
 
-  /** A replacement or a shared module has no text for the lexer, so a module that re-exports one gets its properties. */
+  /**
+   * Finds the named exports of a CommonJS file. A replaced or shared module has no source text to scan, so its
+   * properties are used when the file re-exports it.
+   */
   #namedExportsOf(file: string): NamedExports {
     const loads: (() => unknown)[] = []
     const resolve = (specifier: string, importer: string): string | null => {
@@ -438,7 +444,7 @@ export class Modules {
   }
 }
 
-/** An ambiguous name is no member of a namespace. */
+/** Returns the getters of a module's exports. Ambiguous names are omitted, as in an ES module namespace. */
 function gettersOf(module: Importable): Map<string, Getter> {
   const getters = new Map<string, Getter>()
   for (const name of module.names(new Set())) {

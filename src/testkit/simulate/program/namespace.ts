@@ -1,4 +1,7 @@
-/** What `import * as` gives. @source "Module Namespace Exotic Objects" in the ECMAScript specification */
+/**
+ * Module namespace objects, which `import * as` returns.
+ * @source "Module Namespace Exotic Objects" in the ECMAScript specification
+ */
 
 export type Getter = () => unknown
 
@@ -33,7 +36,10 @@ export function createNamespace(
   return namespace
 }
 
-/** `util.inspect` bypasses a proxy, so the target has the values too. In a cycle, one may not be initialized yet. */
+/**
+ * Reads an export for the proxy's target, which `util.inspect` shows directly. Returns undefined for an export that is
+ * not initialized yet, as in an import cycle.
+ */
 function peek(getter: Getter | undefined): unknown {
   try {
     return getter?.()

@@ -2,13 +2,13 @@
 import { nodeProcess } from '../runtime/node-process.ts'
 
 export interface NodeOptions {
-  /** The specifiers of `--require`, which run before those of `--import`. */
+  /** The modules of `--require`, which load before the modules of `--import`. */
   readonly requires: readonly string[]
   readonly imports: readonly string[]
   readonly conditions: readonly string[]
-  /** Whether it names a loader for TypeScript, whose work `simulate` does itself. */
+  /** Whether NODE_OPTIONS names a TypeScript loader. `simulate` does the work of such a loader itself. */
   readonly hasTypeScriptLoader: boolean
-  /** A sentence for each flag that a simulation cannot apply, or that Node rejects. */
+  /** One message for each flag that the simulation cannot apply or that Node rejects. */
   readonly problems: readonly string[]
 }
 
@@ -24,7 +24,7 @@ const aliases: Readonly<Record<string, string>> = {
   '-C': '--conditions',
   '--loader': '--experimental-loader',
 }
-/** These concern memory, diagnostics, TLS or DNS, or ask for what a simulation does anyway. */
+/** Flags that are ignored: they concern memory, diagnostics, TLS or DNS, or request what the simulation does anyway. */
 const withoutEffect = new RegExp(
   '^--(no-)?(max-(old|semi)-space-size|stack-trace-limit|enable-source-maps|inspect|trace-|report-|heap|cpu-prof|' +
     'diagnostic-dir|perf-|warnings|deprecation|pending-deprecation|disable-warning|redirect-warnings|tls-|' +
@@ -32,7 +32,7 @@ const withoutEffect = new RegExp(
     '|^--(unhandled-rejections=(throw|strict)|experimental-(require|detect)-module|experimental-(json-)?modules)',
 )
 
-/** @param inherited the test's own NODE_OPTIONS. Node has applied those to the whole process, so they are left out */
+/** @param inherited the test's own NODE_OPTIONS. These flags are skipped, because Node has already applied them */
 export function parseNodeOptions(text = '', inherited = ''): NodeOptions {
   const ownFlags = new Set(flagsOf([...wordsOf(inherited), ...nodeProcess.execArgv]).map(spell))
   const all = flagsOf(wordsOf(text))
@@ -63,7 +63,7 @@ export function parseNodeOptions(text = '', inherited = ''): NodeOptions {
 
 const spell = ({ name, value }: Flag): string => (value === undefined ? name : `${name}=${value}`)
 
-/** Only double quotes group words, and a backslash escapes only between them. */
+/** Splits NODE_OPTIONS into words. Only double quotes group words, and a backslash escapes only inside quotes. */
 function wordsOf(text: string): string[] {
   const unquote = (word: string): string =>
     word.replace(/"((?:\\.|[^"\\])*)"/g, (_, quoted: string) => quoted.replace(/\\(.)/g, '$1'))

@@ -12,7 +12,9 @@ export function isFile(path: string): boolean {
   }
 }
 
-/** Each life asks the same questions about the same files. A project has a bounded number of them. */
+/**
+ * Memoizes a function of a path, because every restart looks up the same files. The project's size bounds the cache.
+ */
 export function byPath<T>(compute: (path: string) => T): (path: string) => T {
   const known = new Map<string, T>()
   return (path) => {

@@ -1,13 +1,16 @@
-/** How long `start` waits for work inside packages, which may be a job or a loop that never ends. */
+/** Decides how long `start` waits for work inside installed packages, which may be a finite job or an endless loop. */
 
-/** Parts of the time limit. A loop is less likely if the entry file is itself a package's command. */
+/**
+ * The longest wait, as a fraction of the run's time limit. The wait is longer if the entry file is a package's
+ * command-line tool, because such a tool is less likely to loop forever.
+ */
 const shares = { ofTool: 1 / 4, ofOwnFile: 1 / 20 }
-/** Waits for loops approach this part of the time limit, however many there are. Faults stop after half of it. */
+/** All waits for endless loops together stay below this fraction of the time limit, because faults stop at one half. */
 const wastedShareMax = 1 / 3
 
 export class Patience {
   readonly #timeLimitMs: number
-  /** The instances whose work has outlasted a wait. Their later lives are not waited for. */
+  /** The instances whose work has outlasted a wait. `start` does not wait for them again after a restart. */
   readonly #loops = new Set<string>()
   #wastedMs = 0
 

@@ -1,4 +1,6 @@
-/** The `process` of one life of a program. It has the rest, such as clocks and streams, from the test's. */
+/**
+ * The `process` object of a simulated program. It inherits members such as clocks and streams from the real `process`.
+ */
 import { EventEmitter } from 'node:events'
 import { readFileSync, realpathSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
@@ -19,7 +21,10 @@ export interface ProcessControl {
   /** The process has sent a signal to itself. */
   signal(signal: string): void
   onExitCode(): void
-  /** @param name without `node:` */
+  /**
+   * Returns a built-in module by its name without the `node:` prefix.
+   * @param name without `node:`
+   */
   builtIn(name: string): object
 }
 
@@ -38,7 +43,7 @@ export function createProcessObject(
   const own = {
     cwd: () => directory,
     chdir: (path: string): void => {
-      // The separator makes the call fail for a file.
+      // The trailing separator makes the call fail if the path is a file instead of a directory.
       directory = realpathSync.native(resolve(directory, path) + sep)
     },
     getBuiltinModule: (id: string) => (isBuiltin(id) ? control.builtIn(id.replace(/^node:/, '')) : undefined),
@@ -76,10 +81,10 @@ export function createProcessObject(
   // A test runner may have replaced the emitter's methods on its own `process`.
   const { constructor: _, ...methods } = Object.getOwnPropertyDescriptors(EventEmitter.prototype)
   const prototype: object = Object.create(process, methods)
-  // The test runner may have a channel to its parent, and a main module.
+  // Hide the test runner's IPC channel and main module from the program.
   for (const key of ['send', 'disconnect', 'connected', 'channel', 'mainModule'])
     Object.defineProperty(prototype, key, { value: undefined, writable: true })
-  // Only own properties become named exports, or survive a copy such as that of TypeScript's `import * as`.
+  // Copy inherited members, because named exports and TypeScript's `import * as` see only own properties.
   const inherited = Object.keys(process)
     .filter((key) => !Object.hasOwn(prototype, key))
     .map((key) => [key, { ...Object.getOwnPropertyDescriptor(process, key), configurable: true }])

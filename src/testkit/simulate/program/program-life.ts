@@ -53,7 +53,7 @@ const gracePeriodMs = 30_000
 /** A program that consumes gets this long to listen, too. */
 const consumingMsMin = 1000
 const idlePollMs = 10
-/** How often a program that is ready is checked for having nothing left to do. */
+/** How often a ready program is polled to see whether it has run out of work. */
 const endPollMs = 500
 /** A program that has used the network this recently is likely to be waiting for a response. */
 const quietMs = 100
@@ -74,7 +74,10 @@ export class ProgramLife {
   #isEvaluated = false
   #isExiting = false
   #isAwaitingIdle = false
-  /** Whether it has signaled itself to shut down, or has had nothing but an interval to wait for. */
+  /**
+   * Whether the program behaves like a service: it has signaled itself to shut down, or has
+   * waited only for an interval.
+   */
   #actsAsService = false
   #consumesSinceMs = Infinity
   /** The last error that a listener of the program has received. */
@@ -182,7 +185,10 @@ export class ProgramLife {
     watchForEnd()
   }
 
-  /** Node exits when no timer, socket or server is left. But a replacement may hold callbacks without any of these. */
+  /**
+   * Whether Node would have exited, because no timer, socket or server is left. A module that the test has replaced may
+   * still hold callbacks, which keeps the program alive.
+   */
   get #wouldHaveExited(): boolean {
     const { replacements, ready } = this.#program
     const mayWaitForFake = replacements.size > 0 && !isInstalled(this.#program.file)
@@ -190,7 +196,7 @@ export class ProgramLife {
     return !isHeld && this.#isEvaluated && this.#life.handles.isIdle
   }
 
-  /** Whether nothing can give the program work any more. The scenario may still call what it exports. */
+  /** Whether the program can get no more work. The scenario may still call the program's exports. */
   #hasEnded(): boolean {
     const { ready, file, replacements } = this.#program
     if (ready === 'exit') return this.#isEvaluated && this.#life.handles.isIdle
@@ -201,7 +207,7 @@ export class ProgramLife {
       if (offersFunctions(exports)) return false
       if (replacements.size === 0) return true
     } else if (typeof exports === 'function' || Object.keys(Object(exports)).length > 0) return false
-    // The program may have subscribed to a fake.
+    // Keep the program up, because it may have subscribed to a fake that calls it later.
     const detail = `Instance '${this.#instance.name}' has nothing left to do, and stays up. For a job, pass ready: 'exit'.`
     if (!differences.isStrict && this.#phase !== 'stopping')
       differences.warn(describeDifference('idle program', detail))
@@ -238,7 +244,7 @@ export class ProgramLife {
     return `It neither listens nor consumes, and waits ${place}. If that is its normal work, pass the option ready to start.`
   }
 
-  /** Whether packages are doing the work of a job, such as a migration, for which the program's own code does not wait. */
+  /** Whether installed packages are still doing finite work, such as a migration, that the program does not await. */
   #worksInPackages(waitedMs: number): boolean {
     const { awaits, differences, patience } = this.#runtime
     const { name } = this.#instance
@@ -293,7 +299,8 @@ export class ProgramLife {
     if (place !== undefined) exit.message += ` ${place}`
     const { scenario, isAlive } = this.#life
     this.#exitWith(code, exit)
-    // Code that continues has no timers, network, files or output, but it can still reach a replacement.
+    // Code that catches the exit and continues has no timers or I/O, but can still call a
+    // module that the test replaced.
     if (isAlive && place !== undefined && this.#program.replacements.size > 0) {
       scenario.clock.setTimer(1, () => {
         if (!exit.isUncaught)
@@ -325,7 +332,9 @@ export class ProgramLife {
     this.#life.terminate(exit, isFinished || isStopping)
   }
 
-  /** Called at an exit with 0. Warns if the answer is a guess. */
+  /**
+   * Decides whether a program that has exited with 0 is a finished job or a service to restart. Warns if it must guess.
+   */
   #isJob(): boolean {
     const { ready } = this.#program
     const { name, hasBeenReady, hasBeenCalled, lives } = this.#instance
@@ -360,7 +369,9 @@ export class ProgramLife {
   }
 }
 
-/** An object may have methods, and a getter may return a function. */
+/**
+ * Whether the exports may include something callable. Objects and getters count, because they may lead to functions.
+ */
 const offersFunctions = (exports: unknown): boolean =>
   typeof exports === 'function' ||
   Object.values(Object.getOwnPropertyDescriptors(Object(exports))).some(

@@ -1,6 +1,7 @@
 /**
- * Finds the file that a specifier means. Node can resolve an `import` only for the calling module, so this follows its
- * algorithm, and can accept what TypeScript's loaders add: `paths`, omitted extensions, and `.js` for `.ts`.
+ * Resolves an import specifier to a file. Node can resolve an `import` only for the calling module, so this
+ * file reimplements Node's algorithm. It can also accept what TypeScript loaders add: `paths`, omitted
+ * extensions, and `.js` for `.ts`.
  * @source "Resolution algorithm specification" in Node's documentation of ECMAScript modules
  */
 import { readFileSync, realpathSync } from 'node:fs'
@@ -26,9 +27,9 @@ export interface Package {
 /** How a specifier is looked up. */
 export interface Lookup {
   readonly kind: ImportKind
-  /** Those of `--conditions`. */
+  /** The export conditions from `--conditions`. */
   readonly conditions: readonly string[]
-  /** Whether it finds only what Node finds. */
+  /** Whether the lookup follows Node's rules exactly, without the additions of TypeScript loaders. */
   readonly isExact: boolean
   /** Whether a path in a package may be a directory or not exist, as for `import.meta.resolve`. */
   readonly acceptsAnyPath?: boolean
@@ -79,7 +80,7 @@ function search(specifier: string, importer: string, lookup: Lookup): string | n
     const root = join(directory, 'node_modules', name)
     const installed = packageIn(root)
     if (installed?.exports != null) return findExport(installed, rest, lookup)
-    // An import completes the `main` of a package as `require` does.
+    // Even for an `import`, a package's `main` is resolved by the rules of `require`.
     const file = findPath(
       root + rest,
       rest.endsWith('/'),
@@ -160,7 +161,7 @@ function select(target: unknown, conditions: readonly string[]): string | null |
   for (const [condition, nested] of Object.entries(target)) {
     const applies = Array.isArray(target) || conditions.includes(condition)
     const selected = applies ? select(nested, conditions) : undefined
-    // A list offers fallbacks for targets that an older Node does not understand.
+    // An array lists fallbacks, so skip the targets that Node does not understand.
     const isSkipped = Array.isArray(target) && (selected === null || /^(?!node:)\w+:/.test(selected ?? ''))
     if (selected !== undefined && !isSkipped) return selected
   }

@@ -1,4 +1,4 @@
-/** Decides what a specifier of a program leads to. */
+/** Maps a program's import specifier to a file, a `data:` URL, a replacement, or a module that all programs share. */
 import { createRequire, isBuiltin } from 'node:module'
 import { isAbsolute, join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -8,15 +8,15 @@ import { type ImportKind, packageAround, resolveSpecifier } from './resolve.ts'
 
 /** Imports with the same `id` get the same module. */
 export type ImportTarget =
-  /** Each life loads it. Its id is its URL, including the query and the fragment. */
+  /** A file that is loaded anew after each restart. Its id is its URL, including the query and the fragment. */
   | { readonly kind: 'file'; readonly id: string; readonly file: string }
   | { readonly kind: 'text'; readonly id: string; readonly source: string; readonly isJson: boolean }
   | { readonly kind: 'built-in'; readonly id: string; readonly name: string }
-  /** A replacement, or a module that all lives share. */
+  /** A test's replacement for a module, or a module that is loaded once and shared across restarts. */
   | { readonly kind: 'value'; readonly id: string; load(this: void): unknown }
 
 export interface ImportTargetsOptions {
-  /** By the name of a package or the path of a file. */
+  /** The test's replacements for modules, keyed by package name or file path. */
   readonly replacements: ReadonlyMap<string, unknown>
   readonly conditions: readonly string[]
   /** The directories of NODE_PATH. */
@@ -26,7 +26,10 @@ export interface ImportTargetsOptions {
   tolerate(this: void, name: Leniency, error: Error, importer: string): void
 }
 
-/** lograft has no state that a crash must lose, and reflect-metadata patches `Reflect` for good. */
+/**
+ * The packages that are loaded once and shared across restarts. lograft has no state that a crash must lose, and
+ * reflect-metadata patches `Reflect` permanently.
+ */
 const sharedPackages: readonly unknown[] = ['lograft-kafkajs', 'reflect-metadata']
 
 const isShared = byPath((file) => {
@@ -67,7 +70,7 @@ export class ImportTargets {
     if (!isAbsolute(file)) return this.find(file, importer, kind)
     if (!isShared(file))
       return this.#replacement(file) ?? fileTarget(file, suffix.replace(/^\?(?=#|$)|#$/g, ''))
-    // A test runner may have its own copy of a package, which only the name leads to.
+    // Load lograft and kafkajs by name, not by path, because the test runner may have its own copy of them.
     const request = /^(lograft|kafkajs)(\/|$)/.test(specifier) ? specifier : file
     const load = (): unknown => this.#options.loadShared(request, importer)
     return this.#replacement(file) ?? { kind: 'value', id: pathToFileURL(file).href, load }
@@ -117,7 +120,7 @@ export class ImportTargets {
   }
 }
 
-/** Node also knows the test's NODE_PATH, and the hooks of a package manager. */
+/** Falls back to Node's resolver, which also knows the test's NODE_PATH and the hooks of a package manager. */
 function resolveWithNode(specifier: string, importer: string): string | null {
   try {
     return createRequire(importer).resolve(specifier)

@@ -53,7 +53,7 @@ const ownDirectories = [
 export const isApplicationFrame = (frame: string): boolean =>
   !isNodeFrame(frame) && !['node_modules', ...ownDirectories].some((directory) => frame.includes(directory))
 
-/** Whether it belongs to an installed package other than lograft and its replacement of kafkajs. */
+/** Whether a stack frame belongs to an installed package other than lograft and its replacement for kafkajs. */
 export const isPackageFrame = (frame: string): boolean =>
   !/^(lograft.*|kafkajs)$/.test(packageOf(frame) ?? 'lograft') &&
   !ownDirectories.some((directory) => frame.includes(directory))

@@ -19,7 +19,7 @@ import { observed, type RequestObserver } from './observed-connection.ts'
 /** Unwinds the stack of a process that has called `process.exit`. */
 export class ProcessExited extends Error {
   override name = 'ProcessExited'
-  /** Whether it has unwound the whole stack. */
+  /** Whether this exception has unwound the whole stack without being caught. */
   isUncaught = false
 }
 
@@ -33,7 +33,7 @@ export interface ProcessWorld {
   readonly brokers: readonly Address[]
   /** Whether the broker with this index accepts clients. */
   isHealthy(index: number): boolean
-  /** See the function of this name. */
+  /** Implements the public function `rerunAfter` (rerun.ts). */
   rerunAfter(prepare: () => unknown): void
 }
 
@@ -115,9 +115,9 @@ export class SimulatedProcess {
   onUncaught: (error: unknown, origin: ErrorOrigin) => boolean = () => false
   /** Where this process has first used a client that an ended one had created; '' if the place is unknown. */
   staleClientAt: string | null = null
-  /** Whether it has listened or consumed. */
+  /** Whether the process has listened on a port or consumed records. */
   hasServed = false
-  /** When it last connected or wrote to a connection. */
+  /** When the process last opened or wrote to a connection. */
   lastSentMs = -Infinity
   readonly #processes: Processes
   readonly #options: ProcessOptions

@@ -1,6 +1,7 @@
 /**
- * A program's working directory exists only in its `process`, so Node's modules have to be given absolute paths. These
- * wrappers are in this directory because real-work.ts skips its frames to find who has started the work.
+ * Wrappers that make the relative paths of a simulated program absolute, because Node's modules do not know the
+ * program's working directory. The wrappers must be in this directory: real-work.ts skips its stack frames when it
+ * looks for the code that started an operation.
  */
 import { isAbsolute, resolve, sep } from 'node:path'
 import { promisify } from 'node:util'
@@ -8,10 +9,13 @@ import { nodeProcess } from './node-process.ts'
 
 type Callable = (...args: unknown[]) => unknown
 
-/** During a run, `process.cwd` answers for the current program. */
+/** The real `process.cwd`. During a run, `process.cwd` returns the directory of the current simulated program. */
 export const realDirectory = nodeProcess.cwd.bind(nodeProcess)
 
-/** Leaves alone what is no relative path, such as a URL or a file descriptor. A trailing separator is kept. */
+/**
+ * Resolves a relative path against `directory`, and keeps a trailing separator. Returns any other value unchanged, such
+ * as a URL or a file descriptor.
+ */
 export function pathIn(directory: string, path: unknown): unknown {
   if (typeof path !== 'string' && !Buffer.isBuffer(path)) return path
   if (directory === realDirectory() || path.length === 0 || isAbsolute(path.toString())) return path
@@ -43,7 +47,7 @@ export function childProcessIn(real: object, cwd: () => string): object {
       (inner: Callable): Callable =>
       (...args) =>
         inner(...withDirectory(args))
-    // The scenario may replace the function later.
+    // Look the function up at each call, because the scenario may replace it later.
     const current: Callable = (...args) => (Reflect.get(real, name) as Callable)(...args)
     const custom = promisify.custom in start && { [promisify.custom]: wrap(promisify(start)) }
     Reflect.set(copy, name, Object.assign(wrap(current), custom))

@@ -15,7 +15,9 @@ const nowhere: Address = { host: 'nowhere', port: 0 }
 
 /** An address in the `SimNet`. */
 interface Route extends Address {
-  /** Returns the address at which the same server learns that its client has asked for this host name. */
+  /**
+   * Returns an address of the same server. Connections to that address report `servername` as the requested host name.
+   */
   named?(servername: string): Address
 }
 
@@ -100,7 +102,7 @@ export class VirtualNetwork {
       if (known !== undefined || !isOpen(endpoint)) return known ?? target
       const route = { host: owner.host, port: ++this.#bindings }
       routes.set(servername, route)
-      // A database outlives a run, so its responses have ids, such as those of its tables, that differ in a replay.
+      // Only HTTP traffic is traced. A database outlives a run, so the ids in its responses would differ in a replay.
       stops.push(
         owner.listen(route.port, (connection) => accept(connection, endpoint, servername), asked.isHttp),
       )
