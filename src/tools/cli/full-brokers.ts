@@ -5,7 +5,7 @@ import type { ClusterFlags } from './contexts/cluster-choice.ts'
 import { byteSize } from './format.ts'
 import { print } from './terminal.ts'
 
-/** The advised commands repeat the flags that have selected the cluster. */
+/** Describes the full brokers. The advised commands include the flags with which the user selected the cluster. */
 export async function findFullBrokers(
   options: ClientOptions,
   nodeIds: readonly number[],

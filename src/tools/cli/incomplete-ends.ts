@@ -1,6 +1,6 @@
 /**
- * Finds the partitions whose leader is read-only and does not know their end. Deleting records is a way out of that state,
- * so `topic trim` and `topic empty` cannot wait for the end.
+ * Finds the partitions whose leader is read-only and does not know the committed end of the log. `topic trim` and
+ * `topic empty` cannot wait for the end offset of such a partition, because deleting records is how it recovers.
  */
 import { KafkaError, type TopicPartition } from '../../../client/client.ts'
 import type { Cluster } from '../../../client/internal.ts'
@@ -8,7 +8,9 @@ import { errorName } from '../../base/error-codes.ts'
 import { Fetch } from '../../protocol/apis/fetch.ts'
 import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
 
-/** The offsets below which a leader knows the records to be committed, and to be outside open transactions. */
+/**
+ * The high watermark and the last stable offset as far as a read-only leader knows them. The true values may be higher.
+ */
 export interface KnownEnds {
   readonly highWatermark: number
   readonly lastStableOffset: number
@@ -16,7 +18,7 @@ export interface KnownEnds {
 
 const latest = -1
 
-/** Returns the known ends of such partitions of one topic, by partition. */
+/** Returns the `KnownEnds` of each partition whose leader does not know its end. All partitions belong to one topic. */
 export async function findIncompleteEnds(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -31,7 +33,9 @@ export async function findIncompleteEnds(
   return found
 }
 
-/** Returns null if the leader knows the end, or fails in another way, which the usual lookup then reports. */
+/**
+ * Returns null if the leader knows the end offset. Also returns null on other errors, which the normal lookup reports.
+ */
 async function incompleteEndsOf(
   cluster: Cluster,
   { topic, partition }: TopicPartition,

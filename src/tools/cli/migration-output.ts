@@ -37,7 +37,7 @@ export class MigrationOutput {
       comparison === null
         ? this.#copying.estimate(copy.lag, performance.now())
         : this.#comparing.estimate(comparison.total - comparison.done, performance.now())
-    // The command reports a failure of stdout when it ends.
+    // Ignore a write error here, because the command reports a failure of stdout when it ends.
     if (this.#isJson)
       return void printJson({ type: 'progress', ...copy, comparison, remainingMs }).catch(() => {})
     const parts =

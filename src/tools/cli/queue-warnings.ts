@@ -1,4 +1,4 @@
-/** What follows when only one part of a declared queue is deleted. */
+/** Warns about the consequences of deleting only the topic or only the group of a declared queue. */
 import type { Admin } from '../../../client/client.ts'
 import { configOfEach } from '../../../client/internal.ts'
 import { queueConfig } from '../../protocol/queues.ts'
@@ -10,7 +10,9 @@ const consequences = {
   topic: 'its group and its dead letters remain, and the next job creates an ordinary topic',
 }
 
-/** Never fails: the user may lack the right to ask, and the deletion reports its own errors. */
+/**
+ * Warns if any of `names` belongs to a queue. Errors are ignored, because the user may lack the permission to check.
+ */
 export async function warnOfQueues(
   admin: Admin,
   part: keyof typeof consequences,

@@ -1,4 +1,6 @@
-/** The warnings of `topic retention --set`: what is deleted when, and who has not processed those records. */
+/**
+ * The warnings of `topic retention --set`: which records are deleted when, and which groups have not processed them.
+ */
 import type { Client, GroupListing, PartitionRetention, Snapshot } from '../../../client/client.ts'
 import type { RetentionForecast } from '../../../client/internal.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -23,12 +25,15 @@ export interface RetentionPreview {
   readonly snapshots: readonly Snapshot[]
 }
 
-/** By partition. */
+/** The forecasts, keyed by partition index. */
 type Forecasts = ReadonlyMap<number, RetentionForecast>
 
 const concurrentGroups = 16
 
-/** What is deleted is reported even if the groups cannot be read, which needs more rights and all brokers. */
+/**
+ * Returns the warnings for a preview. Deletions are reported even if the groups cannot be read, because reading groups
+ * needs more permissions and all brokers.
+ */
 export async function previewWarnings(client: Client, preview: RetentionPreview): Promise<string[]> {
   const refusal = settingsRefusalOf(preview.partitions)
   if (refusal !== null) return [`this change would be refused: ${refusal}`]
@@ -83,7 +88,7 @@ function deletionWarnings(
   return warnings
 }
 
-/** A group that cannot be read gets a warning of its own, and does not fail the others. */
+/** Warns about the groups that would lose unread records. A group that cannot be read gets a warning of its own. */
 async function groupWarnings(
   client: Client,
   preview: RetentionPreview,
@@ -124,7 +129,7 @@ async function lossesOf(
       return Math.min(Math.max(0, to - Math.max(to - records, committed)), lag < 0 ? Infinity : lag)
     })
     if (unread === 0) return []
-    // The offsets of a share group do not tell which records above its start offset are done.
+    // A share group's count is an upper bound, because some records above its start offset may be finished.
     return isQueue
       ? [`share group ${groupId} would lose up to ${count(unread, 'waiting job')}${condition}`]
       : [`group ${groupId} would lose ${count(unread, 'unread record')}${condition}`]

@@ -5,7 +5,7 @@ import { abridged, noteOn, problemWith, type Remark, type Resource } from './fin
 import type { NameSelection } from './selection.ts'
 
 export interface AclScope {
-  /** For each type of resource that can be selected: the selection, and the existing resources in it. */
+  /** For each selectable resource type: the user's name filter, and the existing resources that match it. */
   readonly selected: {
     readonly [Type in AclResourceType]?: {
       readonly selection: NameSelection
@@ -19,7 +19,7 @@ export interface AclScope {
 }
 
 export interface AclPlan {
-  /** These must exist before any of `allows`. */
+  /** The denying ACLs. They must be created before any of `allows`. */
   readonly denies: readonly Acl[]
   readonly allows: readonly Acl[]
   readonly remarks: readonly Remark[]
@@ -28,7 +28,7 @@ export interface AclPlan {
 export function planAcls(source: readonly Acl[], target: readonly Acl[], scope: AclScope): AclPlan {
   const isSelected = (acl: Acl): boolean => {
     const selected = scope.selected[acl.resourceType]
-    // An ACL may precede its resource, so its own name counts as well.
+    // An ACL may exist before its resource does, so also match the ACL's resource name against the selection.
     if (selected === undefined || selected.selection.has(acl.resourceName)) return true
     return selected.names.some((name) => covers(acl, name))
   }
@@ -87,7 +87,9 @@ function obstacleTo(allow: Acl, ineffectiveDenies: readonly Acl[], scope: AclSco
 
 const isAllow = ({ permissionType }: Acl): boolean => permissionType === 'Allow'
 
-/** Other authorizers know principals such as Group:admins, and ranges of addresses. */
+/**
+ * Whether the ACL has no effect in lograft. Other authorizers support principals such as Group:admins, and IP ranges.
+ */
 const isIneffective = ({ principal, host }: Acl): boolean =>
   !principal.startsWith('User:') || host.includes('/')
 
@@ -97,7 +99,7 @@ function covers({ patternType, resourceName }: Acl, name: string): boolean {
     : [aclWildcard, name].includes(resourceName)
 }
 
-/** Alter on the cluster opens every topic, because it allows creating ACLs. */
+/** Whether an ACL gives access to the topic. Alter on the cluster does, because it allows creating further ACLs. */
 function opens(allow: Acl, topic: string): boolean {
   if (allow.resourceType === 'Cluster') return allow.operation === 'Alter' || allow.operation === 'All'
   return allow.resourceType === 'Topic' && covers(allow, topic)

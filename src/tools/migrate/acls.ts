@@ -5,11 +5,12 @@ import { type AclScope, planAcls } from './acl-plan.ts'
 import { changeTo, counted, type MigrationFinding, noteOn, problemWith, wholeCluster } from './findings.ts'
 import { brokerSetting, nullOn, type Side } from './side.ts'
 
-/** A broker accepts 10,000 ACLs in one request. */
+/** The number of ACLs per request, well below the 10,000 that a broker accepts. */
 const aclsPerRequest = 1_000
 
 /**
- * A problem of the whole cluster means that the target would not protect the records as the source does.
+ * Compares the ACLs of both clusters. A problem that is reported for the whole cluster means that the target would
+ * protect the records less than the source does.
  * @param findForeignTopics reads the target's logs, so it is called only if an allowing ACL is missing
  * @throws SideError
  */
@@ -31,7 +32,7 @@ export async function findAclChanges(
   const { denies, allows, remarks } = draft.allows.length === 0 ? draft : planWith(await findForeignTopics())
   const findings: MigrationFinding[] = [...remarks]
   const openSetting = 'allow.everyone.if.no.acl.found'
-  // A withheld ACL may be the only one of its resource.
+  // If an ACL is not copied, its resource may have no ACL at all, so an open default becomes a problem.
   const remarkOn = remarks.some(({ type }) => type === 'problem') ? problemWith : noteOn
   if ((await brokerSetting(target, openSetting)) === 'true')
     findings.push(
@@ -54,7 +55,7 @@ export async function findAclChanges(
     : [...findings, changeTo(wholeCluster, `create ${counted(missing, 'ACL')}`, create)]
 }
 
-/** Resolves with null for a cluster without an authorizer. */
+/** Lists the ACLs of a cluster. Resolves with null if the cluster has no authorizer. */
 function aclsOf(side: Side): Promise<Acl[] | null> {
   const right = 'Describe on the cluster to list the ACLs; --no-acls leaves them out'
   return nullOn(

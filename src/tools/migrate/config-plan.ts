@@ -6,7 +6,7 @@ import { topicConfigOf } from '../../config/topic-settings.ts'
 type DescribedConfig = Pick<ConfigEntry, 'name' | 'value' | 'source' | 'isDefault'>
 
 export interface TargetTopic {
-  /** The values in force. For a topic that does not exist yet, these are the defaults. */
+  /** The effective configs. For a topic that does not exist yet, these are the defaults. */
   readonly configs: readonly Pick<ConfigEntry, 'name' | 'value'>[]
   readonly replicationFactor: number
   readonly hasObjectStore: boolean
@@ -14,11 +14,11 @@ export interface TargetTopic {
 
 export interface ConfigPlan {
   readonly changes: { readonly [name: string]: string }
-  /** A sentence for each config that is left out or altered. */
+  /** One message for each config that is omitted or altered. */
   readonly notes: string[]
 }
 
-/** With a lower value of these configs, a topic deletes or refuses more. A negative value is no limit. */
+/** The configs for which a lower value makes a topic delete or reject more records. A negative value means no limit. */
 const limits = new Set([
   'retention.ms',
   'retention.bytes',
@@ -33,11 +33,14 @@ const limits = new Set([
 /** These configs decide what a topic's records mean, so the target's default must never replace the source's. */
 const semantics = new Set(['cleanup.policy', 'message.timestamp.type'])
 
-/** Kafka 3.6 has split this config in two, and Kafka 4.0 has removed it (KIP-937). */
+/** Kafka 3.6 split this config into the two `timestampLimits`, and Kafka 4.0 removed it (KIP-937). */
 const timestampDifference = 'message.timestamp.difference.max.ms'
 const timestampLimits = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
 
-/** Copies the topic's own configs, and the inherited ones whose default in the target would delete or refuse more. */
+/**
+ * Chooses the configs to copy: the topic's overrides, and inherited values where the target's default would
+ * delete or reject more records.
+ */
 export function planConfigs(source: readonly DescribedConfig[], target: TargetTopic): ConfigPlan {
   const present = new Map(target.configs.map(({ name, value }) => [name, value]))
   const changes: { [name: string]: string } = {}

@@ -5,8 +5,9 @@ import { type Side, SideError } from './side.ts'
 import { fetchMetadata } from './topics.ts'
 
 /**
- * Returns why the two sides cannot be used together, or null. It must run before all other requests, which go to the
- * advertised addresses. @throws SideError
+ * Returns why the source and the target cannot be used together, or null. Call it before any other request, because
+ * later requests go to the advertised addresses, which may belong to the wrong cluster.
+ * @throws SideError
  */
 export async function findMixUp(source: Side, target: Side): Promise<string | null> {
   const [inSource, inTarget] = await Promise.all([fetchMetadata(source), fetchMetadata(target)])
@@ -31,7 +32,7 @@ export async function findMixUp(source: Side, target: Side): Promise<string | nu
 const addressesOf = ({ brokers }: ClusterMetadata): string[] =>
   brokers.map((broker) => formatAddress(broker).replace(/^localhost:/i, '127.0.0.1:'))
 
-/** The id alone is not enough, because many container images have a fixed one. */
+/** Compares topics as well as cluster ids, because many container images have a hard-coded cluster id. */
 function isSameCluster(a: ClusterMetadata, b: ClusterMetadata): boolean {
   if (a.clusterId !== b.clusterId) return false
   const topics = [...a.topics.values()]
@@ -41,7 +42,7 @@ function isSameCluster(a: ClusterMetadata, b: ClusterMetadata): boolean {
   )
 }
 
-/** Resolves with null for a registry that does not name its cluster. */
+/** Returns the cluster id that a schema registry reports; null if the registry reports none. */
 function registryClusterOf(side: Side, right: string): Promise<string | null> {
   return side
     .call(right, async () => (await side.registry?.clusterId()) ?? null)

@@ -1,6 +1,6 @@
 /**
- * What a look at both clusters has found. Every part of a migration only plans: a run applies the changes, a dry run
- * prints them, and a comparison counts them as differences.
+ * A finding is one result of comparing the two clusters. Each part of a migration only returns findings. A real run
+ * applies the changes among them, a dry run prints the changes, and a comparison reports them as differences.
  */
 import { Semaphore } from '../../io/waiting.ts'
 import { SideError } from './side.ts'
@@ -16,11 +16,11 @@ export interface Resource {
     | 'quota'
     | 'cluster'
     | 'registry'
-  /** Empty for the cluster and the registry. */
+  /** The name of the resource; empty for the cluster and the registry. */
   readonly name: string
 }
 
-/** A note names something that is left behind by design. A problem keeps the clusters from agreeing. */
+/** A 'note' names something that is deliberately not copied. A 'problem' keeps the target from matching the source. */
 export interface Remark extends Resource {
   readonly type: 'note' | 'problem'
   readonly message: string
@@ -87,7 +87,7 @@ export const counted = (count: number, noun: string): string => `${count} ${noun
 
 const listedMax = 5
 
-/** Joins the first items, and counts the others. */
+/** Joins the first few items into a list, and appends "and N more" for the rest. */
 export function abridged(items: readonly string[]): string {
   const more = items.length > listedMax ? ` and ${items.length - listedMax} more` : ''
   return items.slice(0, listedMax).join(', ') + more

@@ -1,4 +1,4 @@
-/** Plans the offsets and configs of groups. Reading an offset does not join its group. */
+/** Plans the copy of group offsets and group configs. The migration reads offsets without joining the groups. */
 import type { ConfigEntry, GroupListing } from '../../../client/client.ts'
 import {
   alterStartOffsets,
@@ -30,7 +30,7 @@ interface GroupPair extends Resource {
   readonly hasSourceMembers: boolean
   readonly source: readonly GroupOffset[]
   readonly target: Omit<TargetGroup, 'copied'>
-  /** The group's own configs in the source that differ in the target. */
+  /** The configs that the group overrides in the source and that have a different value in the target. */
   readonly configs: readonly ConfigEntry[]
 }
 
@@ -47,7 +47,7 @@ export class Groups {
   readonly #source: Side
   readonly #target: Side
   readonly #selection: NameSelection
-  /** By group: `TargetGroup.copied`. It has only the groups of the last plan. */
+  /** The `TargetGroup.copied` offsets of each group in the last plan. */
   #copied = new Map<string, TargetGroup['copied']>()
 
   constructor(source: Side, target: Side, selection: NameSelection) {
@@ -64,9 +64,9 @@ export class Groups {
       queuesAmong(this.#source, topics),
     ])
     const selectedTopics = new Set(topics)
-    // A queue's group has its configs before it has its first member.
+    // Include the groups of queues, which have configs even before their first member joins.
     const names = [...new Set([...inSource.keys(), ...queues])]
-    // A group that was copied and then deleted in the source is a group without a protocol in the target.
+    // Include the target's groups without a protocol: they may be copies of groups since deleted in the source.
     const copies = [...inTarget.values()].filter(
       ({ type, protocolType }) => type !== 'share' && protocolType === '',
     )
@@ -75,7 +75,7 @@ export class Groups {
       .map(groupNamed)
     const found = await forEachResource(selected, async ({ name }): Promise<GroupPair[]> => {
       const [listed, present] = [inSource.get(name), inTarget.get(name)]
-      // The target is read first, so that what a concurrent run commits is never ahead of the source's offsets.
+      // Read the target first, so that offsets that a concurrent migration commits never appear ahead of the source's.
       const offsets = await offsetsOf(this.#target, present)
       const source = (await offsetsOf(this.#source, listed)).filter(({ topic }) => selectedTopics.has(topic))
       const type = listed?.type ?? (queues.includes(name) ? 'share' : 'classic')
@@ -109,7 +109,7 @@ export class Groups {
     }
   }
 
-  /** @param ranges by partition name */
+  /** @param ranges how far each partition has been copied, keyed by partition name */
   plan({ pairs, remarks }: GroupList, ranges: ReadonlyMap<string, CopiedRange>): MigrationFinding[] {
     this.#copied = new Map(pairs.map(({ name }) => [name, this.#copied.get(name) ?? new Map()]))
     return [...remarks, ...pairs.flatMap((pair) => this.#planGroup(pair, ranges))]
@@ -200,7 +200,7 @@ async function offsetsOf(
         metadata: '',
         leaderEpoch: -1,
       }))
-    // Stable offsets are not awaited, because an exactly-once application nearly always has some in an open transaction.
+    // Do not wait for stable offsets: an exactly-once application nearly always has offsets in an open transaction.
     const offsets = await storedOffsets(cluster, group.groupId, null, false)
     return offsets.map((row) => ({ ...row, metadata: row.metadata ?? '' }))
   })
@@ -213,9 +213,9 @@ function alterConfigs(target: Side, name: string, configs: readonly ConfigEntry[
   )
 }
 
-/** The coordinator refuses the commit if a member has joined meanwhile. */
+/** Commits a group's offsets in the target. The coordinator rejects the commit if a member has joined meanwhile. */
 function commit(target: Side, { name, type }: GroupPair, commits: readonly GroupOffset[]): Promise<void> {
-  // The source's leader epochs are left out: a consumer waits forever for an epoch that is above the partition's.
+  // Omit the source's leader epochs, because a consumer waits forever if its epoch is above the partition's epoch.
   const offsets = commits.map(({ topic, partition, offset, metadata }) => ({
     topic,
     partition,

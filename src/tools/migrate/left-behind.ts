@@ -1,13 +1,13 @@
-/** Lists what the source has and a migration does not copy. */
+/** Lists the resources of the source that a migration does not copy, such as users and quotas. */
 import { noteOn, orProblem, type Remark, wholeCluster } from './findings.ts'
 import { nullOn, type Side } from './side.ts'
 
-/** Uses its own connections to the source, because a request without a response would block those behind it. */
+/** Uses separate connections to the source, because an unanswered request would block the requests queued after it. */
 export async function findLeftBehind(source: Side, target: Side): Promise<Remark[]> {
   const results = await source.withOwnConnections((own) =>
     Promise.all([users, quotas].map((list) => orProblem(wholeCluster, () => list(own, target)))),
   )
-  // A list that cannot be read is no difference between the clusters.
+  // A failed listing is only a note, because it does not show that the clusters differ.
   return results
     .flat()
     .map((one) =>

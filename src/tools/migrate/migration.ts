@@ -41,24 +41,26 @@ export interface MigrationOptions {
   readonly topics: NameSelection
   readonly groups: NameSelection
   readonly copiesAcls: boolean
-  /** Of new topics; undefined for the target's default. */
+  /** The replication factor of new topics; undefined for the target's default. */
   readonly replicationFactor: number | undefined
-  /** With an interval, the copy continues until `signal` aborts. */
+  /** If set, copying repeats at this interval until `signal` aborts. */
   readonly followIntervalMs: number | undefined
   readonly signal: AbortSignal
-  /** Gets each change once it is applied. While following, it also gets each remark when it arises. */
+  /** Called for each change after it is applied. In follow mode, it is also called for each new note or problem. */
   report(finding: MigrationFinding): Promise<void>
 }
 
 export interface MigrationOutcome {
-  /** Only a plan has changes. */
+  /** The notes and problems. Only the result of `plan` also contains changes. */
   readonly findings: readonly MigrationFinding[]
   readonly topics: number
   readonly partitions: number
   readonly groups: number
 }
 
-/** A slow part pauses for a multiple of its duration, which limits the load on the source. */
+/**
+ * After each round, a part of the migration pauses for this multiple of its duration, to limit the load on the source.
+ */
 const pauseFactor = 4
 const pauseMsMax = 30_000
 const groupsRememberedMax = 100_000
@@ -74,10 +76,12 @@ export class Migration {
   readonly #options: MigrationOptions
   readonly #copier: RecordCopier
   readonly #groups: Groups
-  /** The groups whose first change is reported. The commits that follow would flood the log. */
+  /**
+   * The groups for which a change has been reported. Only the first is reported, or offset commits would flood the log.
+   */
   readonly #reportedGroups = new BoundedMap<string, true>(groupsRememberedMax)
   #comparison: MigrationProgress['comparison'] = null
-  /** Whether the last copy of the ACLs has succeeded, or none is wanted. */
+  /** Whether the last copy of the ACLs has succeeded, or the user has chosen not to copy ACLs. */
   #isProtected = false
 
   constructor(options: MigrationOptions) {
@@ -92,7 +96,10 @@ export class Migration {
     return progressOf(this.#copier.progress(), this.#comparison)
   }
 
-  /** Copies up to the present end, and then compares. @throws SideError if a cluster cannot be used at all */
+  /**
+   * Copies the records up to the source's current end offsets, and then compares the clusters.
+   * @throws SideError if a cluster cannot be used at all
+   */
   async copy(): Promise<MigrationOutcome> {
     await this.#checkTarget()
     const failures = [...(await this.#copyAclsAndTopics()), ...(await this.#copySchemas())]
@@ -102,7 +109,7 @@ export class Migration {
     const causes = new Map(failures.filter(isProblem).map((one) => [resourceKey(one), one]))
     const stopped = this.#recordRemarks()
     const isStopped = new Set(stopped.filter(isProblem).map(resourceKey))
-    // The comparison has the last word, because a concurrent run may have made a change that has failed here.
+    // Report a failed change only if the comparison still finds it missing: a concurrent migration may have applied it.
     const findings = outcome.findings
       .filter((one) => !isStopped.has(resourceKey(one)))
       .map((one) => (isChange(one) ? (causes.get(resourceKey(one)) ?? difference(one)) : one))
@@ -137,7 +144,7 @@ export class Migration {
       for (const remark of log.update(part, await part())) await this.#options.report(remark)
     }
     try {
-      // The first round is in order, because each part needs those before it.
+      // The first round runs the parts in order, because each part depends on the previous parts.
       for (const part of parts) await runPart(part)
       const repetitions = parts.map((part) => this.#repeat(() => runPart(part)))
       await Promise.all([...repetitions, runPart(() => this.#leftBehind())])
@@ -179,14 +186,16 @@ export class Migration {
     })
   }
 
-  /** A topic gets records only once it has its configs, because its own might compact or delete them. */
+  /**
+   * Creates and configures topics before copying their records, because the old configs might compact or delete them.
+   */
   async #copyTopics(list: TopicList): Promise<Remark[]> {
     const findings = await this.#topicFindings(list)
     const remarks = await this.#apply(findings, 'concurrently')
     const listed = new Set(list.pairs.map(resourceKey))
     const current = findings.some(isChange) ? await this.#listTopics() : list
     const pairs = current.pairs.filter((pair) => listed.has(resourceKey(pair)))
-    // A change may have failed only because a concurrent run has made it, so those topics are planned again.
+    // Plan the failed topics again: a change may have failed only because a concurrent migration applied it first.
     const failed = new Set(remarks.filter(isProblem).map(resourceKey))
     const again = await this.#topicFindings({
       pairs: pairs.filter((pair) => failed.has(resourceKey(pair))),
@@ -197,7 +206,10 @@ export class Migration {
     return remarks
   }
 
-  /** Copies what refers to offsets. Groups come first, because they may keep a snapshot from trimming the log. */
+  /**
+   * Copies group offsets and snapshots. Groups come first, because a group's offset may keep a
+   * snapshot from trimming the log.
+   */
   #copyPositions(): Promise<Remark[]> {
     const { source, target } = this.#options
     return orProblem(wholeCluster, async () => {
@@ -211,7 +223,9 @@ export class Migration {
     })
   }
 
-  /** Applies the changes, and returns the other findings with the failures. */
+  /**
+   * Applies the changes. Returns the notes and problems among `findings`, plus a problem for each change that failed.
+   */
   async #apply(findings: readonly MigrationFinding[], order: 'in order' | 'concurrently'): Promise<Remark[]> {
     const applyOne = async (one: Change): Promise<never[]> => {
       await one.apply()
@@ -227,7 +241,7 @@ export class Migration {
     return remarks
   }
 
-  /** Reads both sides, and writes nothing. */
+  /** Compares the source and the target without writing to either. */
   async #inspect(depth: 'plan' | 'compacted' | 'contents'): Promise<MigrationOutcome> {
     const { source, target } = this.#options
     const list = await this.#listTopics()
@@ -313,7 +327,9 @@ export class Migration {
     return findHidden(source, topics, groups)
   }
 
-  /** Checks the rights that only the copy of records and offsets would use. */
+  /**
+   * Checks the permissions that are needed only to copy records and offsets, so that a dry run reports missing ones.
+   */
   async #missingRights({ pairs }: TopicList, groups: readonly Resource[]): Promise<Remark[]> {
     const unreadable = await forEachResource(pairs, async (pair) => {
       const problem = await this.#copier.checkSource(pair.name)

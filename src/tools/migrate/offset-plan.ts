@@ -12,7 +12,7 @@ export interface TargetGroup {
   readonly offsets: readonly GroupOffset[]
   /** A group is 'used' once a consumer has joined it or committed to it, and 'active' while it has members. */
   readonly state: 'unused' | 'used' | 'active'
-  /** By partition name: the offsets that an earlier round of this process has found equal to the source's. */
+  /** The offsets that matched the source's in an earlier round of this process, keyed by partition name. */
   readonly copied: ReadonlyMap<string, number>
 }
 
@@ -21,13 +21,13 @@ export interface CopiedRange {
   readonly copiedEnd: number
   /** The end of the source's log, read after the group's offsets. */
   readonly sourceEnd: number
-  /** The target's log start offset, if the source still has records below it. */
+  /** The target's log start offset, if the target has deleted records that the source still has. */
   readonly earlyDeletionEnd?: number
 }
 
 export interface OffsetPlan {
   readonly commits: readonly GroupOffset[]
-  /** The offsets that are the source's once the commits are done. */
+  /** The target's offsets that will equal the source's after `commits`, keyed by partition name. */
   readonly copied: ReadonlyMap<string, number>
   readonly notes: readonly string[]
   readonly problems: readonly string[]
@@ -35,7 +35,7 @@ export interface OffsetPlan {
 
 type Verdict = 'equal' | 'commit' | 'continued' | 'repeats' | 'ahead' | 'occupied'
 
-/** @param ranges by partition name; a partition that is missing has not been copied, and gets no offset */
+/** @param ranges keyed by partition name. A partition without an entry has not been copied, and gets no offset */
 export function planOffsets(
   source: readonly GroupOffset[],
   target: TargetGroup,
@@ -46,7 +46,7 @@ export function planOffsets(
     const name = partitionName(offset)
     const range = ranges.get(name)
     if (range === undefined) return []
-    // The metadata describes the source's offset, so a lower offset must not have it.
+    // Cap the offset at the copied end. A capped offset drops its metadata, which describes the original offset.
     const wanted =
       offset.offset <= range.copiedEnd ? offset : { ...offset, offset: range.copiedEnd, metadata: '' }
     const verdict = verdictOn(offset, wanted, present.get(name), target)
@@ -67,7 +67,7 @@ export function planOffsets(
     commits: having('commit').map(({ wanted }) => wanted),
     copied: new Map(having('equal', 'commit').map(({ name, wanted }) => [name, wanted.offset])),
     notes: [
-      // The offsets do not show where a consumer has begun, and a run after the switch must not fail.
+      // This is only a note: offsets do not show where a consumer started, and a run after the cutover must not fail.
       ...sentence(
         having('continued'),
         (list) =>
@@ -112,10 +112,10 @@ function verdictOn(
     if (present.offset < wanted.offset) return 'repeats'
     return present.offset > source.offset ? 'continued' : 'equal'
   }
-  // A consumer with a manual assignment may leave no trace but its offset, which must not be rewound.
+  // Never rewind an offset that the migration did not commit: a consumer with manual assignment may have committed it.
   if (present.offset > source.offset)
     return copied.get(partitionName(source)) === present.offset ? 'commit' : 'ahead'
-  // A concurrent run may have copied more.
+  // A concurrent migration may have copied more records and committed a higher offset.
   if (present.offset > wanted.offset) return 'equal'
   return present.offset === wanted.offset && present.metadata === wanted.metadata ? 'equal' : 'commit'
 }

@@ -3,18 +3,20 @@ import type { PartitionProgress } from './records/record-copier.ts'
 
 export interface MigrationProgress {
   readonly partitions: number
-  /** The partitions that have all records of the source. */
+  /** The number of partitions that have all records of the source. */
   readonly caughtUp: number
-  /** The partitions whose copy has ended with a problem, or is being retried. */
+  /** The number of partitions whose copy has ended with a problem or is being retried. */
   readonly failing: number
-  /** The partitions that had caught up, but whose end in the source has not been seen for some seconds. */
+  /**
+   * The number of partitions that had caught up, but whose end offset in the source has not been read for some seconds.
+   */
   readonly stale: number
-  /** What this process has copied. */
+  /** The number of records that this process has copied. `bytes` is their size. */
   readonly records: number
   readonly bytes: number
   /** The number of offsets that are still to be copied, in the partitions whose copy continues. */
   readonly lag: number
-  /** Counts partitions. It is null until the comparison begins. */
+  /** How many partitions have been compared so far; null until the comparison begins. */
   readonly comparison: { readonly done: number; readonly total: number } | null
 }
 
@@ -47,7 +49,7 @@ export class RemainingTime {
   /** Returns the remaining milliseconds; null while the work does not shrink. */
   estimate(left: number, atMs: number): number | null {
     this.#samples = [...this.#samples.filter((sample) => atMs - sample.atMs <= windowMs), { atMs, left }]
-    // The lag grows at first, while the partitions are being verified.
+    // Measure from the peak, because the lag grows at first while the partitions are being verified.
     const peak = this.#samples.reduce((highest, sample) => (sample.left > highest.left ? sample : highest))
     return peak.left > left ? Math.round((left * (atMs - peak.atMs)) / (peak.left - left)) : null
   }

@@ -38,8 +38,9 @@ export function remarksOn(partition: PartitionProgress, isFollowing: boolean): R
 }
 
 /**
- * Leaves out the partitions whose records in the target may not be the source's. `sourceEnd` is Infinity, because the
- * copier has read the source's end before the offsets of groups, which may have passed it since.
+ * Returns how far each partition has been copied. Omits the partitions whose records in the target may
+ * differ from the source's. `sourceEnd` is Infinity, because group offsets are read later than the source's
+ * end offset and may exceed it.
  */
 export function copiedRanges(partitions: readonly PartitionProgress[]): Map<string, CopiedRange> {
   const isVerified = ({ targetEnd, problem }: PartitionProgress) =>
@@ -53,11 +54,11 @@ export function copiedRanges(partitions: readonly PartitionProgress[]): Map<stri
 
 interface RecordFindings {
   readonly findings: readonly MigrationFinding[]
-  /** Of the partitions whose records in the target are the source's. */
+  /** How far each partition has been copied, for the partitions whose records in the target match the source's. */
   readonly ranges: ReadonlyMap<string, CopiedRange>
 }
 
-/** Whether a further run copies what the partition lacks. */
+/** Whether the partition is complete, or only lacks records that another run would copy. */
 const isSound = ({ problem }: PartitionComparison): boolean =>
   problem === null || problem.kind === 'behind' || problem.kind === 'open-transaction'
 

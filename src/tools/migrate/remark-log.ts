@@ -1,21 +1,23 @@
-/** Decides what a following migration reports: remarks when they arise, and problems also when they clear. */
+/**
+ * Decides what `migrate --follow` reports: each note or problem when it first appears, and each problem when it clears.
+ */
 import { groupBy } from '../../base/maps.ts'
 import { abridged, counted, noteOn, type Remark, resourceKey } from './findings.ts'
 
 export class RemarkLog {
-  /** The last remarks of each part of the migration. */
+  /** The latest notes and problems of each part of the migration. */
   readonly #remarks = new Map<unknown, readonly Remark[]>()
 
   get problems(): Remark[] {
     return [...this.#remarks.values()].flat().filter(({ type }) => type === 'problem')
   }
 
-  /** Takes the remarks of a part's latest round, and returns what is to be reported. */
+  /** Stores the notes and problems of a part's latest round, and returns the messages to report. */
   update(part: unknown, remarks: readonly Remark[]): Remark[] {
     const [previous, problemsBefore] = [this.#remarks.get(part) ?? [], this.problems]
     const known = new Set(previous.map(identityOf))
     const arisen = remarks.filter((one) => !known.has(identityOf(one)))
-    // A round that has failed as a whole says nothing about the single resources.
+    // If the whole round has failed, keep the previous remarks, because the individual resources were not checked.
     const hasFailed = remarks.some(({ type, name }) => type === 'problem' && name === '')
     const current = new Set(remarks.map(resourceKey))
     const kept = hasFailed ? previous.filter((one) => !current.has(resourceKey(one))) : []
@@ -33,7 +35,7 @@ const wordsOf = ({ message }: Remark): string => message.replace(/\d+/g, '')
 /** Remarks that differ only in their numbers are reported once. */
 const identityOf = (remark: Remark): string => `${resourceKey(remark)} ${wordsOf(remark)}`
 
-/** Joins the like remarks of several partitions, because an outage affects all of them. */
+/** Merges similar remarks about several partitions into one, because an outage affects many partitions at once. */
 function folded(remarks: readonly Remark[]): Remark[] {
   const alike = groupBy(remarks, (one) =>
     one.kind === 'partition' ? `${one.type} ${wordsOf(one)}` : `${resourceKey(one)} ${one.message}`,

@@ -1,4 +1,6 @@
-/** Finds missing rights that no failed request would reveal: a broker omits what its client may not describe. */
+/**
+ * Finds missing permissions that cause no error: a broker silently omits the resources that a user may not describe.
+ */
 import { BrokerRefused } from '../../../client/client.ts'
 import { refused } from '../../../client/internal.ts'
 import { type Acl, aclWildcard } from '../../protocol/acl.ts'
@@ -16,10 +18,13 @@ import {
 import type { NameSelection } from './selection.ts'
 import { nullOn, type Side } from './side.ts'
 
-/** Only a user who may describe a topic learns that it does not exist. */
+/** The name of a topic that should not exist. A broker reports it as unknown only to a user who may describe it. */
 const absentName = 'lograft-migrate-probe'
 
-/** Returns a problem if the source may hide selected topics or groups. Exact names are checked when they are listed. */
+/**
+ * Returns a problem if the source may be hiding topics or groups that match a wildcard. Exact
+ * names are checked elsewhere.
+ */
 export function findHidden(source: Side, topics: NameSelection, groups: NameSelection): Promise<Remark[]> {
   return orProblem(wholeCluster, async () => {
     if (topics.wildcards.length + groups.wildcards.length === 0) return []
@@ -40,7 +45,9 @@ export function findHidden(source: Side, topics: NameSelection, groups: NameSele
   })
 }
 
-/** Resolves with null if the user lacks Describe on the cluster, which is also the right to list all groups. */
+/**
+ * Lists the topic ACLs. Resolves with null if the user lacks Describe on the cluster, and so cannot list all groups.
+ */
 function topicAclsOf(source: Side): Promise<Acl[] | null> {
   const request = source.call('Describe on the cluster', (admin) =>
     admin.describeAcls({ resourceType: 'Topic' }),
@@ -49,7 +56,10 @@ function topicAclsOf(source: Side): Promise<Acl[] | null> {
   return nullOn(['CLUSTER_AUTHORIZATION_FAILED'], acls)
 }
 
-/** Asks for one name of each selected pattern, and of each ACL, because an ACL may hide a part of a pattern. */
+/**
+ * Finds the patterns whose topics the user may not describe. It probes one sample name per selected pattern, and one
+ * per ACL, because an ACL may hide only part of a pattern.
+ */
 async function hiddenTopicPatterns(
   source: Side,
   topics: NameSelection,
@@ -74,7 +84,7 @@ export function findForbiddenGroups(target: Side, groups: readonly Resource[]): 
     target.callCluster('Read on the group', (cluster) =>
       cluster.retry(`group ${name}`, async (): Promise<never[]> => {
         const request = { groups: [name], includeAuthorizedOperations: true }
-        // Version 6 responds with an error for a group that does not exist.
+        // Use at most version 5, because version 6 returns an error for a group that does not exist.
         const response = await cluster.requestCoordinator(name, DescribeGroups, request, { maxVersion: 5 })
         const [row] = response.groups
         if (row?.errorCode !== 0) throw refused(row?.errorCode ?? -1, `group ${name}`)

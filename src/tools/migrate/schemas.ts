@@ -31,7 +31,10 @@ type Fields = { readonly [field: string]: unknown }
 
 export const wholeRegistry: Resource = { kind: 'registry', name: '' }
 
-/** The changes must be applied in their order, because a schema needs those that it refers to. @throws SideError */
+/**
+ * Plans the missing schemas. Apply the changes in order, because a schema needs the schemas that it references.
+ * @throws SideError
+ */
 export async function findSchemaChanges(source: Side, target: Side): Promise<MigrationFinding[]> {
   const subjects = await subjectsOf(source)
   const inTarget = new Set(await subjectsOf(target))
@@ -66,7 +69,7 @@ function send<T>(side: Side, method: string, path: string, body?: object): Promi
   return side.call(right, async () => (await side.registry?.request(method, path, body)) as T)
 }
 
-/** Resolves with null for what does not exist, and for a route that the registry lacks. */
+/** Sends a GET request. Resolves with null if the resource does not exist, or the registry lacks the route. */
 function find<T>(side: Side, path: string): Promise<T | null> {
   return send<T>(side, 'GET', path).catch((error: unknown) => {
     if (error instanceof SideError && error.cause instanceof RegistryFailed && error.cause.status === 404)
@@ -76,7 +79,8 @@ function find<T>(side: Side, path: string): Promise<T | null> {
 }
 
 async function subjectsOf(side: Side): Promise<string[]> {
-  // A registry without contexts takes the prefix literally, and one with contexts may need it.
+  // List with and without the wildcard prefix: a registry with contexts may need it, and other
+  // registries take it literally.
   const lists = [
     await send<string[]>(side, 'GET', '/subjects?deleted=true'),
     await send<string[]>(side, 'GET', `/subjects?deleted=true&subjectPrefix=${anyContext}`),
@@ -84,7 +88,9 @@ async function subjectsOf(side: Side): Promise<string[]> {
   return [...new Set(lists.flat())].sort()
 }
 
-/** Only the list of schemas reveals aliases. A registry that refuses this request lists none. */
+/**
+ * Lists the subjects that are aliases, which only /schemas reveals. Returns none if the registry rejects the request.
+ */
 async function aliasesOf(side: Side): Promise<string[]> {
   const path = `/schemas?aliases=true&latestOnly=true&subjectPrefix=${anyContext}`
   const schemas = await send<{ aliases?: string[] | null }[]>(side, 'GET', path).catch((error: unknown) => {
@@ -103,7 +109,7 @@ async function versionsOf(side: Side, subject: string): Promise<StoredVersion[]>
   const versions: StoredVersion[] = []
   for (const version of all) {
     const found = await send<StoredVersion>(side, 'GET', `${path}/${version}?deleted=true`)
-    // A subject that is an alias responds with the versions of a different subject.
+    // Skip aliases, for which the registry returns the versions of a different subject.
     if (parseSubject(found.subject).name === parseSubject(subject).name)
       versions.push({ ...found, subject, deleted: !live.includes(version) })
   }
@@ -131,7 +137,9 @@ function softDeletion(target: Side, { subject, version }: StoredVersion): Migrat
   )
 }
 
-/** Only the one subject is in import mode, and only for this request, so that the target's registry keeps serving. */
+/**
+ * Imports one version. Only its subject is put into IMPORT mode, and only briefly, so that the registry keeps serving.
+ */
 function importOf(target: Side, stored: StoredVersion): MigrationFinding {
   const { subject, version, id } = stored
   const modePath = pathOf('/mode', subject)
@@ -153,7 +161,7 @@ async function interruptedImport(target: Side, subject: string): Promise<Migrati
   return [changeTo(resourceOf(subject), 'leave the import mode', () => send(target, 'DELETE', path))]
 }
 
-/** Orders the versions by id, except that each follows those that it refers to. */
+/** Orders the versions by id, except that each version comes after the versions that it references. */
 function referencedFirst(versions: readonly StoredVersion[]): StoredVersion[] {
   const keyOf = (subject: string, version: number) => `${version} ${subject}`
   const sorted = versions.toSorted((a, b) => a.id - b.id || a.version - b.version)
@@ -195,7 +203,10 @@ async function configChanges(source: Side, target: Side, scope: string): Promise
   ]
 }
 
-/** Modes are not copied, because operators make the source read-only for the switch. */
+/**
+ * Notes a mode other than the default. Modes are not copied, because operators make the source
+ * read-only for the cutover.
+ */
 async function modeNotes(source: Side, scope: string): Promise<MigrationFinding[]> {
   const { mode = 'READWRITE' } = (await find<{ mode?: string }>(source, pathOf('/mode', scope))) ?? {}
   return mode === 'READWRITE' ? [] : [noteOn(resourceOf(scope), `the mode ${mode} is not copied`)]

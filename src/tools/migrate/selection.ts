@@ -1,9 +1,9 @@
 /** Selects topics or groups by patterns, in which `*` stands for any text. */
 export class NameSelection {
-  /** Empty for all names. */
+  /** The patterns to include. An empty list selects all names. */
   readonly included: readonly string[]
   readonly isEverything: boolean
-  /** The patterns that may select names which the user has not spelled out. */
+  /** The patterns that contain a wildcard, and so may match names that the user has not listed. */
   readonly wildcards: readonly string[]
   readonly #includes: readonly RegExp[]
   readonly #excludes: readonly RegExp[]
@@ -22,7 +22,7 @@ export class NameSelection {
     return this.#includes.some(matches) && !this.#excludes.some(matches)
   }
 
-  /** Returns the included patterns that match none of the names, which are probably misspelled. */
+  /** Returns the included patterns that match none of `names`. Such patterns are probably misspelled. */
   unmatched(names: readonly string[]): string[] {
     return this.included.filter(
       (pattern, at) => !names.some((name) => this.#includes[at]?.test(name)) && pattern !== '*',

@@ -1,4 +1,4 @@
-/** One of the two clusters of a migration. Its errors name the side, and the right that a denied request needs. */
+/** The source or the target cluster of a migration. Its errors name the cluster and any missing permission. */
 import { type ErrorCode, KafkaError, RegistryFailed, type SchemaRegistry } from '../../../client/client.ts'
 import { Admin, Cluster, Snapshots } from '../../../client/internal.ts'
 
@@ -15,13 +15,13 @@ export class SideError extends Error {
 
 export interface SideOptions {
   readonly name: 'source' | 'target'
-  /** The caller closes it. */
+  /** The caller must close the cluster. */
   readonly cluster: Cluster
-  /** Null leaves the schemas out. */
+  /** The cluster's schema registry; null if schemas are not migrated. */
   readonly registry: SchemaRegistry | null
   /** Aborts all requests. */
   readonly signal: AbortSignal
-  /** Returns the message of an error, with advice in the terms of the caller. */
+  /** Returns the message of an error, with advice that fits the caller, such as the command-line flags to check. */
   explain(error: KafkaError): string
 }
 
@@ -39,7 +39,8 @@ export class Side {
   }
 
   /**
-   * @param right what the request needs, such as 'Describe on the group'
+   * Runs an admin request, and converts its error to a `SideError`.
+   * @param right the permission that the request needs, such as 'Describe on the group'
    * @throws SideError, or the reason of the signal
    */
   async call<T>(right: string, request: (admin: Admin) => Promise<T>): Promise<T> {

@@ -1,6 +1,6 @@
 /**
- * Plans the snapshots of topics with `cleanup.policy=snapshot`. Each is saved anew instead of being copied as records,
- * because its description names the id of its topic.
+ * Plans the copy of snapshots for topics with `cleanup.policy=snapshot`. Each snapshot is saved anew instead of being
+ * copied as records, because its description contains the topic id, which differs in the target.
  */
 import { KafkaError, type Snapshot } from '../../../client/client.ts'
 import { partitionName } from '../../../client/internal.ts'
@@ -9,7 +9,10 @@ import type { CopiedRange } from './offset-plan.ts'
 import type { Side } from './side.ts'
 import type { TopicPair } from './topics.ts'
 
-/** The changes must be applied in their order, because a partition accepts only ever newer snapshots. */
+/**
+ * Plans the missing snapshots. Apply the changes in order, because a partition accepts only a
+ * newer snapshot than its last.
+ */
 export function findSnapshotChanges(
   source: Side,
   target: Side,
@@ -39,7 +42,9 @@ export function findSnapshotChanges(
   )
 }
 
-/** Names the snapshots below the log start offset, which the list leaves out and the target would refuse. */
+/**
+ * Returns notes about the snapshots below the log start offset. Listings omit them, and the target would reject them.
+ */
 async function unusableSnapshots(
   source: Side,
   pair: TopicPair,

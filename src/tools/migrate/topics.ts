@@ -34,7 +34,10 @@ export interface TopicList {
   readonly remarks: readonly Remark[]
 }
 
-/** The state in these topics is copied through the APIs, or means nothing outside its cluster. */
+/**
+ * These internal topics are not copied. Their state is copied through the APIs, or is
+ * meaningless in a different cluster.
+ */
 const coordinatorTopics = [
   '__consumer_offsets',
   '__transaction_state',
@@ -111,7 +114,10 @@ export const fetchMetadata = (side: Side) =>
     cluster.retry('list of topics', () => cluster.metadata.fetch(null, false)),
   )
 
-/** With more partitions in the target, producers would send a key to a different partition than its earlier records. */
+/**
+ * Whether the target has more partitions than the source. Producers would then map existing
+ * keys to different partitions.
+ */
 const hasSurplus = ({ source, target }: TopicPair): boolean =>
   (target?.partitions.length ?? 0) > source.partitions.length
 
@@ -127,7 +133,7 @@ export interface TopicContext {
   readonly source: Side
   readonly target: Side
   readonly copier: Pick<RecordCopier, 'compare'>
-  /** Undefined for the target's default. */
+  /** The replication factor of new topics; undefined for the target's default. */
   readonly replicationFactor: number | undefined
 }
 
@@ -188,7 +194,7 @@ const configsOf = (side: Side, name: string) =>
 
 const createRight = 'Create on the topic'
 
-/** Validates the creation of a topic without configs, whose response has the defaults. */
+/** Finds the target's default configs by a validate-only CreateTopics request, whose response lists them. */
 function defaultsOf(
   { target, replicationFactor = -1 }: TopicContext,
   { name, source }: TopicPair,
@@ -242,7 +248,7 @@ async function alterations(
     ...(hasConfigs ? [`set ${textOf(configs).join(', ')}`] : []),
     ...(added > 0 ? [`add ${counted(added, 'partition')}`] : []),
   ].join(' and ')
-  // The source's retention or partition count must never reach a topic with somebody else's records.
+  // Never change the configs or the partition count of a target topic that may hold records from another writer.
   const obstacle = (await copier.compare(sharedPartitions([pair]), 'ends')).find(mayHaveOtherRecords)
   if (obstacle !== undefined)
     return [

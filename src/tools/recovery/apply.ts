@@ -125,7 +125,8 @@ export async function forceLog(
   log: Log,
   voter: Omit<ForcedVoters, 'epoch'>,
 ): Promise<void> {
-  // Take the hard state into account: a replica that is still copying its log may have seen later epochs than the log has.
+  // Include the hard state's epoch: a replica that is still copying its log may have seen
+  // later epochs than its log has.
   const knownEpoch = Math.max(log.lastEpoch, broker.hardStateOf(log.directory)?.epoch ?? 0)
   const epoch = epochAfterRecovery(knownEpoch, broker.world.clock.now())
   await forceVoters(log, { ...voter, epoch })

@@ -19,8 +19,8 @@ const replicaSchema = Type.Object({
   endPosition: count,
   endOffset: count,
   /**
-   * The members in the log's newest voters control entry; null without such a control entry, when the partition's
-   * founders are its voters.
+   * The members in the log's newest voters entry; null if there is no such entry, so that the
+   * initial voters still apply.
    */
   membership: orNull(Type.Object({ voters: ids, outgoing: ids, revision: count })),
   /** Whether the replica has not finished copying the log. Its member id may then mean an earlier replica. */
@@ -101,7 +101,9 @@ function describe(broker: StoppedBroker, name: string, log: Log): InspectedRepli
   return { lastEpoch, endPosition, endOffset: log.end, membership, isPartial }
 }
 
-/** Whether the log is an unfinished copy. A damaged hard state gives false, because the log next to it is still usable. */
+/**
+ * Whether the log is an unfinished copy. Returns false if the hard state is damaged, because the log is still usable.
+ */
 function isUnfinished({ world, files }: StoppedBroker, log: Log): boolean {
   try {
     return isUnfinishedCopy(log, world.disk, files)

@@ -109,7 +109,7 @@ export class LogRestorer {
   ): Promise<void> {
     const { nodeId } = this.broker.directory.identity
     const voters = { kind: 'voters', voters: [nodeId], outgoing: [], revision: 0 } as const
-    // An epoch start and the voters count as the two control entries before the base.
+    // Two control entries are assumed before the base offset: the start of an epoch, and the list of voters.
     const position = offset + 2
     return log.reset({
       offset,

@@ -1,4 +1,4 @@
-/** `lograft migrate` */
+/** Runs `lograft migrate`. */
 import { type ClientOptions, KafkaError, SchemaRegistry } from '../../../../client/client.ts'
 import { Cluster, settingsOf } from '../../../../client/internal.ts'
 import { messageOf, Refused } from '../../../base/errors.ts'
@@ -38,7 +38,7 @@ interface MigrateFlags extends ClientFlags {
   readonly check?: boolean
 }
 
-/** What the flags say about one side. */
+/** The connection settings of the source or the target cluster, as given by the flags. */
 interface Access {
   readonly options: ClientOptions
   readonly registry: SchemaRegistry | null
@@ -89,7 +89,7 @@ function chooseSource({
   throw new UsageError('name the cluster to copy with --source, --source-config or --source-context')
 }
 
-/** Replaces the target's flags in the shared messages with the source's, and removes advice that needs lograft. */
+/** Adapts a shared error message to the source cluster: names the source's flags, and drops lograft-specific advice. */
 const withSourceFlags = (message: string): string =>
   message
     .replace(', or start a broker with lograft start', '')

@@ -36,7 +36,7 @@ export function runQueueCreate(name: string, flags: CreateFlags): Promise<void> 
   })
 }
 
-/** Each description takes several requests, and counting reads the log. */
+/** How many queues are described concurrently. Each description takes several requests and reads the queue's log. */
 const describedAtOnce = 10
 
 export function runQueueList(flags: ClientFlags): Promise<void> {
@@ -67,7 +67,7 @@ export function runQueueList(flags: ClientFlags): Promise<void> {
   })
 }
 
-/** One queue that cannot be described must not hide the others. */
+/** Warns and returns null on failure, so that one failing queue does not hide the others. */
 function tryDescribe(admin: Admin, name: string): Promise<QueueDescription | null> {
   return admin.describeQueue(name).catch((cause: unknown) => {
     printWarning(`queue ${name} cannot be described: ${asKafkaError(cause).message}`)

@@ -42,7 +42,8 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
     else await printRetention(name, found, proposed, Object.keys(assumed))
     if (flags.set === undefined) return
     const preview = { topic: name, present, proposed, partitions: described, snapshots: snapshots ?? [] }
-    // The offsets of pinned groups need more rights than the rest of the command.
+    // A failure here is only a warning, because reading group offsets needs more permissions
+    // than the rest of the command.
     const warnings = await previewWarnings(client, preview).catch((error: unknown) => [
       `it is unknown who would lose records: ${messageOf(error)}`,
     ])

@@ -85,7 +85,7 @@ function expectedValue(typed: Typed, declared: Option | Argument | undefined): W
   return { kind: 'fixed', suggestions: choices.map((text) => ({ text })) }
 }
 
-/** Returns the flags of the cluster whose topics and groups the command names; null if there is none. */
+/** Returns the flags that select the cluster whose topics and groups are completed; null if no cluster is selected. */
 function clusterFlagsOf({ command, flags }: Typed): Typed['flags'] | null {
   const has = (flag: string) => command.options.some(({ long }) => long === flag)
   if (!has('--source-context')) return has('--context') ? flags : null

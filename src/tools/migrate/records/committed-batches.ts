@@ -1,4 +1,7 @@
-/** Finds the batches with committed records in the response to a fetch. A batch is decompressed only to cut or convert it. */
+/**
+ * Extracts the batches with committed records from a fetch response. A batch is decompressed only if it
+ * must be trimmed or converted.
+ */
 import { type AbortedTransaction, AbortedTransactions } from '../../../../client/internal.ts'
 import * as batch from '../../../records/batch.ts'
 import { expand } from '../../../records/codecs.ts'
@@ -9,7 +12,7 @@ import { RecordCursor, varintSize, writeVarint } from '../../../records/varints.
 import { convertLegacyMessage } from './legacy-messages.ts'
 
 export interface CommittedBatches {
-  /** Each has a record and a valid checksum, and is in format 2. */
+  /** Each batch is in format 2, and has at least one record and a valid checksum. */
   readonly batches: readonly Buffer[]
   /** The offset for the next fetch. */
   readonly nextOffset: number
@@ -21,7 +24,7 @@ export const decompressedBytesMax = 256 * 1024 * 1024
 /** The size of the shortest message in format 0. Offset, size and magic byte are at the same place in all formats. */
 const messageSizeMin = 26
 
-/** A broker may end a response anywhere. */
+/** Whether a complete batch starts at `at`. A broker may truncate a fetch response in the middle of a batch. */
 export function hasWholeBatch(records: Buffer, at = 0): boolean {
   return records.length - at >= messageSizeMin && batch.batchSize(records, at) <= records.length - at
 }
@@ -63,7 +66,7 @@ function intactBatch(records: Buffer, at: number): Buffer {
   )
 }
 
-/** A batch that begins at `offset`, without the records before it; null if none is left. */
+/** Returns a copy of the batch without the records below `offset`; null if no record is left. */
 function recordsFrom(bytes: Buffer, offset: number): Buffer | null {
   const codec = batch.codecOf(bytes, 0)
   const records = expand(codec, bytes.subarray(batch.batchHeaderSize), decompressedBytesMax)
@@ -81,7 +84,7 @@ function recordsFrom(bytes: Buffer, offset: number): Buffer | null {
     fields.varlong() // The timestamp delta stays, and the broker corrects the maximum in the header.
     const deltaAt = fields.at
     const storedDelta = fields.varint()
-    // Some producers send wrong deltas. Until compaction removes a record, each has the next offset.
+    // Some producers send wrong offset deltas, so use the record's index unless compaction has removed records.
     const delta = (isDense ? index : storedDelta) - shift
     if (delta < 0) continue
     end = writeVarint(kept, end, deltaAt + varintSize(delta) + body.length - fields.at)

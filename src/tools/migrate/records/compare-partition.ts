@@ -1,4 +1,4 @@
-/** Decides whether both sides of a partition agree. */
+/** Compares a partition in the source with its copy in the target. */
 import type { TopicPartition } from '../../../../client/client.ts'
 import { compareContents, type LogPair } from './compare-records.ts'
 import { type CopyContext, openLogs, Retries } from './copy-context.ts'
@@ -31,7 +31,7 @@ export async function comparePartition(
   const attempt = async (): Promise<void> => {
     const readsContents =
       depth === 'contents' || (depth === 'compacted' && (await context.source.cleanup(topic)).isCompacted)
-    // A comparison of contents may wait long for its turn, so it reads the offsets only then.
+    // Read the offsets only after acquiring a slot, because a comparison of contents may wait long for one.
     await (readsContents ? context.comparisons.run(() => compare(true)) : compare(false))
   }
   const retries = new Retries(context, context.source.cluster.settings.callTimeoutMs)

@@ -1,4 +1,4 @@
-/** Compares the records that both sides of a partition have below the target's end. */
+/** Compares the records of a partition in the source and the target, up to the target's end offset. */
 import { crc32c } from '../../../base/crc32c.ts'
 import { xxh32 } from '../../../base/xxh32.ts'
 import * as batch from '../../../records/batch.ts'
@@ -12,7 +12,7 @@ export interface LogPair {
   readonly target: OpenedLog
 }
 
-/** The records at one offset. At least one side has one. */
+/** The source's and the target's record at one offset. At least one of them exists. */
 interface RecordPair {
   readonly offset: number
   readonly source: RecordView | undefined
@@ -20,17 +20,20 @@ interface RecordPair {
 }
 
 const fetchBytesMax = 1024 * 1024
-/** Bounds the memory for keys. Each time that this many are in doubt, both logs are read once more. */
+/**
+ * The most keys that are tracked in memory as possibly different. Whenever the limit is reached,
+ * both logs are read again.
+ */
 const doubtfulKeysMax = 250_000
 
 /**
- * Checks that every record is on both sides, unless compaction explains its absence and its key has the same last value
- * on both sides.
+ * Checks that every record is in both clusters. A record may be missing from a compacted log if its key has the same
+ * last value in both clusters.
  * @throws CopyProblem, KafkaError
  */
 export async function compareContents(logs: LogPair): Promise<void> {
   const from = Math.max(logs.source.start, logs.target.start)
-  /** The keys whose last record so far is only on one side. */
+  /** The hashes of the keys whose latest record so far is in only one cluster. */
   const doubtful = new Set<number>()
   for await (const pairs of recordPairs(logs, from, fetchBytesMax, () => doubtful.size > 0)) {
     const difference = await findDifference(logs, pairs)
@@ -48,7 +51,7 @@ export async function compareContents(logs: LogPair): Promise<void> {
   if (doubtful.size > 0) await compareLastValues(logs, from, doubtful)
 }
 
-/** Describes the first pair whose records differ, or that lacks a record on a side that is not compacted. */
+/** Describes the first offset at which the records differ, or at which a log without compaction lacks the record. */
 export async function findDifference(logs: LogPair, pairs: readonly RecordPair[]): Promise<string | null> {
   for (const side of ['source', 'target'] as const) {
     const lacking = pairs.find((pair) => pair[side] === undefined)
@@ -85,12 +88,12 @@ export async function* recordPairs(
   }
 }
 
-/** The records of a log in [from, end), of which one batch is open. */
+/** Iterates over the records of a log in [from, end), decoding one batch at a time. */
 class RecordQueue {
   isAtEnd = false
   readonly #batches: AsyncGenerator<Buffer, void>
   readonly #end: number
-  /** In reverse order. */
+  /** The remaining records of the current batch, in reverse order. */
   #records: RecordView[] = []
 
   constructor(log: OpenedLog, from: number, end: number, bytesMax: number) {
@@ -103,7 +106,7 @@ class RecordQueue {
     return this.#records.at(-1)?.offset ?? (this.isAtEnd ? Infinity : -Infinity)
   }
 
-  /** Resolves with null while records are left, and at the end. */
+  /** Returns the next batch. Returns null if the current batch still has records, or if the log has ended. */
   async nextBatch(): Promise<Buffer | null> {
     if (this.#records.length > 0) return null
     const { done, value } = await this.#batches.next()
@@ -123,7 +126,10 @@ class RecordQueue {
   }
 }
 
-/** A key agrees if the source has a record for it that is still to be copied, or both sides end with the same value. */
+/**
+ * Checks that each key has the same last value in both clusters, or a newer record in the
+ * source that is not copied yet.
+ */
 async function compareLastValues({ source, target }: LogPair, from: number, keys: ReadonlySet<number>) {
   const inTarget = await lastOffsets(target, from, target.end, keys)
   const inSource = await lastOffsets(source, from, Infinity, keys)
@@ -141,7 +147,7 @@ async function compareLastValues({ source, target }: LogPair, from: number, keys
   }
 }
 
-/** The offset of the last record of each key. A tombstone is stored as -2 - offset, which saves an object for each key. */
+/** Returns the offset of each key's last record. A tombstone is encoded as -2 - offset, to avoid an object per key. */
 async function lastOffsets(log: OpenedLog, from: number, end: number, keys: ReadonlySet<number>) {
   const offsets = new Map<number, number>()
   for await (const bytes of log.client.batches(log, from, end, fetchBytesMax)) {
@@ -156,10 +162,10 @@ async function lastOffsets(log: OpenedLog, from: number, end: number, keys: Read
 const recordsOf = (bytes: Buffer): RecordView[] =>
   readRecords(bytes, 0, { maxExpandedBytes: decompressedBytesMax })
 
-/** 53 bits. A collision can hide a difference in one of two keys, but never invents one. */
+/** A 53-bit hash of a key. A collision can hide a difference, but never reports a false one. */
 const hashOf = (key: Buffer): number => (crc32c(key) >>> 11) * 2 ** 32 + (xxh32(key) >>> 0)
 
-/** Compares everything but the leader epoch, the producer and what follows from them. */
+/** Compares two batches, ignoring the leader epoch, the producer fields, and the fields that depend on them. */
 function isSameBatch(one: Buffer, other: Buffer): boolean {
   const { codec, logAppendTime } = batch.attributeBits
   return (

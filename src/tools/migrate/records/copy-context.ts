@@ -1,4 +1,4 @@
-/** What the copies and comparisons of all partitions share, and how they repeat a failed attempt. */
+/** The state that the copies and comparisons of all partitions share, and their retry logic. */
 import { KafkaError, type TopicPartition } from '../../../../client/client.ts'
 import { Refused } from '../../../base/errors.ts'
 import type { Semaphore } from '../../../io/waiting.ts'
@@ -14,12 +14,14 @@ export interface CopyContext {
   /** Fetches the records to copy. */
   readonly fetcher: Fetcher
   readonly importer: Importer
-  /** These bound the memory of `verifyCopy` and `compareContents`. */
+  /** These semaphores limit the concurrent calls of `verifyCopy` and `compareContents`, to bound their memory. */
   readonly verifications: Semaphore
   readonly comparisons: Semaphore
 }
 
-/** Opens the target first, so that a second copier cannot make it look longer than the source. */
+/**
+ * Reads the target's offsets first. Otherwise a concurrent copier could make the target look longer than the source.
+ */
 export async function openLogs(context: CopyContext, partition: TopicPartition): Promise<LogPair> {
   const target = await context.target.open(partition)
   return { target, source: await context.source.open(partition) }
@@ -68,8 +70,8 @@ export class Retries {
 }
 
 /**
- * An offset is out of range after retention, a truncation or the append of a second copier. The verification of the next
- * attempt finds out which of them has happened.
+ * OFFSET_OUT_OF_RANGE is retried too. It follows retention, a truncation, or an append by a concurrent copier, and the
+ * next attempt's verification finds out which.
  */
 const isTransient = (error: unknown): error is KafkaError =>
   error instanceof KafkaError && (error.retriable || error.code === 'OFFSET_OUT_OF_RANGE')

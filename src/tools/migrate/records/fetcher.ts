@@ -16,14 +16,14 @@ export interface FetchOutcome extends CommittedBatches {
   /** The offset up to which the fetcher's isolation level can read. */
   readonly readableEnd: number
   readonly highWatermark: number
-  /** Returns the memory of the batches to the fetcher's limit. */
+  /** Call this when the batches are no longer needed, so that they stop counting against the fetcher's memory limit. */
   release(): void
 }
 
 interface FetchQuery extends Query {
   readonly offset: number
   readonly bytesMax: number
-  /** The time in ms for which responses have had no records at all, although the partition has some. */
+  /** For how many milliseconds the responses have been empty, although the partition has records to read. */
   stalledMs: number
 }
 
@@ -35,7 +35,7 @@ interface FetchedRow {
 }
 
 export const responseBytesMax = 2 * 1024 * 1024
-/** The pause after a response that a quota or a download from an object store has left empty. */
+/** The pause after a response that is empty because of a quota or a pending download from an object store. */
 const stallMs = 50
 const topicIdsSince = 13
 const noRecords = Buffer.alloc(0)
@@ -48,7 +48,7 @@ export class Fetcher {
   readonly #untilReleased = new WaitList()
   #freeBytes: number
 
-  /** @param heldBytesMax the limit on the responses that are awaited, or not released yet */
+  /** @param heldBytesMax the limit on the total size of responses that are in flight or not released yet */
   constructor(cluster: Cluster, isolation: Isolation, heldBytesMax = Infinity) {
     this.#cluster = cluster
     this.#isolation = isolation
@@ -58,7 +58,8 @@ export class Fetcher {
   }
 
   /**
-   * Makes one attempt, and does not wait for new records. The result advances unless `offset` is the readable end.
+   * Fetches once, without retrying or waiting for new records. The result's next offset is above `offset`, unless
+   * `offset` is the end of the readable records.
    * @throws KafkaError; Refused for a damaged batch
    */
   async fetch(route: PartitionRoute, offset: number, bytesMax: number): Promise<FetchOutcome> {
@@ -85,7 +86,7 @@ export class Fetcher {
     while (this.#freeBytes <= 0) await this.#cluster.scope.race(this.#untilReleased.wait())
     this.#freeBytes -= responseBytesMax
     const rows = await this.#request(leader, queries).finally(() => this.#free(responseBytesMax))
-    // The rows share the memory of their response, which is free when the last holder has released it.
+    // All rows share the response's buffer, so count the references and free its memory when the last one is released.
     const bytes = sumOf(rows, (row) => sizeOf(row?.records ?? []))
     let holders = 1
     const release = (): void => {
@@ -122,7 +123,7 @@ export class Fetcher {
     this.#untilReleased.resolveAll()
   }
 
-  /** Returns the row of each query. A quota may leave rows out. */
+  /** Sends one Fetch request, and returns the response row of each query. A throttled response may omit rows. */
   async #request(leader: number, queries: readonly FetchQuery[]): Promise<(Row | undefined)[]> {
     const hasIds = queries.every(({ route }) => route.topicId !== zeroUuid)
     const byTopic = groupBy(queries, ({ route }) => `${route.topic} ${route.topicId}`)
@@ -130,7 +131,7 @@ export class Fetcher {
       const { topic, topicId } = (own[0] as FetchQuery).route
       const partitions = own.map(({ route, offset, bytesMax }) => ({
         partition: route.partition,
-        // A new leader refuses the old epoch, so that the copy is verified again after each election.
+        // A new leader rejects the old epoch, which makes the copier verify the partition again after each election.
         currentLeaderEpoch: route.leaderEpoch,
         fetchOffset: offset,
         partitionMaxBytes: bytesMax,

@@ -6,7 +6,7 @@ import { groupBy } from '../../../base/maps.ts'
 import { ImportRecords } from '../../../protocol/apis/import-records.ts'
 import { LeaderQueue, type PartitionRoute, type Query, type QueryOutcome } from './leader-queue.ts'
 
-/** See ImportRecords. */
+/** One partition's part of an ImportRecords request, whose definition describes the fields. */
 export interface Import {
   readonly expectedEnd: number
   readonly endOffset: number
@@ -18,7 +18,7 @@ interface ImportQuery extends Query {
   readonly part: Import
 }
 
-/** One request is sent while a second is validated and a third is committed. */
+/** Three requests form a pipeline: one is being sent, one validated, and one committed. */
 const inFlightMax = 3
 
 export class Importer {
@@ -36,7 +36,7 @@ export class Importer {
     )
   }
 
-  /** See `RecordCopier.checkTarget`. */
+  /** Checks that every broker of the target supports ImportRecords, and that the user may call it. */
   async checkBrokers(): Promise<void> {
     await this.#cluster.retryAtAllBrokers('the check of the target', async (nodeId) => {
       if (await this.#cluster.supports(nodeId, ImportRecords)) return await this.#send(nodeId, [])
@@ -47,7 +47,10 @@ export class Importer {
     })
   }
 
-  /** Makes one attempt, and resolves when the import is committed. @throws KafkaError */
+  /**
+   * Sends one import without retrying, and resolves when it is committed.
+   * @throws KafkaError
+   */
   async import(route: PartitionRoute, part: Import): Promise<void> {
     await this.#queue.request({ route, part, bytes: sizeOf(part.records) })
   }
@@ -61,7 +64,7 @@ export class Importer {
         records: joinAdjacent(part.records),
       })),
     }))
-    // The timeout is short, because a partition that cannot commit delays the others of its request.
+    // The timeout is short, because a partition that cannot commit delays the other partitions in the same request.
     const timeoutMs = Math.ceil(this.#cluster.settings.requestTimeoutMs / 6)
     const purpose = `fetch-${this.#connectionId}` as const
     const response = await this.#cluster.request(leader, ImportRecords, { timeoutMs, topics }, { purpose })

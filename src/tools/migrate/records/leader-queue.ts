@@ -1,9 +1,11 @@
-/** Joins the queries of many partitions into few requests, so that the code for one partition can be sequential. */
+/**
+ * Batches the queries of many partitions into few requests per leader, so that each partition's code can be sequential.
+ */
 import type { KafkaError, TopicPartition } from '../../../../client/client.ts'
 import { type CancellationScope, partitionName } from '../../../../client/internal.ts'
 import { isError } from '../../../base/errors.ts'
 
-/** A partition as one cluster has it now. */
+/** A partition with its current topic id and leader in one cluster. */
 export interface PartitionRoute extends TopicPartition {
   readonly topicId: string
   readonly leader: number
@@ -16,7 +18,7 @@ export interface Query {
   readonly bytes?: number
 }
 
-/** null puts the query at the front of the next request. */
+/** A result, an error, or null to send the query again at the front of the next request. */
 export type QueryOutcome<Result> = Result | KafkaError | null
 
 /** Makes one request, and returns an outcome for each query. */
@@ -36,7 +38,9 @@ interface Lane<Q, Result> {
   senders: number
 }
 
-/** A broker looks at every partition of a fetch, even after the response is full. */
+/**
+ * The most partitions in one request. A broker examines every partition of a fetch, even after the response is full.
+ */
 const partitionsMax = 250
 const requestBytesMax = 4 * 1024 * 1024
 
@@ -53,7 +57,10 @@ export class LeaderQueue<Q extends Query, Result> {
     this.#inFlightMax = inFlightMax
   }
 
-  /** Makes one attempt. @throws KafkaError */
+  /**
+   * Sends the query in the next request to its leader. A failed query is not retried.
+   * @throws KafkaError
+   */
   request(query: Q): Promise<Result> {
     const { leader } = query.route
     const lane = this.#lanes.get(leader) ?? { waiters: [], senders: 0 }
@@ -67,7 +74,7 @@ export class LeaderQueue<Q extends Query, Result> {
 
   async #drain(leader: number, lane: Lane<Q, Result>): Promise<void> {
     lane.senders++
-    // The pause lets the other partitions of the same response add their queries.
+    // Yield once, so that other partitions that the same response has woken can add their queries to this request.
     await this.#scope.sleep(0).catch(() => {})
     while (lane.waiters.length > 0 && !this.#scope.isCancelled) {
       const taken = take(lane)
@@ -81,7 +88,7 @@ export class LeaderQueue<Q extends Query, Result> {
         }
         lane.waiters.unshift(...taken.filter((_, at) => outcomes[at] === null))
       } catch (error) {
-        // The queries behind would only wait for the same broker in turn.
+        // Fail the queued queries too, or each would wait in turn for the same failing broker.
         for (const { reject } of [...taken, ...lane.waiters.splice(0)]) reject(error)
       }
     }
@@ -89,7 +96,9 @@ export class LeaderQueue<Q extends Query, Result> {
   }
 }
 
-/** Removes the waiters of the next request. Brokers refuse a request that names a partition twice. */
+/**
+ * Dequeues the queries for the next request, at most one per partition, because brokers reject duplicate partitions.
+ */
 function take<Q extends Query, Result>(lane: Lane<Q, Result>): Waiter<Q, Result>[] {
   const taken = new Map<string, Waiter<Q, Result>>()
   let bytes = 0

@@ -79,7 +79,7 @@ function encodeRecord(record: RecordContent, timestampDelta: number, offsetDelta
   return bytes
 }
 
-/** In format 0, Kafka computed the checksum of an LZ4 frame's header over the wrong bytes (KIP-57). */
+/** Corrects the header checksum of an LZ4 frame. In format 0, Kafka computed it over the wrong bytes (KIP-57). */
 function withHeaderChecksum(frame: Buffer): Buffer {
   const copy = Buffer.from(frame)
   const checksumAt = ((copy[4] ?? 0) & 0x08) === 0 ? 6 : 14

@@ -1,4 +1,4 @@
-/** Reads the logs of one cluster. Each call makes one attempt, and shares its requests with other partitions. */
+/** Reads the logs of one cluster. Calls are not retried, and the calls for different partitions share requests. */
 import { BrokerRefused, type TopicPartition } from '../../../../client/client.ts'
 import {
   type Cluster,
@@ -24,7 +24,7 @@ export interface OpenedLog extends PartitionRoute {
   readonly end: number
 }
 
-/** How a topic removes records. A limit that it does not have is Infinity. */
+/** The retention and compaction settings of a topic. A limit that is not set is Infinity. */
 export interface Cleanup {
   readonly isCompacted: boolean
   readonly keepsSnapshots: boolean
@@ -63,7 +63,7 @@ export class LogClient {
     return { ...route, client: this, start, end: await this.endOf(route) }
   }
 
-  /** The high watermark. */
+  /** Returns the high watermark. */
   endOf(route: PartitionRoute): Promise<number> {
     return this.offsetAt(route, timestampOf.end)
   }
@@ -79,12 +79,15 @@ export class LogClient {
     return needing(this.#side, 'Read', this.#offsets.request({ route, timestamp }))
   }
 
-  /** The caller bounds the memory, and need not release the result. */
+  /** Fetches without a memory limit, so the result need not be released. The caller must bound its own memory. */
   fetch(route: PartitionRoute, offset: number, bytesMax: number): Promise<FetchOutcome> {
     return needing(this.#side, 'Read', this.#fetcher.fetch(route, offset, bytesMax))
   }
 
-  /** The committed batches that begin in [from, end). With Infinity, they end where the log was readable at first. */
+  /**
+   * Yields the committed batches that begin in [from, end). An `end` of Infinity means the
+   * readable end at the first fetch.
+   */
   async *batches(
     route: PartitionRoute,
     from: number,

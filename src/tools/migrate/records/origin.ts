@@ -1,6 +1,7 @@
 /**
- * A copied batch loses its producer, and names its origin in the two fields that this frees. Clients and brokers ignore
- * them in a batch without a producer id. The origin therefore needs no other state, and lasts as long as the records.
+ * Records in each copied batch where it came from. A copied batch has no producer id, so clients and brokers
+ * ignore two of its header fields, which store the origin instead. The origin therefore needs no other state,
+ * and lasts as long as the records.
  *
  *     producer epoch   the leader epoch of the batch in the source; -1 if it is unknown or too large
  *     base sequence    a hash of the source topic's id: an even number below 0, which no producer sends
@@ -15,7 +16,7 @@ export interface BatchOrigin {
 
 export const topicHashOf = (topicId: string): number => (crc32c(Buffer.from(topicId)) | (1 << 31)) & ~1
 
-/** Changes a batch of the source in place. */
+/** Replaces the producer fields of a source batch with its origin, in place. */
 export function stampOrigin(bytes: Buffer, topicHash: number): void {
   const leaderEpoch = batch.leaderEpoch(bytes, 0)
   bytes.writeInt16BE(batch.attributes(bytes, 0) & ~batch.attributeBits.transactional, 21)
@@ -24,7 +25,7 @@ export function stampOrigin(bytes: Buffer, topicHash: number): void {
   batch.setProducerId(bytes, 0, -1)
 }
 
-/** Returns null for a batch that a producer has written. */
+/** Reads the origin of a copied batch. Returns null for a batch that a producer has written. */
 export function originOf(bytes: Buffer): BatchOrigin | null {
   const topicHash = batch.baseSequence(bytes, 0)
   if (batch.producerId(bytes, 0) !== -1 || topicHash >= -1) return null

@@ -1,6 +1,6 @@
 /**
- * Copies one partition. Each attempt verifies the target's log and continues at its end, so a restart, a failover, a
- * second copier and retention in the source all take the same path.
+ * Copies one partition. Each attempt verifies the target's log and continues at its end. The same code therefore
+ * handles a restart, a failover, a concurrent copier, and retention in the source.
  */
 import type { TopicPartition } from '../../../../client/client.ts'
 import { sizeOf } from '../../../base/bytes.ts'
@@ -16,13 +16,13 @@ import { stampOrigin, topicHashOf } from './origin.ts'
 import { needing, type PartitionProgress } from './reports.ts'
 import { verifyCopy } from './verify-copy.ts'
 
-/** The interval at which partitions without a backlog are fetched, all at the same time. */
+/** The polling interval for partitions that have caught up. All such partitions are fetched at the same time. */
 const pollMs = 250
-/** The interval at which a following copy without a backlog looks for changes that others have made in the target. */
+/** With `follow`, how often a partition that has caught up checks whether another writer has changed the target. */
 const targetCheckMs = 1000
 /** How long a copy without `follow` waits for an open transaction. */
 const transactionWaitMs = 10_000
-/** How long a following copy counts as caught up after it has seen the source's end. */
+/** With `follow`, a partition counts as caught up for this long after the copier last read the source's end offset. */
 const staleMs = 3000
 
 export class PartitionMirror {
@@ -31,21 +31,21 @@ export class PartitionMirror {
   readonly #context: CopyContext
   readonly #retries: Retries
   readonly #follow: boolean
-  /** The copies of all partitions of the topic. */
+  /** The mirrors of all partitions of the same topic. */
   readonly #siblings: readonly PartitionMirror[]
   readonly #verifications = new WaitList()
   /** Resolves when the first verification has succeeded or failed. */
   readonly #firstVerification = this.#verifications.wait()
   #targetTopicId: string | null = null
-  /** The offset up to which a copy without `follow` runs: the lowest end that the source has had. */
+  /** Without `follow`, the offset at which the copy stops: the lowest end offset that was seen in the source. */
   #goal = Infinity
   #targetStart = 0
   #fetchOffset = 0
-  /** The import of the records below `#fetchOffset`. */
+  /** The pending import of the records below `#fetchOffset`. */
   #importing = Promise.resolve()
-  /** When the target was last known to lack no tombstone that the source had removed, in monotonic ms. */
+  /** The last time at which the target was known to have missed no tombstone, in monotonic milliseconds. */
   #completeMs = -Infinity
-  /** Whether the copy has passed a hole that may have held a tombstone, since it last reached the end. */
+  /** Whether the copy has crossed an offset gap that may have held a tombstone since it last caught up. */
   #hasPassedHole = false
 
   constructor(
@@ -61,7 +61,7 @@ export class PartitionMirror {
     const unknown = { sourceStart: -1, sourceEnd: -1, targetEnd: -1 }
     const counts = { copiedRecords: 0, copiedBytes: 0, expiredOffsets: 0 }
     this.progress = { topic, partition, state: 'verifying', problem: null, ...unknown, ...counts }
-    // An abort leaves the last state.
+    // An abort leaves the progress in its last state.
     this.finished = this.#run().catch(() => this.#verifications.resolveAll())
   }
 
@@ -84,7 +84,10 @@ export class PartitionMirror {
     }
   }
 
-  /** Deleting the target's topic is the remedy for most problems, and must not need a restart of the command. */
+  /**
+   * Waits until the target's topic is re-created. That remedies most problems, and must not
+   * need a restart of the command.
+   */
   async #untilTargetIsRecreated(): Promise<void> {
     const { scope, metadata } = this.#context.target.cluster
     for (;;) {
@@ -103,7 +106,10 @@ export class PartitionMirror {
     this.#verifications.resolveAll()
   }
 
-  /** With `follow`, an attempt ends without an error only if the target's log was changed by somebody else. */
+  /**
+   * Verifies the target's log, then copies. With `follow`, it returns only if another writer has
+   * changed the target's log.
+   */
   async #attempt(): Promise<void> {
     const { progress } = this
     const logs = await openLogs(this.#context, progress)
@@ -132,14 +138,14 @@ export class PartitionMirror {
       const [offset, fetchedMs] = [this.#fetchOffset, this.#nowMs]
       const step = await this.#step(logs)
       if (step === 'may-lack-tombstone') {
-        // The copy stays before the hole until this has succeeded, so that a later run finds the same problem.
+        // Cross the offset gap only after the comparison has succeeded, so that a later run finds the same problem.
         await this.#compareContents()
         this.#hasPassedHole = true
       }
       if (this.#fetchOffset > offset) advancedMs = this.#nowMs
       if (step !== 'at-end') continue
       await this.#importing
-      // The source may have removed further tombstones since the first comparison.
+      // Compare again, because the source may have removed more tombstones since the first comparison.
       if (this.#hasPassedHole || (await this.#resumesCompacted())) await this.#compareContents()
       this.#hasPassedHole = false
       if (this.#fetchOffset >= this.#goal) return
@@ -149,7 +155,7 @@ export class PartitionMirror {
       else if (this.#nowMs - advancedMs >= Math.min(transactionWaitMs, settings.callTimeoutMs))
         throw openTransaction(this.#fetchOffset, this.#goal)
       await scope.sleep(pollMs - (this.#nowMs % pollMs))
-      // An import fails if the target has changed, but an idle partition makes none.
+      // Check the target's end explicitly: an import would detect a change, but an idle partition imports nothing.
       if (!this.#follow || this.#nowMs - Math.max(advancedMs, checkedMs) < targetCheckMs) continue
       if ((await logs.target.client.endOf(logs.target)) !== this.progress.targetEnd) return
       checkedMs = this.#nowMs
@@ -157,8 +163,8 @@ export class PartitionMirror {
   }
 
   /**
-   * Fetches the next records while the previous ones are imported, and starts their import. Only this method and the
-   * import refer to the response, so a partition that waits keeps none in memory.
+   * Fetches the next records while the previous records are being imported, and then starts their import. Only this
+   * method and the import hold the response, so an idle partition keeps no records in memory.
    */
   async #step(logs: LogPair): Promise<'has-more' | 'at-end' | 'may-lack-tombstone'> {
     const fetching = this.#context.fetcher.fetch(logs.source, this.#fetchOffset, responseBytesMax)
@@ -175,7 +181,9 @@ export class PartitionMirror {
     }
   }
 
-  /** @param isLast whether the offsets after the last batch are imported too. Otherwise the next import fills them */
+  /**
+   * @param isLast whether to also import the empty offsets after the last batch. Otherwise the next import fills them
+   */
   async #import(logs: LogPair, fetched: FetchOutcome, isLast: boolean): Promise<void> {
     const { progress } = this
     const { batches, startOffset } = fetched
@@ -210,22 +218,28 @@ export class PartitionMirror {
     this.#retries.progressed()
   }
 
-  /** A standby keeps its records until their snapshot is copied, because a failover before that would lose the state. */
+  /**
+   * Whether the target must keep records that the source has trimmed. They stay until the snapshot that replaces them
+   * is copied, or a failover to the target would lose the state.
+   */
   async #leavesTrimToSnapshot(): Promise<boolean> {
     const { topic, sourceStart, targetEnd } = this.progress
     if (!this.#follow || sourceStart <= this.#targetStart || sourceStart > targetEnd) return false
     return (await this.#context.source.cleanup(topic)).keepsSnapshots
   }
 
-  /** Whether producers write to any partition of the target's topic. The source must then delete none of its records. */
+  /**
+   * Whether producers already write to the target's topic. If so, the source's deletions must not
+   * be applied to the target.
+   */
   async #hasSwitched(): Promise<boolean> {
     for (const sibling of this.#siblings) await sibling.#firstVerification
     return this.#siblings.some(({ progress }) => progress.problem?.kind === 'foreign-records')
   }
 
   /**
-   * Whether offsets that compaction has removed may have held the tombstone of a copied record. Compaction keeps a
-   * tombstone for `delete.retention.ms` after it has removed the records before it, so a recent copy is safe.
+   * Whether a gap that compaction has left may have held the tombstone of an already copied record. A recent copy is
+   * safe, because compaction keeps a tombstone for `delete.retention.ms` after removing the records before it.
    */
   async #mayLackTombstone(): Promise<boolean> {
     if (this.#hasPassedHole) return false
@@ -234,8 +248,9 @@ export class PartitionMirror {
   }
 
   /**
-   * Whether a following copy has continued an earlier one, which may have ended between a hole and the comparison. A run
-   * without `follow` ends with its own comparison.
+   * Whether a compacted partition needs a comparison because `follow` has resumed an earlier run. The
+   * earlier run may have stopped after crossing an offset gap, but before comparing. A run without `follow`
+   * always ends with a comparison.
    */
   async #resumesCompacted(): Promise<boolean> {
     if (!this.#follow || this.#completeMs > -Infinity) return false

@@ -36,11 +36,13 @@ export interface RecordCopierOptions {
   readonly signal?: AbortSignal
 }
 
-/** The limit on records that are fetched and not yet committed. The process needs several times as much for their garbage. */
+/**
+ * The limit on the bytes that are fetched but not yet committed. With garbage, the process needs several times as much.
+ */
 const heldBytesMax = 12 * 1024 * 1024
-/** A verification holds one batch of each side. */
+/** The limit on concurrent verifications, each of which holds one batch from each cluster in memory. */
 const verificationsMax = 32
-/** A comparison of contents holds a fetch of each side, and a table of keys. */
+/** The limit on concurrent content comparisons, each of which holds a fetch from each cluster and a table of keys. */
 const comparisonsMax = 4
 
 export class RecordCopier {
@@ -54,7 +56,8 @@ export class RecordCopier {
     this.#follow = follow
     this.#context = {
       source: new LogClient(from, 'read_committed', 'source'),
-      // The target has no transactions of its own, and those of a different producer must not stay hidden.
+      // Read uncommitted records too: the copier writes no transactions, and must notice the
+      // transactions of other producers.
       target: new LogClient(to, 'read_uncommitted', 'target'),
       fetcher: new Fetcher(from, 'read_committed', heldBytesMax),
       importer: new Importer(to),
@@ -64,7 +67,7 @@ export class RecordCopier {
   }
 
   /**
-   * Checks that every broker of the target can import records, and that the user may. Writes nothing.
+   * Checks that every broker of the target supports importing records, and that the user is allowed to. Writes nothing.
    * @throws KafkaError: UNSUPPORTED_VERSION for Kafka and for lograft before 0.7, CLUSTER_AUTHORIZATION_FAILED
    */
   checkTarget(): Promise<void> {
@@ -80,7 +83,7 @@ export class RecordCopier {
     })
   }
 
-  /** Starts to copy partitions that exist on both sides. Ignores those that were added before. */
+  /** Starts copying partitions, which must exist in both clusters. Partitions that were added before are ignored. */
   add(partitions: Iterable<TopicPartition>): void {
     this.#forgetTopics()
     for (const partition of partitions) {
@@ -98,7 +101,10 @@ export class RecordCopier {
     return [...this.#copies.values()].map((copy) => copy.report())
   }
 
-  /** Resolves when all added partitions are in a final state, or `signal` has aborted. Problems do not reject it. */
+  /**
+   * Resolves when all added partitions are in a final state, or `signal` has aborted. A failed
+   * partition does not reject.
+   */
   async finished(): Promise<void> {
     // The iterator also yields the partitions that are added meanwhile.
     for (const { finished } of this.#copies.values()) await finished
@@ -124,14 +130,14 @@ export class RecordCopier {
     )
   }
 
-  /** The cached id of a topic would hide that it was re-created. */
+  /** Invalidates the cached metadata, because a cached topic id would hide that the topic was re-created. */
   #forgetTopics(): void {
     this.#context.source.cluster.metadata.markStale()
     this.#context.target.cluster.metadata.markStale()
   }
 }
 
-/** Access to a cluster that ends when `signal` aborts or the cluster is closed. */
+/** Returns a view of a cluster whose requests are cancelled when `signal` aborts or the cluster is closed. */
 function untilAborted(cluster: Cluster, signal: AbortSignal | undefined): Cluster {
   const scope = new CancellationScope(cluster.clock)
   const abort = (): void => scope.cancel(new Aborted('the copy of records', signal?.reason))

@@ -13,7 +13,7 @@ export type ProblemKind =
   | 'missed-tombstone'
   /** An open transaction in the source hides the records after its first offset. */
   | 'open-transaction'
-  /** The source has offsets that are not copied yet, or has deleted records that the target still has. */
+  /** The source has records that are not copied yet, or has deleted records that the target still has. */
   | 'behind'
   /** The target has deleted records that the source still has, and its retention does not explain that. */
   | 'missing-records'
@@ -34,7 +34,7 @@ export class CopyProblem extends Error {
   }
 }
 
-/** Converts a denied request to a problem that names the side and the right. */
+/** Converts an authorization error to a `CopyProblem` that names the cluster and the missing permission. */
 export function needing<T>(side: 'source' | 'target', right: string, request: Promise<T>): Promise<T> {
   return request.catch((cause: unknown) => {
     if (!(cause instanceof KafkaError) || cause.code !== 'TOPIC_AUTHORIZATION_FAILED') throw cause
@@ -43,22 +43,24 @@ export function needing<T>(side: 'source' | 'target', right: string, request: Pr
 }
 
 export type ComparisonDepth =
-  /** The start and end offsets, and the last copied batch. */
+  /** Compares the start and end offsets, and the last copied batch. */
   | 'ends'
-  /** Also every record of a compacted partition, because its ends do not show a missed tombstone. */
+  /**
+   * Like 'ends', plus every record of a compacted partition, because offsets alone do not reveal a missed tombstone.
+   */
   | 'compacted'
-  /** Also every record of every partition. */
+  /** Like 'ends', plus every record of every partition. */
   | 'contents'
 
 export type CopyState =
   /** The copier checks that the target's records come from the source. */
   | 'verifying'
   | 'copying'
-  /** The last attempt has failed with `problem`, and another follows. */
+  /** The last attempt has failed with `problem`, and will be retried. */
   | 'retrying'
-  /** The target has all that was asked for. Without `follow`, this state is final. */
+  /** The target has all requested records. Without `follow`, this state is final. */
   | 'caught-up'
-  /** A following copy had caught up, but has not seen the source's end for some seconds. */
+  /** With `follow`: the copy had caught up, but has not been able to read the source's end offset for some seconds. */
   | 'stale'
   /** The copy has ended with `problem`. With `follow`, it begins anew when the target's topic is re-created. */
   | 'stopped'
@@ -70,9 +72,9 @@ export interface PartitionProgress extends TopicPartition {
   /** The source's log start offset and high watermark, as last seen. */
   readonly sourceStart: number
   readonly sourceEnd: number
-  /** Everything below this offset is committed in the target, so a group's offset up to it may be copied. */
+  /** All records below this offset are committed in the target, so group offsets up to this offset may be copied. */
   readonly targetEnd: number
-  /** What this copier has appended. */
+  /** The number of records that this copier has appended. `copiedBytes` is their size. */
   readonly copiedRecords: number
   readonly copiedBytes: number
   /** The number of offsets that the source deleted after the copy had begun, and before the copy reached them. */

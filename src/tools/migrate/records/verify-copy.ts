@@ -1,4 +1,4 @@
-/** Checks that the target's log is the beginning of the source's, so that a copy may continue at its end. */
+/** Checks that the target's log is a prefix of the source's log, so that the copy can continue at the target's end. */
 import { zeroUuid } from '../../../base/uuid.ts'
 import { baseOffset, nextOffset } from '../../../records/batch.ts'
 import { findDifference, type LogPair, recordPairs } from './compare-records.ts'
@@ -10,7 +10,7 @@ const fetchBytesMax = 32 * 1024
 const remedy = 'Delete the topic in the target to copy it again'
 
 /**
- * Reads only the last batch. The batches before it were verified when that batch was appended.
+ * Verifies only the target's last batch. The earlier batches were verified before that batch was appended.
  * @throws CopyProblem, KafkaError
  */
 export async function verifyCopy(logs: LogPair): Promise<void> {
@@ -28,12 +28,13 @@ export async function verifyCopy(logs: LogPair): Promise<void> {
     lastRemoved = pairs.findLast((pair) => pair.source === undefined)?.offset ?? lastRemoved
   }
   if (origin === null || lastRemoved < 0) return
-  // Compaction keeps the boundaries of leader epochs, so they show whether a truncation has removed the record instead.
+  // The source lacks the record. Leader epoch boundaries survive compaction, so they tell a
+  // truncation from a compaction.
   const epochEnd = await source.client.epochEnd(source, origin.leaderEpoch)
   if (epochEnd <= lastRemoved) throw truncated(`it has lost the records from offset ${epochEnd} on`)
 }
 
-/** @throws CopyProblem unless the batch was copied from this topic, which need not have the batch any more */
+/** @throws CopyProblem unless the batch was copied from the source topic, which may have deleted it since */
 function verifyOrigin(last: Buffer, source: OpenedLog): BatchOrigin {
   const origin = originOf(last)
   if (origin === null) {
@@ -42,15 +43,15 @@ function verifyOrigin(last: Buffer, source: OpenedLog): BatchOrigin {
       'If its producers have switched, leave the topic out with --exclude-topic. Otherwise delete it in the target, and run again'
     throw new CopyProblem('foreign-records', `${what}. ${advice}`)
   }
-  // Topics have no id before Kafka 2.8, and get one at the upgrade.
+  // Also accept the zero id: topics have no id before Kafka 2.8, and get their id when the cluster is upgraded.
   if ([source.topicId, zeroUuid].map(topicHashOf).includes(origin.topicHash)) return origin
   const what = "the source topic was re-created, or the target's records come from a different cluster"
   throw new CopyProblem('source-recreated', `${what}. ${remedy}`)
 }
 
 /**
- * Checks that the target starts no later than the source, unless its own retention has deleted the records between.
- * @param hasRecords whether the target has records. `retention.bytes` never empties a log, so it cannot explain an empty one
+ * Checks that the target's log starts no later than the source's, unless the target's own retention explains the gap.
+ * @param hasRecords whether the target has records. `retention.bytes` never empties a log, so cannot explain that
  * @throws CopyProblem, KafkaError
  */
 export async function verifyStart({ source, target }: LogPair, hasRecords: boolean): Promise<void> {
@@ -66,10 +67,10 @@ export async function verifyStart({ source, target }: LogPair, hasRecords: boole
   throw new CopyProblem('missing-records', `${what}. ${remedy}`)
 }
 
-/** Finds the last batch with records. A long gap may follow it, so the search doubles its step and then bisects. */
+/** Finds the last batch with records. A long gap may follow it, so search backward in doubling steps, then bisect. */
 async function lastBatch(log: OpenedLog): Promise<Buffer | null> {
   let last: Buffer | null = null
-  // No later batch with records lies outside [low, high).
+  // Invariant: any batch with records after `last` lies in [low, high).
   let [low, high] = [log.start, log.end]
   for (let step = 1; low < high; step *= 2) {
     const offset = Math.max(high - step, low + Math.floor((high - low) / 2))
