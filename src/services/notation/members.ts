@@ -44,7 +44,7 @@ function unwrapped(json: Written): Written {
   return typeof value === 'number' && `${value}` !== text ? markedNumber(text) : value
 }
 
-/** The limit on the headers of a record, and so on the members of any object that the notation looks into. */
+/** The most headers that a record may have. The same limit applies to the members of a JSON object in `objectOf`. */
 export const headersMax = 100_000
 
 /** Returns the members of an object; null for any other value. @throws InvalidRecord beyond `headersMax` */

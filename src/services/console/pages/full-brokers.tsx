@@ -8,7 +8,7 @@ import { Notice } from '../ui/states.tsx'
 import { Table } from '../ui/table.tsx'
 import { NameLink, Size, Text } from '../ui/text.tsx'
 
-/** Longer than any command with the longest topic name, so that none is cut. */
+/** This limit exceeds the longest advised command, so that no command is truncated. */
 const lengthMax = 2000
 
 export function FullBrokers() {

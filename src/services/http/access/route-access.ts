@@ -34,7 +34,9 @@ export const needsGroup =
   ({ group = '' }) =>
     onGroup(operation, group)
 
-/** The right on the queue's topic. The handlers check those on its group and on its dead letters. */
+/**
+ * Requires a permission on the queue's topic. The handlers check the permissions on its group and dead-letter topic.
+ */
 export const needsQueue =
   (operation: AclOperation): RouteAccess =>
   ({ queue = '' }) =>

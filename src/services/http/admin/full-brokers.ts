@@ -1,4 +1,4 @@
-/** Finds the largest topics of the brokers that are out of disk space, with the rights of the client's user. */
+/** Finds the largest topics on the brokers that are out of disk space, using the permissions of the client's user. */
 import {
   type Admin,
   type Client,
@@ -18,14 +18,14 @@ export interface FullBroker {
   readonly otherBytes: number | null
   /** The size of all replicas. This and `otherBytes` are null if the broker has not described its disk. */
   readonly logBytes: number | null
-  /** What to try before the commands of `topics`; null if there is nothing. */
+  /** Advice to try before the commands in `topics`; null if there is none. */
   readonly firstStep: string | null
   /** The largest of the topics that the user may describe, in descending order of their size on this broker. */
   readonly topics: ({ readonly name: string; readonly bytes: number } & SpaceAdvice)[]
 }
 
 const topicsMax = 5
-/** The advice is of use without the responses of stalled brokers. */
+/** The timeout is short, because the advice is useful even if a stalled broker does not respond. */
 const timeoutMs = 3000
 
 /** @param clusterFlags the flags with which the advised commands reach the cluster */
@@ -59,7 +59,7 @@ export async function describeFullBrokers(
   return await Promise.all(nodeIds.map(describe))
 }
 
-/** Each topic comes with the index of its largest partition. */
+/** Returns the largest topics in a log directory, each with the index of its largest partition. */
 function largestTopics({ partitions }: LogDir, visible: ReadonlyMap<string, TopicMetadata>) {
   const filled = partitions.filter(({ bytes }) => bytes > 0).sort((a, b) => b.bytes - a.bytes)
   return [...groupBy(filled, ({ topic }) => topic)]

@@ -1,4 +1,7 @@
-/** What a topic's configs delete now and soon, and what snapshots add to a leader's report. The command line shows the same. */
+/**
+ * Computes which records a topic's configs delete now and soon, including the deletions that snapshots allow. The HTTP
+ * API and the command line share this code.
+ */
 import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../../client/client.ts'
 import { forecastOf, type RetentionForecast } from '../../../../client/internal.ts'
 import { snapshotLogStart } from '../../../broker/snapshots/snapshot-log-start.ts'
@@ -64,8 +67,8 @@ export function describeSnapshots(
 }
 
 /**
- * Returns what a partition loses with these configs, by the leader's own verdicts and by snapshots.
- * @param snapshots those of this partition
+ * Returns what a partition loses with these configs, through retention and through trimming below snapshots.
+ * @param snapshots the snapshots of this partition
  * @param pins the committed offsets of the pinned groups; -1 for none
  */
 export function previewOf(
@@ -80,7 +83,7 @@ export function previewOf(
   return forecastOf(retention, Math.max(byTiering, logStartBySnapshots(snapshots, configs, pins)))
 }
 
-/** Why the change that was previewed would be refused; null if no leader knows a reason. */
+/** Returns why the previewed change would be rejected; null if no leader reports a reason. */
 export function settingsRefusalOf(described: readonly PartitionRetention[]): string | null {
   return described.find(({ settingsRefusal }) => settingsRefusal !== undefined)?.settingsRefusal ?? null
 }

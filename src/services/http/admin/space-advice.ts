@@ -8,13 +8,13 @@ import { pinnedGroups, type TopicConfigs } from './retention-preview.ts'
 export interface TopicOnDisk {
   readonly name: string
   readonly isInternal: boolean
-  /** The topic whose snapshots this one stores; null for any other topic. */
+  /** For a snapshot topic, the topic that the snapshots belong to; null for any other topic. */
   readonly snapshotsOf: string | null
   /** The configs of the topic, or of `snapshotsOf`; null if they could not be read. */
   readonly configs: TopicConfigs | null
-  /** The topic's largest partition on the broker, as its leader describes it; null if no leader does. */
+  /** The retention state of the topic's largest partition on the broker; null if no leader has described it. */
   readonly largest: PartitionRetention | null
-  /** The offset of that partition's newest snapshot; null if none is known. */
+  /** The offset of the newest snapshot of the `largest` partition; null if none is known. */
   readonly snapshotOffset: number | null
 }
 
@@ -32,7 +32,10 @@ interface Remedy {
   readonly explanation: string
 }
 
-/** A time limit that acts while the operator waits, without causing a round of work for every record. */
+/**
+ * The time limit that the advised configs set. It takes effect while the operator waits,
+ * without causing work per record.
+ */
 const shortMs = 10_000
 /** Compaction is advised if at least this share of a partition has not been compacted. */
 const dirtyShareMin = 0.1
@@ -46,7 +49,9 @@ export interface DiskContents {
   readonly otherBytes: number
 }
 
-/** A broker never requires this share of its disk to be free. */
+/**
+ * If more than this fraction of the disk is free, the broker's free-space minimum cannot be the cause of the problem.
+ */
 const ampleFreeShare = 1 / 8
 
 /** Returns what to try before deleting records; null if the broker's own records have filled the disk. */
@@ -216,8 +221,8 @@ function forStoredSnapshots(owner: string, configs: TopicConfigs): Remedy {
 }
 
 /**
- * A limit on the bytes of a partition that removes about half of them. A limit removes only whole segments, so this
- * returns null if no segment ends between a quarter and three quarters of the bytes.
+ * Returns a `retention.bytes` value that deletes about half of a partition. Retention deletes only whole segments, so
+ * the result is null if no segment ends between a quarter and three quarters of the partition's size.
  */
 function halvingLimitOf(partition: PartitionRetention): number | null {
   const segments = localSegments(partition)
@@ -229,7 +234,7 @@ function halvingLimitOf(partition: PartitionRetention): number | null {
     if (Math.abs(rest - half) < Math.abs(limit - half)) limit = rest
   }
   if (limit === 0 || Math.abs(limit - half) > half / 2) return null
-  // Two significant digits are easier to read.
+  // Round down to two significant digits, which are easier to read.
   return limit - (limit % 10 ** Math.max(0, String(limit).length - 2))
 }
 

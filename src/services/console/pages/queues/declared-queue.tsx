@@ -1,4 +1,4 @@
-/** What a declared queue has beyond its share group: its options, its creation and its deletion. */
+/** The console's views that only declared queues have: their options, and the dialogs that create and delete them. */
 import { useState } from 'preact/hooks'
 import { parseDuration } from '../../../../base/units.ts'
 import { linkTo, navigate } from '../../address.ts'
@@ -89,7 +89,7 @@ export function DeleteQueueButton({ name }: { name: string }) {
   )
 }
 
-/** The user has to type the name unless every job is known to be finished. */
+/** The deletion dialog. The user must type the queue's name unless every job is known to be finished. */
 function DeleteQueue({ name, onClose }: { name: string; onClose: () => void }) {
   const { value: queue, isLoading } = useRoute(queueRoute, { params: { queue: name } })
   const [keepDeadLetters, setKeepDeadLetters] = useState(false)
@@ -181,7 +181,7 @@ export function QueueWithoutGroup({ name }: { name: string }) {
 
 const namedMax = 20
 
-/** The table of queues lists groups, so it lacks these. */
+/** Shows the queues that have no share group. The main table lists share groups, so it omits these queues. */
 export function QueuesWithoutGroup({ search }: { search: string }) {
   const { value } = useRoute('GET /api/queues', { query: { search, limit: 1000 } })
   const names = value?.items.filter(({ hasGroup }) => hasGroup === false).map(({ name }) => name) ?? []

@@ -1,4 +1,4 @@
-/** Places the segments and offsets of a partition on an axis of time. A position is a fraction of that axis. */
+/** Places the segments and offsets of a partition on a time axis. A position is a fraction of the axis length. */
 import type { ResponseFrom } from '../../../http/operations/all.ts'
 
 export type PartitionTimeline = ResponseFrom<'GET /api/topics/:topic/timeline'>['partitions'][number]
@@ -19,7 +19,7 @@ export interface Block {
   right: number
 }
 
-/** A segment that was written in an instant gets this width, which shows its pattern. */
+/** The minimum width of a block, so that its fill pattern is visible even if it was written in an instant. */
 const widthMin = 1 / 80
 
 export function blocksOf(timeline: PartitionTimeline, axisMs: number): Block[] {
@@ -63,7 +63,10 @@ function stateOf(segment: Segment, timeline: PartitionTimeline): SegmentState {
   return segment.endOffset <= timeline.deletionSoon.logStart ? 'soon' : 'kept'
 }
 
-/** The end of the records that a hold of the whole partition keeps. Their segments exceed no limit themselves. */
+/**
+ * Returns the end offset of the records that are kept by a hold on the whole partition, such as a missing snapshot. The
+ * segments of these records do not exceed a limit themselves.
+ */
 function endOfHold({ outlook, segments, snapshots, highWatermark }: PartitionTimeline): number {
   switch (outlook?.heldBy) {
     case 'newer records':
@@ -78,7 +81,7 @@ function endOfHold({ outlook, segments, snapshots, highWatermark }: PartitionTim
   }
 }
 
-/** Estimates when the record at an offset was written, as if each block had been written at an even pace. */
+/** Estimates the position of an offset on the time axis, assuming that each block was written at an even pace. */
 export function positionOfOffset(blocks: readonly Block[], offset: number): number {
   const block = blocks.find(({ endOffset }) => offset < endOffset)
   if (block === undefined) return blocks.at(-1)?.right ?? 1

@@ -1,4 +1,4 @@
-/** What a previewed policy would delete, when, and who has not processed those records. */
+/** Shows which records a previewed retention policy would delete and when, and which groups have not processed them. */
 import { describeHold } from '../../../http/operations/retention-holds.ts'
 import type { ResponseFrom } from '../../api/call.ts'
 import { formatCount, formatDuration, formatSize, plural, sum } from '../../text/format.ts'

@@ -1,4 +1,4 @@
-/** Each partition as a bar of segments on one axis of time, with snapshots and groups. */
+/** Draws each partition as a bar of segments on a common time axis, with markers for snapshots and groups. */
 
 import { describeHold } from '../../../http/operations/retention-holds.ts'
 import { integerParameter, linkWith } from '../../address.ts'

@@ -42,7 +42,7 @@ function ofLines(text: string): BodyRecords {
   return { records: found.map(({ json }) => json), lineOf: (index) => found[index]?.line }
 }
 
-/** Yields the lines one by one, because a body may have millions of empty ones. */
+/** Yields the lines one at a time instead of splitting, because a body may have millions of empty lines. */
 function* linesOf(text: string): Generator<string> {
   const separator = text.includes('\n') ? '\n' : '\r'
   let start = 0
