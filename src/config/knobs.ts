@@ -16,11 +16,11 @@ export const defaultKnobs = {
   walFileBytes: 67_108_864,
   /** Larger writes bypass the write-ahead log; with 0 all do. */
   walRecordBytesMax: 131_072,
-  /** A sync leaves a producer checkpoint when a log has grown by this much since the last one. */
+  /** A sync writes a producer checkpoint if the log has grown by this many bytes since the last checkpoint. */
   recoveryPointBytes: 67_108_864,
   /** The pause between two passes of the checkpointer. Linux writes dirty pages back after the same time. */
   checkpointIntervalMs: 30_000,
-  /** A further limit for the reserve on the disk. With 0 a broker has none, like one whose disk had no space for it. */
+  /** An additional upper limit on the size of the disk reserve. With 0, the broker has no reserve. */
   reserveBytesMax: Number.POSITIVE_INFINITY,
   /** The memory for records that were downloaded from the object store. */
   remoteCacheBytes: 134_217_728,

@@ -11,8 +11,8 @@ export interface ImageSettings {
 }
 
 /**
- * Without disk space, an image is due after this many bytes of changes, or after as many as the image has. The log would
- * otherwise use up its share of the reserve.
+ * When disk space is short, an image of the state is written after this many bytes of changes, or after as many bytes
+ * as the last image had. Otherwise the log would use up its share of the disk reserve.
  */
 const shortLogBytes = 8192
 
@@ -79,7 +79,7 @@ export class ImageWriter {
     this.#changes = 0
     this.#bytes = 0
     try {
-      // Only whole segments are deleted.
+      // Roll the segment so that the log below the image can be freed, because only whole segments are deleted.
       if (this.#replica.space.isShort) this.#replica.maintenance.maybeRoll(offset)
       const image = Buffer.isBuffer(encoded) ? encoded : await runInTurns(encoded, this.#clock, isCancelled)
       if (image === null) return false

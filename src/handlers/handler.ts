@@ -24,7 +24,9 @@ export interface ApiHandler {
    * it needs for longer.
    */
   readonly releasesFrame: boolean
-  /** The response to a request that is too large to be decoded. Without it, the connection is closed. */
+  /**
+   * Builds the error response for a request that is too large to decode. If unset, the connection is closed instead.
+   */
   readonly refuse?: ((error: ErrorFields) => unknown) | undefined
   handle(request: never, context: RequestContext): unknown
 }

@@ -2,7 +2,10 @@ import type { Broker } from '../broker/broker.ts'
 import type { Permissions } from '../machines/security/authorizer.ts'
 import type { ProduceOrder } from './produce-order.ts'
 
-/** What the client has called itself in the connection's ApiVersions request; '' until then. @source KIP-511 */
+/**
+ * The client software name and version from the connection's ApiVersions request; '' before that request.
+ * @source KIP-511
+ */
 export interface ClientSoftware {
   name: string
   version: string

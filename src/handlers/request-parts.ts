@@ -56,23 +56,27 @@ export function refuseRepeated(isRepeated: boolean, what: string): void {
   if (isRepeated) throw new Refused('INVALID_REQUEST', `${what} is named more than once in this request`)
 }
 
-/** @param what a plural @throws Refused INVALID_REQUEST */
+/**
+ * @param what a plural noun for the error message, such as 'resources'
+ * @throws Refused INVALID_REQUEST
+ */
 export function checkCount(count: number, what: string, limit: number): void {
   if (count > limit)
     throw new Refused('INVALID_REQUEST', `the request has ${count} ${what}, and the limit is ${limit}`)
 }
 
 /**
- * The limit on the entries of all lists in a request. An entry takes as little as a byte of the frame, but an object
- * and often a row of the response. The limit grows with the cluster, so that a request can name all its partitions.
+ * Returns the limit on the total number of list entries in a request. An entry can be a single byte on the
+ * wire, yet cost an object and often a row of the response. The limit grows with the cluster, so that a
+ * request can name all partitions.
  */
 export const entriesMaxOf = (partitions: number): number => Math.max(1_000_000, 10 * partitions)
 
 const repeatsMax = 1000
 
 /**
- * For APIs that respond to each entry, also to a repeated one, as Kafka does. A repeat takes a few bytes of the request,
- * and can take megabytes of the response.
+ * Limits the duplicate entries in a request, for APIs that respond to every duplicate as Kafka does. A duplicate takes
+ * a few bytes of the request, and can add megabytes to the response.
  * @throws Refused INVALID_REQUEST
  */
 export function checkRepeats(keys: readonly string[]): void {

@@ -46,11 +46,12 @@ export function decodeSubscription(metadata: Buffer): ConsumerProtocolSubscripti
 }
 
 /**
- * Bounds the work that a member's subscriptions cause later. Metadata in a format of the client's own is accepted.
- * @throws Refused INVALID_REQUEST if their lists together have more entries than `entriesMax`
+ * Limits the size of a member's subscriptions, to bound the work that they cause later. Metadata in a client's
+ * custom format is accepted.
+ * @throws Refused INVALID_REQUEST if the subscriptions have more than `entriesMax` list entries in total
  */
 export function checkSubscriptions(subscriptions: readonly Buffer[], entriesMax: number): void {
-  // An entry takes at least a byte.
+  // An entry takes at least one byte, so small subscriptions need not be decoded.
   if (subscriptions.reduce((bytes, { length }) => bytes + length, 0) <= entriesMax) return
   let entries = 0
   for (const metadata of subscriptions) {

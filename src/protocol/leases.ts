@@ -11,7 +11,10 @@ export const leaseTag = 30_000
 /** The feature level from which brokers grant leases. */
 export const leasesLevel = 6
 
-/** After this many crashes a member rejects a record, if it ran alone at the last. The delivery limit has no part in that. */
+/**
+ * A consumer rejects a record after this many crashes, if the record ran alone at the last crash. This limit is
+ * independent of the delivery limit.
+ */
 export const crashesMax = 5
 
 /** Why a delivery has failed. */

@@ -73,7 +73,7 @@ export const deferrableRecords = new Field<readonly Buffer[], readonly (Buffer |
   kind: 'records',
 })
 
-/** Takes no bytes, and is decoded as this text. It makes a decoded struct a member of a discriminated union. */
+/** A field that takes no bytes and always decodes to `text`. It serves as the tag of a discriminated union. */
 export function constant<const Text extends string>(text: Text): Field<Text, Text, true> {
   return new Field<Text>({ kind: 'string' }).since(Infinity).or(text).ignorable
 }

@@ -4,8 +4,8 @@
 export const queueConfig = 'lograft.queue'
 
 /**
- * A read-only entry of DescribeConfigs that is true for a topic that Metadata has created. It is returned only to a
- * request that names it, because tools copy and reconcile all other entries.
+ * A read-only entry of DescribeConfigs that is true if a Metadata request auto-created the topic. The entry is returned
+ * only if a request names it, because tools copy and reconcile all other entries.
  */
 export const autoCreatedConfig = 'lograft.auto.created'
 

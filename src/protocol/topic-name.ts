@@ -4,7 +4,7 @@ const legal = /^[a-zA-Z0-9._-]+$/
 export const topicNameLengthMax = 249
 
 /**
- * Returns why `name` is no valid topic name, or null. Names never reach the file system:
+ * Returns why `name` is not a valid topic name, or null. Topic names never reach the file system, because
  * directories are named by topic id.
  */
 export function topicNameFault(name: string): string | null {

@@ -1,4 +1,4 @@
-/** Fills the offsets between imported batches, because the offsets of a log are dense. */
+/** Fills the offset gaps between imported batches, because a log must cover every offset. */
 import { Refused } from '../base/errors.ts'
 import * as batch from './batch.ts'
 import { emptyBatch, emptyBatchOffsetsMax } from './empty-batch.ts'
@@ -7,8 +7,8 @@ import { batchPositions } from './scan.ts'
 
 /**
  * Returns the batches of `run`, with empty batches between them, so that they cover [from, end) exactly. A gap at the
- * end closes with a control batch, as in the source. An empty batch cannot be last: kafkajs would fetch it again and
- * again, and kafka-go would go back to offset 1.
+ * end closes with a control batch, like a transaction in the source cluster. The last batch must not be empty: kafkajs
+ * would fetch it forever, and kafka-go would go back to offset 1.
  * @throws Refused INVALID_RECORD if the batches overlap or lie outside the range
  */
 export function fillGaps(run: Buffer, from: number, end: number): Buffer[] {

@@ -1,6 +1,6 @@
 /**
- * Validates the batches of ImportRecords. Their source has accepted and perhaps compacted them, so the topic's rules
- * for producers do not apply: a batch only has to be readable by every client.
+ * Validates the batches of ImportRecords. The source cluster has already accepted and perhaps compacted them, so the
+ * topic's rules for producers do not apply. A batch only has to be readable by every client.
  */
 import { Refused } from '../base/errors.ts'
 import * as batch from './batch.ts'
@@ -49,7 +49,7 @@ function validateBatch(bytes: Buffer, { expandedBytesMax, allowsDelays }: Import
   const codec = batch.codecOf(bytes, 0)
   const payload = expandProduced(codec, bytes.subarray(batch.batchHeaderSize), expandedBytesMax)
   const { maxTimestamp, hasDelay, irregularity } = scanRecords(bytes, payload.records)
-  // The repair numbers the records consecutively, which would move those of a compacted batch.
+  // Reject an irregular compacted batch: a repair numbers the records consecutively, which would change their offsets.
   if (irregularity !== null && count < offsets) throw new MalformedRecords(irregularity)
   const { delayed } = batch.attributeBits
   const attributes = (batch.attributes(bytes, 0) & ~delayed) | (hasDelay && allowsDelays ? delayed : 0)

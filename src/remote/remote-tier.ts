@@ -224,8 +224,8 @@ export class RemoteTier {
   }
 
   /**
-   * Abandons the calls to the store. Resolves once the control entries under way are committed, or their replicas
-   * closed.
+   * Cancels the calls to the object store. Resolves once the pending control entries are committed
+   * or their replicas closed.
    */
   async close(): Promise<void> {
     this.#scope.cancel()

@@ -21,7 +21,7 @@ import { brokerNameOf, isWithoutSettings, resourceType } from './config-resource
 type RequestedResource = RequestOf<typeof DescribeConfigs>['resources'][number]
 type ResourceResult = ResponseInput<typeof DescribeConfigs>['results'][number]
 
-/** A group has configs even if it does not exist, so the cluster's state does not bound the response. */
+/** A request needs its own limit, because even groups that do not exist have configs to describe. */
 const resourcesMax = 100_000
 
 export const describeConfigsHandler = handler(

@@ -54,7 +54,7 @@ export const shareGroupHeartbeatHandler = handler(
     }),
 )
 
-/** The client of release 0.6 does not ask, because its brokers gave every partition to every member. */
+/** The 0.6 client expects all partitions without requesting them, because 0.6 brokers assigned all to every member. */
 function expectsEveryPartition({ name, version }: ClientSoftware): boolean {
   return name === 'lograft' && version.startsWith('0.6.')
 }

@@ -71,8 +71,8 @@ function refusedImport(error: ErrorFields, topic: RequestOf<typeof ImportRecords
 }
 
 /**
- * An import skips offsets and bypasses the topic's rules, so it needs the right with which Kafka's brokers replicate.
- * An import that sets the log start offset also needs the right of DeleteRecords.
+ * An import skips offsets and bypasses the topic's validation, so it needs ClusterAction, like replication in Kafka. An
+ * import that sets the log start offset also needs the permission for DeleteRecords.
  */
 export const importRecordsAccess = accessTo(ImportRecords)
   .whole(

@@ -62,7 +62,7 @@ async function advance(
     withTimeout(clock, partition.deleteRecords(bound), timeoutMs, (): ErrorName => 'REQUEST_TIMED_OUT')
   try {
     if (offset === -1 || isAcknowledged) {
-      // The commit of the remaining records may need the disk space of those that are committed.
+      // If most replicas are out of disk space, delete the committed records first, so that the rest can be committed.
       const first = partition.replica.space.lacksMajority ? await deleteBelow(partition.highWatermark) : 0
       if (typeof first === 'string') return first
       await untilCommitted(partition, clock, timeoutMs)

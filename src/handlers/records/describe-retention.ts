@@ -148,7 +148,7 @@ function outlookOf(plan: RetentionPlan, settings: TopicSettings, times: Response
   }
 }
 
-/** Why a change of a topic's configs would be refused; null if the new configs are consistent. */
+/** Returns why a change of a topic's configs would be rejected; null if the new configs are valid. */
 function settingsRefusalOf(
   broker: Broker,
   before: ReadonlyMap<string, string>,
@@ -165,7 +165,11 @@ function settingsRefusalOf(
   }
 }
 
-/** A restore previews its own end, by assuming an empty `lograft.restore.source`. @throws Refused */
+/**
+ * Checks that this broker can describe the partition's retention. A topic that is being restored is refused, unless the
+ * request previews the end of the restore with an empty `lograft.restore.source`.
+ * @throws Refused
+ */
 function checkServes(partition: Partition, settings: TopicSettings): void {
   if (settings.restoreSource !== null) {
     throw new Refused(

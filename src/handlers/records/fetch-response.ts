@@ -345,7 +345,10 @@ export class FetchResponse {
   }
 }
 
-/** A client takes a response without records for the end of the partition, which a read-only leader may not know. */
+/**
+ * Whether an empty response would mislead the client. Clients treat an empty response as the end of the partition, but
+ * a read-only leader may not know the end.
+ */
 function suggestsWrongEnd(status: FetchStatus, partition: Partition): boolean {
   return status.availableBytes === 0 && partition.isEndUnknown && !status.isUrgent && !status.isDownloading
 }

@@ -42,7 +42,7 @@ export const importRecordsHandler = handler(
       })),
     }
   },
-  // The order of requests does not matter, because each names the end that it expects.
+  // Requests can be pipelined, because each states the log end offset that it expects.
   { isPipelined: true, releasesFrame: true },
 )
 

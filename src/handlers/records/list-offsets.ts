@@ -124,7 +124,7 @@ async function find(
     const { replica, isEndUnknown } = partition
     const needsEnd = timestamp < 0 && !isAtStart(timestamp)
     if (!replica.isServing || (isEndUnknown && needsEnd)) return notAvailable(context)
-    // Without a majority that has disk space, the records above the high watermark may wait until an operator acts.
+    // Do not wait for a commit while most replicas are out of disk space: the commit may need an operator's help.
     if (!isAtStart(timestamp) && !replica.space.lacksMajority)
       await untilCommitted(partition, context.broker.world.clock, commitWaitMs)
     // Confirm the leadership: a disconnected leader may not know yet that its successor has acknowledged more.

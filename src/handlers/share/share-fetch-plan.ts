@@ -69,8 +69,8 @@ export class ShareFetchPlan {
       for (;;) {
         this.#findSources()
         if (this.#sources.length === 0 || maxRecords <= 0) return true
-        // Leases that need no write gain nothing from that of the acknowledgements. Acquiring after it also gets the
-        // records that have arrived or become due meanwhile, which would otherwise wait for the next write too.
+        // If the new leases need no write before delivery, store the acknowledgements first. Acquiring afterwards also
+        // gets the records that arrive or become due during that write.
         if (!isConfirmed && this.#sources.every(({ partition }) => partition.storesLazily)) {
           await confirm()
           isConfirmed = true

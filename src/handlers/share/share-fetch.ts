@@ -1,7 +1,7 @@
 /**
- * ShareFetch: acknowledges, claims leases, then acquires. With plain locks it acquires only after its acknowledgements
- * are durable, so it holds no new locks while it waits for the disk. New leases share the write of the acknowledgements,
- * if they have to be stored before their delivery.
+ * ShareFetch: applies acknowledgements, reclaims leases, then acquires records. Without leases, records are acquired
+ * only after the acknowledgements are durable, so that no new locks are held while waiting for the disk. New leases
+ * that must be stored before delivery are written together with the acknowledgements.
  */
 import { Refused } from '../../base/errors.ts'
 import type { PartitionId } from '../../broker/cluster/peer-calls.ts'

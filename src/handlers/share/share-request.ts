@@ -34,8 +34,8 @@ export interface AcknowledgeResult extends PartitionId {
 /** Kafka's limit, the length of a uuid. */
 const memberIdLengthMax = 36
 /**
- * Well above what a member can hold in one partition: at most 10,000 locks (share.partition.max.record.locks), and as
- * many records again to finish a batch.
+ * This limit is well above the records that a member can hold in one partition: at most 10,000 locks
+ * (share.partition.max.record.locks), plus as many again to finish a batch.
  */
 const heldRecordsMax = 50_000
 
@@ -54,7 +54,7 @@ export function sessionKeyOf({ groupId, memberId }: ShareRequest, context: Reque
 }
 
 /**
- * Each partition once, with all acknowledgements that the request has for it.
+ * Returns each partition of the request once, with all of its acknowledgements.
  * @throws Refused INVALID_REQUEST for more partitions or records than a member can have
  */
 export function requestedPartitions(

@@ -46,7 +46,7 @@ const configChange = {
   validateOnly: bool,
 } as const
 
-/** A controller of an earlier release skips this field, and sets all configs. */
+/** A controller of an earlier release skips this field, and overwrites configs that already have a value. */
 const ifAbsent = array(string).tag(0)
 
 const commands = changeCodec<ForwardedCommand>({

@@ -90,7 +90,7 @@ export type ClusterCommand =
       readonly type: 'alterTopicConfigs'
       readonly topic: string
       readonly set: ReadonlyMap<string, string>
-      /** The names in `set` that keep their value if they have one. */
+      /** The configs in `set` that are applied only if they have no value yet. */
       readonly ifAbsent?: readonly string[]
       readonly remove: readonly string[]
       /** Whether to remove every setting that `set` does not name, as AlterConfigs does. */
@@ -110,7 +110,7 @@ export type ClusterCommand =
       readonly type: 'alterGroupConfigs'
       readonly groupId: string
       readonly set: ReadonlyMap<string, string>
-      /** The names in `set` that keep their value if they have one. */
+      /** The configs in `set` that are applied only if they have no value yet. */
       readonly ifAbsent?: readonly string[]
       readonly remove: readonly string[]
       readonly replace: boolean

@@ -159,8 +159,8 @@ export interface Topic {
    */
   readonly epochFloor?: number
   /**
-   * Metadata has created the topic, so it may hold jobs that were sent before their queue was declared. Earlier
-   * releases lose this field, and the topic then counts as one that was created on purpose.
+   * Whether a Metadata request auto-created the topic. Such a topic may hold jobs that were sent before their queue was
+   * declared. Earlier releases drop this field, and the topic then counts as explicitly created.
    */
   readonly isAutoCreated?: boolean
 }

@@ -64,7 +64,7 @@ function atLevel(state: Readonly<ClusterState>, name: string, text: string): str
   )
 }
 
-/** Leaves out the defaults of a command for which a value is stored. */
+/** Returns the configs of `set`, without those in `ifAbsent` that already have a stored value. */
 export function configsToSet(
   stored: ReadonlyMap<string, string>,
   { set, ifAbsent }: { readonly set: ReadonlyMap<string, string>; readonly ifAbsent?: readonly string[] },

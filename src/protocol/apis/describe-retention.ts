@@ -1,6 +1,9 @@
 import { api, array, bool, int16, int32, int64, string, struct } from '../notation.ts'
 
-/** A preview counts the records that expire within this time. No row of a response spans that boundary. */
+/**
+ * A retention preview counts the records that expire within this time. No row of a response mixes such records with
+ * records that expire later.
+ */
 export const soonMs = 3_600_000
 
 /**
@@ -65,7 +68,7 @@ export const DescribeRetention = api({
             .tag(2),
           /** -1: unknown. */
           firstAppendMs: int64.or(-1).tag(3),
-          /** What would hold the segment back if it exceeded a limit, apart from earlier segments. */
+          /** What would delay the segment's deletion once it exceeds a limit, not counting earlier segments. */
           holdAtExpiry: string.nullable.or(null).tag(4),
         }).or([]),
         /** In a compacted topic: tombstones and transaction markers from this offset on stay. Else -1. */
@@ -94,7 +97,7 @@ export const DescribeRetention = api({
         })
           .nullable.or(null)
           .tag(5),
-        /** Why the topic cannot have the assumed settings. */
+        /** Why the previewed settings would be rejected; null if they are valid. */
         settingsRefusal: string.nullable.or(null).tag(6),
       }),
     }),

@@ -1,9 +1,9 @@
 import { api, array, int16, int32, int64, records, string, uuid } from '../notation.ts'
 
 /**
- * Appends batches from a different cluster at the offsets that they had there, and leaves the offsets between them
- * empty. A partition that does not end at `expectedEnd` gets the error OFFSET_OUT_OF_RANGE. The response is sent when the
- * batches are committed. After any other error, the partition may have a part of them.
+ * Appends batches from a different cluster at their original offsets, and leaves the offsets between them empty. A
+ * partition that does not end at `expectedEnd` gets the error OFFSET_OUT_OF_RANGE. After any other error, the partition
+ * may contain some of the batches. The response is sent when the batches are committed.
  *
  * Kafka has no such API.
  */
@@ -21,7 +21,7 @@ export const ImportRecords = api({
         expectedEnd: int64,
         /** The log end offset after the import. It may lie after the last batch. */
         endOffset: int64,
-        /** The records below this offset are deleted afterwards. */
+        /** The records below this offset are deleted after the import. */
         logStartOffset: int64,
         /** Any number of batches in the order of their offsets, without a producer id. */
         records,
@@ -39,5 +39,7 @@ export const ImportRecords = api({
   },
 })
 
-/** The most offsets that one request may add to a partition. Every 2^31 of them take a segment. */
+/**
+ * The most offsets that one request may add to a partition. The limit exists because every 2^31 offsets need a segment.
+ */
 export const importedOffsetsMax = 2 ** 38

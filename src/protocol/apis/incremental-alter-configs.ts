@@ -17,7 +17,9 @@ export const IncrementalAlterConfigs = api({
         name: string,
         configOperation: int8,
         value: string.nullable,
-        /** lograft's own: a topic or group that has a value for this config keeps it. Other brokers skip the field. */
+        /**
+         * A lograft extension: sets the config only if the topic or group has no value for it. Other brokers skip it.
+         */
         ifAbsent: bool.or(false).tag(30_000),
       }),
     }),

@@ -20,8 +20,8 @@ export const ShareGroupHeartbeat = api({
     /** lograft's own field in a join: 'earliest' or 'latest' replaces share.auto.offset.reset for these topics. */
     offsetReset: string.or('').tag(10_000),
     /**
-     * lograft's own field: the member wants all partitions of its topics. It is in every heartbeat, because the member
-     * may have joined at a coordinator of release 0.6, which does not store it.
+     * A lograft extension: the member wants all partitions of its topics. Every heartbeat repeats the field, because
+     * the member may have joined at a coordinator of release 0.6, which does not store it.
      */
     wantsEveryPartition: bool.or(false).tag(10_001),
   },

@@ -52,7 +52,7 @@ export const names = section('names', {
   }),
 })
 
-/** Empty in a control entry of a different kind. */
+/** The membership fields. They are empty in control entries that carry no membership. */
 const membership = {
   /** Brokers. */
   voters: array(int32).or([]),
@@ -89,11 +89,11 @@ export const appendRequests = messages('appendRequests', {
     position: int64,
     offset: int64,
     epoch: int32,
-    /** The leader, in an epoch-start control entry. */
+    /** The id of the leader, if this control entry starts an epoch. */
     leaderId: int32.or(-1),
-    /** The offset, in a log-start control entry. */
+    /** The new log start offset, if this control entry moves the log start. */
     logStart: int64.or(-1),
-    /** The change, in a manifest control entry (log/state/manifest-format.ts). */
+    /** The change to the manifest, if this is a manifest control entry (log/state/manifest-format.ts). */
     manifest: bytes.since(3),
     ...membership,
   }),

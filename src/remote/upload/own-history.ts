@@ -285,7 +285,8 @@ export class OwnHistory {
   async #put(): Promise<Claim> {
     const { store, world } = this.#context
     const leadership = this.#leadership
-    // This control entry changes only the revision, which shows any clone of this log that the claim is not its own.
+    // This control entry only raises the manifest's revision, so that a clone of this log can tell that the
+    // claim is not the clone's own.
     if (leadership.manifest.revision === this.#inherited.revision)
       await leadership.commit({ type: 'localStart', offset: 0 })
     const { manifest } = leadership

@@ -78,7 +78,7 @@ export class PartitionUploader {
     await this.#expandFirst().catch(note)
     // The copy comes first as well: it claims the history, and in a full store it needs the free space most.
     await this.history.writeCopy().catch(note)
-    // The commit of an upload may need the disk space that an eviction frees.
+    // If most replicas are out of disk space, evict local segments first: committing an upload may need their space.
     if (this.partition.replica.space.lacksMajority) await this.#maybeEvict().catch(note)
     const hasBacklog = this.history.isClaimed && (await this.#uploadSome().catch(note))
     if (this.history.isClaimed) await this.history.writeCopy().catch(note)
@@ -241,7 +241,10 @@ export class PartitionUploader {
     return { ...range, key }
   }
 
-  /** The control entry has no effect if the log start has passed the object meanwhile. The object is then garbage. */
+  /**
+   * Commits an uploaded object to the manifest. If the log start has passed the object meanwhile, the commit has no
+   * effect and the object becomes garbage.
+   */
   async #commitObject(change: ManifestChange, { key }: RemoteRange): Promise<void> {
     try {
       await this.#leadership.commit(change)

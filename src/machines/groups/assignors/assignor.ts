@@ -14,7 +14,7 @@ export interface Cohort {
 export interface Assignee {
   readonly id: string
   readonly instanceId: string | null
-  /** The assignor that it asks for. */
+  /** The assignor that the member requests. */
   readonly assignor?: string | null
   /** Its previous target, which may have partitions that no longer exist or that others have too. */
   readonly target: Assignment

@@ -1,8 +1,9 @@
 /**
- * The assignor of share groups. A member gets as few partitions as on Kafka, because Kafka's consumers rely on that:
- * Java's fetches from all its leaders at once, so that locks expire in its buffer, and librdkafka's waits at each empty
- * leader in turn. A member that asks for `everyPartition` gets all partitions of its topics instead, and is never idle
- * while one of them has records. @source KIP-932
+ * The assignor of share groups. By default a member gets as few partitions as on Kafka, because Kafka's consumers rely
+ * on small assignments. The Java consumer fetches from all its leaders at once, so locks would expire in its buffer.
+ * librdkafka waits at each empty leader in turn. A member that requests `everyPartition` gets all partitions of its
+ * topics instead, so it is never idle while any partition has records.
+ * @source KIP-932
  */
 import type { Steps } from '../../../base/steps.ts'
 import { sumOf } from '../../../base/sum.ts'
@@ -11,12 +12,12 @@ import type { Assignment } from '../modern/partitions.ts'
 import { WorkCounter } from '../work-counter.ts'
 import { type Assignee, type Cohort, collectTargets, type PartitionKey, subscribersOf } from './assignor.ts'
 
-/** The assignor in the profile of a member that wants all partitions. Release 0.6 stores it, and ignores it. */
+/** The assignor name that marks a member as wanting all partitions. Release 0.6 stores the name and ignores it. */
 export const everyPartition = 'every-partition'
 
 /**
- * Limits the members that want all partitions, times their partitions. Every member's assignment is stored again in
- * each group epoch, and each of its fetches visits its partitions.
+ * The limit on (member, partition) pairs among the members that want all partitions. A limit is needed because every
+ * assignment is stored again in each group epoch, and each fetch visits all partitions of its member.
  */
 export const assignedPairsMax = 20_000
 
@@ -44,8 +45,9 @@ export function* shareAssignor(cohorts: readonly Cohort[]): Steps<Map<string, As
 }
 
 /**
- * Serves the members that want all partitions. If they are too many for that, each gets a run of consecutive ones. The
- * runs begin at even distances, so that all partitions have about equally many of these members, and at least one.
+ * Assigns partitions to the members that want all partitions. Above `assignedPairsMax`, each member gets only a range
+ * of consecutive partitions. The ranges start at even intervals, so that every partition has at least one such member
+ * and about as many as the other partitions.
  */
 function* assignRuns(cohorts: readonly Cohort[], work: WorkCounter): Steps<Map<string, PartitionKey[]>> {
   const asking = cohorts.map(({ topics, members }) => ({ topics, members: members.filter(wantsAll) }))
@@ -64,7 +66,7 @@ function* assignRuns(cohorts: readonly Cohort[], work: WorkCounter): Steps<Map<s
   return runs
 }
 
-/** Groups the topics that have the same subscribers. A group with one subscription has one pool. */
+/** Groups the topics into pools: sets of topics with the same subscribers. */
 function* poolsOf(cohorts: readonly Cohort[], work: WorkCounter): Steps<Cohort[]> {
   const numbered = cohorts.map(({ topics, members }, id) => ({ id, topics, members }))
   const pools = new Map<string, { topics: AssignedTopic[]; members: Assignee[] }>()
@@ -79,9 +81,9 @@ function* poolsOf(cohorts: readonly Cohort[], work: WorkCounter): Steps<Cohort[]
 }
 
 /**
- * Divides a pool as Kafka does: all partitions get the same, smallest number of members that leaves no member without
- * a partition. Members keep their previous partitions where the balance allows. Those that want all partitions count
- * as members, so that the others get no more than they would among Kafka's consumers.
+ * Divides a pool's partitions among its members as Kafka does. Every partition gets the same number of members: the
+ * smallest number that leaves no member without a partition. Members keep their previous partitions where the balance
+ * allows. Members that want all partitions are counted too, so that the other members get no more than on Kafka.
  */
 function* divide({ topics, members }: Cohort, work: WorkCounter): Steps<Holder[]> {
   const byTopic = new Map(topics.map((topic) => [topic.topicId, partitionsOf(topic)]))
@@ -96,7 +98,7 @@ function* divide({ topics, members }: Cohort, work: WorkCounter): Steps<Holder[]
     holders.push({ id, previous, held: new Set() })
     if (work.isStepOver(1 + target.size + previous.length)) yield
   }
-  /** How many holders may still get one partition more than the quota. */
+  /** The number of members that may still get one partition more than the quota. */
   let extras = ((sharing * all.length) % members.length) - (members.length - holders.length)
 
   function* deal(size: number, find: (holder: Holder) => Iterable<SharedPartition>): Steps<void> {
@@ -123,7 +125,7 @@ function* divide({ topics, members }: Cohort, work: WorkCounter): Steps<Holder[]
 
 /** One entry for each member that a partition still lacks. The partitions with the fewest members go first. */
 class Vacancies {
-  /** In reverse order, so that most are removed from the end. */
+  /** The entries are stored in reverse order, so that most removals are at the end of the array. */
   readonly #entries: SharedPartition[]
 
   constructor(partitions: readonly SharedPartition[], sharing: number) {

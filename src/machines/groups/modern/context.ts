@@ -25,7 +25,7 @@ export interface ClusterReader {
   readonly topics: TopicCatalog
   /** Returns a group's timing, from its configs and the broker's defaults. */
   timingOf(groupId: string, type: ModernGroupType): GroupTiming
-  /** Whether the leader's disk has space for a new group. Absent: it has. */
+  /** Whether the leader's disk has space for a new group. If the method is absent, there is space. */
   hasSpace?(): boolean
 }
 

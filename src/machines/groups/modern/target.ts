@@ -59,8 +59,8 @@ export function* computeTarget(
 ): Steps<InstallTargetCommand | null> {
   const { cohorts, topics } = yield* resolveSubscriptions(group.members, inputs)
   const isUnchanged = !group.isStale && isSameTopics(group.topics, topics)
-  // Always recompute with a regular expression: ACLs can change one member's matches while the group's topics stay.
-  // Recompute a share group's too, because a coordinator of an earlier release has followed a different policy.
+  // Always recompute if a member subscribes by regex: ACLs can change its matches while the group's topics stay the
+  // same. Always recompute for a share group: a coordinator of an earlier release may have used a different policy.
   if (isUnchanged && !group.hasRegex && group.type !== 'share') return null
   const assignor =
     group.type === 'share' ? shareAssignorName : preferredAssignor(group.members, inputs.consumerAssignors)
