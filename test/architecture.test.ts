@@ -98,7 +98,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/tools/recovery',
     'client',
   ],
-  // Copies a cluster as a client of both sides.
+  // The migration tool copies a cluster, as a client of the source and of the target.
   'src/tools/migrate': [
     'src/base',
     'src/io',
@@ -206,7 +206,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'client',
   ],
   'src/testkit/embedded': ['src', 'client'],
-  // It decodes the clients' traffic to count the records that get through.
+  // The simulation decodes the clients' traffic to count the records that are produced and fetched.
   'src/testkit/simulate': [
     'src/base',
     'src/io',
@@ -628,7 +628,7 @@ t.test(
     const wrong = outside.filter(
       ({ path, directory, text, code }) =>
         (importsWholeLog.test(text) && !opensLogs.test(path)) ||
-        // The consensus core has a log of its own, which holds only epochs.
+        // src/raft is exempt, because its `log` is a separate structure that holds only epochs.
         (/\blog\.truncate\b/.test(code) && directory !== 'src/raft'),
     )
     t.strictSame(

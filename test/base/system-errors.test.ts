@@ -1,5 +1,5 @@
 // @integration has a test that Windows skips
-/** Every system error that the code tests for has that name when it reaches the code. */
+/** Checks that each system error code that the source compares against really reaches it under that name. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
@@ -11,7 +11,9 @@ import { root } from '../runner/tiers.ts'
 const errnos: Readonly<Record<string, number | undefined>> = constants.errno
 const skip = process.platform === 'win32' && 'platform: libuv translates the errors of Windows'
 
-/** The error of a synchronous call of node:fs, whose code comes from libuv, and that of a call with a callback. */
+/**
+ * Builds the errors that node:fs reports for this system error: one for a synchronous call, one for a callback call.
+ */
 function nodeErrors(name: string): NodeJS.ErrnoException[] {
   const errno = -(errnos[name] ?? 0)
   const codes = [getSystemErrorName(errno), getSystemErrorMap().get(errno)?.[0] ?? 'UNKNOWN']

@@ -18,7 +18,8 @@ t.test(
       results[name] = [runOf(samples)]
     const countOf = (phase: string, metric: string, brokers: number) =>
       valueIn(results[phase] ?? [], metric, `${brokers} brokers`)?.median ?? Number.NaN
-    // The controller sends each registration to each broker at a start, so that cost may grow with the square of the size.
+    // At startup the controller sends each registration to each broker, so its cost may grow
+    // quadratically with the brokers.
     t.strictSame(
       excessesIn(results).filter((excess) => !excess.startsWith('start: controller: ')),
       [],

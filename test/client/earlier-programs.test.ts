@@ -1,4 +1,4 @@
-/** Programs that rely on a behavior of 0.5. */
+/** Programs that rely on the behavior of release 0.5 must keep working. */
 import t from 'tap'
 import { fail, work } from './share/work.ts'
 import { simulated } from './simulated.ts'

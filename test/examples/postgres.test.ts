@@ -184,7 +184,9 @@ t.test('startup options that would change results are refused', { skip }, async 
   t.same(await rowsOf('SELECT 1 AS n', { application_name: 'options', statement_timeout: 50 }), [{ n: 1 }])
 })
 
-/** Each address inserts a row. Returns how many rows each then sees, and last the result of each `createDatabase`. */
+/**
+ * Inserts a row through each address. Returns the row count at each address, then in each database that was created.
+ */
 async function rowCountsAt(addresses: readonly string[], calls: readonly object[] = [{}]): Promise<number[]> {
   const scenario = async (): Promise<number[]> => {
     const created = []

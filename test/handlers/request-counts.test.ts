@@ -1,4 +1,4 @@
-/** The counts in a request are checked before the work that they would cause. */
+/** A broker checks the number of entries in a request before it does the work for them. */
 import t from 'tap'
 import { DescribeConfigs } from '../../src/protocol/apis/describe-configs.ts'
 import { DescribeGroups } from '../../src/protocol/apis/describe-groups.ts'

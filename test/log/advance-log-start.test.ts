@@ -39,7 +39,7 @@ t.test('a truncation in the middle removes nothing that is appended afterwards',
   }
 })
 
-/** A log whose control log is compacted when the log start advances to the last record. */
+/** Opens a log whose control log is so long that advancing the log start to the last record compacts it. */
 async function old(bench: Bench): Promise<Log> {
   const log = await bench.open()
   while ((bench.mount.stat(`${directory}/journal`)?.size ?? 0) < 5000) {

@@ -86,7 +86,7 @@ t.test('records wait while the rest of the disk is kept for deletions', async (t
   t.equal((await readAll(log)).length, 1)
 })
 
-/** A bench whose logs may append only writes of up to `space.bytesMax`. */
+/** A test bench whose logs reject any append larger than `space.bytesMax`. */
 function benchWithLimit() {
   const made = new Bench({ settings: { segmentBytesMax: 1 << 20 } })
   const space = { bytesMax: Infinity }
@@ -159,7 +159,7 @@ t.test('all records can be deleted on a full disk', async (t) => {
   startEpoch(log)
   for (let i = 0; i < 200; i++) append(log, { size: 30 })
   await flush(log)
-  // The last block of the control log has room for its next entry. The simulated disk has no blocks.
+  // Leave 100 bytes: a real disk would have room in the control log's last block, but the simulated disk has no blocks.
   made.disk.fill(100)
   await log.advanceLogStart(log.end)
   t.equal(log.writeStall, null)

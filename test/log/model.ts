@@ -181,7 +181,7 @@ export class LogModel {
     )
   }
 
-  /** The newest voters, also if their control entry lies below the base. */
+  /** Returns the newest voters, even if their control entry lies below the log's base. */
   #keptVoters(log: Log, base: number): string | null {
     const newest = this.units
       .slice(0, base)

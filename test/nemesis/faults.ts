@@ -180,7 +180,7 @@ function othersOf({ cluster }: FaultContext, node: BrokerProcess): BrokerProcess
   return cluster.nodes.filter((other) => other !== node)
 }
 
-/** A fault that destroys replicas waits for the repair of earlier losses, or the two would destroy a majority. */
+/** Waits until earlier replica losses are repaired. Otherwise the next destructive fault could destroy a majority. */
 async function untilRepaired({ leaders, print }: FaultContext): Promise<void> {
   const startMs = performance.now()
   let degraded = await leaders.findDegraded()

@@ -33,7 +33,10 @@ export class Leaders {
     return this
   }
 
-  /** Returns the names of the quorums that lack a replica in sync. Internal topics and the metadata log count too. */
+  /**
+   * Returns the names of the partitions that have an out-of-sync replica, including internal
+   * topics and the metadata log.
+   */
   async findDegraded(): Promise<string[]> {
     const admin = new Admin(this.#client, {})
     try {

@@ -11,7 +11,7 @@
  *     > propose 1: a b*3           the leader appends a batch of one record, and one of 3
  *     > tick 150                   150 ms pass for all members; `tick 150: 2` for one of them
  *     > sync 1                     the log of 1 becomes durable; in two steps: `sync begin 1`, `sync end 1`
- *     > hard state 1                   the hard state of 1 becomes durable
+ *     > hard state 1               the hard state of 1 becomes durable
  *     > deliver 1->2               the oldest message on this link arrives; `deliver 1->2 all`: all of them
  *     > repeat 1->2                the oldest message on this link arrives again, after the others
  *     > drop 1->2                  all messages on this link are lost

@@ -14,12 +14,12 @@ import { describeMembership } from './describe.ts'
 /** A control entry or a batch. */
 export interface Entry {
   readonly at: number
-  /** The number of positions: that of the records in a batch; 1 for a control entry. */
+  /** The number of log positions that the entry takes: one per record of a batch, or 1 for a control entry. */
   readonly width: number
   readonly epoch: number
   /** 'E' for an epoch-start control entry. */
   readonly label: string
-  /** Only in a voters control entry. */
+  /** The new membership, if the entry is a voters control entry. */
   readonly membership?: PlacedMembership
 }
 
@@ -78,7 +78,7 @@ export class Member {
   #announced: Pick<Ready<unknown>, 'status' | 'highWatermark'>
   /** The image that is being received. */
   #image = { position: -1, received: 0 }
-  /** The last chunk of an image that is complete, and not installed yet. */
+  /** The last chunk of an image that has been received completely but is not installed yet. */
   #install: InstallRequest | null = null
   readonly #options: MemberOptions
   #sync: Sync | null = null
@@ -230,7 +230,7 @@ export class Member {
     this.raft.step({ type: 'logDurable', position, truncations })
   }
 
-  /** The hard state becomes durable. Returns the messages that waited for it. */
+  /** Makes the pending hard state durable. Returns the messages that waited for it. */
   endHardState(nowMs: number): Envelope<readonly Entry[]>[] {
     if (this.#hardState === null) return []
     const { epoch } = this.#hardState
@@ -240,7 +240,7 @@ export class Member {
     return this.#takeMessagesAfterHardState()
   }
 
-  /** A driver that reads nothing but `Ready` knows the status and the high watermark of the core. */
+  /** Checks that the `Ready` values alone tell a driver the core's current status and high watermark. */
   #checkAnnounced({ status, highWatermark }: Ready<unknown>): void {
     const before = this.#announced
     this.#announced = {

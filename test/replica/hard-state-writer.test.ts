@@ -1,4 +1,4 @@
-/** Votes and candidacies leave only after their hard state is durable. */
+/** A replica sends a vote or a vote request only after its hard state is durable. */
 import t from 'tap'
 import { diskFault } from '../../src/base/errors.ts'
 import { Cluster } from './cluster.ts'

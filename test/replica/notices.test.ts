@@ -1,4 +1,4 @@
-/** The parts of a member that run only after a notice are woken in a quorum that is otherwise idle. */
+/** The event-driven parts of a replica are woken by their notifications, even if the quorum is otherwise idle. */
 import t from 'tap'
 import { Cluster } from './cluster.ts'
 import { type Broker, type Fate, propose, valuesOf } from './fixture.ts'

@@ -54,8 +54,8 @@ t.test('a disk that is 500 ms late moves the leadership within three windows, on
     await load(cluster, 2000)
     slow(cluster, id, lateMs)
     const other = 1 + (id % 3)
-    // Another voter is as slow, and is not chosen. (With a majority of such disks no hard state is stored
-    // in time for an election.)
+    // Slow down a second voter, which must not be chosen as leader. Skip very slow disks: no
+    // election would finish in time.
     if (lateMs < 1000) slow(cluster, other, lateMs)
     let movedMs = 0
     for (; leader.role === 'leader' && movedMs < 10_000; movedMs += 100) await load(cluster, 100)

@@ -74,7 +74,10 @@ export interface Plan extends Features {
   readonly faults: readonly Fault[]
   /** Follows the faults, instead of the usual phases. */
   readonly disaster?: DisasterPlan | null
-  /** Follows the faults, while the clients still work. See full-disks/plan.ts. */
+  /**
+   * A phase with a majority of full disks, which runs after the faults while the clients still
+   * work (full-disks/plan.ts).
+   */
   readonly fullMajority?: FullMajorityPlan
   /** Follows the convergence. */
   readonly fullMinority?: FullMinorityPlan | null
@@ -167,7 +170,7 @@ function walSettings(seed: number): Plan['settings'] {
   }
 }
 
-/** Most seeds reach producer checkpoints within a segment, and mark idle logs as clean. */
+/** Chooses settings with which most seeds write producer checkpoints within a segment and mark idle logs as clean. */
 function checkpointSettings(seed: number): Plan['settings'] {
   return {
     recoveryPointBytes: [600, 4000, 8_388_608][(seed % 11) % 3] ?? 0,

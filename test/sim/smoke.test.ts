@@ -1,5 +1,5 @@
 // @smoke simulates for a minute
-/** Every change runs one seed of each mode. sim.test.ts runs more seeds, and bugs.test.ts plants the bugs. */
+/** Runs one seed of each simulation mode. sim.test.ts runs more seeds, and bugs.test.ts plants the bugs. */
 import t from 'tap'
 import { testSeed } from '../support/seed.ts'
 import { modeNames } from './modes.ts'
@@ -13,6 +13,6 @@ t.setTimeout(patience.timeout)
 t.test(`seed ${testSeed} of each mode finds no violation and no anomaly`, patience, async (t) => {
   t.plan(modeNames.length)
   const tasks = modeNames.map((mode) => ({ seed: testSeed, mode }))
-  // One process compiles the broker once, and leaves the other cores to the rest of the tier.
+  // Use one process, which compiles the broker only once and leaves the other cores to the other tests.
   await runAll(tasks, ({ mode }, result) => void t.same(findingsOf(result), [], mode), 1)
 })

@@ -11,7 +11,7 @@ import type { Owner } from './process-cluster.ts'
 import { nextLine, type Server, spawnServer, stop } from './processes.ts'
 
 export interface KafkaOptions {
-  /** Where the data goes, instead of the temporary directory. */
+  /** The directory in which the data is stored; by default the temporary directory. */
   readonly parentDirectory?: string | undefined
   /** Each node is a broker and a controller. Default: 1. */
   readonly count?: number

@@ -16,7 +16,7 @@ export interface ProcessClusterOptions extends Omit<Partial<BrokerOptions>, 'id'
   /** Whether each broker has an HTTP port, which it keeps across restarts. */
   readonly http?: boolean
   readonly readyWithinMs?: number
-  /** Where the data goes, instead of the temporary directory. */
+  /** The directory in which the data is stored; by default the temporary directory. */
   readonly parentDirectory?: string | undefined
 }
 

@@ -154,7 +154,7 @@ export class SimulatedCluster extends Machines<VirtualClock> {
     await Promise.all((ids.length > 0 ? ids : this.ids).map((id) => this.machine(id).serve()))
   }
 
-  /** The options of a client that bootstraps from those of `ids` that serve now. */
+  /** Returns the options of a client that bootstraps from the brokers in `ids` that are up. */
   clientOptions(ids = this.ids, host = 'client'): ClientOptions {
     return {
       bootstrap: ids.filter((id) => this.machine(id).isUp).map((id) => `${hostOf(id)}:${port}`),

@@ -1,5 +1,7 @@
 // @integration waits for the timeouts of refused clients
-/** Clients that add state to the coordinators of a full broker cannot block the ways out. */
+/**
+ * Clients that flood the coordinators of a full broker with new state cannot keep an operator from freeing disk space.
+ */
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
 import { record, Scene } from './full-disk-scene.ts'

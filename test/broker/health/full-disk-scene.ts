@@ -3,16 +3,16 @@ import type { LocalBroker } from '../../../src/broker/local-broker.ts'
 import type { HostLink } from '../../../src/main.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
 import type { Replica } from '../../../src/replica/replica.ts'
-// Loading it on demand would take real time, during which the simulated clock runs on.
+// Load this module up front: loading it on demand takes real time, during which the simulated clock would advance.
 import '../../../src/remote/remote-tier.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { SimObjectStore } from '../../../src/testkit/world/sim-object-store.ts'
 import { SimulatedCluster, type SimulatedClusterOptions } from '../../support/simulated-cluster.ts'
 
 const minBytes = 200_000
-/** Below the minimum, but with space for what was accepted before. */
+/** Free bytes below the broker's minimum, but enough for the records that it has already accepted. */
 export const low = minBytes - 20_000
-/** Far below the minimum. */
+/** Free bytes far below the broker's minimum. */
 export const exhausted = minBytes / 4
 export const record = 'x'.repeat(20_000)
 
@@ -26,7 +26,10 @@ export class Scene {
     this.#objectStore = new SimObjectStore({ clock: cluster.clock, random: new SeededRandom(1) })
   }
 
-  /** Runs `scenario` with the topic `orders` on all brokers. Broker 1 leads it, and it holds 400 kB in small segments. */
+  /**
+   * Runs `scenario` with the topic `orders` replicated on all brokers, led by broker 1, and holding
+   * 400 kB in small segments.
+   */
   static run(scenario: (scene: Scene) => Promise<void>, options: Partial<SimulatedClusterOptions> = {}) {
     const settings = {
       'lograft.disk.free.bytes.min': minBytes,
@@ -78,7 +81,7 @@ export class Scene {
     )
   }
 
-  /** Resolves when all running brokers know that these are out of space. */
+  /** Fills the disks of the brokers `ids`, and resolves when all running brokers know that they are out of space. */
   async fill(leftBytes: number, ...ids: number[]): Promise<void> {
     for (const id of ids) this.cluster.machine(id).fillDisk(leftBytes)
     const running = this.cluster.ids.filter((id) => this.cluster.machine(id).isUp)
@@ -92,7 +95,7 @@ export class Scene {
     })
   }
 
-  /** Sends one record, and resolves with the error that ends the attempts after two seconds, or with ''. */
+  /** Tries for two seconds to send one record. Resolves with the final error, or with '' on success. */
   tryProduce(): Promise<string> {
     return this.cluster.withClient(async (client) => {
       const producer = client.producer({ compression: 'none', deliveryTimeoutMs: 2000 })
@@ -100,7 +103,9 @@ export class Scene {
     })
   }
 
-  /** Fills these disks to the last byte, and appends a record that is too large for their reserves. */
+  /**
+   * Completely fills the disks of the brokers `ids`, and appends a record that is too large for their disk reserves.
+   */
   async blockRecord(...ids: number[]): Promise<void> {
     const { cluster } = this
     const leader = this.replica(1)

@@ -4,7 +4,7 @@ import t from 'tap'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { exhausted, low, record, Scene } from './full-disk-scene.ts'
 
-/** Brokers whose disks had no space for a reserve, so that a record in their logs can find none. */
+/** Brokers without a disk reserve, so that writing an accepted record can fail for lack of space. */
 const withoutReserve = { settings: { reserveBytesMax: 0 } }
 
 t.test('a full leader hands over, is not preferred, and leads again when it has space', (t) =>

@@ -1,5 +1,7 @@
 // @integration starts about twenty clusters
-/** Partitions whose commits need a full disk: what consumers get, and how deletions end that state (R-46). */
+/**
+ * Partitions that cannot commit without a replica on a full disk: what consumers see, and how deletions help (R-46).
+ */
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
 import { Cluster, settingsOf } from '../../../client/internal.ts'
@@ -24,7 +26,7 @@ async function upload(scene: Scene): Promise<void> {
   await scene.cluster.until(() => uploadedEnd(scene.replica(3).log.manifest) === 18)
 }
 
-/** Broker 3 is full, and lacks more of the 50 records than it could store. */
+/** Fills the disk of broker 3, and lets that broker miss more of the 50 records than it has space for. */
 async function fallBehind(scene: Scene): Promise<void> {
   await scene.fill(low, 3)
   await scene.produce(30)
@@ -49,7 +51,7 @@ async function killLeaderAtCommit(scene: Scene): Promise<void> {
   cluster.net.healAll()
 }
 
-/** Resolves when the partition accepts a record, although the other program's files stay and broker 1 may be dead. */
+/** Resolves when the partition accepts a record again. The filler files stay on the disks, and broker 1 may be dead. */
 function untilAccepting(scene: Scene): Promise<void> {
   return scene.cluster.until(async () => (await scene.tryProduce()) === '')
 }
@@ -151,7 +153,7 @@ for (const [name, remedy] of Object.entries(remedies)) {
         async (scene) => {
           if (isTiered) {
             await upload(scene)
-            // The deletion has to pass the uploaded records.
+            // Stop uploads, so that the deletion has to go beyond the uploaded records.
             await configure(scene, { 'remote.log.copy.disable': 'true' })
           }
           await fallBehind(scene)
@@ -236,7 +238,7 @@ t.test('a coordinator that cannot commit its epoch returns no offset until reten
   Scene.run(
     async (scene) => {
       const { cluster } = scene
-      // The long name makes each commit large.
+      // The long group name makes each offset commit large.
       const group = 'g'.repeat(12_000)
       const commit = (offset: number) =>
         cluster.withClient((client) => client.admin().resetOffsets(group, { topics: ['orders'], to: offset }))

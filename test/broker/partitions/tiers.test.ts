@@ -9,7 +9,9 @@ import { until } from '../../support/until.ts'
 import { run, send, values } from '../../tools/backup/site.ts'
 import { newStore, retentionOf, tiered, withStore } from '../../tools/tiered-site.ts'
 
-/** Stores the manifest and index objects of 100,000 objects, one for each minute, with 10 offsets and 1,000 bytes. */
+/**
+ * Stores a manifest and index objects that list 100,000 objects: one per minute, each with 10 offsets and 1,000 bytes.
+ */
 function plantLarge(store: SimObjectStore): void {
   const name = { clusterId: 'old', topicId: '00000000-0000-4000-8000-000000000001', index: 0 }
   const fixed = {
@@ -109,7 +111,7 @@ t.test('what a preview expects within an hour is exact to one object, and is the
   const site = await run(t, withStore(store))
   const admin = site.client.admin()
   await admin.restoreTopic('large')
-  // The hour ends in a later index object than the expired records.
+  // With this retention, the records that expire within the next hour extend into the following index object.
   const settings = { 'retention.ms': '50010.99min' }
   const [described] = await admin.describeRetention([{ topic: 'large', partition: 0 }], { settings })
   const { now, soon } = forecastOf(described!)

@@ -90,7 +90,7 @@ export class AbstractRaft {
   #leaderSteps(state: State, leader: Replica): Transition<State>[] {
     const { member, log, role } = leader
     const steps = log.members.flatMap((voter) => this.#send(state, leader, voter, 'due'))
-    // The voters that the last control entry removes receive it until it is committed.
+    // Voters that the last control entry removes still receive that entry until it is committed.
     for (const voter of log.before?.members ?? [])
       if (!log.members.includes(voter)) steps.push(...this.#send(state, leader, voter, 'possible'))
     if (role !== 'leading') return steps

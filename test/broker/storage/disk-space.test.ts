@@ -1,4 +1,4 @@
-/** When a broker is out of space, how its reserve grows, and which writes may use the reserve. */
+/** Tests when a broker counts as out of space, how its disk reserve grows, and which writes may use the reserve. */
 import { deflateRawSync } from 'node:zlib'
 import t from 'tap'
 import { Faulted, isDiskFull } from '../../../src/base/errors.ts'
@@ -16,7 +16,7 @@ const [orders = '', snapshots = '', groups = ''] = topics.map(
 )
 const segment = '00000000000000000000.log'
 
-/** A broker's view of a disk, whose logs hold `storedBytes`. */
+/** One broker's simulated disk. The broker's logs are assumed to hold `storedBytes`. */
 class Scene {
   readonly clock = new VirtualClock()
   readonly device = new SimDisk({
@@ -67,13 +67,13 @@ class Scene {
     return this.space.refusal() !== null
   }
 
-  /** Leaves this much free, and waits for the next check. */
+  /** Fills the disk until `leftBytes` are free, and waits for the next check of the free space. */
   async fill(leftBytes: number | null): Promise<void> {
     this.device.fill(leftBytes)
     await this.clock.advance(1100)
   }
 
-  /** Appends to a file until it finds no space. Returns its size. */
+  /** Appends to a file until the disk is full. Returns the file's size. */
   exhaust(path: string): number {
     const file = this.disk.open(`/data/${path}`, 'create')
     try {

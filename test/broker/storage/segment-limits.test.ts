@@ -10,7 +10,9 @@ import { Node } from '../../support/node.ts'
 const mebibyte = 1_048_576
 const capacityBytes = 8_000_000
 const valueBytes = 40_000
-/** The live records take more than twice the reserve and the minimum together. */
+/**
+ * With this many keys, the live records are more than twice as large as the disk reserve plus the free-space minimum.
+ */
 const keys = 60
 
 /** Resolves with whether the record was accepted. */

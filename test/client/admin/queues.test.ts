@@ -1,4 +1,4 @@
-/** Queues as a whole: the order of starts, concurrent declarations, full partitions, and deletion. */
+/** Tests queues end to end: startup order, concurrent declarations, full partitions, and deletion. */
 import t from 'tap'
 import type { Admin, Client } from '../../../client/client.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'

@@ -26,7 +26,10 @@ import { type Stage, stallOf } from './silent-machines.ts'
 
 type Api = { readonly key: number; readonly name: string }
 
-/** Elections, the detection and two heartbeats fit into this. It is well below `requestTimeoutMs`. */
+/**
+ * The longest allowed stall: enough for an election, failure detection and two heartbeats, yet
+ * below `requestTimeoutMs`.
+ */
 const stallMsMax = 20_000
 
 let nextSeed = 1

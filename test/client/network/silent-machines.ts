@@ -1,6 +1,7 @@
 /**
- * A broker's machine goes silent at the moment when a chosen request is written to it: it closes no connection, and
- * never responds. The clients have their default timeouts, so only those that notice the death progress in time.
+ * Makes a broker's machine unresponsive at the moment when a chosen request is sent to it. The machine
+ * closes no connection and never responds. Clients use their default timeouts, so they progress in time
+ * only if they detect the failure.
  */
 import type { Transport } from '../../../client/base/transport.ts'
 import { Client } from '../../../client/client.ts'
@@ -23,7 +24,7 @@ const partitions = 3
 
 const settings = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 }
 
-/** Resolves with the time from the silence to the end of the program, in milliseconds. */
+/** Runs `program`, and resolves with the milliseconds from the machine's failure to the end of the program. */
 export function stallOf(seed: number, program: (stage: Stage) => Promise<void>): Promise<number> {
   return SimulatedCluster.run({ brokers: 3, seed, settings }, async (cluster) => {
     const random = new SeededRandom(seed).fork('silence')
@@ -31,7 +32,7 @@ export function stallOf(seed: number, program: (stage: Stage) => Promise<void>):
     let trap: { readonly key: number; readonly resolve: () => void } | null = null
     let silentAt = Number.NaN
     let rounds = 0
-    // The bootstrap addresses differ from the advertised ones with odd seeds, as names in DNS do.
+    // With odd seeds, the bootstrap addresses differ from the advertised addresses, as DNS aliases do.
     const prefix = seed % 2 === 1 ? 'bootstrap-' : ''
 
     const silence = (host: string): void => {

@@ -1,10 +1,10 @@
-/** The rule for crashes. leases.test.ts has the dead letter of a crashing job. */
+/** Tests how jobs that crash their worker are isolated. leases.test.ts tests the dead letter of such a job. */
 import t from 'tap'
 import type { JobHandler } from '../../../client/client.ts'
 import { type Stage, simulated } from '../simulated.ts'
 import { configure, fragile, work } from './work.ts'
 
-/** Kills workers while they run all `jobs`. */
+/** Kills a worker `crashes` times, each time while it is running all `jobs`. */
 async function crashTimes(stage: Stage, crashes: number, jobs: number): Promise<void> {
   for (let n = 0; n < crashes; n++) {
     const worker = fragile(stage)

@@ -1,4 +1,4 @@
-/** What a handler learns of its attempt, its worker and its queue. */
+/** Tests the `JobContext` that tells a handler about its attempt, its worker and its queue. */
 import { once } from 'node:events'
 import t from 'tap'
 import type { FailedDelivery, JobHandler } from '../../../client/client.ts'

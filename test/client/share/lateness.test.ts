@@ -1,4 +1,4 @@
-/** How late delayed jobs are, in virtual time on a slow disk. */
+/** Measures how late delayed jobs are delivered, in virtual time on a slow disk. */
 import t from 'tap'
 import type { Disk, File } from '../../../src/io/world.ts'
 import { ProcessDisk } from '../../../src/testkit/world/process-disk.ts'

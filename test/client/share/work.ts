@@ -17,7 +17,9 @@ export function work(client: Client, handler: JobHandler, options: Partial<Share
   return { worker, results, running: worker.run(handler) }
 }
 
-/** A client whose connections the test can reset, and whose process it can end without a word to the brokers. */
+/**
+ * A client whose connections the test can reset, and whose crash the test can simulate without notifying the brokers.
+ */
 export function fragile({ connect }: Stage) {
   const base = defaultTransport()
   const streams: Stream[] = []

@@ -1,4 +1,4 @@
-/** When the retention of a tombstone begins. */
+/** Tests when the `delete.retention.ms` period of a tombstone begins. */
 import t from 'tap'
 import { Bench } from '../fixture.ts'
 import { compactionOptions, KeyedLog, keyedRecordsOf } from './keyed-log.ts'

@@ -1,4 +1,4 @@
-/** What the copy of a segment without its deleted records still has to say about producers. */
+/** Tests that a segment keeps the necessary producer state when it is rewritten without its deleted records. */
 import t from 'tap'
 import { offsetName, snapshotSuffix } from '../../../src/log/files/names.ts'
 import { Bench, directory, flush } from '../fixture.ts'

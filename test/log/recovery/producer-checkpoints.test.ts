@@ -1,4 +1,4 @@
-/** Recovery continues at the last producer checkpoint, and what it skips is verified before it is served. */
+/** Recovery resumes at the last producer checkpoint. The batches that it skips are verified before they are served. */
 import t from 'tap'
 import type { Log } from '../../../src/log/log.ts'
 import type { DiskOperation } from '../../../src/testkit/world/sim-disk.ts'

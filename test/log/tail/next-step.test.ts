@@ -1,4 +1,4 @@
-/** Checks the decision of the unwritten tail for every combination of facts. */
+/** Checks the next step that the log's unwritten tail chooses, for every combination of inputs. */
 import t from 'tap'
 import { nextTailStep, type TailFacts } from '../../../src/log/tail/next-step.ts'
 
@@ -45,7 +45,7 @@ const needsFlush = (facts: Case) =>
 const isFlushDue = (facts: Case) =>
   facts.isFlushRequested || (facts.hasChunk && !facts.isStalled) || needsFlush(facts)
 
-/** What makes an action safe, and what shows that something will end a state. */
+/** The precondition of each step: an action must be safe, and a wait must have an event that ends it. */
 const preconditions: Record<Step, (facts: Case) => boolean> = {
   writeControlLog: (facts) => mayChangeFiles(facts) && facts.hasUnstagedControlEntries,
   roll: (facts) => mayTakeWrite(facts) && facts.beginsSegment && facts.flushStatus === 'done',

@@ -1,4 +1,4 @@
-/** Truncations, resets and write stalls that overlap each other, and flushes and syncs in flight. */
+/** Races truncations, resets and write stalls against each other, and against flushes and syncs in flight. */
 import t from 'tap'
 import { append, Bench, readAll, startEpoch, votersControlEntry } from '../fixture.ts'
 
@@ -70,7 +70,7 @@ t.test('a log whose changes overlap on a full disk ends with all its entries dur
       if (below(3) > 0) log.stage()
     }
     disk.isFull = false
-    // The first sync also waits for those before it, which may still find the disk full.
+    // Sync twice, because the first sync also waits for earlier syncs, which may still find the disk full.
     const isSynced = await finish(log.sync().then(() => log.sync()))
     const { writeStall, fault, durablePosition, endPosition } = log
     t.same([isSynced, writeStall, fault, durablePosition], [true, null, null, endPosition], `seed ${seed}`)

@@ -42,7 +42,7 @@ export class Partition {
     )
   }
 
-  /** Removes so many batches and control entries. */
+  /** Truncates the last `count` batches and control entries. */
   truncate(count: number): void {
     const position = this.model.truncationPositions().at(-1 - count) ?? 0
     this.model.truncate(position)

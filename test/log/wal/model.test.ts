@@ -87,7 +87,7 @@ class Run {
     partition.epoch()
   }
 
-  /** Advances the log start to the last durable control entry that announces one. */
+  /** Advances the log start to the offset in the last durable log-start control entry. */
   #trim(partition: Partition): void {
     const { log, model } = partition
     const last = log

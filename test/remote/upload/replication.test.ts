@@ -199,7 +199,7 @@ t.test(
         let isRewriting = false
         machine.onDisk = ({ kind, path }) => {
           if (kind === 'read' || !path.includes(tier.directory)) return undefined
-          // Each rewrite of the control log gets one operation further than the one before.
+          // Each rewrite of the control log loses power one disk operation later than the previous rewrite.
           if (!isRewriting && path.endsWith('journal.tmp')) [isRewriting, operationsLeft] = [true, rewrites++]
           return operationsLeft-- === 0 ? 'powerOff' : undefined
         }

@@ -1,4 +1,4 @@
-/** Where the timeline draws segments and offsets. */
+/** Tests where the retention timeline draws segments and offsets. */
 import t from 'tap'
 import { importConsole } from './import-console.ts'
 
@@ -13,7 +13,7 @@ const { blocksOf, positionOfOffset } = await importConsole<{
   positionOfOffset(blocks: Block[], offset: number): number
 }>('pages/retention/bar-layout.ts')
 
-/** Each segment has ten offsets, and was written between two ages. */
+/** Lays out segments of ten offsets each. A segment is given by the ages of its oldest and its newest record. */
 function blocksFor(ages: readonly (readonly [oldest: number, newest: number])[], more: object = {}): Block[] {
   const segments = ages.map(([oldestAgeMs, ageMs], at) => ({
     ...{ baseOffset: 10 * at, endOffset: 10 * at + 10, bytes: 1, heldBy: null },

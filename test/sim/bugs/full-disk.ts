@@ -9,9 +9,7 @@ const fullDisks = clusterWith(
   every(500, (atMs) => ({ kind: 'fillDisk', atMs, node: 1, forMs: 200 })),
 )
 
-/**
- * Nothing is left, while topics are created and deleted. No zeros are preallocated.
- */
+/** A plan in which the disk is completely full while topics are created and deleted. Preallocation is off. */
 const noRoom = (plan: Plan): Plan => {
   const faults = every(1600, (atMs) => ({ kind: 'fillDisk', atMs, node: 1, forMs: 1500, leftBytes: 0 }))
   const single = clusterWith(1, faults)(plan)

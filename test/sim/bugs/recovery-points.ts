@@ -1,4 +1,4 @@
-/** Bugs in what spares recovery the reading of a whole segment: producer checkpoints, and checkpoints when idle. */
+/** Planted bugs in the features that shorten recovery: producer checkpoints, and the checkpoints of idle logs. */
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import { clusterWith, every, withSettings } from './scenarios.ts'

@@ -45,7 +45,7 @@ export interface Poll extends Timed {
   readonly endedMs: number
   /** The poll belongs to the final reading, which goes from the log start to the high watermark. */
   readonly isFinal: boolean
-  /** A read-only leader has responded, whose high watermark may be lower than that of its predecessor. */
+  /** Whether the response came from a read-only leader, whose high watermark may be lower than its predecessor's. */
   readonly mayBeBehind?: boolean
 }
 

@@ -1,4 +1,7 @@
-/** Turns a plan into one that fills a majority of the disks. Planted bugs import this, so it must not import the product. */
+/**
+ * Changes a plan so that it fills a majority of the disks. Planted bugs import this file, so it
+ * must not import the broker.
+ */
 import { accidentClients } from '../accidents/clients.ts'
 import type { Fullness } from '../disk-faults.ts'
 import type { Shutdown } from '../faults.ts'
@@ -8,11 +11,14 @@ import { withTiering } from '../tiering/configs.ts'
 export interface FullMajorityPlan {
   /** The brokers whose disks fill up. */
   readonly full: readonly number[]
-  /** 'records': producers fill the disks. Otherwise another program does. */
+  /** How the disks fill. With 'records' producers fill them; with any other value another program does. */
   readonly fullness: Exclude<Fullness, 'refusing'> | 'records'
   /** Whether the first record on the full disks is larger than its share of the reserve. */
   readonly hasLargeRecord: boolean
-  /** These brokers lead until the full ones have fallen behind, and then die. No majority is left without the full ones. */
+  /**
+   * The brokers that lead until the full brokers have fallen behind, and then die. Any majority
+   * then needs a full broker.
+   */
   readonly dead: readonly number[]
   /** How the first of the full brokers is restarted while its disk is full, if at all. */
   readonly shutdown: Shutdown | null
@@ -55,7 +61,7 @@ export function withFullMajority(
       'lograft.election.timeout.ms': 320,
       'lograft.heartbeat.ms': 80,
       'log.retention.check.interval.ms': 300,
-      // The write-ahead log grows by whole files, which have to be small beside the reserve.
+      // The write-ahead log grows by whole files, which must be small compared with the disk reserve.
       walFileBytes: 12_288,
       tickMs: 40,
       peerConnectTimeoutMs: 640,

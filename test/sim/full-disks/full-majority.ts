@@ -1,7 +1,7 @@
 /**
- * Leaves no majority of the replicas with disk space while the clients work (R-46). Committed records must stay
- * readable, groups must be able to commit, and all partitions must accept records again once an operator allows deletions. Until then the files of
- * other programs stay, and dead brokers stay dead.
+ * Fills disks until no majority of the replicas has space, while the clients work (R-46). Committed records must stay
+ * readable, and groups must be able to commit. All partitions must accept records again once an operator allows
+ * deletions. Until then the filler files stay on the disks, and dead brokers stay dead.
  */
 import { partitionName, type TopicPartition } from '../../../client/base/partition.ts'
 import { errorName } from '../../../src/base/error-codes.ts'
@@ -28,7 +28,7 @@ interface Parts {
 const recordBytes = 8000
 /** Long enough for every broker to have measured its disk. */
 const noticeMs = 1200
-/** How long reads and writes may take to return. The retries of a stalled log and the checks of a disk take seconds. */
+/** How long reads and writes may take to work again. A stalled log's retries and the disk checks take seconds. */
 const timeoutMs = 12_000
 const retentionMs = 500
 const topicResource = 2
@@ -49,7 +49,7 @@ export class FullMajority {
   async run(): Promise<void> {
     const { cluster, injector, phases } = this.#parts
     const { full, dead, shutdown } = this.#plan
-    // The records have to outweigh the reserve, or their deletion would not lift a disk above it.
+    // Produce more than the disk reserve holds, or deleting the records would not free enough space.
     await this.#produce(3 * minBytes)
     this.#transferLeadership(dead[0])
     await this.#fill()
@@ -81,12 +81,12 @@ export class FullMajority {
     }
   }
 
-  /** Fills the disks. If the other brokers are a majority, the full ones then miss more records than they hold. */
+  /** Fills the disks. If the other brokers are a majority, the full brokers then miss more records than they hold. */
   async #fill(): Promise<void> {
     const { full, fullness, hasLargeRecord } = this.#plan
     for (const id of full)
       this.#parts.cluster.machine(id).fillDisk(fullness === 'records' ? 1.25 * minBytes : fullness)
-    // A record that is too large for the reserve waits in the log, ahead of every deletion.
+    // A record that is too large for the disk reserve blocks the log, ahead of every deletion.
     const [first] = this.#context.partitions
     if (hasLargeRecord && first !== undefined) await probe(this.#context, this.#client, first, 0.6 * minBytes)
     await this.#produce(5 * minBytes)
@@ -98,7 +98,9 @@ export class FullMajority {
       for (const tp of this.#context.partitions) this.#leaderOf(tp)?.transferLeadership(to)
   }
 
-  /** The brokers are cut off at a commit, so that their successor does not hear of it, and then die. */
+  /**
+   * Isolates the leaders right at a commit, so that their successor does not learn of the commit, and then kills them.
+   */
   async #killLeaders(): Promise<void> {
     const { cluster, injector } = this.#parts
     const { dead } = this.#plan
@@ -151,7 +153,8 @@ export class FullMajority {
     const refusing = new Set(partitions)
     const attempt = async (): Promise<string | null> => {
       let problem: string | null = null
-      // The partitions share the disks, so one may accept records only after the others have deleted theirs.
+      // The partitions share the disks, so a partition may accept records only after other
+      // partitions have deleted records.
       for (const tp of refusing) {
         const error = await accepts(tp)
         if (error === null) refusing.delete(tp)
@@ -162,7 +165,7 @@ export class FullMajority {
     await phases.eventually(`new records after ${remedy} on full disks`, attempt, timeoutMs)
   }
 
-  /** Replaces the settings of the topic by those of the plan and `changes`. Resolves with the error, or null. */
+  /** Sets the topic's configs to the plan's configs plus `changes`. Resolves with the error, or null. */
   async #configure(changes: TopicPlan['configs']): Promise<string | null> {
     const values = { ...this.#context.plan.topics[0]?.configs, ...changes }
     const configs = Object.entries(values).map(([name, value]) => ({ name, value }))
@@ -172,7 +175,9 @@ export class FullMajority {
     return row.errorCode === 0 ? null : errorName(row.errorCode)
   }
 
-  /** Deletes all committed records. The outcome is left open, because the next probe shows whether it has helped. */
+  /**
+   * Deletes all committed records. The result is ignored, because the next probe shows whether the deletion has helped.
+   */
   async #deleteRecords(tp: TopicPartition): Promise<void> {
     const leader = await this.#client.leader(tp)
     const trim = { kind: 'trim', key: partitionName(tp), offset: Infinity } as const

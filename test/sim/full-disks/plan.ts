@@ -25,7 +25,10 @@ export function fullDisksPlanFor(seed: number): Plan {
   })
 }
 
-/** Either a majority of the disks is full, or a minority is and the largest possible minority of the brokers dies. */
+/**
+ * Chooses the full and the dead brokers: either a full majority, or a full minority plus the
+ * largest minority that can die.
+ */
 function victimsOf(count: number, random: SeededRandom): Pick<FullMajorityPlan, 'full' | 'dead'> {
   const order = shuffled(
     Array.from({ length: count }, (_, at) => at + 1),

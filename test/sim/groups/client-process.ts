@@ -15,9 +15,9 @@ export class ClientProcess {
   readonly name: string
   readonly client: Client
   readonly clock: ProcessClock
-  /** Its network, on which the taps listen. */
+  /** The network of the process, which the taps observe. */
   readonly net: Net
-  /** Closes what the process runs without `client`. */
+  /** Closes anything that the process runs apart from `client`. */
   onStop: (() => Promise<void>) | null = null
   hasEnded = false
   readonly #context: GroupContext

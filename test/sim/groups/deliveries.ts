@@ -23,7 +23,7 @@ type Acknowledged = RequestOf<typeof ShareAcknowledge>['topics']
 interface History {
   /** The highest delivery count with which any leader has locked the record. */
   deliveryCount: number
-  /** The most crashes that any of these counts has included. */
+  /** The highest number of crashes that any of these delivery counts has included. */
   crashes: number
   /** When an accept or reject was first confirmed. */
   finishedMs: number
@@ -41,7 +41,10 @@ export function* offsetsOf({ firstOffset, lastOffset }: { firstOffset: number; l
 
 const crashesByAcquisition = new WeakMap<Acquisition, Map<number, number>>()
 
-/** The crashes that a delivery count includes. Only a member with leases is told, so `watchLeaders` records them. */
+/**
+ * Returns how many crashes a delivery count includes. `watchLeaders` records this, as only
+ * members with leases are told.
+ */
 export const crashesOf = (acquisition: Acquisition, offset: number): number =>
   crashesByAcquisition.get(acquisition)?.get(offset) ?? 0
 

@@ -33,7 +33,7 @@ export interface QueuePlan {
   readonly jobs?: JobsPlan
   /** Replaces the usual workers and their checks. */
   readonly maintenance?: MaintenancePlan
-  /** Likewise. */
+  /** Replaces the usual workers and their checks with a backlog run (jobs/backlog.ts). */
   readonly backlog?: BacklogPlan
 }
 

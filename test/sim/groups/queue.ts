@@ -134,7 +134,7 @@ export class QueueWorkload implements Workload {
 
   #declare(configs: Record<string, string>): Promise<string | null> {
     const { partitions, replicas, deliveryLimit: attempts } = this.#plan
-    // A restored backup has one replica, and `createQueue` refuses a different number.
+    // A restored backup has one replica, and `createQueue` rejects any other replication factor.
     const replicationFactor = this.#isRestored ? undefined : replicas
     return this.#withClient('creator of the queue', async (client) => {
       const admin = client.admin()
@@ -286,7 +286,7 @@ export class QueueWorkload implements Workload {
       const jobs = this.#indexes.map((partition) => ({ topic, partition, key: 'last', value: 'last' }))
       if (!this.#areAllDue) this.#jobs?.makeAllDue()
       this.#areAllDue = true
-      // A declared queue may be full, and then gets them in a later attempt.
+      // A declared queue may be full and reject these jobs. A later attempt then sends them again.
       this.#hasSentLastJobs = !this.#isDeclared
       await client.producer({ deliveryTimeoutMs: 8000 }).sendAll(jobs)
       this.#hasSentLastJobs = true

@@ -1,4 +1,4 @@
-/** The plans of `--jobs` that have no faults. backlog.ts has their workload and checks. */
+/** The fault-free plans of `--jobs`. Their workload and checks are in backlog.ts. */
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { accidentClients } from '../accidents/clients.ts'
 import { clusterWith } from '../bugs/scenarios.ts'
@@ -10,7 +10,7 @@ import type { BacklogPlan } from './plan.ts'
 
 const brokers = 3
 
-/** Replaces the cluster, the clients and the faults of a plan. */
+/** Turns a plan into a backlog run, by replacing its cluster, its clients and its faults. */
 export function withBacklog(plan: Plan, changes: Partial<BacklogPlan> = {}): Plan {
   const random = new SeededRandom(plan.seed).fork('backlog')
   const first = pick(['java', 'librdkafka'] as const, random)

@@ -77,7 +77,7 @@ export class BacklogWorkload implements Workload {
     const busy = isSkewed ? 1 : this.#queue.partitions
     await this.#withClient('producer of jobs', async (client) => {
       const producer = client.producer({ deliveryTimeoutMs: 8000 })
-      // Java's fetch runs on to the end of a batch, so each batch is one poll.
+      // The Java consumer always fetches whole batches, so give each batch the size of one poll.
       for (let sent = 0; sent < jobsPerPartition; sent += javaPollRecords) {
         const length = busy * javaPollRecords
         await producer.sendAll(
@@ -92,7 +92,7 @@ export class BacklogWorkload implements Workload {
     context.recorder.count(`${isSkewed ? 'skewed' : 'even'} backlog drained`)
   }
 
-  /** The checks run while the workers do. */
+  /** Nothing is left to check, because the checks run while the workers are running. */
   async check(): Promise<string | null> {
     return null
   }

@@ -36,7 +36,10 @@ export interface KafkaMemberOptions {
   readonly groupId: string
   readonly topic: string
   readonly pollRecords: number
-  /** Accepts the job by returning, and rejects it with `RejectRecord`. Any other error releases it. */
+  /**
+   * The handler accepts the job by returning, and rejects it by throwing `RejectRecord`. Any
+   * other error releases the job.
+   */
   handle(job: JobRecord): Promise<void>
 }
 
@@ -51,7 +54,9 @@ interface Acquired extends Place {
   readonly value: Buffer | null | undefined
 }
 
-/** A share session with one broker. After an error a new one replaces it, and its acknowledgements are lost. */
+/**
+ * A share session with one broker. After an error a new session replaces it, and its pending acknowledgements are lost.
+ */
 interface Session {
   readonly nodeId: number
   epoch: number
@@ -62,7 +67,7 @@ interface Session {
 
 type FetchedRow = ResponseOf<typeof ShareFetch>['responses'][number]['partitions'][number]
 
-/** The default of both libraries. */
+/** The default fetch wait of both the Java client and librdkafka. */
 const fetchWaitMs = 500
 const requestTimeoutMs = 2000
 const backoffMs = 50
@@ -73,7 +78,7 @@ export class KafkaMember {
   readonly #process: ClientProcess
   readonly #options: KafkaMemberOptions
   readonly #recorder: Context['recorder']
-  /** A connection has one request at a time, so heartbeats and metadata have their own. */
+  /** A separate client for heartbeats and metadata, because a connection carries only one request at a time. */
   readonly #control: ClusterClient
   readonly #leaders: ClusterClient
   readonly #sessions = new Map<number, Session>()
@@ -150,7 +155,7 @@ export class KafkaMember {
       }
       const types: number[] = []
       for (const record of fetched.records) types.push(await this.#run(record))
-      // Both libraries acknowledge the records of a poll when the next poll begins.
+      // The Java client and librdkafka acknowledge the records of a poll when the next poll begins.
       fetched.session.pending.push(...fetched.records.map((one, at) => ({ ...one, type: types[at] ?? 0 })))
     }
     const open = [...this.#sessions.values()].filter(({ epoch, isBusy }) => epoch > 0 && !isBusy)
@@ -239,7 +244,7 @@ export class KafkaMember {
   }
 }
 
-/** Names these partitions, and takes the session's pending acknowledgements. */
+/** Builds the `topics` of a request from these partitions, and moves the session's pending acknowledgements into it. */
 function topicsOf(session: Session, partitions: readonly Place[]) {
   const pending = session.pending.splice(0).sort((a, b) => a.offset - b.offset)
   // A record whose lock has expired may have been fetched again before its first acknowledgement was sent.

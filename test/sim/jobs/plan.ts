@@ -1,4 +1,7 @@
-/** The plans of `--jobs`: a queue with delays, backoff and dead letters, under the faults of the other runs; maintenance; a backlog. */
+/**
+ * The plans of `--jobs`: a queue with delays, backoff and dead letters under faults, a
+ * maintenance run, or a backlog run.
+ */
 import type { BackoffConfig } from '../../../src/config/group-settings.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { accidentClients } from '../accidents/clients.ts'
@@ -13,13 +16,13 @@ import { withBacklog } from './backlog-plan.ts'
 import { withMaintenance } from './maintenance-plan.ts'
 
 export type KafkaLibrary = 'java' | 'librdkafka'
-/** The client that a worker has, or imitates (kafka-member.ts). */
+/** The client library that a worker uses or imitates (kafka-member.ts). */
 export type Library = KafkaLibrary | 'lograft'
 
 export interface BacklogPlan {
-  /** One for each worker. */
+  /** The client library of each worker. */
   readonly libraries: readonly Library[]
-  /** Only one partition has jobs. */
+  /** Whether only one partition has jobs. */
   readonly isSkewed: boolean
 }
 
@@ -31,9 +34,9 @@ export interface JobsPlan {
   readonly deadLetters: 'none' | 'headers' | 'copies'
   /** The workers start this late, so that compaction and tiering reach jobs before the group does. */
   readonly workersAfterMs: number
-  /** The queue is created by `admin.createQueue`, so retention has to spare its unfinished jobs. */
+  /** Whether the queue is created by `admin.createQueue`, so that retention must keep its unfinished jobs. */
   readonly isDeclared?: boolean
-  /** Each process of a worker draws one of these. By default all have lograft's client. */
+  /** Each worker process picks one of these libraries at random. By default all use lograft's client. */
   readonly libraries?: readonly Library[]
   /** Follows the faults, instead of the usual phases. See restore.ts. */
   readonly restore?: RestorePlan | undefined

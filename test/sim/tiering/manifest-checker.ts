@@ -51,7 +51,10 @@ export class ManifestChecker {
     }
   }
 
-  /** Returns the highest log start that a leader has proposed. On full disks, replicas delete up to it before the commit. */
+  /**
+   * Returns the highest log start that a leader has proposed. On full disks, replicas delete up
+   * to that offset uncommitted.
+   */
   #noteProposedStart(quorum: string, log: Log): number {
     let start = this.#proposedStarts.get(quorum) ?? 0
     for (const { controlEntry } of log.controlEntriesBetween(log.base.position, log.endPosition))

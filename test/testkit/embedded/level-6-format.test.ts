@@ -1,4 +1,4 @@
-/** The data directories and the backup of e2ad8d97 (test/fixtures/level-6) open whole. */
+/** The data directories and the backup that release 0.6 wrote (test/fixtures/level-6) open without loss. */
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -12,7 +12,7 @@ import { lograft } from '../../tools/cli/executable.ts'
 const fixtures = fileURLToPath(new URL('../../../../test/fixtures/level-6/', import.meta.url))
 
 async function start(dataDir: string, nodes: number) {
-  // The fixture ages, and nothing in it may expire.
+  // Turn retention off, because the fixture's timestamps get older and nothing in it may expire.
   const settings = { 'offsets.retention.minutes': 2 ** 31 - 1, 'log.retention.ms': -1 }
   const errors: BrokerEvent[] = []
   const onEvent = (event: BrokerEvent) => event.level === 'error' && errors.push(event)

@@ -1,4 +1,4 @@
-/** Each difference from Node in the reference has a message that names it. */
+/** Each difference from Node that the reference lists is reported with a message that names it. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
@@ -10,7 +10,7 @@ import { project } from './project.ts'
 interface Case {
   readonly source: string
   readonly options?: ProgramOptions
-  /** The error of a strict run, if it is Node's own. */
+  /** The error of a strict run, if Node itself would throw that error. */
   readonly error?: RegExp
   readonly alwaysFails?: true
 }

@@ -1,5 +1,5 @@
 // @isolated loads every built-in module
-/** The module loader agrees with Node's. */
+/** The simulation's module loader behaves like Node's. */
 import t, { type Test } from 'tap'
 import type { Files } from '../../package/installed.ts'
 import { resultsOf, shapeSource } from './differential.ts'
@@ -78,7 +78,7 @@ t.test('the namespaces of all built-in modules have the same members', (t) => {
       results[name] = { ...shape(namespace), isDefault: namespace.default === createRequire(import.meta.url)(name) }
     }
     delete results.constants.members.defaultCipherList
-    // The test runner and Node's startup add others.
+    // Ignore the members that the test runner and Node's startup add to `process`.
     const { members } = results.process
     for (const key of Object.keys(members)) if (/^_|^(noDeprecation|emit|tap.*)$/.test(key)) delete members[key]
     report(results)`

@@ -1,5 +1,5 @@
 // @integration needs Knex, Sequelize, express and PGlite
-/** Three services with a database and a migration tool each, under the scenario that the guide prints. */
+/** Runs the guide's scenario against three services, each with a database and a migration tool. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** A pass says what it has covered. */
+/** A passing simulation prints a summary of what it has exercised. */
 import { createServer } from 'node:http'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'

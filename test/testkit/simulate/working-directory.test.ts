@@ -1,5 +1,5 @@
 // @isolated changes the working directory
-/** What a program does with a relative path stays in its own directory. */
+/** A program's relative paths resolve against its own working directory. */
 import { isBuiltin } from 'node:module'
 import t from 'tap'
 import { simulate } from '../../../src/testkit/simulate/testing.ts'

@@ -16,7 +16,7 @@ import { lograft, outcomeOf, start } from '../cli/executable.ts'
 
 t.setTimeout(3 * patienceMs)
 
-/** Three nodes add a failover of the source, and double the CPU time. */
+/** Long runs use three Kafka nodes, which adds a failover of the source but doubles the CPU time. */
 const kafkaNodes = isLongRun ? 3 : 1
 
 const compacted = { 'cleanup.policy': 'compact', 'segment.ms': 500, 'min.cleanable.dirty.ratio': 0.01 }
@@ -28,7 +28,7 @@ const topics = [
   { name: 'stamped', partitions: 1, configs: { 'message.timestamp.type': 'LogAppendTime' } },
 ]
 const names = topics.map(({ name }) => name)
-/** The groups do not read this topic, because kafkajs has only gzip. */
+/** The groups do not read this topic, because kafkajs supports only gzip. */
 const codecsTopic = 'codecs'
 
 interface Position {
@@ -172,7 +172,7 @@ t.test(
       'offsets.topic.num.partitions': 3,
       'transaction.state.log.num.partitions': 1,
       'group.initial.rebalance.delay.ms': 0,
-      // Kafka would otherwise forget the deletion of records in its crash.
+      // Checkpoint the log start offset often, or Kafka would forget the deletion of records when it crashes.
       'log.flush.start.offset.checkpoint.interval.ms': 200,
       'log.cleaner.backoff.ms': 200,
       'log.cleaner.dedupe.buffer.size': 2_000_000,
@@ -261,7 +261,7 @@ t.test(
       )
     }
 
-    // Compaction is turned off, so that the records that the groups must get stay the same.
+    // Turn compaction off, so that the set of records that the groups must receive does not change.
     await to.admin().alterConfigs({ type: 'topic', name: 'compacted' }, { 'cleanup.policy': 'delete' })
     const fresh = topics.flatMap(({ name, partitions }) =>
       Array.from({ length: partitions }, (_, partition) => ({

@@ -30,7 +30,7 @@ function migrationOf({ source, target }: Sides, options: Partial<MigrationOption
 const textOf = (findings: readonly MigrationFinding[]): string =>
   findings.map(({ type, kind, name, message }) => `${type}: ${kind} ${name}: ${message}`).join('\n')
 
-/** Makes one run, and resolves with a line for each note and problem. */
+/** Runs the migration once, and resolves with a line for each note and problem. */
 const migrate = async (sides: Sides, options: Partial<MigrationOptions> = {}) =>
   textOf((await migrationOf(sides, options).copy()).findings)
 
@@ -178,7 +178,7 @@ t.test('a copy continues after the target has compacted its gaps and crashed', a
   t.equal(textOf((await migrationOf(sides).check()).findings), '')
 })
 
-/** A cluster in which the test's clients have all rights but the denied ones. */
+/** A cluster in which the test's clients have all permissions except those that `acls` deny. */
 const denying = (...acls: Acls): ClusterOptions => ({
   security: {
     acls: [
@@ -242,7 +242,7 @@ t.test('every later run finds a missed tombstone that the copy has passed', asyn
   await sides.from.clock.advance('3h')
   await sides.source.send(['d=1'])
   await sides.from.clock.advance('2m')
-  // The target gets the state of a copy that was killed after the offset of the tombstone.
+  // Put the target into the state of a copy that was killed just after it passed the tombstone's offset.
   await sides.target.import([], 3)
   t.match(await migrate(sides), /problem: partition orders-0: .*removed the tombstone/)
   const { output } = follow(t, sides)

@@ -94,7 +94,7 @@ function pageSession(page: Page, pages: readonly Page[]): Session {
   }
 }
 
-/** A page that starts a local cluster may create topics with three replicas before it does. */
+/** A page that starts a local cluster may use three replicas before that command, so start the cluster in the setup. */
 function setupOf({ path, blocks }: Page): string {
   const setup = setups[path] ?? ''
   const startsCluster = blocks.some(({ code }) => code.startsWith('lograft dev '))
@@ -124,7 +124,7 @@ function programStep(block: Block): string {
 
 /** A reader gives a command that does not end a terminal of its own. */
 function commandStep({ language, code }: Block): string {
-  // `lograft dev` prints the default ports that it advertises, and not the moved ones on which it listens.
+  // `lograft dev` prints the default ports that it advertises, not the remapped ports on which it listens in this test.
   if (language === 'console')
     return `~~~console\n${code.replace(/(?<=^\d .* 127\.0\.0\.1:)909\d/gm, '...')}~~~\n`
   const startsCluster = /lograft start.*--voters/.test(code)

@@ -1,4 +1,4 @@
-/** Broker processes on small disks, and a producer that remembers what they have acknowledged. */
+/** Broker processes on small disks, and a producer that remembers which records the brokers have acknowledged. */
 import { randomBytes } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,13 +22,13 @@ export interface Stored {
   readonly partition: number
   readonly offset: number
   readonly key: string
-  /** The beginning of the value, which is random. */
+  /** The first characters of the record's random value, which identify the record. */
   readonly tag: string
 }
 
 const diskBytes = 40 * mebibyte
 const valueBytes = 20_000
-/** What the topic holds before another program fills the disk. */
+/** The number of records in the topic before another program fills the disk. */
 const recordsBefore = 1000
 const keysPerPartition = 3
 const timeoutMs = 90_000
@@ -36,7 +36,7 @@ const timeoutMs = 90_000
 export class Scene extends ProcessCluster {
   readonly setup: Setup
   readonly disks: SmallDisk[]
-  /** By topic. */
+  /** The acknowledged records, keyed by topic. */
   readonly #acknowledged = new Map<string, Stored[]>()
   #client: Client | undefined
   #sent = 0
@@ -101,7 +101,7 @@ export class Scene extends ProcessCluster {
     return this.client.admin().alterConfigs({ type: 'topic', name }, configs)
   }
 
-  /** Sends records to one partition after the other. Resolves with whether all were acknowledged. */
+  /** Sends records round-robin to the partitions. Resolves with true if all records were acknowledged. */
   async send(topic: string, count: number, partitions = this.setup.partitions): Promise<boolean> {
     const producer = this.client.producer({ compression: 'none', deliveryTimeoutMs: 3000 })
     const acknowledged = this.#acknowledged.get(topic) ?? []

@@ -16,7 +16,7 @@ import { notInstalled } from '../../../install/cache.ts'
 export type FileSystem = 'ext4' | 'xfs' | 'tmpfs' | 'btrfs'
 
 export const mebibyte = 1024 * 1024
-/** XFS cannot be smaller. A file takes what the test does not want. */
+/** The smallest size that XFS accepts. A filler file occupies the space that the test does not want to be free. */
 const imageBytes = 320 * mebibyte
 const mkfsFlags = { ext4: ['-q', '-m', '0', '-b', '4096'], xfs: ['-q'], btrfs: ['-q'] }
 

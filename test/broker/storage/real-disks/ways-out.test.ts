@@ -1,5 +1,5 @@
 // @integration mounts file systems, and takes several minutes
-/** Each row of the table under "A full disk" in docs/operations.md, on real file systems (R-46). */
+/** Runs each remedy in the table under "A full disk" in docs/operations.md, on real file systems (R-46). */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -22,7 +22,7 @@ const topic = 'large'
 const withConfigs = (configs: Record<string, string>) => (scene: Scene) =>
   scene.createTopic(topic, scene.setup.partitions, configs)
 
-/** The offsets that leave the last twentieth of each partition. */
+/** Returns for each partition the offset below which 95 percent of its records lie. */
 const cutsOf = (scene: Scene): number[] => scene.ends(topic).map((end) => Math.floor(0.95 * end))
 
 const above = (scene: Scene, cuts: readonly number[]): Stored[] =>
@@ -62,7 +62,7 @@ const rows = {
     },
   },
   '`cleanup.policy=compact,delete`': {
-    // The lag keeps compaction from freeing the space first.
+    // The compaction lag keeps compaction from freeing the space before retention does.
     create: withConfigs({ 'cleanup.policy': 'compact,delete', 'min.compaction.lag.ms': '3600000' }),
     wayOut: expireAll,
   },

@@ -1,4 +1,4 @@
-/** What a user learns about a full broker. cluster-status-space.test.ts runs the advised commands. */
+/** Tests what the HTTP API reports about a full broker. cluster-status-space.test.ts runs the advised commands. */
 import t from 'tap'
 import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
 import {

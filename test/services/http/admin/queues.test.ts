@@ -1,4 +1,4 @@
-/** /api/queues */
+/** Tests the routes under /api/queues. */
 import t from 'tap'
 import { onTopic } from '../../../../src/protocol/acl.ts'
 import { SecuredBrokers } from '../access/secured.ts'

@@ -1,5 +1,5 @@
 // @integration runs a dozen commands, each in a shell
-/** The commands that `cluster status` advises for a full broker run as printed, and free space. */
+/** The commands that `cluster status` advises for a full broker can be run as printed, and they free disk space. */
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
@@ -114,7 +114,7 @@ t.test('queues and topics with snapshots', async (t) => {
       'lograft topic alter pinned --config lograft.snapshot.keep=1 --config lograft.snapshot.pin.groups=',
     '__snapshots.pinned': 'lograft topic alter pinned --config lograft.snapshot.keep=1',
   })
-  // This fault refuses every Produce request, and so also a snapshot.
+  // Undo the fault first: it rejects every Produce request, including the upload of a snapshot.
   fault.undo()
   await writeFile(`${cwd}/ledger-0.snapshot`, 'state')
   for (const topic of topics) await follow(topic)

@@ -308,7 +308,7 @@ t.test('schemas keep their ids, versions, references, deletions and configs', as
   })
 })
 
-/** Saves the settings as an editor on Windows does. */
+/** Writes a properties file for the cluster in the way that a Windows editor would save it. */
 function propertiesFor(t: Test, cluster: Cluster, user: string): string {
   const directory = newDirectory(t)
   const { 'ssl.ca.pem': ca, ...settings } = cluster.clientConfig('librdkafka', { user })

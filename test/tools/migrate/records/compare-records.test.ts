@@ -106,7 +106,7 @@ t.test('only the comparison of contents finds a difference before the last batch
       stampOrigin(bytes, topicHashOf(topicId))
       await empty.restore()
       await sides.target.import(record === null ? [] : [bytes], 1)
-      // The copier would refuse this target, so the last batch is imported without it.
+      // The copier would refuse this target, so import the last batch directly.
       const log = await sides.source.open()
       const { batches } = await log.client.fetch(log, 1, 1000)
       for (const one of batches) stampOrigin(one, topicHashOf(topicId))

@@ -1,4 +1,4 @@
-/** A source and a target for the tests of the copier. */
+/** A source and a target cluster for the tests of the record copier. */
 
 import type { Test } from 'tap'
 import type { TopicPartition } from '../../../../client/client.ts'
@@ -27,7 +27,7 @@ export const compacted = {
 const quiet = () => {}
 const logger = { debug: quiet, info: quiet, warn: quiet, error: quiet }
 
-/** Clients of one cluster, which end with the test. */
+/** The clients of one cluster. They are closed when the test ends. */
 export class Side {
   readonly client: Client
   readonly cluster: Cluster
@@ -57,7 +57,8 @@ export class Side {
     const transaction = producer.transaction()
     await transaction.sendAll(texts.map((text) => ({ ...contentOf(text), topic, partition })))
     await transaction[outcome]()
-    // The marker is written after the response, and before the next producer with this id may begin.
+    // Wait for the transaction marker: it is written after the response, but before a new
+    // producer with this id can start.
     await this.admin.fenceProducer(`writer-${partition}`)
   }
 
@@ -108,7 +109,7 @@ export function copierFor({ source, target }: Sides, options: Partial<RecordCopi
   return new RecordCopier({ source: source.cluster, target: target.cluster, ...options })
 }
 
-/** One run. Resolves with the final progress of each partition. */
+/** Runs the copier once. Resolves with the final progress of each partition. */
 export async function copy(sides: Sides, partitions = [first]) {
   const copier = copierFor(sides)
   await copier.checkTarget()
@@ -117,7 +118,7 @@ export async function copy(sides: Sides, partitions = [first]) {
   return copier.progress()
 }
 
-/** The kind of each partition's problem; null where both sides agree. */
+/** Compares the clusters. Resolves with the kind of each partition's problem, or null where they agree. */
 export async function compare(sides: Sides, depth: 'ends' | 'contents', partitions = [first]) {
   return (await copierFor(sides).compare(partitions, depth)).map(({ problem }) => problem?.kind ?? null)
 }

@@ -66,7 +66,8 @@ t.test('the records of Apache Kafka', { skip: kafkaJars.skip || missing('kcat') 
     until(
       `partition ${partition} is compacted`,
       async () => {
-        // Kafka rolls a segment only at an append, and never compacts the last one.
+        // Append a filler record, because Kafka rolls a segment only at an append and never
+        // compacts the active segment.
         await source.send(['filler=1'], partition)
         const records = (await source.read(partition)).filter(({ key }) => key !== 'filler')
         return `${records.map(({ offset }) => offset)}` === `${offsets}`

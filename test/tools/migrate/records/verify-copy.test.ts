@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
 import { compacted, compare, copy, expectSame, first, type Sides, startSides, topic } from './fixture.ts'
 
-/** Expects that a run and a comparison name the problem, and that the target stays as it is. */
+/** Expects that both a copy and a comparison report the problem, and that the target is unchanged. */
 async function expectRefusal(t: Test, sides: Sides, kind: string, message = /./) {
   const before = [await sides.target.read(), await sides.target.range()]
   t.match(await copy(sides), [{ state: 'stopped', problem: { kind, message } }])
