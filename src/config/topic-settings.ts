@@ -50,6 +50,8 @@ export interface TopicSettings {
   /** 'CLUSTER ID/TOPIC ID' while the topic is being restored from the object store, else null. */
   readonly restoreSource: string | null
   readonly segmentBytes: number
+  /** Whether the topic or the broker sets the segment size, which the size of the disk then does not reduce. */
+  readonly isSegmentBytesSet: boolean
   /** At most `maxCompactionLagMs` in a compacted topic, since only closed segments are compacted. */
   readonly segmentMs: number
   readonly snapshotsKept: number
@@ -189,6 +191,7 @@ export function topicSettings(
       value('log.segment.bytes'),
       isDerived('log.segment.bytes') ? segmentBytesOf(retentionBytes) : Infinity,
     ),
+    isSegmentBytesSet: isSet('log.segment.bytes'),
     segmentMs: Math.min(limit(value('log.roll.ms')), isCompacted ? maxCompactionLagMs : Infinity),
     snapshotsKept: value('lograft.snapshot.keep'),
     validatesCompressed: value('lograft.validate.compressed'),

@@ -44,8 +44,9 @@ export function logSettings(
   key = '',
   limits = noSegmentLimits,
 ): LogSettings {
+  const diskLimit = topic.isCompacted ? limits.compacted : limits.uncompacted
   return {
-    segmentBytesMax: Math.min(topic.segmentBytes, topic.isCompacted ? limits.compacted : limits.uncompacted),
+    segmentBytesMax: topic.isSegmentBytesSet ? topic.segmentBytes : Math.min(topic.segmentBytes, diskLimit),
     segmentMs: topic.segmentMs,
     rollWindows: rollWindowsOf(topic, key),
     preallocatedBytesMax: topic.flushMessages === 1 ? settings.get('lograft.preallocate.bytes.max') : 0,

@@ -4,7 +4,7 @@
  */
 import { keptShares } from './write-purposes.ts'
 
-/** The sizes in bytes at which a new segment begins, even if `segment.bytes` is larger. */
+/** The sizes in bytes at which a new segment begins, unless `segment.bytes` is set explicitly. */
 export interface SegmentLimits {
   readonly compacted: number
   readonly uncompacted: number

@@ -100,6 +100,23 @@ t.test('deleted records in an oversized segment are reported once, with the byte
   t.match(messages[0], /needs 24\d{5} bytes, but only \d+ bytes of disk/)
 })
 
+for (const policy of ['delete', 'compact']) {
+  t.test(
+    `a small disk does not reduce an explicit segment size, with cleanup.policy=${policy}`,
+    async (t) => {
+      const segmentsWith = async (configs: Record<string, string>, settings = {}) => {
+        const node = await Node.start(t, { capacityBytes, settings })
+        const topicId = await node.createTopic('large', 1, { 'cleanup.policy': policy, ...configs })
+        for (let key = 0; key < 25; key++) await produce(node, key)
+        return node.files(new RegExp(`${topicId}-0/.*\\.log$`)).length
+      }
+      t.ok((await segmentsWith({})) > 1, 'the default size is reduced')
+      t.equal(await segmentsWith({ 'segment.bytes': '2000000' }), 1)
+      t.equal(await segmentsWith({}, { 'log.segment.bytes': 2_000_000 }), 1)
+    },
+  )
+}
+
 t.test('a large disk limits only the segments of compacted topics', async (t) => {
   t.strictSame(segmentLimitsOf(50e9, 256 * mebibyte), { compacted: 96 * mebibyte, uncompacted: Infinity })
 })
