@@ -29,7 +29,7 @@ import {
 import { startOffsets } from './share-group-offsets.ts'
 
 export interface QueueOptions {
-  /** Defaults to the cluster's num.partitions. Any number of workers can share one partition. */
+  /** Defaults to the cluster's num.partitions. Several workers can share one partition. */
   readonly partitions?: number | undefined
   /** Defaults to the cluster's default.replication.factor. */
   readonly replicationFactor?: number | undefined

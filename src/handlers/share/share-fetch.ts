@@ -143,7 +143,7 @@ function checkRequest(request: Request, hasAcknowledgements: boolean, hasClaims:
   if (hasClaims && (hasAcknowledgements || maxRecords > 0 || !request.wantsLeases))
     throw new Refused(
       'INVALID_REQUEST',
-      'a claim must ask for leases, and can neither acknowledge nor acquire records',
+      'a ShareFetch that reclaims leases must request leases, and can neither acknowledge nor acquire records',
     )
   if (mode !== shareAcquireMode.batchOptimized && mode !== shareAcquireMode.recordLimit)
     throw new Refused('INVALID_REQUEST', `there is no share acquire mode ${mode}`)

@@ -78,7 +78,7 @@ t.test('the namespaces of all built-in modules have the same members', (t) => {
       results[name] = { ...shape(namespace), isDefault: namespace.default === createRequire(import.meta.url)(name) }
     }
     delete results.constants.members.defaultCipherList
-    // Ignore the members that the test runner and Node's startup add to `process`.
+    // Ignore the members that the test runner and Node's startup add to the process object.
     const { members } = results.process
     for (const key of Object.keys(members)) if (/^_|^(noDeprecation|emit|tap.*)$/.test(key)) delete members[key]
     report(results)`
