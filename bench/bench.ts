@@ -115,13 +115,7 @@ process.once('exit', () =>
 )
 for (let run = 1; run <= Number(runs); run++) {
   for await (const [scenario, samples] of benchmark.run(scenarios, { ...flags, node, quick, run })) {
-    results[scenario.name] = [
-      ...(results[scenario.name] ?? []),
-      {
-        ...runOf(samples, node && versionOf(node)),
-        ...(flags.seconds !== undefined && { seconds: flags.seconds }),
-      },
-    ]
+    results[scenario.name] = [...(results[scenario.name] ?? []), runOf(samples, node && versionOf(node))]
     if (save) saveResults(name, results)
     process.stderr.write(
       `run ${run} of ${runs}: measured ${scenario.name} after ${Math.round(process.uptime())} s\n`,
@@ -140,8 +134,8 @@ function findProblem(): string | undefined {
   if (build !== undefined && alone) return '--build and --alone exclude each other'
   if (kafka && alone) return '--kafka and --alone exclude each other'
   const lacksKafka = alone || (build !== undefined && !kafka)
-  if (save && (quick || lacksKafka || flags['node-flag'] !== undefined))
-    return 'saved results are published, so --save excludes --quick, --node-flag, --alone, and --build without --kafka'
+  if (save && (quick || lacksKafka || seconds !== undefined || flags['node-flag'] !== undefined))
+    return 'saved results are published, so --save excludes --quick, --seconds, --node-flag, --alone, and --build without --kafka'
   if (flags.node !== undefined && !existsSync(flags.node))
     return `--node takes a path, and ${flags.node} does not exist`
   if (build !== undefined && !existsSync(executableIn(build)))

@@ -9,9 +9,11 @@ export type Samples = Readonly<Record<string, readonly Sample[]>>
 /** One run of one scenario. */
 export interface Run {
   readonly date: string
+  /** The version of lograft. */
+  readonly release: string
   readonly machine: string
-  /** The value of `--seconds`. */
-  readonly seconds?: number
+  /** The version of Node that ran lograft. */
+  readonly node: string
   /** By metric and contestant, one value for each round. */
   readonly values: Record<string, Record<string, number[]>>
 }

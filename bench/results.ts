@@ -1,6 +1,7 @@
 /** The files in bench/results, and their statistics. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { cpus, totalmem } from 'node:os'
+import { releaseVersion } from '../src/base/version.ts'
 import type { Results, Run, Samples } from './benchmark.ts'
 
 export interface Spread {
@@ -9,7 +10,7 @@ export interface Spread {
   readonly max: number
 }
 
-export function runOf(samples: Samples, nodeVersion: string = process.version): Run {
+export function runOf(samples: Samples, node: string = process.version): Run {
   const values: Run['values'] = {}
   for (const [contestant, turns] of Object.entries(samples)) {
     for (const [metric, value] of turns.flatMap((sample) => Object.entries(sample))) {
@@ -18,8 +19,17 @@ export function runOf(samples: Samples, nodeVersion: string = process.version): 
     }
   }
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`
-  const machine = `${cpus()[0]?.model}, ${cpus().length} cores, ${memory}, Node ${nodeVersion}`
-  return { date: new Date().toISOString().slice(0, 10), machine, values }
+  const machine = `${cpus()[0]?.model}, ${cpus().length} cores, ${memory}`
+  return { date: new Date().toISOString().slice(0, 10), release: releaseVersion, machine, node, values }
+}
+
+/** The release and the machine that these runs share. @throws when the runs differ in either */
+export function originOf(runs: readonly Run[]): string {
+  const origins = new Set(runs.map(({ release, machine }) => `lograft ${release} on ${machine}`))
+  const [origin] = origins
+  if (origin === undefined || origins.size > 1)
+    throw new Error(`published results need one machine and one release, not: ${[...origins].join('; ')}`)
+  return origin
 }
 
 const fileOf = (benchmark: string) => new URL(`../../bench/results/${benchmark}.json`, import.meta.url)

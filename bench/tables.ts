@@ -2,8 +2,9 @@
 import Table from 'cli-table3'
 import type { Results, Run, Scenario } from './benchmark.ts'
 import { otherBuild } from './builds.ts'
+import { syncingKafka } from './defaults/workloads.ts'
 import { bareDisk } from './limits/disk.ts'
-import { disadvantageOf, ratioIn, type Spread, valueIn } from './results.ts'
+import { ratioIn, type Spread, valueIn } from './results.ts'
 import { caveatsOf } from './verdicts.ts'
 
 /** One metric of one scenario. */
@@ -22,7 +23,7 @@ export function rowsOf(scenarios: readonly Scenario[], results: Results): Row[] 
 
 type Column = readonly [head: string, cell: (row: Row) => string]
 
-const formatValue = (value: number) => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
+export const formatValue = (value: number) => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
 
 function withRange(spread: Spread | undefined, format: (value: number) => string): string {
   if (spread === undefined) return ''
@@ -46,15 +47,6 @@ const medianColumn = (name: string): Column => [
   name,
   ({ runs, metric }) => medianOf(valueIn(runs, metric, name)),
 ]
-
-/** The row in which the first contestant is furthest behind the peer. */
-export function worstOf(rows: readonly Row[], peer: string): Row | undefined {
-  const behind = ({ runs, metric }: Row) => {
-    const ratio = ratioIn(runs, metric, peer)
-    return ratio === undefined ? 0 : disadvantageOf(metric, ratio.median)
-  }
-  return rows.toSorted((a, b) => behind(b) - behind(a))[0]
-}
 
 function contestantsOf(rows: readonly Row[]): string[] {
   return [...new Set(rows.flatMap(({ runs, metric }) => Object.keys(runs[0]?.values[metric] ?? {})))]
@@ -91,9 +83,9 @@ export function fullTable(scenarios: readonly Scenario[], results: Results, save
   return table.toString()
 }
 
-/** The manual describes one release, and the bare disk has its own table. */
+/** The manual describes one release, and the bare disk and the syncing Kafka have their own tables. */
 const publishedIn = (rows: readonly Row[]) =>
-  contestantsOf(rows).filter((name) => name !== otherBuild && name !== bareDisk)
+  contestantsOf(rows).filter((name) => ![otherBuild, bareDisk, syncingKafka].includes(name))
 
 /** Two contestants get their medians, and the ratio with its range. Otherwise each median has its range. */
 export function markdownTable(rows: readonly Row[], contestants = publishedIn(rows)): string {
@@ -110,9 +102,31 @@ export function ratioTable(rows: readonly Row[]): string {
   return markdownOf(rows, publishedIn(rows).slice(1).map(ratioColumn))
 }
 
-function markdownOf(rows: readonly Row[], columns: Parameters<typeof cellsOf>[1]): string {
+/** A line for each row, with the ratio of its metric, and the medians of further metrics for both contestants. */
+export function costTable(rows: readonly Row[], peer: string, costs: readonly string[]): string {
+  const pairOf = ({ runs }: Row, metric: string) =>
+    ['lograft', peer].map((name) => medianOf(valueIn(runs, metric, name))).join(' / ')
+  const [, ratioOf] = ratioColumn(peer)
+  return markdownLines(
+    ['workload', rows[0]?.metric ?? '', 'ratio', ...costs],
+    rows.map((row) => [
+      titleOf(row),
+      pairOf(row, row.metric),
+      ratioOf(row),
+      ...costs.map((cost) => pairOf(row, cost)),
+    ]),
+    1,
+  )
+}
+
+function markdownOf(rows: readonly Row[], columns: readonly Column[]): string {
   const [head = [], ...body] = cellsOf(rows, columns)
+  return markdownLines(head, body, 2)
+}
+
+/** @param labels the number of leading columns that hold text, and are aligned to the left */
+export function markdownLines(head: readonly string[], body: readonly string[][], labels: number): string {
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`
-  const rule = head.map((_, column) => (column < 2 ? '---' : '---:'))
+  const rule = head.map((_, column) => (column < labels ? '---' : '---:'))
   return [line(head), `|${rule.join('|')}|`, ...body.map(line)].join('\n')
 }

@@ -10,8 +10,8 @@ import { meterCompiler, meterKernel, withUsage } from '../usage.ts'
 import { type ClientReport, Clients } from './clients.ts'
 import { type Loads, openSession, type Session } from './session.ts'
 import { canCountSyscalls, countSyscalls } from './syscalls.ts'
-import { warmUp } from './warm-up.ts'
-import { backlog, usualTurnSeconds, type Workload, workloads } from './workloads.ts'
+import { warmTurn, warmUp } from './warm-up.ts'
+import { backlog, syncingKafka, usualTurnSeconds, type Workload, workloads } from './workloads.ts'
 
 export const defaults: Benchmark<Workload> = {
   summary: 'real clients, with default settings on both sides; over an hour, or 10 to 25 minutes for a part',
@@ -54,14 +54,26 @@ async function* run(chosen: readonly Workload[], options: Options): AsyncIterabl
     for (const workload of sharing) {
       if (workload === sharing.find(readsBacklog)) await writeBacklog(clients, running, options)
       const connected: Connected[] = []
-      for (const one of running) {
-        const client = (one.name === 'Kafka' ? workload.clientOfKafka : undefined) ?? workload.client
-        connected.push({ ...one, session: await openSession(clients, one.cluster, { ...workload, client }) })
+      for (const { name, cluster } of running) {
+        for (const [contestant, variant] of variantsOf(workload, name))
+          connected.push({ name: contestant, cluster, session: await openSession(clients, cluster, variant) })
       }
       yield [workload, await measure(connected, workload, options, workload === sharing[0])]
       for (const { session } of connected) await session.close()
     }
   }
+}
+
+/** The contestants that one product fields for a workload, each with its own form of the workload. */
+function variantsOf(workload: Workload, product: string): [contestant: string, variant: Workload][] {
+  if (product !== 'Kafka') return [[product, workload]]
+  const usual = { ...workload, client: workload.clientOfKafka ?? workload.client }
+  if (!workload.hasSyncingKafka) return [[product, usual]]
+  const syncing = { ...usual, topic: `${usual.topic}-sync`, topicConfigs: { 'flush.messages': '1' } }
+  return [
+    [product, usual],
+    [syncingKafka, syncing],
+  ]
 }
 
 async function writeBacklog(
@@ -90,8 +102,9 @@ async function measure(
 
   const warmUpSeconds = Math.min(options.seconds ?? seconds, usualTurnSeconds)
   const withoutJvm = isCold ? nodeWarmUpSeconds[workload.brokers] / warmUpSeconds : 1
-  // lograft comes last, so that Kafka's long warm-up has also warmed the client.
-  for (const one of quick ? [] : connected.toReversed()) {
+  // Kafka comes first, so that its long warm-up also warms the client.
+  const kafkaFirst = connected.toSorted((a, b) => Number(b.name === 'Kafka') - Number(a.name === 'Kafka'))
+  for (const one of quick ? [] : kafkaFirst) {
     const percents = await warmUp({ max: warmUpTurnsMax[workload.brokers], withoutJvm }, () =>
       turn(one, warmUpSeconds),
     )
@@ -100,14 +113,17 @@ async function measure(
         `${workload.name}: ${one.name}'s compiler in the warm-up, %: ${percents.map(Math.round).join(' ')}\n`,
       )
   }
-  const contestants = connected.map((one) => ({ name: one.name, turn: () => turn(one, seconds) }))
+  const contestants = connected.map((one) => ({
+    name: one.name,
+    turn: () => (quick ? turn(one, seconds) : warmTurn(() => turn(one, seconds))),
+  }))
   const { brokers, bareRoundBytes } = workload
   if (bareRoundBytes !== undefined)
     contestants.push({ name: bareDisk, turn: () => bareTurn(brokers, bareRoundBytes, seconds) })
   const timed = await inTurns(contestants, { rounds: 5, warmsUp: false, ...options }, (one) => one.turn())
   if (!workload.countsSyscalls || !canCountSyscalls()) return timed
   const samples: Record<string, readonly Sample[]> = { ...timed }
-  for (const { name, cluster, session } of connected)
+  for (const { name, cluster, session } of connected.filter((one) => one.name !== syncingKafka))
     samples[name] = [...(timed[name] ?? []), await session.turn((loads) => countedTurn(cluster, loads))]
   return samples
 }

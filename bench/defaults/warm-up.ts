@@ -5,6 +5,7 @@ import { compilerPercentMax } from '../verdicts.ts'
 
 /** The compiler works in bursts, so a single quiet turn may be a pause. */
 const quietTurnsMin = 2
+const attemptsMax = 2
 
 export interface WarmUpTurns {
   readonly max: number
@@ -23,4 +24,13 @@ export async function warmUp(turns: WarmUpTurns, turn: () => Promise<Sample>): P
     quietTurns = percent < compilerPercentMax ? quietTurns + 1 : 0
   }
   return percents
+}
+
+/** Repeats a turn that a late burst of the compiler has slowed, and returns the last attempt. */
+export async function warmTurn(turn: () => Promise<Sample>): Promise<Sample> {
+  for (let attempt = 1; ; attempt++) {
+    const sample = await turn()
+    if ((sample[diagnostics.compilerPercent] ?? 0) < compilerPercentMax || attempt === attemptsMax)
+      return sample
+  }
 }

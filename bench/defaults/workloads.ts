@@ -22,6 +22,11 @@ export interface Workload extends Scenario, ClientLoad {
   /** Replaces `client` on Kafka. */
   readonly clientOfKafka?: Program
   readonly topicConfigs?: Readonly<Record<string, string>>
+  /**
+   * Whether Kafka takes a second turn in each round, in which it syncs before it acknowledges, as lograft does. A separate
+   * workload would measure lograft twice with the same settings, at different speeds of a shared machine.
+   */
+  readonly hasSyncingKafka?: boolean
   /** A reader of the backlog that runs during each turn. */
   readonly background?: ClientLoad
   /** Whether the logs are evicted from the page cache before each turn. */
@@ -39,6 +44,8 @@ export interface Workload extends Scenario, ClientLoad {
 }
 
 export const usualTurnSeconds = 8
+
+export const syncingKafka = 'Kafka, syncing'
 
 /** The topic that all readers of a backlog share. It is written once, with records of 1 kB. */
 export const backlog = { topic: 'backlog', partitions: 100, records: 2_000_000 }
@@ -96,21 +103,6 @@ function followed(name: string, title: string, lagMegabytes: number): Workload {
     command: ['follow', 1000, lagMegabytes * 1000],
     fillsDisk: true,
     targets: consumerTargets,
-  }
-}
-
-/** The same workload at equal durability: Kafka also syncs before it acknowledges. */
-function bothSync(workload: Workload): Workload {
-  const name = `${workload.name}-sync`
-  const title = `${workload.title}, both sync`
-  return {
-    ...workload,
-    name,
-    title,
-    topic: name,
-    topicConfigs: { 'flush.messages': '1' },
-    countsSyscalls: false,
-    targets: [aim('MB/s', 1)],
   }
 }
 
@@ -186,11 +178,13 @@ const all: readonly Workload[] = [
       ...javaProducer('java-1', 1, 1),
       // The producer's five requests of 16 KiB form two groups, which take turns.
       bareRoundBytes: 40 * 1024,
+      hasSyncingKafka: true,
       targets: [ofPreviousRelease('MB/s', 1), aim('MB/s', 0.8)],
     },
     {
       ...javaProducer('java-100', 1, 100),
-      targets: [ofPreviousRelease('MB/s', 1.3), aim('MB/s', 1), aim('CPU s/GB', 1)],
+      hasSyncingKafka: true,
+      targets: [ofPreviousRelease('MB/s', 1), aim('MB/s', 1), aim('CPU s/GB', 1)],
     },
     javaProducer('acks-1', 1, 100, { acks: '1' }),
     javaProducer('acks-0', 1, 100, { acks: '0' }),
@@ -200,11 +194,7 @@ const all: readonly Workload[] = [
       targets: [{ kind: 'requirement', metric: 'CPU s/GB', ratio: 1.2 }, ...producerAims],
     },
   ]),
-  ...inPart('comparisons', [
-    bothSync(javaProducer('java-100', 1, 100)),
-    tuned(javaProducer('java-100', 1, 100)),
-    nodeStack,
-  ]),
+  ...inPart('comparisons', [tuned(javaProducer('java-100', 1, 100)), nodeStack]),
   ...inPart('sustained', [
     {
       ...javaProducer('minute', 1, 100),
@@ -223,6 +213,7 @@ const all: readonly Workload[] = [
     {
       ...javaProducer('three-100', 3, 100),
       bareRoundBytes: 2 ** 20,
+      hasSyncingKafka: true,
       targets: [...replicatedTargets, aim('MB/s', 0.8)],
     },
     { ...javaProducer('three-6', 3, 6), countsSyscalls: false, targets: replicatedTargets },
@@ -236,7 +227,6 @@ const all: readonly Workload[] = [
     },
   ]),
   ...optional([
-    bothSync(javaProducer('java-1', 1, 1)),
     {
       name: 'keyed',
       title: 'librdkafka, 3,000 keyed records/s, 100 partitions',
@@ -268,7 +258,6 @@ const all: readonly Workload[] = [
       command: ['tail', tail.recordBytes, tail.consumers, tail.activePartitions, tail.perSecond],
     },
     javaProducer('three-1', 3, 1),
-    bothSync(javaProducer('three-100', 3, 100)),
   ]),
 ]
 

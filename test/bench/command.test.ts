@@ -30,6 +30,7 @@ t.test('what it cannot honour is refused', async (t) => {
     'defaults --rounds 1.5': /--rounds takes a positive integer/,
     'load --build /nonexistent': /lograft.js does not exist/,
     'load --quick --save': /--save excludes --quick/,
+    'defaults --seconds 2 --save': /--save excludes --quick, --seconds/,
     'defaults --build . --save': /--build without --kafka/,
     'defaults --kafka --alone': /exclude each other/,
     'batch --node /nonexistent': /--node takes a path/,

@@ -1,9 +1,12 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
+import { benchmarks } from '../../bench/benchmarks.ts'
 import { parseCounts } from '../../bench/defaults/syscalls.ts'
+import { warmTurn } from '../../bench/defaults/warm-up.ts'
 import { pages, withTables } from '../../bench/pages.ts'
-import { ratioIn, runOf, valueIn } from '../../bench/results.ts'
-import { markdownTable, rowsOf, worstOf } from '../../bench/tables.ts'
+import { originOf, ratioIn, readResults, runOf, valueIn } from '../../bench/results.ts'
+import { diagnostics } from '../../bench/samples.ts'
+import { costTable, markdownTable, rowsOf } from '../../bench/tables.ts'
 import { inTurns } from '../../bench/turns.ts'
 
 const samplesOf = (rates: number[]) => rates.map((rate) => ({ rate }))
@@ -71,15 +74,28 @@ t.test('among three contestants, each median has its range', async (t) => {
   t.match(markdownTable(rowsOf([{ name: 'x', title: 'Load' }], { x: [three] })), '| 2 (1–4) | 5 | 7 (6–8) |')
 })
 
-t.test('the worst row has the lowest rate or the highest cost, relative to the peer', async (t) => {
-  const worstWith = (rate: number, latency: number) => {
-    const only = runOf({
-      lograft: [{ 'MB/s': rate, 'p99 ms': latency }],
-      Kafka: [{ 'MB/s': 12, 'p99 ms': 1 }],
-    })
-    return worstOf(rowsOf([{ name: 'x', title: 'Load' }], { x: [only] }), 'Kafka')?.metric
-  }
-  t.strictSame([worstWith(3, 3), worstWith(6, 3), worstWith(120, 1)], ['MB/s', 'p99 ms', 'p99 ms'])
+t.test('a table of costs has both medians of each metric in one line', async (t) => {
+  const only = runOf({ lograft: [{ 'MB/s': 30, 'peak MB': 1 }], Kafka: [{ 'MB/s': 40, 'peak MB': 2 }] })
+  const rates = rowsOf([{ name: 'x', title: 'Load' }], { x: [only] }).slice(0, 1)
+  t.equal(costTable(rates, 'Kafka', ['peak MB']).split('\n')[2], '| Load | 30 / 40 | 0.75 | 1 / 2 |')
+})
+
+t.test('results of different machines or releases are refused', async (t) => {
+  const one = { ...run([1], [1]), machine: 'a Xeon', release: '0.7.0' }
+  t.equal(originOf([one, { ...one, date: '2027-01-01' }]), 'lograft 0.7.0 on a Xeon')
+  t.throws(() => originOf([one, { ...one, machine: 'an EPYC' }]), /on a Xeon; lograft 0.7.0 on an EPYC/)
+  t.throws(() => originOf([one, { ...one, release: '0.6.0' }]), /one machine and one release/)
+})
+
+t.test('all saved results come from one machine and one release', async (t) => {
+  const runs = Object.keys(benchmarks).flatMap((name) => Object.values(readResults(name)).flat())
+  t.match(originOf(runs), /^lograft \d+\.\d+\.\d+ on /)
+})
+
+t.test('a turn is repeated once if the compiler has slowed it', async (t) => {
+  const kept = async (...percents: number[]) =>
+    Object.values(await warmTurn(async () => ({ [diagnostics.compilerPercent]: percents.shift() ?? 0 })))
+  t.strictSame([await kept(4, 1), await kept(9, 1), await kept(9, 8, 1)], [[4], [1], [8]])
 })
 
 t.test('the published tables match bench/results', async (t) => {
