@@ -49,7 +49,7 @@ The \`schema\` commands compare \`SCHEMA_REGISTRY_URL\` in the same way with
 \`lograft run\` adds the addresses of its cluster to \`LOGRAFT_RUN_ADDRESSES\`, and addresses in that list are used without a check. A script under it
 can still point \`KAFKA_BROKERS\` at a different cluster.
 
-Whether a [destructive command](../command-line.md#questions) asks first depends on who has started it:
+Whether a [destructive command](../command-line.md#confirmations) asks first depends on who has started it:
 
 | the command is | asks |
 |---|---|

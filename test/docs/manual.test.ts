@@ -1,5 +1,5 @@
 /** The rules of the manual for users: README.md, docker/README.md, and docs/ without docs/internals. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import t from 'tap'
 
@@ -10,7 +10,12 @@ const pages = readdirSync(new URL('docs', root), { recursive: true, encoding: 'u
   .map((name) => `docs/${name}`)
   .concat('docker/README.md')
 const isGenerated = (page: string): boolean => read(page).includes('<!-- written by `npm run docs`')
+/** A former address that released brokers print. */
+const isPointer = (page: string): boolean => read(page).startsWith('This page has moved')
+const guides = pages.filter((page) => /^docs\/[^/]+$/.test(page) && !isPointer(page))
 const readme = read('README.md').replace(/^\| contribute .*/m, '')
+/** Addresses that released brokers print, and the source does not. */
+const releasedAddresses = ['docs/records.md', 'docs/security/listeners.md']
 
 t.test('no page for users links to docs/internals, which the package leaves out', async (t) => {
   const link = /\]\([^)]*internals\//
@@ -21,18 +26,55 @@ t.test('no page for users links to docs/internals, which the package leaves out'
   t.notMatch(readme, link, 'the README does so only for contributors')
 })
 
-t.test('of the hand-written pages, only upgrades.md mentions feature levels', async (t) => {
+t.test('of the hand-written pages, only those on upgrades mention feature levels', async (t) => {
   const mentions = ['README.md', ...pages].filter(
     (page) => !isGenerated(page) && /feature\s+level/i.test(read(page)),
   )
-  t.strictSame(mentions, ['docs/upgrades.md'])
+  t.strictSame(mentions.toSorted(), ['docs/reference/releases.md', 'docs/upgrades.md'])
+})
+
+t.test('the guides have at most 28,000 words', async (t) => {
+  const words = guides.flatMap((page) => read(page).match(/\S+/g) ?? []).length
+  t.ok(words <= 28_000, `${words} words; exact rules and limits belong in docs/reference`)
+})
+
+t.test('no guide but upgrades.md speaks of earlier releases', async (t) => {
+  const earlier = /(earlier|previous|older) release|(release|version|lograft|since|before) 0\.[1-6]\b/i
+  t.strictSame(
+    guides.filter((page) => earlier.test(read(page))),
+    ['docs/upgrades.md'],
+  )
+})
+
+t.test('every page and section that the product prints exists', async (t) => {
+  const source = ['src', 'client']
+    .flatMap((top) =>
+      readdirSync(new URL(top, root), { recursive: true, encoding: 'utf8' }).map((name) => `${top}/${name}`),
+    )
+    .filter((path) => /\.tsx?$/.test(path))
+    .map(read)
+  const printed = [
+    ...[...source, ...releasedAddresses].join('\n').matchAll(/(?:"([^"\n]+)" in )?(docs\/[\w/-]+\.md)/g),
+  ]
+  const missing = printed.filter(
+    ([, heading, page = '']) =>
+      !existsSync(new URL(page, root)) || (heading !== undefined && !read(page).includes(`# ${heading}\n`)),
+  )
+  t.ok(printed.length > releasedAddresses.length)
+  t.strictSame(
+    missing.map(([address]) => address),
+    [],
+  )
 })
 
 t.test('the index lists every page', async (t) => {
   const index = read('docs/README.md')
   t.strictSame(
     pages.filter(
-      (page) => page !== 'docs/README.md' && !index.includes(`](${posix.relative('docs', page)})`),
+      (page) =>
+        page !== 'docs/README.md' &&
+        !isPointer(page) &&
+        !index.includes(`](${posix.relative('docs', page)})`),
     ),
     [],
   )

@@ -26,7 +26,7 @@ A setting has Kafka's name, or one that begins with \`lograft.\`. Later sources 
 
 \`log.retention.ms\` overrides \`log.retention.minutes\`, which overrides \`log.retention.hours\`, wherever they are set. Kafka settings that
 have no effect on lograft are accepted, and listed in one warning at startup; one that lograft cannot honor, and that would change a result, is rejected. Numbers may have any of Java's formats; the few values that
-only one of the two brokers accepts are listed in [Kafka compatibility](../compatibility.md#values-of-settings).
+only one of the two brokers accepts are listed in [Kafka compatibility](kafka-differences.md#values-of-settings).
 
 ## Topics
 

@@ -6,7 +6,7 @@ import { Client } from '../../client/client.ts'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { BrokerProcess } from '../support/broker-process.ts'
 import { newDirectory } from '../support/directory.ts'
-import { freePorts } from '../support/ports.ts'
+import { freePorts, freePortsAt } from '../support/ports.ts'
 import { lograft } from '../tools/cli/executable.ts'
 import { lograftCommand, lograftFor, quote, runPage } from './page-shell.ts'
 
@@ -31,6 +31,27 @@ t.test('README.md: a snapshot replaces its records, without waiting for a retent
     .replaceAll('npx lograft', 'lograft')
     .replace(/^(.*?) +# prints (.*)/m, '```\n```console\n$$ $1\n$2')
   t.equal(await runPage(t, example, { lograft: lograftFor(cluster.bootstrap) }, patienceMs), 1)
+})
+
+t.test('README.md: the cluster survives a killed broker', async (t) => {
+  const port = 1000 * (await freePortsAt([92, 93, 94])) + 92
+  const start = [
+    '~~~sh',
+    `dev --nodes 3 --port ${port} --no-http --restart-delay 5m > dev.log 2>&1 &`,
+    '~~~',
+    '~~~console',
+    '$ cat dev.log',
+    '...To watch a failover...',
+    '~~~',
+  ].join('\n')
+  const example = sectionOf('README.md', '## Kill a broker')
+    .replaceAll('npx lograft', 'lograft')
+    .replace('PID_OF_BROKER_3', () => `$(awk '$1 == 3 { print $2 }' dev.log)`)
+  const programs = {
+    dev: lograftCommand.replace('"$@"', () => 'dev "$@"'),
+    lograft: lograftFor([`127.0.0.1:${port}`]),
+  }
+  t.equal(await runPage(t, `${start}\n${example}`, programs, patienceMs), 7)
 })
 
 t.test('backup.md: the second backup copies one record, and restores both', async (t) => {
