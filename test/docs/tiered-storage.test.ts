@@ -47,7 +47,7 @@ t.test('the commands of docs/tiered-storage.md print what the page says', async 
   )
   t.match(await inNew.run('topic', 'restore', 'events', '--as', 'expiring', '--config', 'retention.ms=1'), {
     stdout: /^topic expiring restored from cluster .*: 1 partition, 2.6 kB\n/,
-    stderr: /the next retention check removes 2.6 kB of them, by retention.ms/,
+    stderr: /retention deletes 3 of them, beginning now/,
   })
   t.equal((await inNew.run('consume', 'expiring', '--exit-at-end', '--format', '%o ')).stdout, '0 1 2 ')
 })
