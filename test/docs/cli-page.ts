@@ -32,6 +32,12 @@ precedence, and [Securing clients](../security.md#connect-clients-to-a-secured-c
 
 ${flagTable(root, clientFlags)}
 
+## The default registry
+
+If no flag, variable, context or file names a schema registry, the cluster at \`127.0.0.1:9092\` gets the registry at \`http://127.0.0.1:8081\`.
+The command first checks that both report the same cluster id. A \`schema\` command skips the check unless \`KAFKA_BROKERS\` is set.
+A context, a file for \`--command-config\` and a cluster at any other address have no default registry.
+
 ## When a command refuses or asks
 
 If \`KAFKA_BROKERS\` has chosen the cluster, a command that [changes something](../command-line.md#commands-that-change-something) first looks for others:

@@ -5,19 +5,24 @@ import { framingOf } from '../../../client/internal.ts'
 import type { Part } from '../../services/notation/members.ts'
 import { normalizeJson } from '../../services/registry/json-text.ts'
 import { InvalidValue, type ValueCodec } from '../../services/registry/value-codec.ts'
-import type { RegistrySettings } from './command-config/registry-options.ts'
 import type { DecodedPart, ShownRecord } from './record-format.ts'
 import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
 import { printMessage } from './terminal.ts'
+import type { RegistryFinder } from './with-client.ts'
 
 export class RecordDecoder {
   readonly #codecs: RegistryCodecs
   readonly #warned = new Set<Part>()
 
+  private constructor(codecs: RegistryCodecs) {
+    this.#codecs = codecs
+  }
+
   /** @throws UsageError when the registry is not configured properly */
-  constructor(url: string | undefined, config: RegistrySettings | undefined) {
-    this.#codecs = new RegistryCodecs(url, config)
-    this.#codecs.connect()
+  static async open(findRegistry: RegistryFinder): Promise<RecordDecoder> {
+    const codecs = new RegistryCodecs(findRegistry)
+    await codecs.connect()
+    return new RecordDecoder(codecs)
   }
 
   /** @throws RegistryFailed when the registry does not respond, or denies access */

@@ -11,12 +11,11 @@ import {
 import { RecordLines } from '../../services/notation/split-records.ts'
 import type { JsonSpan } from '../../services/registry/json-span.ts'
 import { encodingFailure, type ValueCodec } from '../../services/registry/value-codec.ts'
-import type { RegistrySettings } from './command-config/registry-options.ts'
 import { InvalidLine } from './errors.ts'
 import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
+import type { RegistryFinder } from './with-client.ts'
 
 export interface SchemaFlags {
-  readonly registry?: string
   readonly keySchema?: string
   readonly valueSchema?: string
   readonly keyMessage?: string
@@ -45,12 +44,8 @@ export class RecordEncoder {
   }
 
   /** Fetches the schemas that the flags name. */
-  static async open(
-    topic: string,
-    flags: SchemaFlags,
-    config: RegistrySettings | undefined,
-  ): Promise<RecordEncoder> {
-    const codecs = new RegistryCodecs(flags.registry, config)
+  static async open(topic: string, flags: SchemaFlags, findRegistry: RegistryFinder): Promise<RecordEncoder> {
+    const codecs = new RegistryCodecs(findRegistry)
     const chosen = async (part: Part) => {
       const name = flags[`${part}Schema`]
       return name === undefined

@@ -1,13 +1,13 @@
 /** Fetches schemas from a registry for `produce` and `consume`, and converts keys and values with them. */
 
-import { type RegisteredSchema, RegistryFailed, SchemaRegistry } from '../../../client/client.ts'
-import { Refused } from '../../base/errors.ts'
+import { type RegisteredSchema, RegistryFailed, type SchemaRegistry } from '../../../client/client.ts'
 import { BoundedMap } from '../../base/maps.ts'
 import { encryptionRuleOf, parseRuleSet } from '../../services/registry/contract.ts'
 import { RegistryError } from '../../services/registry/errors.ts'
 import { loadCodec, type SchemaSource, type ValueCodec } from '../../services/registry/value-codec.ts'
-import type { RegistrySettings } from './command-config/registry-options.ts'
-import { CommandError, NoRegistry, UsageError } from './errors.ts'
+import { CommandError } from './errors.ts'
+import type { FoundRegistry } from './find-registry.ts'
+import type { RegistryFinder } from './with-client.ts'
 
 /** A schema does not exist or cannot be used. Other records may still have a usable one. */
 export class UnusableSchema extends CommandError {}
@@ -15,29 +15,19 @@ export class UnusableSchema extends CommandError {}
 const codecsMax = 1_000
 
 export class RegistryCodecs {
-  readonly #url: string | undefined
-  readonly #config: RegistrySettings | undefined
-  #registry: SchemaRegistry | undefined
+  readonly #findRegistry: RegistryFinder
+  #found: Promise<FoundRegistry> | undefined
   /** Caches the codecs and also failures, because binary keys that begin with a zero would each cost a request. */
   readonly #byId = new BoundedMap<string, Promise<ValueCodec>>(codecsMax)
 
-  constructor(url: string | undefined, config: RegistrySettings | undefined) {
-    this.#url = url
-    this.#config = config
+  constructor(findRegistry: RegistryFinder) {
+    this.#findRegistry = findRegistry
   }
 
   /** @throws UsageError when the registry is not configured properly */
-  connect(): SchemaRegistry {
-    if (this.#registry !== undefined) return this.#registry
-    try {
-      const options = this.#config?.() ?? {}
-      const url = this.#url ?? options.url
-      if (url === undefined) throw new NoRegistry()
-      this.#registry = new SchemaRegistry({ ...options, url })
-      return this.#registry
-    } catch (error) {
-      throw error instanceof Refused ? new UsageError(`--command-config: ${error.detail}`) : error
-    }
+  async connect(): Promise<SchemaRegistry> {
+    this.#found ??= this.#findRegistry()
+    return (await this.#found).registry
   }
 
   /**
@@ -50,10 +40,10 @@ export class RegistryCodecs {
     const known = this.#byId.get(key)
     if (known !== undefined) return known
     // A schema that is named by GUID gets the placeholder id 0, because its values contain no id.
-    const codec = this.#load(`schema ${id}`, async () =>
+    const codec = this.#load(`schema ${id}`, async (registry) =>
       typeof id === 'string'
-        ? { ...(await this.connect().schemaByGuid(id)), id: 0 }
-        : { ...(await this.connect().schema(id, subject)), id },
+        ? { ...(await registry.schemaByGuid(id)), id: 0 }
+        : { ...(await registry.schema(id, subject)), id },
     )
     this.#byId.set(key, codec)
     return codec
@@ -66,15 +56,19 @@ export class RegistryCodecs {
   byName(name: string, topicSubject: string): Promise<ValueCodec> {
     if (/^\d+$/.test(name)) return this.byId(Number(name), topicSubject)
     const [, subject = name, version = 'latest'] = /^(.+)@(\d+|latest)$/s.exec(name) ?? []
-    return this.#load(`schema ${name}`, () =>
-      this.connect().version(subject, version === 'latest' ? version : Number(version), { qualified: true }),
+    return this.#load(`schema ${name}`, (registry) =>
+      registry.version(subject, version === 'latest' ? version : Number(version), { qualified: true }),
     )
   }
 
-  async #load(what: string, fetch: () => Promise<RegisteredSchema & { id: number }>): Promise<ValueCodec> {
+  async #load(
+    what: string,
+    fetch: (registry: SchemaRegistry) => Promise<RegisteredSchema & { id: number }>,
+  ): Promise<ValueCodec> {
+    const registry = await this.connect()
     try {
-      const schema = await fetch()
-      const source = await this.#sourceOf(schema, new Map())
+      const schema = await fetch(registry)
+      const source = await this.#sourceOf(registry, schema, new Map())
       return await loadCodec(schema.id, {
         ...source,
         encryptionRule: encryptionRuleOf(parseRuleSet(schema.ruleSet)),
@@ -88,6 +82,7 @@ export class RegistryCodecs {
 
   /** @param sources null while the references of that version are being fetched */
   async #sourceOf(
+    registry: SchemaRegistry,
     registered: RegisteredSchema,
     sources: Map<string, SchemaSource | null>,
   ): Promise<SchemaSource> {
@@ -98,7 +93,8 @@ export class RegistryCodecs {
       if (source === null) throw new UnusableSchema(`schema ${key} refers to itself`)
       sources.set(key, null)
       source ??= await this.#sourceOf(
-        await this.connect().version(subject, version, { deleted: true, qualified: true }),
+        registry,
+        await registry.version(subject, version, { deleted: true, qualified: true }),
         sources,
       )
       sources.set(key, source)

@@ -13,7 +13,6 @@ import {
 } from '../../../client/client.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { CommandConfig } from './command-config/command-config.ts'
-import type { RegistrySettings } from './command-config/registry-options.ts'
 import {
   type ClusterChoice,
   type ClusterFlags,
@@ -21,10 +20,10 @@ import {
   chooseRegistry,
   defaultBootstrap,
   describeChoice,
-  whyNoRegistry,
 } from './contexts/cluster-choice.ts'
 import { ContextDirectory } from './contexts/directory.ts'
-import { CommandError, NoRegistry, systemErrorCode, UsageError } from './errors.ts'
+import { CommandError, systemErrorCode, UsageError } from './errors.ts'
+import type { FoundRegistry } from './find-registry.ts'
 import { checkAddresses } from './option-values.ts'
 import { printMessage, printWarning } from './terminal.ts'
 
@@ -32,15 +31,18 @@ export interface ClientFlags extends ClusterFlags {
   readonly json?: boolean
 }
 
+/** Finds the registry of a command. It may send requests, so a command calls it only once it needs a schema. */
+export type RegistryFinder = (use?: { readonly usesCluster: boolean }) => Promise<FoundRegistry>
+
 /** @throws CommandError in place of any KafkaError */
 export function withClient(
   flags: ClientFlags,
-  command: (client: Client, registry: RegistrySettings | undefined) => Promise<void>,
+  command: (client: Client, findRegistry: RegistryFinder) => Promise<void>,
 ): Promise<void> {
-  return withClientOptions(flags, async (options, registry) => {
+  return withClientOptions(flags, async (options, findRegistry) => {
     const client = new Client(options)
     try {
-      await command(client, registry)
+      await command(client, findRegistry)
     } finally {
       await client.close({ timeoutMs: 5_000 })
     }
@@ -50,7 +52,7 @@ export function withClient(
 /** As `withClient`, for a command that opens and closes its connections itself. */
 export async function withClientOptions(
   flags: ClientFlags,
-  command: (options: ClientOptions, registry: RegistrySettings | undefined) => Promise<void>,
+  command: (options: ClientOptions, findRegistry: RegistryFinder) => Promise<void>,
 ): Promise<void> {
   const choice = chooseCluster(flags, process.env)
   if (choice.by === 'KAFKA_BROKERS') checkVariable(choice.bootstrap)
@@ -58,16 +60,19 @@ export async function withClientOptions(
     const config = await commandConfigOf(choice)
     for (const warning of config?.warnings ?? [])
       printWarning(`${flags.commandConfig ?? describeChoice(choice)}: ${warning}`)
-    const registry = chooseRegistry(flags, process.env, config?.registry)
-    if (config !== null && registry !== config.registry && flags.registry === undefined)
+    const settings = chooseRegistry(flags, process.env, config?.registry)
+    if (config !== null && settings !== config.registry && flags.registry === undefined)
       printWarning(
         `SCHEMA_REGISTRY_URL is set, and takes precedence over the registry of ${describeChoice(choice)}`,
       )
     const options = clientOptionsOf(choice, config)
     if (flags.changes === 'cluster') await announceCluster(choice, String(options.bootstrap))
-    await command(options, registry)
+    await command(options, async ({ usesCluster } = { usesCluster: true }) => {
+      const { findRegistry } = await import('./find-registry.ts')
+      return findRegistry({ url: flags.registry, settings, choice, options, usesCluster })
+    })
   } catch (error) {
-    throw error instanceof NoRegistry ? new NoRegistry(whyNoRegistry(choice)) : toCommandError(error, choice)
+    throw toCommandError(error, choice)
   }
 }
 

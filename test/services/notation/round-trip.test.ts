@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { isDeepStrictEqual } from 'node:util'
 import t from 'tap'
-import type { ConsumerRecord } from '../../../client/client.ts'
+import { type ConsumerRecord, SchemaRegistry } from '../../../client/client.ts'
 import { toUtf8 } from '../../../src/io/text-encoding.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { readLines } from '../../../src/tools/cli/line-reader.ts'
@@ -102,12 +102,14 @@ const record = fc.record({
   ),
 })
 
+const findRegistry = async () => ({ registry: new SchemaRegistry({ url }), address: url })
+
 async function consumed(topic: string, isDecoded: boolean): Promise<string> {
   const records: ConsumerRecord[] = []
   for await (const one of client.consumer({ topics: [topic], from: 'beginning', stopAtEnd: true }))
     records.push(one)
   const shown: ShownRecord[] = isDecoded
-    ? await new RecordDecoder(url, undefined).decodeAll(records)
+    ? await (await RecordDecoder.open(findRegistry)).decodeAll(records)
     : records
   const lines: Buffer[] = []
   for (const one of shown) jsonLine(one, lines)
@@ -146,11 +148,7 @@ async function outputsOf(topic: string): Promise<Map<string, string>> {
 }
 
 async function produce(topic: string, input: string, valueSchema?: string): Promise<void> {
-  const encoder = await RecordEncoder.open(
-    topic,
-    { registry: url, ...(valueSchema && { valueSchema }) },
-    undefined,
-  )
+  const encoder = await RecordEncoder.open(topic, { ...(valueSchema && { valueSchema }) }, findRegistry)
   const records = []
   for await (const lines of readLines(toUtf8(Readable.from([Buffer.from(input)]))))
     for (const line of lines) records.push(...(await encoder.fromJson(line)))

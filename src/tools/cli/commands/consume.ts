@@ -2,7 +2,6 @@
 
 import type { Client, Consumer, ConsumerBatch, ConsumerOptions } from '../../../../client/client.ts'
 import { type Isolation, partitionsOf } from '../../../../client/internal.ts'
-import type { RegistrySettings } from '../command-config/registry-options.ts'
 import { UsageError } from '../errors.ts'
 import { visibleBytes, visibleJson } from '../format.ts'
 import { findLastRecords } from '../last-records.ts'
@@ -10,7 +9,7 @@ import type { ReadStart } from '../option-values.ts'
 import { jsonLine, type RecordFormatter, recordFormatter, type ShownRecord } from '../record-format.ts'
 import type { RecordQueryFlags } from '../record-selection.ts'
 import { interruptSignal, isOutputClosed, printBytes, printMessage, startProgressBar } from '../terminal.ts'
-import { type ClientFlags, withClient } from '../with-client.ts'
+import { type ClientFlags, type RegistryFinder, withClient } from '../with-client.ts'
 
 export interface ConsumeFlags extends ClientFlags, RecordQueryFlags {
   readonly from: ReadStart
@@ -41,8 +40,8 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
     throw new UsageError(`--from -${flags.from.last} cannot be used with --group: give an offset or an age`)
   const format = formatterOf(flags)
   const interrupted = interruptSignal()
-  await withClient(flags, async (client, registry) => {
-    const show = await presenter(flags, registry)
+  await withClient(flags, async (client, findRegistry) => {
+    const show = await presenter(flags, findRegistry)
     const options = await consumerOptions(client, topic, flags, interrupted).catch((error: unknown) => {
       if (interrupted.aborted) return null
       throw error
@@ -176,11 +175,11 @@ async function printRecords(
 /** Decodes and selects the records to print. */
 type Presenter = (records: ConsumerBatch['records'], countMax?: number) => Promise<readonly ShownRecord[]>
 
-async function presenter(flags: ConsumeFlags, config: RegistrySettings | undefined): Promise<Presenter> {
+async function presenter(flags: ConsumeFlags, findRegistry: RegistryFinder): Promise<Presenter> {
   const decoder =
     (flags.decode ?? flags.registry) === undefined
       ? null
-      : new (await import('../record-decoder.ts')).RecordDecoder(flags.registry, config)
+      : await (await import('../record-decoder.ts')).RecordDecoder.open(findRegistry)
   const decode: Presenter = async (records) => (await decoder?.decodeAll(records)) ?? records
   if ((flags.search ?? flags.filter) === undefined)
     return (records, countMax) => decode(records.slice(0, countMax))

@@ -1,21 +1,22 @@
 /** Runs `lograft migrate`. */
-import { type ClientOptions, KafkaError, SchemaRegistry } from '../../../../client/client.ts'
+import { type ClientOptions, KafkaError, type SchemaRegistry } from '../../../../client/client.ts'
 import { Cluster, settingsOf } from '../../../../client/internal.ts'
-import { messageOf, Refused } from '../../../base/errors.ts'
+import { messageOf } from '../../../base/errors.ts'
 import { findMixUp } from '../../migrate/distinct-clusters.ts'
 import { Migration } from '../../migrate/migration.ts'
 import { NameSelection } from '../../migrate/selection.ts'
 import { Side, SideError } from '../../migrate/side.ts'
 import { isReservedTopic } from '../../migrate/topics.ts'
-import type { RegistrySettings } from '../command-config/registry-options.ts'
 import { type ClusterChoice, chooseCluster, describeChoice } from '../contexts/cluster-choice.ts'
-import { CommandError, UsageError } from '../errors.ts'
+import { CommandError, NoRegistry, UsageError } from '../errors.ts'
+import { namedRegistry } from '../find-registry.ts'
 import { MigrationOutput } from '../migration-output.ts'
 import { interruptSignal, printWarning } from '../terminal.ts'
 import {
   type ClientFlags,
   clientOptionsOf,
   commandConfigOf,
+  type RegistryFinder,
   toCommandError,
   withClientOptions,
 } from '../with-client.ts'
@@ -53,12 +54,8 @@ export async function runMigrate(flags: MigrateFlags): Promise<void> {
   const source = await sourceAccess(flags)
   if (source.registry === null && flags.registry !== undefined)
     throw new UsageError('--registry needs --source-registry, the registry whose schemas are copied')
-  await withClientOptions(flags, async (options, settings) => {
-    const registry = source.registry && registryOf(flags.registry, settings, '--command-config')
-    if (source.registry !== null && registry === null)
-      throw new UsageError(
-        "the source has a schema registry: name the target's with --registry URL, or pass --no-schemas",
-      )
+  await withClientOptions(flags, async (options, findRegistry) => {
+    const registry = source.registry && (await targetRegistry(findRegistry))
     const choice = chooseCluster(flags, process.env)
     await migrate(flags, source, {
       options,
@@ -108,7 +105,7 @@ async function sourceAccess(flags: MigrateFlags): Promise<Access> {
     if ((choice.bootstrap ?? config?.options.bootstrap) === undefined)
       throw new UsageError('the settings of the source have no bootstrap.servers: pass --source')
     const registry = flags.schemas
-      ? registryOf(flags.sourceRegistry, config?.registry, '--source-config')
+      ? (namedRegistry(flags.sourceRegistry, config?.registry, '--source-config')?.registry ?? null)
       : null
     return { options: clientOptionsOf(choice, config), registry, explain }
   } catch (error) {
@@ -118,17 +115,14 @@ async function sourceAccess(flags: MigrateFlags): Promise<Access> {
   }
 }
 
-function registryOf(
-  url: string | undefined,
-  settings: RegistrySettings | undefined,
-  flag: string,
-): SchemaRegistry | null {
+async function targetRegistry(findRegistry: RegistryFinder): Promise<SchemaRegistry> {
   try {
-    const options = settings?.() ?? {}
-    const address = url ?? options.url
-    return address === undefined ? null : new SchemaRegistry({ ...options, url: address })
+    return (await findRegistry()).registry
   } catch (error) {
-    throw error instanceof Refused ? new UsageError(`${flag}: ${error.detail}`) : error
+    if (!(error instanceof NoRegistry)) throw error
+    throw new UsageError(
+      "the source has a schema registry: name the target's with --registry URL, or pass --no-schemas",
+    )
   }
 }
 

@@ -114,10 +114,10 @@ export async function runProduce(topic: string, flags: ProduceFlags): Promise<vo
     reminder = setTimeout(() => printMessage(stillSending), reminderMs)
   })
   try {
-    await withClient(flags, async (client, registry) => {
+    await withClient(flags, async (client, findRegistry) => {
       const isJson = flags.input === 'json' || (flags.keySchema ?? flags.valueSchema) !== undefined
       const encoder = isJson
-        ? await (await import('../record-encoder.ts')).RecordEncoder.open(topic, flags, registry)
+        ? await (await import('../record-encoder.ts')).RecordEncoder.open(topic, flags, findRegistry)
         : null
       const parse = lineParser(flags, separator, encoder, report)
       const producer = client.producer({

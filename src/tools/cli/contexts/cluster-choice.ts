@@ -60,6 +60,12 @@ export function chooseRegistry(
   return url ? () => ({ url }) : own
 }
 
+/** Whether the cluster is addressed where `lograft start` listens by default, without a context or a file. */
+export function isAtDefaultAddress(choice: ClusterChoice): boolean {
+  if ('context' in choice || 'path' in choice) return false
+  return addressesIn(choice.bootstrap).includes(defaultBootstrap)
+}
+
 /** Says why `chooseRegistry` has found no address; undefined unless a variable, context or file has a part in it. */
 export function whyNoRegistry(choice: ClusterChoice): string | undefined {
   if (choice.by === 'default' || choice.by === '--bootstrap') return undefined

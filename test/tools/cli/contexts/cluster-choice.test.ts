@@ -1,5 +1,9 @@
 import t from 'tap'
-import { chooseCluster, chooseRegistry } from '../../../../src/tools/cli/contexts/cluster-choice.ts'
+import {
+  chooseCluster,
+  chooseRegistry,
+  isAtDefaultAddress,
+} from '../../../../src/tools/cli/contexts/cluster-choice.ts'
 
 t.test(
   'flags come first, then variables, then the current context, and none is mixed with another',
@@ -37,4 +41,14 @@ t.test('a different registry gets credentials only when flags name both', async 
   t.strictSame(chooseRegistry({ registry: 'http://flag' }, variable, own)?.(), { url: 'http://flag' })
   t.equal(chooseRegistry({ context: 'prod' }, variable, own), own)
   t.equal(chooseRegistry({ commandConfig: 'f' }, variable, own), own)
+})
+
+t.test('a context, a file and a different address get no default registry', async (t) => {
+  t.ok(isAtDefaultAddress({ by: 'default', bootstrap: '127.0.0.1:9092' }))
+  t.ok(isAtDefaultAddress({ by: '--bootstrap', bootstrap: 'localhost:9092,localhost:9093' }))
+  t.ok(isAtDefaultAddress({ by: 'KAFKA_BROKERS', bootstrap: 'PLAINTEXT://localhost:9092' }))
+  t.notOk(isAtDefaultAddress({ by: '--bootstrap', bootstrap: 'prod:9092' }))
+  t.notOk(isAtDefaultAddress({ by: '--bootstrap', bootstrap: '127.0.0.1:19092' }))
+  t.notOk(isAtDefaultAddress({ by: '--context', context: 'prod', bootstrap: '127.0.0.1:9092' }))
+  t.notOk(isAtDefaultAddress({ by: '--command-config', path: 'f', bootstrap: '127.0.0.1:9092' }))
 })
