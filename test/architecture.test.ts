@@ -164,7 +164,12 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   'src/services/notation': ['src/base', 'src/services/registry', 'client'],
   // The browser application uses only the HTTP API and the parsers of units and times. Its types come from the
   // declared operations.
-  'src/services/console': ['src/services/http/operations', 'src/base/units.ts', 'src/base/times.ts'],
+  'src/services/console': [
+    'src/services/http/operations',
+    'src/base/units.ts',
+    'src/base/times.ts',
+    'src/base/json-comments.ts',
+  ],
   'src/testkit/world': ['src/base', 'src/io'],
   // The command line is an ordinary user of the client; `start` and `run` start brokers, `log` reads segments offline.
   // `acl check` runs the broker's pure authorizer;

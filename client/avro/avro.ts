@@ -6,6 +6,7 @@
  * times.
  */
 import { messageOf } from '../../src/base/errors.ts'
+import { blankComments } from '../../src/base/json-comments.ts'
 import { type AvroType, type NamedType, parseType } from '../../src/formats/avro/avro-model.ts'
 import { javaScriptNotation, type Notation } from '../../src/formats/avro/avro-notation.ts'
 import { avroReader } from '../../src/formats/avro/avro-reader.ts'
@@ -103,9 +104,13 @@ function typeOf(schema: unknown, references: readonly AvroReference[]): AvroType
 
 const bigintMark = 'lograft:bigint:'
 
-/** Like JSON.stringify, but a default may be a bigint. A string is the name of a type unless it is JSON text. */
+/**
+ * Like JSON.stringify, but a default may be a bigint. A string is the name of a type unless it is JSON text. Comments
+ * are left out, because not every registry accepts them.
+ */
 function textOf(schema: unknown): string {
-  const text = schemaTextOf(schema)
+  const given = schemaTextOf(schema)
+  const text = given === null ? null : blankComments(given).trim()
   if (text !== null && /^[{["]/.test(text)) return text
   const marked = JSON.stringify(text ?? schema, (_, part) =>
     typeof part === 'bigint' ? bigintMark + part : part,

@@ -1,5 +1,6 @@
 /** Tells the type of a schema that a user has supplied without naming it. */
 import type { SchemaType } from '../../../client/client.ts'
+import { blankComments } from '../../base/json-comments.ts'
 
 export const schemaTypeNames: readonly SchemaType[] = ['AVRO', 'PROTOBUF', 'JSON']
 
@@ -21,10 +22,11 @@ const jsonKeywords = ['$schema', '$id', '$ref', 'properties', 'oneOf', 'anyOf', 
 export function detectSchemaType(text: string, path = ''): SchemaType | null {
   if (/\.avsc$/i.test(path)) return 'AVRO'
   if (/\.proto$/i.test(path)) return 'PROTOBUF'
-  if (/^\s*["[]/.test(text)) return 'AVRO'
-  if (!/^\s*\{/.test(text)) return /\b(syntax|message|enum)\b/.test(text) ? 'PROTOBUF' : null
+  const jsonText = blankComments(text)
+  if (/^\s*["[]/.test(jsonText)) return 'AVRO'
+  if (!/^\s*\{/.test(jsonText)) return /\b(syntax|message|enum)\b/.test(text) ? 'PROTOBUF' : null
   try {
-    const json: Readonly<Record<string, unknown>> = JSON.parse(text)
+    const json: Readonly<Record<string, unknown>> = JSON.parse(jsonText)
     if (avroTypes.includes(json.type)) return 'AVRO'
     return jsonTypes.includes(json.type) || jsonKeywords.some((name) => name in json) ? 'JSON' : null
   } catch {

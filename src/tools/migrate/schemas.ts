@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { RegistryFailed, type SchemaReference } from '../../../client/client.ts'
+import { blankComments } from '../../base/json-comments.ts'
 import { storedConfigOf } from '../../services/registry/setting-values.ts'
 import { anyContext, contextOf, joinSubject, parseSubject } from '../../services/registry/subject-names.ts'
 import {
@@ -119,7 +120,8 @@ async function versionsOf(side: Side, subject: string): Promise<StoredVersion[]>
 function isSameSchema(a: StoredVersion, b: StoredVersion): boolean {
   const contentOf = ({ id, schema, schemaType = 'AVRO', references }: StoredVersion) => [
     id,
-    schema,
+    // An import drops the comments of an Avro schema.
+    schemaType === 'AVRO' ? blankComments(schema) : schema,
     schemaType,
     (references ?? []).map(({ name, version }) => [name, version]),
   ]

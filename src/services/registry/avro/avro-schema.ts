@@ -1,6 +1,7 @@
 /** Avro schemas in one canonical form, so that two texts of the same schema are recognized. */
 
 import { messageOf } from '../../../base/errors.ts'
+import { blankComments } from '../../../base/json-comments.ts'
 import { type AvroType, type NamedType, parseType } from '../../../formats/avro/avro-model.ts'
 import { validateType } from '../../../formats/avro/avro-validation.ts'
 import { invalidSchema } from '../errors.ts'
@@ -31,18 +32,20 @@ export interface AvroSchema extends ParsedSchema {
  * @throws RegistryError 42201
  */
 export function parseAvro(text: string, references: readonly AvroSchema[] = [], isNew = true): AvroSchema {
+  // An import stores this text. It has no comments, because only Java's clients could read them.
+  const source = blankComments(text)
   // A bare name such as `string` is a schema, too.
-  const source = /^[\w.]+$/.test(text.trim()) ? JSON.stringify(text.trim()) : text
+  const jsonText = /^[\w.]+$/.test(source.trim()) ? JSON.stringify(source.trim()) : source
   const named = new Map(references.flatMap((reference) => [...reference.named]))
   try {
-    const json = parseWithBigints(source)
+    const json = parseWithBigints(jsonText)
     const root = parseType(json, named)
     if (isNew) validateType(root)
     // Compute both forms that earlier releases may have stored: release 0.2 also rewrote 2.0 as 2.
-    const earlierTexts = [rewriteExactly, rewriteJson].map((rewrite) => rewrite(source, earlierForm))
-    const own = { text: avroText(parseMarked(source), named), earlierTexts }
+    const earlierTexts = [rewriteExactly, rewriteJson].map((rewrite) => rewrite(jsonText, earlierForm))
+    const own = { text: avroText(parseMarked(jsonText), named), earlierTexts }
     const texts = [...new Set(references.flatMap((reference) => reference.texts)), own]
-    return { root, named, json, texts, ...own }
+    return { root, named, json, texts, source, ...own }
   } catch (error) {
     throw invalidSchema(messageOf(error))
   }

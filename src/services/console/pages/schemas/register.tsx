@@ -1,5 +1,6 @@
 /** Checks and registers a schema, as the first version of a subject or as its next one. */
 import { useState } from 'preact/hooks'
+import { blankComments } from '../../../../base/json-comments.ts'
 import { linkTo, navigate } from '../../address.ts'
 import { call } from '../../api/call.ts'
 import { reloadQueries, useAction } from '../../api/use-query.ts'
@@ -122,7 +123,12 @@ export function RegisterDialog({ latest, onClose }: { latest: SchemaVersion | nu
       {verdict?.draft === draft && (
         <>
           <Verdict problems={verdict.problems} />
-          {latest !== null && <Diff before={readableSchema(latest)} after={indentedJson(schema)} />}
+          {latest !== null && (
+            <Diff
+              before={readableSchema(latest)}
+              after={indentedJson(draft.schemaType === 'AVRO' ? blankComments(schema) : schema)}
+            />
+          )}
         </>
       )}
     </FormDialog>
