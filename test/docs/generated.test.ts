@@ -1,6 +1,6 @@
-/** The pages that are generated from the code agree with it. `npm run docs` (`LOGRAFT_WRITE_README=1`) writes them. */
-import { readFileSync, writeFileSync } from 'node:fs'
+/** The pages that are generated from the code agree with it. `npm run docs` (`LOGRAFT_RECORD=1`) writes them. */
 import t from 'tap'
+import { expectedOutput } from '../support/expected-output.ts'
 import { apisPage } from './apis-page.ts'
 import { cliPage } from './cli-page.ts'
 import { clientDeclarations, clientPage, defaults } from './client-page.ts'
@@ -30,8 +30,7 @@ const pages = {
 for (const [page, generate] of Object.entries(pages)) {
   t.test(`docs/reference/${page} matches the code`, async (t) => {
     const wanted = await generate()
-    if (process.env.LOGRAFT_WRITE_README === '1') writeFileSync(pathOf(page), wanted)
-    t.equal(readFileSync(pathOf(page), 'utf8'), wanted, '`npm run docs` regenerates the page')
+    t.equal(expectedOutput(pathOf(page), wanted), wanted, '`npm run docs` regenerates the page')
   })
 }
 

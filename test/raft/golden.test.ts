@@ -2,8 +2,9 @@
  * Replays the conversations test/golden/raft-*.txt and compares the output with the file. LOGRAFT_RECORD=1
  * writes the output into the file instead: read the difference before you commit it.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
+import { expectedOutput } from '../support/expected-output.ts'
 import { replay } from './conversation.ts'
 
 const directory = new URL('../../../test/golden/', import.meta.url)
@@ -11,9 +12,7 @@ const directory = new URL('../../../test/golden/', import.meta.url)
 for (const name of readdirSync(directory).filter((file) => /^raft-.*\.txt$/.test(file))) {
   t.test(name, async (t) => {
     const file = new URL(name, directory)
-    const expected = readFileSync(file, 'utf8')
-    const actual = replay(expected)
-    if (process.env.LOGRAFT_RECORD === '1') writeFileSync(file, actual)
-    else t.equal(actual, expected)
+    const actual = replay(readFileSync(file, 'utf8'))
+    t.equal(actual, expectedOutput(file, actual))
   })
 }

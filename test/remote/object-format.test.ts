@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { crc32c } from '../../src/base/crc32c.ts'
 import type { RemoteRange } from '../../src/log/state/manifest.ts'
@@ -58,10 +58,6 @@ t.test('a key names its partition, and sorts by offset', async (t) => {
 t.test('the stored objects of version 0 are read, and are what is written today', async (t) => {
   const { batches, bytes, range } = sample()
   const index = buildIndexObject([range])
-  if (process.env.UPDATE_GOLDEN === '1') {
-    writeFileSync(fixture('version-0.log'), bytes)
-    writeFileSync(fixture('version-0.index'), Buffer.concat(index.content))
-  }
   const [records, listing] = [
     readFileSync(fixture('version-0.log')),
     readFileSync(fixture('version-0.index')),

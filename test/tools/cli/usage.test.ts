@@ -1,17 +1,17 @@
 // @integration starts the executable more than a hundred times
 /** Help texts, and the errors for invalid command lines: exit code 2 and a message that names the flag. */
 
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { newDirectory } from '../../support/directory.ts'
+import { expectedOutput } from '../../support/expected-output.ts'
 import { freePort } from '../../support/ports.ts'
 import { lograft } from './executable.ts'
 
-const golden = fileURLToPath(new URL('../../../../test/tools/cli/help.txt', import.meta.url))
+const golden = new URL('../../../../test/tools/cli/help.txt', import.meta.url)
 
 t.test('the help texts', async (t) => {
   const commands = [
@@ -56,9 +56,8 @@ t.test('the help texts', async (t) => {
     t.equal(stderr, '')
     texts.push(`$ lograft ${[...words, '--help'].join(' ')}\n${stdout}`)
   }
-  // UPDATE_GOLDEN=1 updates the file. Review the difference before you commit it.
-  if (process.env.UPDATE_GOLDEN === '1') writeFileSync(golden, texts.join('\n'))
-  t.equal(texts.join('\n'), readFileSync(golden, 'utf8'))
+  const actual = texts.join('\n')
+  t.equal(actual, expectedOutput(golden, actual), 'LOGRAFT_RECORD=1 records the help texts')
 })
 
 t.test('help prints what --help prints', async (t) => {
