@@ -55,7 +55,9 @@ export class Installation {
   /** @param versions of the dependencies: what a user gets today, or those of the checkout's lock file */
   async install(versions: 'newest' | 'locked' = 'newest'): Promise<void> {
     await this.#pack()
-    writeFiles(this.#application, { 'package.json': '{}' })
+    // On Node 20, --engine-strict needs this override (docs/internals/packaging.md).
+    const manifest = { overrides: { 'light-my-request': '6.6' } }
+    writeFiles(this.#application, { 'package.json': JSON.stringify(manifest) })
     // npm keeps the entries that the tarball needs, and prunes the rest.
     if (versions === 'locked')
       cpSync(join(root, 'package-lock.json'), join(this.#application, 'package-lock.json'))
@@ -81,7 +83,7 @@ export class Installation {
     const included = files.filter((path) => !path.startsWith('!') && path !== 'build/commonjs')
     // A broker that starts meanwhile renames its code cache.
     const filter = (path: string): boolean => !path.endsWith('.cache')
-    for (const path of ['package.json', 'README.md', 'LICENSE', ...included, ...bundledPackages()]) {
+    for (const path of ['package.json', 'README.md', 'LICENSE', ...included]) {
       cpSync(join(root, path), join(copy, path), { recursive: true, filter })
     }
     await exec(process.execPath, [join(root, 'build/scripts/commonjs.js'), copy])
@@ -134,14 +136,6 @@ export class Installation {
   remove(): void {
     rmSync(this.#directory, { recursive: true, force: true })
   }
-}
-
-/** The directories of fastify and its dependencies, which npm packs with lograft. */
-function bundledPackages(): string[] {
-  const lock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
-    packages: Record<string, { inBundle?: true }>
-  }
-  return Object.entries(lock.packages).flatMap(([path, { inBundle }]) => (inBundle ? path : []))
 }
 
 export function writeFiles(directory: string, files: Files): void {
