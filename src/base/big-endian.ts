@@ -23,8 +23,8 @@ export function uint32At(buffer: Buffer, at: number): number {
 }
 
 /**
- * Reads an int64 as the nearest number, which is exact up to 2^53. Small values skip the multiplication, because V8
- * stores its result as a double, which costs 16 more bytes in each object that holds the value.
+ * Reads an int64 as the nearest number, which is exact up to 2^53. Small values skip the multiplication of the high
+ * half: V8 would store the product as a double, which costs 16 more bytes in each object that holds the value.
  */
 export function int64At(buffer: Buffer, at: number): number {
   const high = int32At(buffer, at)

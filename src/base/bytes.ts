@@ -32,7 +32,7 @@ const nothing = Buffer.alloc(0)
  * `bytes`, `records` and `take` return slices without a copy: each keeps the memory of the whole frame alive.
  */
 export class Reader {
-  /** The limit for the total length of all lists read. Above it, `count` throws Refused INVALID_REQUEST. */
+  /** The most list elements that this reader accepts, over all lists. Above it, `count` throws INVALID_REQUEST. */
   entriesMax = Infinity
   #entries = 0
 
@@ -235,7 +235,7 @@ export class Reader {
     return count
   }
 
-  /** The total length of all lists read so far. */
+  /** The number of elements in all lists read so far. */
   get entries(): number {
     return this.#entries
   }

@@ -1,6 +1,6 @@
 /** Parses values that are one of a fixed set of words (docs/reference/units.md). */
 
-/** Only a separator after a letter is dropped, so that -1 is not taken for 1. */
+/** Normalizes a word for comparison. `-` and `_` are dropped only after a letter, so that -1 differs from 1. */
 const folded = (text: string): string =>
   text
     .trim()

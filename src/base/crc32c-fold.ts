@@ -78,7 +78,10 @@ export class Crc32cFold {
     for (let i = 0; i < slices * 256; i++) this.#words.setInt32(4 * i, tables[i]!, true)
   }
 
-  /** Returns the CRC register after the bytes in [from, to). Their length must be 512 to `foldedBytesMax`. */
+  /**
+   * Feeds the bytes in [from, to) into the running CRC `register`, and returns its new value. The range must be between
+   * 512 and `foldedBytesMax` bytes long.
+   */
   update(register: number, bytes: Buffer, from = 0, to = bytes.length): number {
     const { fold, finish } = this.#exports
     const restBytes = spanBytes + ((to - from - spanBytes) % strideBytes)
@@ -93,7 +96,10 @@ export class Crc32cFold {
     return finish(restEnd - Math.ceil(restBytes / slices) * slices, 0, restEnd)
   }
 
-  /** Copies the input to `frontAt`. If `from` is small, zeroing the skipped bytes is cheaper than a slice. */
+  /**
+   * Copies the bytes in [from, to) into WebAssembly memory at `frontAt`. If the range omits only a few leading bytes,
+   * copying the whole buffer and zeroing those bytes is cheaper than creating a subarray.
+   */
   #load(bytes: Buffer, from: number, to: number): void {
     const isWhole = from <= strideBytes && to === bytes.length
     const skipped = isWhole ? from : 0

@@ -74,7 +74,6 @@ export class OutOfResources extends Faulted {
   }
 }
 
-/** Whether `error` reports a full disk. */
 export function isDiskFull(error: unknown): boolean {
   return error instanceof OutOfResources && error.isDiskFull
 }

@@ -1,6 +1,6 @@
 /**
- * A shared empty list, which must never be changed. It is sliced from a list of objects because V8 types `[]` as a list
- * of integers, and a loop that sees both types of list allocates an iterator.
+ * A shared empty array, which must never be changed. It is not written as `[]`, because V8 treats `[]` as an array of
+ * integers, and a loop that sees both integer arrays and object arrays allocates an iterator.
  */
 export const noItems = [{}].slice(1) as never[]
 

@@ -1,6 +1,6 @@
 /**
- * Matches the `code` of a system error for which libuv has no name, such as EDQUOT or ESTALE. Node reports such a code
- * as "Unknown system error -122" or "UNKNOWN", so only `errno` identifies the error.
+ * Names the system errors that libuv does not know, such as EDQUOT or ESTALE. Node gives them the `code` "Unknown
+ * system error -122" or "UNKNOWN", so only `errno` identifies the error.
  */
 import { constants } from 'node:os'
 

@@ -1,4 +1,4 @@
-/** Points in time as people and other programs write them (docs/reference/units.md). */
+/** Parses points in time from text. docs/reference/units.md lists the accepted formats. */
 import { parseDuration } from './units.ts'
 
 export interface Instant {

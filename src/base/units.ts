@@ -32,7 +32,7 @@ function scaled(decimal: string, factor: number): Amount {
   }
 }
 
-/** Whether a positive amount such as 0.1ms rounds to 0. For most settings 0 has a special meaning. */
+/** Whether a positive amount such as 0.1ms rounds to 0. That matters because most settings treat 0 specially. */
 const vanishes = ({ whole, written }: Amount): boolean => whole === 0n && written > 0
 
 /** Multiplies a decimal such as 1.5 exactly, then rounds. Returns null if a positive product rounds to 0. */
@@ -122,8 +122,9 @@ function amountOf(text: string, unit: Unit): Amount | null {
 }
 
 /**
- * Converts a setting's duration or size to `unit`. Only milliseconds and bytes are rounded, and never to 0. Returns
- * null for text without a unit. For an invalid amount or unit it returns a `fault`: the end of an error message.
+ * Parses a duration or size such as "7d" into a whole number of `unit`. Returns null if the text has no unit. If the
+ * amount or unit is invalid, returns the reason as `fault`, worded to end an error message. The result is rounded only
+ * if `unit` is milliseconds or bytes, and is never rounded to 0.
  */
 export function wholeAmount(text: string, unit: Unit): number | { readonly fault: string } | null {
   const amount = amountOf(text, unit)

@@ -22,13 +22,13 @@ export class Durability implements WalTailListener {
   /** The segments written since the last sync. `withIndex` is set if the segment's index needs a sync too. */
   readonly #dirtySegments = new Map<Segment, { withIndex: boolean }>()
   /**
-   * Whether the directory has entries that may not be durable. It starts as true for a new log, so that a power loss
-   * never leaves a recovery point without a control log.
+   * Whether the directory needs an fsync to make its file names durable. It starts as true for a new log, so that a
+   * power loss never keeps the recovery point's file but loses the control log (the file of Raft control entries).
    */
   #isDirectoryDirty: boolean
   /** Whether the directory's own entry in its parent may not be durable, which holds until the first sync. */
   #isParentDirty: boolean
-  /** The offset and position that the running sync will make durable. A truncation lowers them. */
+  /** The end up to which the running sync will make the log durable. A truncation during the sync lowers it. */
   #syncEnd: DurableEnd = { offset: 0, position: 0 }
 
   constructor(context: LogContext, recovered: Recovered, positions: LogPositions, onProgress: () => void) {
@@ -77,7 +77,7 @@ export class Durability implements WalTailListener {
     this.#isDirectoryDirty = true
   }
 
-  /** Lowers all durable positions to `end` after a truncation, including the one that a running sync will report. */
+  /** After a truncation, lowers every record of how far the log is durable to `end`, even that of a running sync. */
   truncate(end: DurableEnd): void {
     const positions = this.#positions
     positions.durable = Math.min(positions.durable, end.position)
@@ -104,9 +104,10 @@ export class Durability implements WalTailListener {
   }
 
   /**
-   * Whether the recovery point's own file must be synced too. Recovery detects a lost segment only if the synced
-   * recovery point is above both the segment's base offset and the log start, including a log start that is only
-   * proposed. A producer checkpoint is usable after a power loss only if the synced recovery point has reached it.
+   * Whether the file that stores the recovery point needs an fsync too. It does in two cases:
+   * - The recovery point has passed a segment's base offset or a new log start offset, committed or not. Without the
+   *   fsync, recovery could not detect the loss of that segment.
+   * - The recovery point has reached a new producer snapshot. Without the fsync, recovery could not use the snapshot.
    */
   get #needsRecoveryPointSync(): boolean {
     const { recoveryPoint, segments, controlLog, snapshots } = this.#files
@@ -172,7 +173,7 @@ export class Durability implements WalTailListener {
     const isControlLogNew = controlLog.isDirty && this.#positions.synced === 0
     if (controlLog.isDirty) work.push(controlLog.sync())
     if (snapshots.isDirty) work.push(snapshots.sync())
-    // A new control log needs a directory sync too, because a full disk may have delayed the file's creation.
+    // The first sync of the control log file also syncs the directory: a full disk may have delayed creating the file.
     if (this.#isDirectoryDirty || isControlLogNew) work.push(this.syncDirectory())
     if (this.#isParentDirty) work.push(this.#syncParent())
     await allOf(work)

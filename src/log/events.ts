@@ -13,7 +13,7 @@ export type LogEventName =
   | 'log.segment.aside'
   /** An index did not match its segment and was rebuilt. */
   | 'log.index.rebuilt'
-  /** The recovery point is damaged, so recovery cannot tell damage from a torn tail. */
+  /** The recovery point's file is corrupt, so recovery cannot tell corruption from a write interrupted by a crash. */
   | 'log.barrier.damaged'
   /** An image is damaged and was renamed to `*.damaged`. */
   | 'log.image.damaged'

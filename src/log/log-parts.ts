@@ -14,7 +14,7 @@ export interface LogParts
   readonly diskQueue: DiskQueue
   readonly durability: Durability
   readonly cleanMarker: CleanMarker
-  /** Called when background work has changed the log's positions or the state of its unwritten tail. */
+  /** Called when background writes have made progress, or have had to pause. */
   readonly onProgress: () => void
 }
 

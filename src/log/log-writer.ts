@@ -1,6 +1,6 @@
 /**
- * Performs all changes to a log. Each change takes effect in memory at once, and reaches the files later: the unwritten
- * tail (tail/) writes the entries, and the disk queue runs syncs and deletions one at a time.
+ * Performs all changes to a log. Each change takes effect in memory at once, and reaches the files later:
+ * `UnwrittenTail` writes the appended entries, and `DiskQueue` runs syncs and deletions one at a time.
  */
 import { assert } from '../base/assert.ts'
 import { Faulted, OutOfResources } from '../base/errors.ts'
@@ -22,13 +22,13 @@ const notPlainBits = batch.attributeBits.delayed | batch.attributeBits.transacti
 
 export class LogWriter {
   readonly tail: UnwrittenTail
-  /** See `Log.plainFrom`. */
+  /** No batch at or after this offset was appended with delayed delivery, in a transaction, or already compacted. */
   plainFrom: number
   /** The number of truncations and resets so far. */
   truncations = 0
   readonly #parts: LogParts
   readonly #producerCheckpoints: ProducerCheckpoints
-  /** The log start offset below which segments have been deleted. On a full disk it may lag behind the log start. */
+  /** The offset up to which old segments have been deleted. On a full disk it may lag behind the log start offset. */
   #deletedStart: number
 
   constructor(parts: LogParts, isClean: boolean) {
@@ -39,7 +39,7 @@ export class LogWriter {
     this.#deletedStart = parts.controlLog.controlEntries.start
   }
 
-  /** Whether the log start is durable, and the segments below it are deleted. */
+  /** Whether the log start offset is durable, and the segments below that offset are deleted. */
   get isTrimmed(): boolean {
     return this.#deletedStart >= this.#parts.controlLog.controlEntries.start
   }

@@ -1,9 +1,10 @@
 /**
- * One partition on one disk: segments of record batches with their indexes, the control log, and the producer states.
+ * One partition on one disk: segments of record batches with their indexes, the producer states, and the control log, a
+ * file for the Raft entries that are not records.
  *
  * A log has two coordinates. An *offset* counts records and is what Kafka's users see. A *position* is what
- * consensus counts: records and control entries. A control entry is an entry of the quorum itself (the start of an
- * epoch, the voters, a new log start), one position wide and no offset wide. So
+ * consensus counts: records and control entries. A control entry is a Raft entry that starts an epoch, changes the
+ * voters or advances the log start offset. It takes up one position but no offset. So
  *
  *     position = offset + number of control entries before it
  *
@@ -11,7 +12,7 @@
  *     entries     E  r   r   r   E   r   r   S   V   r        E epoch start, S log start, V voters, r record
  *     positions   0  1   2   3   4   5   6   7   8   9
  *
- * and offsets stay dense whatever the quorum does. Batches are in the segments, control entries in the control log.
+ * and control entries leave no gaps in the offsets.
  *
  * Writing. An entry passes four stages:
  *
@@ -63,8 +64,8 @@ export interface LogView {
   /** Where the files and consensus begin: at the batch that holds `start`. */
   readonly base: Base
   /**
-   * Lists the log's objects in the object store, as of the last `commitControlEntries`. After a `reset` the manifest
-   * may describe records above `end`, until the log has caught up.
+   * Lists the log's objects in the object store, as of the last `commitControlEntries` call. After a `reset` the list
+   * may include records above the log end offset, until this replica has caught up.
    */
   readonly manifest: ManifestState
   /** The log end offset: the exclusive end of everything appended, whether written or not. */
@@ -89,11 +90,11 @@ export interface LogView {
   readonly unwrittenBytes: number
   readonly lastEpoch: number
   readonly fault: Faulted | null
-  /** The error that has paused writes (no disk space or no file descriptor), or null. Each `sync` retries them. */
+  /** The error that has paused writes (no disk space or no file descriptor), or null. Each `sync` tries again. */
   readonly writeStall: OutOfResources | null
-  /** Returns the time to record for a batch that is appended now, in ms since 1970. */
+  /** Returns the append time for a batch that is appended now, in ms since 1970. */
   appendTime(): number
-  /** When the batches in [from, until) were appended, by segment. */
+  /** Returns the append times of the batches in the offset range [from, until), grouped by segment. */
   appendTimes(from: number, until: number): AppendTime[]
   readonly producers: Omit<ProducerStates, 'expireIdle' | 'highWatermarkAdvanced'>
   /**
@@ -142,7 +143,7 @@ export interface LogView {
     to: number,
   ): readonly AbortedTransaction[] | Promise<readonly AbortedTransaction[]>
 
-  /** The epoch of the record at `offset`; -1 when the control log no longer knows it. */
+  /** The leader epoch of the record at `offset`; -1 if the record is so old that its epoch is no longer stored. */
   epochOf(offset: number): number
   /**
    * The largest epoch of the log that is not above `epoch`, and its end offset (KIP-320); both -1 when
@@ -154,7 +155,7 @@ export interface LogView {
 
   /** The offset at `position`: the number of records before it. */
   offsetAt(position: number): number
-  /** The position of the record at `offset`, after all control entries at that offset. */
+  /** The Raft log position of the record at `offset`. Control entries with the same offset precede the record. */
   positionOf(offset: number): number
   /** The control entries in [fromPosition, toPosition), in order. */
   controlEntriesBetween(fromPosition: number, toPosition: number): readonly PlacedControlEntry[]
@@ -183,8 +184,9 @@ export interface LogView {
 export interface LogMaintenance {
   readonly producers: ProducerStates
   /**
-   * Verifies about `bytesMax` bytes that an earlier process wrote and that have not been read since. Returns the number
-   * of bytes verified; 0 when everything is verified. @throws Faulted 'bytes' when a batch is damaged
+   * Checks about `bytesMax` more bytes for corruption, among the batches that were written before the log was opened
+   * and have not been read since. Returns the number of bytes checked; 0 when none are left.
+   * @throws Faulted 'bytes' when a batch is damaged
    */
   scrub(bytesMax: number): Promise<number>
   /**
@@ -212,8 +214,8 @@ export interface LogMaintenance {
   /** Whether an opening after a crash would have to check the log, because it has entries and no clean marker. */
   readonly needsRecovery: boolean
   /**
-   * Shortens recovery after a crash. Syncs the log with a producer checkpoint if the log has grown enough, and writes
-   * the clean marker if `isIdle`. A failure sets `fault` instead of throwing.
+   * Saves state that makes recovery after a crash faster. If the log has grown enough, syncs it with a new producer
+   * snapshot. If `isIdle`, writes the clean-shutdown marker. A failure sets `fault` instead of throwing.
    */
   shortenRecovery(isIdle: boolean): Promise<void>
 }
@@ -229,38 +231,43 @@ export interface Log extends LogView, LogMaintenance {
    * @param appendedMs the leader's `appendTime` for the batch; the default is now
    */
   append(batch: Buffer, appendedMs?: number): void
-  /** Appends a control entry and returns its position. For an epoch start, `epoch` must be above `lastEpoch`. */
+  /** Appends a Raft control entry and returns its position. To start an epoch, `epoch` must exceed `lastEpoch`. */
   appendControlEntry(controlEntry: ControlEntry, epoch: number): number
   /**
-   * Makes the appended entries readable, and hands them over to be written. Entries that have to wait are staged later
-   * in the background; tail/next-step.ts lists the reasons. @throws Faulted
+   * Makes the appended entries visible to readers, and schedules their write. Entries that have to wait, for example
+   * for disk space, become visible later in the background; tail/next-step.ts lists the reasons. @throws Faulted
    */
   stage(): void
   /** Starts writing the readable batches to their segment file now, without a sync. @throws Faulted */
   flush(): void
   /**
-   * Stages and flushes what was appended, and makes it durable. Returns the durable end position, which is below the
-   * end of the log during a `writeStall`. If the log is truncated during the call, the result may count removed
-   * entries, so the caller must discard it (R-11). Calls that overlap run one after the other. @throws Faulted
+   * Writes all appended entries and makes them durable. Returns the position up to which the log is durable, which is
+   * below the log's end while writes are paused (`writeStall`). If the log is truncated during the call, the caller
+   * must discard the result, because it may count removed entries (R-11). Overlapping calls run one after the other.
+   * @throws Faulted
    */
   sync(): Promise<number>
 
   /** Removes the control entries and batches at and above `position`, and rolls back the producer states. */
   truncate(position: number): void
-  /** Applies the committed control entries below `position` to `manifest`. Returns the last newly committed entry. */
+  /**
+   * Marks the control entries below `position` as committed, and applies them to the list of uploaded objects
+   * (`manifest`). Returns the last entry that this call has committed, if any.
+   */
   commitControlEntries(position: number): PlacedControlEntry | undefined
-  /** Adopts another replica's committed manifest if it is newer. The next `advanceLogStart` stores it. */
+  /** Replaces `manifest` by another replica's committed one, if that is newer. `advanceLogStart` saves it later. */
   adoptManifest(manifest: ManifestState): void
   /**
-   * Advances `start` to `offset` and `base` to the batch that holds it, and deletes the segments, producer
-   * snapshots and control log entries below `base`. The records below `offset` are committed and durable. Does
-   * nothing if `offset` is not above `start`. @throws Faulted
+   * Advances the log start offset to `offset`, and deletes the segments, producer snapshots and control entries before
+   * the batch that holds `offset`. The records below `offset` must be committed and durable. Does nothing if `offset`
+   * is not above the current log start offset. @throws Faulted
    */
   advanceLogStart(offset: number): Promise<void>
 
   /**
-   * Durably replaces the log by an empty log that begins at `start`, above `base.position`. A follower does this when
-   * its leader has deleted entries that it lacks. The log must not change until the promise resolves. @throws Faulted
+   * Durably replaces the log by an empty log that begins at `start`, which must be after the old log's beginning. A
+   * follower does this when the leader has deleted entries that the follower still lacks. The caller must not change
+   * the log until the promise resolves. @throws Faulted
    */
   reset(start: NewStart): Promise<void>
 
@@ -293,7 +300,7 @@ export interface NewStart extends Base {
   /** The state of the replicated machine there, if the log belongs to one. */
   readonly image?: Buffer | undefined
   readonly voters: Extract<ControlEntry, { kind: 'voters' }>
-  /** The manifest of a tiered partition, with at least the control entries below the base applied. */
+  /** For a tiered partition, its objects in the object store. Includes at least the changes before `position`. */
   readonly manifest?: ManifestState | undefined
 }
 
@@ -419,9 +426,9 @@ export interface LogSettings {
   readonly preallocatedBytesMax: number
   /** Whether every write must become durable at once. Small ones are then copied to the write-ahead log. */
   readonly syncsEveryWrite?: boolean
-  /** Smaller writes to a segment run on the event loop. If unset, all writes run on the event loop. */
+  /** Segment writes of at least this size use the thread pool. If unset, all writes run on the event loop. */
   readonly threadPoolWriteBytesMin?: number
-  /** The bytes between two producer checkpoints (producer-checkpoints.ts). If unset, no checkpoints are written. */
+  /** The bytes to append between producer snapshots within a segment, which shorten recovery. Unset means never. */
   readonly recoveryPointBytes?: number
   readonly indexIntervalBytes: number
   readonly indexBytesMax: number

@@ -6,8 +6,8 @@ import { rollStalledTail } from './tail/stalled-roll.ts'
 import type { UnwrittenTail } from './tail/tail.ts'
 
 /**
- * Makes the log's new base durable, then deletes the segments below it. Returns the log start offset that is now
- * durable. Call it from an action in the disk queue. @throws Faulted
+ * Makes the new log start offset durable, deletes the segments below it, and returns that offset. Call it inside
+ * `diskQueue.enqueue`, so that it overlaps no sync. @throws Faulted
  */
 export async function deleteObsolete(parts: LogParts, tail: UnwrittenTail): Promise<number> {
   const { controlLog, segments, diskQueue, durability, cleanMarker } = parts
@@ -28,7 +28,10 @@ export async function deleteObsolete(parts: LogParts, tail: UnwrittenTail): Prom
   return start
 }
 
-/** Returns false if there is no disk space for the new control log; the old one then stays valid. @throws Faulted */
+/**
+ * Rewrites the control log file without obsolete entries. Returns false if there is no disk space for the new file; the
+ * old file then stays valid. @throws Faulted
+ */
 async function compactControlLog({ controlLog }: LogParts): Promise<boolean> {
   try {
     await controlLog.compact()
@@ -41,7 +44,8 @@ async function compactControlLog({ controlLog }: LogParts): Promise<boolean> {
 
 async function deleteBelow(parts: LogParts, tail: UnwrittenTail, offset: number): Promise<void> {
   const { context, segments, snapshots, diskQueue, durability } = parts
-  // Make the producer snapshots durable before deleting batches. A fully deleted active segment is sealed to get one.
+  // Make the producer snapshots durable before deleting the batches they summarize. If all batches of the active
+  // segment are to be deleted, seal the segment first, which writes its snapshot.
   await diskQueue.guard(async () => {
     rollStalledTail(parts, tail, offset)
     const next = tail.queue.first

@@ -12,7 +12,7 @@ export class LogPositions {
   /** The end of the appended entries. */
   end = 0
   endOffset = 0
-  /** The end of the staged entries: those that readers can see, although they may be only in memory. */
+  /** The end of the entries that readers can see. Some of them may be only in memory. */
   readable = 0
   readableOffset = 0
   /** The end of the entries that are written to the log's own files. */
@@ -34,7 +34,7 @@ export class LogPositions {
     return Math.max(this.flushed, this.durable)
   }
 
-  /** Records that the batches below `offset`, and the control entries at `offset`, are readable. */
+  /** Records that readers can now see the batches below `offset`, and the control entries up to and at `offset`. */
   stagedTo(offset: number): void {
     this.readableOffset = offset
     this.readable = this.#controlEntries.positionOf(offset)

@@ -1,8 +1,9 @@
 /**
  * Replaces a log by an empty log that begins at a later offset, when the leader has deleted the entries in between.
  *
- * Renaming the new control log is the commit point. A crash before the rename leaves the whole old log, with a lowered
- * recovery point. A crash after the rename leaves old segments below the new log start, and recovery deletes them.
+ * The reset takes effect atomically, when the new file of Raft control entries is renamed into place. A crash before
+ * the rename leaves the whole old log, with a lowered recovery point. A crash after the rename leaves old segments
+ * below the new log start offset, and recovery deletes them.
  */
 import { Faulted } from '../base/errors.ts'
 import type { NewStart } from './log.ts'
@@ -12,9 +13,9 @@ import type { ProducerEntry } from './state/producers.ts'
 import type { UnwrittenTail } from './tail/tail.ts'
 
 /**
- * Replaces the log's files, and waits while disk space or a file descriptor is lacking. Call it from an action in the
- * disk queue.
- * @param onReplaced called synchronously at the commit point
+ * Replaces the log's files by those of an empty log. Retries while disk space or a file descriptor is lacking. Call it
+ * inside `diskQueue.enqueue`, so that it overlaps no sync.
+ * @param onReplaced called synchronously when the new log takes effect
  * @throws Faulted
  */
 export async function resetFiles(
@@ -53,7 +54,7 @@ export async function resetFiles(
     segments.active?.dropUnflushed()
     segments.active = null
     positions.reset(start.offset, start.position)
-    // A write stall may have left batches in the tail.
+    // If writes were paused, for example by a full disk, batches of the old log may still be queued.
     tail.queue.clear()
     tail.queue.continueActive()
     tail.recount()

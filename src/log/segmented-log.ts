@@ -53,7 +53,7 @@ export interface OpenLogOptions {
   /** The pool of file descriptors, shared by all logs of the broker. */
   readonly files: FilePool
   readonly onEvent?: (event: LogEvent) => void
-  /** See `LogView.appendTime`. The default is the wall clock. */
+  /** Returns the append time for new batches. Defaults to the wall clock. */
   readonly appendTime?: (() => number) | undefined
   /** What the logs of the broker share. */
   readonly memory?: LogMemory
@@ -229,7 +229,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   get needsSync(): boolean {
     const { pendingPosition, walTail } = this.#parts.durability
     const { state } = this.writer.tail
-    // Batches that wait for the ring or a flush do not count yet, because the write-ahead log may make them durable.
+    // Queued batches that wait for buffer space or a flush may still go to the write-ahead log, and then need no sync.
     const isUndecided = (state === 'awaitingRing' || state === 'awaitingFlush') && walTail?.isInUse === true
     return pendingPosition < (isUndecided ? this.readablePosition : this.endPosition)
   }

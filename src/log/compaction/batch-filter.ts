@@ -20,7 +20,7 @@ export interface BatchFilterOptions {
   readonly endOffset: number
   /** When the round began, by the wall clock. */
   readonly nowMs: number
-  /** See `CompactionOptions.expiryTimeOf`. */
+  /** Returns the time that counts as "now" when deciding whether the tombstone or marker at `offset` has expired. */
   readonly expiryTimeOf?: (offset: number) => number
   readonly deleteRetentionMs: number
   /** See `CompactionLimits.boundOffset`. */
@@ -88,8 +88,9 @@ export class BatchFilter {
   }
 
   /**
-   * Keeps all later tombstones and markers, and gives them no delete horizon. Call it when an earlier segment could not
-   * be cleaned. A consumer may still read the old records there, and must then find their tombstones and markers.
+   * Stops this filter from removing tombstones and transaction markers, and from setting their expiry time. Call it
+   * when an earlier segment could not be compacted: a consumer may still read the old records in that segment, and must
+   * then also find their tombstones and markers.
    */
   keepTombstones(): void {
     this.#keepsTombstones = true
@@ -107,7 +108,10 @@ export class BatchFilter {
     return false
   }
 
-  /** Returns a copy of the batch with a delete horizon, or 'same' if it needs none. */
+  /**
+   * Returns a copy of the batch with a delete horizon, the time after which its tombstones or transaction marker may be
+   * removed (KIP-534). Returns 'same' if the batch needs no new horizon.
+   */
   async withDeleteHorizon(buffer: Buffer, at: number): Promise<Buffer | 'same'> {
     if (!this.#needsHorizon(buffer, at)) return 'same'
     const records = await this.#options.compression.expandedRecords(buffer, at)

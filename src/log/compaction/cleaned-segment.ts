@@ -2,8 +2,8 @@
  * A segment that compaction writes to replace one or several others. Until it is complete its files have
  * temporary names, so that recovery and the next round of cleaning can delete them.
  *
- * Adjacent empty batches are merged, but never across a control entry, an epoch change or the base of the log, because
- * every replica needs a batch boundary there.
+ * Adjacent empty batches are merged, except where every replica needs a batch boundary: at a Raft control entry, at an
+ * epoch change, and at the first batch that the log retains.
  */
 import { sizeOf } from '../../base/bytes.ts'
 import type { Disk, File } from '../../io/world.ts'
@@ -51,7 +51,7 @@ export class CleanedSegment {
     return this.segment.bytes + sizeOf(this.#pending) + this.#droppedBytes
   }
 
-  /** Forgets the pending batches of a segment that will be discarded. */
+  /** Frees the unwritten batches when the segment is going to be discarded. They still count in `bytes`. */
   dropPending(): void {
     this.#droppedBytes += sizeOf(this.#pending)
     this.#pending = []

@@ -50,7 +50,7 @@ export class CleaningRound {
   readonly #offsets: OffsetMap
   readonly #compression: BatchCompression
   #isStopped = false
-  /** The error for the first group of segments that did not fit on the disk; null if every group has fit. */
+  /** The error from the first compacted segment that did not fit on the disk; null if all have fit so far. */
   #shortage: OutOfResources | null = null
   readonly #stopped: Promise<void>
   stop: () => void = () => {}
@@ -149,7 +149,7 @@ export class CleaningRound {
 
   /**
    * Replaces the segments of `group` by one segment without their obsolete records. If the new segment does not fit on
-   * the disk, the group stays unchanged. It is still read, because later groups depend on its transactions.
+   * the disk, the group stays unchanged, but is still read to the end: later groups need to know its transactions.
    */
   async #cleanGroup(
     group: readonly Segment[],
@@ -219,7 +219,7 @@ export class CleaningRound {
   }
 }
 
-/** The size limit for a cleaned segment, given the free disk space. @throws Faulted */
+/** Returns the size of the largest segment that compaction has disk space to write. @throws Faulted */
 export function rewriteBytesMax({ space, disk, directory }: LogContext): number {
   return space?.rewriteBytesMax() ?? disk.freeBytes(directory)
 }

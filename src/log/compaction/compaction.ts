@@ -38,7 +38,7 @@ export class LogCompaction {
   #cleanEnd: number | null = null
   #removalOffset: number | null = null
   #heldOffset: number | null = null
-  /** The `end` of the last `reclaimDeleted` call. Repeating the call with the same `end` would free nothing. */
+  /** The `end` argument of the last successful `reclaimDeleted` call. Repeating that call would free nothing. */
   #reclaimedEnd = 0
   #round: CleaningRound | null = null
   #running: Promise<unknown> = Promise.resolve()
@@ -63,7 +63,10 @@ export class LogCompaction {
     return this.#inTurn(() => this.#compact(options))
   }
 
-  /** See `Log.reclaimDeleted`. @param end the offset below which all batches are durably deleted */
+  /**
+   * Rewrites `segment` without its deleted records, and returns the bytes freed.
+   * @param end the offset below which all batches are durably deleted
+   */
   reclaimDeleted(segment: Segment, end: number, budget: CompactionOptions['budget']): Promise<number> {
     const pause = async (): Promise<void> => {
       await budget.yieldIfSpent()

@@ -79,8 +79,9 @@ export async function copyWithoutDeleted(
 }
 
 /**
- * Returns a predicate that tells whether the producer states depend on a transaction marker: the marker ends a
- * transaction from an earlier segment, or is its producer's last batch. Call it for each marker in order.
+ * Returns a predicate that tells whether a commit or abort marker must be kept to rebuild the producer states. That is
+ * so if the marker ends a transaction from an earlier segment, or is its producer's last batch. Call the predicate for
+ * each marker in offset order.
  */
 function neededMarkers(
   { swap, producers }: CompactedLog,

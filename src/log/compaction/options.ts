@@ -10,7 +10,7 @@ export interface CompactionLimits {
   readonly boundOffset: number
   /** `min.compaction.lag.ms`: segments stay as they are for this long after the last append to them. */
   readonly minLagMs: number
-  /** Checks a segment's append times against the clocks of all replicas. If unset, the local clock is trusted. */
+  /** Adds to a segment's summary the age that the replicas' clocks agree on. If unset, the local clock is trusted. */
   readonly aged?: (segment: SegmentSummary) => AgedSegment
 }
 
@@ -33,9 +33,12 @@ export interface CompactionBacklog {
 }
 
 export interface CompactionOptions extends CompactionLimits {
-  /** The time from which new delete horizons are computed. The default is this broker's wall clock. */
+  /** The current time, used to set the expiry time of tombstones and markers. Defaults to the wall clock. */
   readonly nowMs?: number
-  /** Returns the current time to compare with the delete horizon at `offset`. The default is `nowMs`. */
+  /**
+   * Returns the time that counts as "now" when deciding whether the tombstone or transaction marker at `offset` has
+   * expired. Defaults to `nowMs`.
+   */
   readonly expiryTimeOf?: (offset: number) => number
   /** `delete.retention.ms`: how long records without a value stay after their first cleaning (KIP-534). */
   readonly deleteRetentionMs: number

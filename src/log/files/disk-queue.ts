@@ -39,8 +39,8 @@ export class DiskQueue {
   }
 
   /**
-   * Like `guardSync`, for an asynchronous operation. After a fault it throws without starting the operation. Only
-   * actions passed to `enqueue` may call it, so that operations do not overlap.
+   * Runs an asynchronous disk operation, and records a disk fault if it fails. After an earlier fault it throws without
+   * starting the operation. Call it only from a task passed to `enqueue`, so that operations do not overlap.
    */
   async guard<Value>(action: () => Promise<Value>): Promise<Value> {
     this.throwIfFaulted()

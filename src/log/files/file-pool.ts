@@ -291,7 +291,8 @@ class PooledFile implements File {
       })
     } catch (error) {
       if (!isDiskFull(error) || this.isClosed) throw error
-      // Retry synchronously: only such a write can use the reserved disk space (broker/storage/reserve-disk.ts).
+      // Retry synchronously, because only synchronous writes can use the disk space that the broker sets aside for a
+      // full disk (broker/storage/reserve-disk.ts).
       this.write(buffers, position)
     } finally {
       // Mark the file as dirty again, because a sync that ended during the write may have missed a part of it.
@@ -355,7 +356,7 @@ class PooledFile implements File {
     this.#acquireForWriting().truncate(size)
   }
 
-  /** See `FilePool.trimAll`. Trimming changes no data, so it needs no sync and its errors are ignored. */
+  /** Frees the blocks that XFS preallocated past the file's end. No data changes, so errors are ignored. */
   trim(): void {
     if (!this.isIdle || this.#trimmedWrites === this.#writes) return
     this.#trimmedWrites = this.#writes

@@ -38,7 +38,7 @@ export class LogReader {
   /** See Log.read. Memory and the page cache serve most reads, without a promise. */
   read(offset: number, { boundOffset, maxBytes, minOne }: FetchLimits): ReadBatches | Promise<ReadBatches> {
     const { segments, start, readableEnd } = this.#log
-    // Fast path: a caught-up reader asks for exactly the last write, so no index lookup or header scan is needed.
+    // Fast path: a caught-up reader wants just the batches of the last write, which are found without the index.
     const { active } = segments
     const lastBytes = active?.unflushedWriteBytes(offset) ?? 0
     if (

@@ -2,7 +2,7 @@
 import * as names from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 
-/** Completes each interrupted swap in `fileNames`, and returns the updated file names. @throws Faulted */
+/** Finishes replacing old segments by their compacted copies, and returns the new file names. @throws Faulted */
 export async function completeSwaps(
   { disk, directory }: Pick<LogContext, 'disk' | 'directory'>,
   fileNames: readonly string[],
@@ -11,7 +11,7 @@ export async function completeSwaps(
   for (const name of fileNames) {
     const swap = names.offsetsInSwapName(name)
     if (swap === null) continue
-    // Remove the clean marker, because it describes the old files. A power loss may have undone its deletion.
+    // The clean-shutdown marker describes the old segments. Delete it again, in case a power loss brought it back.
     disk.remove(`${directory}/${names.cleanName}`)
     for (const suffix of Object.values(names.segmentSuffixes)) {
       for (const offset of names.offsetsIn(fileNames, suffix)) {

@@ -13,7 +13,10 @@ export function requireRecoveryPoint(context: Context): void {
   requireFile(context, barrierName, 'so it is unknown whether the log is complete')
 }
 
-/** Throws if the control log is missing or empty. Call it for a log with durable entries. @throws Faulted 'bytes' */
+/**
+ * Throws if the file of Raft control entries (the control log) is missing or empty. Call it only for a log that had
+ * durable entries, which must have this file. @throws Faulted 'bytes'
+ */
 export function requireControlLog(context: Context): void {
   requireFile(context, journalName, 'although the log had durable entries')
 }

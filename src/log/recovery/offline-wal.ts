@@ -114,7 +114,7 @@ export class OfflineTail {
     return walFiles.forgetFreed() ? 'flushed' : 'complete'
   }
 
-  /** Completes `last` with the position and epoch from the control log. The position is null if that file is lost. */
+  /** Adds the Raft position and epoch to the log end `last`. The position is null if the control log file is lost. */
   #endAt(last: Omit<LogEnd, 'position'>): LogEnd {
     try {
       const { bytes, controlEntries } = ControlLog.load(this.#log)

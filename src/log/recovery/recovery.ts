@@ -7,12 +7,12 @@
  *     intact bytes ... | bad bytes     at or above the recovery point: torn by a crash, truncated
  *                                      below the recovery point: durable bytes are damaged, the log does not open
  *
- * With a clean marker recovery checks the sizes of the files and the batches after the last index entry. Otherwise it
- * also checks every batch after the last producer snapshot below the recovery point. Such a snapshot lies at the start
- * of a segment or at a producer checkpoint. All other batches are checked when they are first read (Segment#verify).
+ * After a clean shutdown, recovery checks the file sizes and the batches after the last index entry. After a crash it
+ * also checks every batch after the last producer snapshot below the recovery point. All other batches are checked when
+ * they are first read (Segment#verify).
  *
- * A batch counts as intact only if its offset follows the previous batch and its epoch matches the control log. So
- * batches that a truncation has left behind do not count as part of the log.
+ * A batch counts as intact only if its offset follows the previous batch, and the Raft control entries give that offset
+ * the same epoch. So batches that a truncation has left behind do not count as part of the log.
  */
 import { Faulted } from '../../base/errors.ts'
 import * as names from '../files/names.ts'
@@ -67,10 +67,10 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const kept = endingAbove(baseOffsets, base.offset)
 
   const marker = readCleanMarker(context, fileNames, controlLog, kept)
-  // A synced log needs either a clean marker or a recovery point, to prove that it is complete.
+  // Without a clean-shutdown marker, only the recovery point can prove that no synced data is missing.
   if (wasSynced && marker === null) requireRecoveryPoint(context)
   const recoveryPoint = readRecoveryPoint(context, fileNames)
-  // Ignore a clean marker that lies below the recovery point: the marker and the segments are then older copies.
+  // Ignore a clean-shutdown marker that ends before the recovery point: it and the segments are outdated copies.
   const clean = marker !== null && marker.position >= (recoveryPoint?.durable.position ?? 0) ? marker : null
   const syncedOffset = recoveryPoint?.durable.offset ?? 0
   if (controlLog.bytes === 0 && (recoveryPoint === null || recoveryPoint.durable.position > 0))
@@ -262,8 +262,9 @@ const inDoubtBytesMax = 16 * chunkBytes
  * After a failed sync the page cache shows pages that never reached the disk, but considers them clean, and
  * another sync would report success (R-15).
  *
- * A process that is killed during a sync cannot record that the sync failed, so a small part is always rewritten. A
- * large part is expensive, so it is rewritten only after a recorded failure, or if the write-ahead log made it durable.
+ * A process that is killed during a sync cannot record a failure, so up to `inDoubtBytesMax` bytes are always
+ * rewritten. More is expensive, and is rewritten only with `isAlways`: after a recorded sync failure, or if the
+ * write-ahead log made those bytes durable.
  */
 function rewriteInPlace(segment: Segment, fromOffset: number, isAlways: boolean): void {
   if (fromOffset >= segment.endOffset) return
@@ -318,7 +319,7 @@ function readCleanMarker(
   return isSame ? state : null
 }
 
-/** Opens the recovery point. Returns null if it is damaged; the log then opens only if all its bytes are intact. */
+/** Reads the recovery point's file. Returns null if it is damaged; the log then opens only if every batch is intact. */
 function readRecoveryPoint(context: LogContext, fileNames: readonly string[]): RecoveryPoint | null {
   try {
     return new RecoveryPoint(context, fileNames)

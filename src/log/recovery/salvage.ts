@@ -119,7 +119,7 @@ class Salvage {
   #recoveryPoint: RecoveryPoint | null
   readonly #clean: CleanState | null
   #controlLog: ControlLog
-  /** Whether the control log is known to have lost no control entry. */
+  /** True if the control log file provably still held every durable Raft control entry when the salvage began. */
   readonly #wasControlLogComplete: boolean
 
   constructor(options: SalvageOptions, fileNames: readonly string[]) {
@@ -352,7 +352,10 @@ class Salvage {
     this.#controlLog = ControlLog.load(this.#options)
   }
 
-  /** Fills a gap with transaction markers and empty batches. No batch spans an epoch change or a control entry. */
+  /**
+   * Fills a range of lost offsets with transaction markers and empty batches. A new batch begins at each epoch change
+   * and each Raft control entry.
+   */
   async #fill({ from, to }: OffsetRange, markerAt: ReadonlyMap<number, Buffer>): Promise<void> {
     const { controlEntries } = this.#controlLog
     const batches: Buffer[] = []
@@ -380,7 +383,7 @@ class Salvage {
     const controlLog = this.#controlLog
     const epoch = epochAfterRepair(controlLog.controlEntries.lastEpoch, clock.now())
     const { manifest } = controlLog.controlEntries
-    // Lost control entries may have listed uploaded objects, which garbage collection must not delete.
+    // If control entries were lost, the manifest may omit uploaded objects. Keep garbage collection from deleting them.
     const mayLackObjects = manifest.revision > 0 && !this.#wasControlLogComplete
     this.#appendControlEntry({ kind: 'epochStart', leaderId: brokerOf(member) }, end, epoch)
     if (mayLackObjects) this.#appendControlEntry(disowningControlEntry(manifest, epoch), end, epoch)

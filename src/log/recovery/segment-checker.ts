@@ -24,7 +24,7 @@ import type { DurableEnd } from '../state/recovery-point.ts'
 export interface CheckedSegment extends SegmentContent {
   readonly baseOffset: number
   readonly fileBytes: number
-  /** Whether the segment's batches were scanned, from its start or from a producer checkpoint. */
+  /** Whether the segment's batches were scanned, either all of them or those after a producer snapshot. */
   readonly isScanned: boolean
   /**
    * What is wrong with the bytes after the last intact batch; null if there are none, or only preallocated
@@ -220,8 +220,9 @@ export class SegmentChecker {
   }
 
   /**
-   * Scans a segment from a producer checkpoint, and trusts the index below it. The scan begins at least one batch
-   * earlier, to tell a wrong index from a torn tail. Returns null if the scan ends before the checkpoint.
+   * Scans a segment from the offset `recoveryPoint`, and trusts the index for earlier batches. The scan begins at least
+   * one batch early, so that a wrong index is not mistaken for a write interrupted by a crash. Returns null if the
+   * intact batches end before `recoveryPoint`.
    */
   #checkFrom(baseOffset: number, recoveryPoint: number): Promise<CheckedSegment | null> {
     return this.#withIndex(baseOffset, async (file, index) => {
@@ -308,7 +309,7 @@ export class SegmentChecker {
     return { ...segment, firstAppendMs: lastAppendMs, lastAppendMs }
   }
 
-  /** Describes how an intact batch contradicts the control log; null if the two agree. */
+  /** Checks that a batch fits the epochs and offsets of the Raft control entries. Returns the mismatch, or null. */
   #misplaced(buffer: Buffer, at: number): string | null {
     const { controlEntries } = this.#options
     const offset = batch.baseOffset(buffer, at)

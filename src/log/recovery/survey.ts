@@ -34,14 +34,14 @@ export interface SurveyedSegment {
 
 export interface SurveyOptions extends Pick<LogContext, 'files' | 'directory'> {
   readonly member: number
-  /** The survey adds lost epoch starts to this control log, in memory only. */
+  /** The log's Raft control entries. If an epoch's first entry is lost, the survey recreates it, in memory only. */
   readonly controlLog: ControlLog
   readonly durable: DurableEnd
 }
 
 export class Survey {
   readonly #options: SurveyOptions
-  /** Below this offset the control log has lost no control entry. */
+  /** The stored control entries are known to be complete below this offset. */
   readonly #controlLogEnd: number
 
   constructor(options: SurveyOptions) {
@@ -106,8 +106,8 @@ export class Survey {
   }
 
   /**
-   * Whether a batch agrees with the control log. A batch after the last control entry may have a newer epoch, because
-   * the entry that began that epoch may be lost.
+   * Whether a batch fits the epochs and offsets of the Raft control entries. A batch after the last control entry may
+   * have a newer epoch, because the entry that began that epoch may be lost.
    */
   #fitsControlLog(buffer: Buffer, at: number): boolean {
     const { controlEntries } = this.#options.controlLog

@@ -62,7 +62,7 @@ export async function verify(options: VerifyOptions): Promise<VerifyReport> {
   const wal = new OfflineWal(options)
   try {
     if (disk.stat(path)?.isFolder === false) {
-      // A single segment is checked without the control log and the recovery point.
+      // The path names one segment file, so the checks that need the log's other files are skipped.
       await new DirectoryCheck(options, wal, nothingKnown, counts).run(all, () => onProgress?.(total, total))
     } else {
       for (const dataDir of options.dataDirs ?? [path]) await wal.open(dataDir)
@@ -90,7 +90,7 @@ async function checkDirectory(
       : segmentFiles(disk, directory).filter((one) => one.directory === directory)
   for (let attempt = 1; ; attempt++) {
     const counts = noCounts()
-    // Read the recovery point first, because a running broker raises it only after it has written the segments.
+    // Read the recovery point before the segments, so that a running broker cannot raise it past the data read here.
     const context = contextOf(disk, directory, counts.findings)
     const segments = list()
     const mayRepeat = (): boolean => attempt < attemptsMax && segments.some((one) => isReplaced(disk, one))

@@ -29,9 +29,9 @@ export class Preallocation {
   }
 
   /**
-   * Writes `batches` at `position`, the end of the segment. If the preallocated zeros run out, more are written after
-   * the batches: as many as the segment has bytes, up to `bytesMax`, and none on a full disk. Returns the number of
-   * zeros added. @throws Faulted
+   * Writes `batches` at `position`, the end of the segment's data. If a small write passes the preallocated space, the
+   * file is extended with zeros, unless the disk is full. The extension is as large as the segment, up to `bytesMax`.
+   * Returns the number of zeros added. @throws Faulted
    */
   write(batches: readonly Buffer[], position: number, bytesMax: number): number {
     const bytes = sizeOf(batches)

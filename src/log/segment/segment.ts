@@ -300,8 +300,8 @@ export class Segment implements SegmentSummary {
   }
 
   /**
-   * Removes the entries of truncated batches from the index file. Returns true if any were removed. The caller must
-   * then sync the index, because recovery trusts its entries below the recovery point. @throws Faulted
+   * After a truncation, removes the stale entries from the index file. If it returns true, entries were removed and the
+   * caller must sync the file, because recovery trusts index entries below the recovery point. @throws Faulted
    */
   trimIndex(): boolean {
     return this.#index.trim()
@@ -501,7 +501,7 @@ export function headerProblem(buffer: Buffer, at: number, expectedOffset: number
   return offset === expectedOffset ? null : `offset ${offset} where ${expectedOffset} should be`
 }
 
-/** Describes the damage in a batch with an intact header, or returns null. An `epoch` of -1 is not checked. */
+/** Checks a batch whose header is valid. Returns what is wrong, or null. Pass -1 as `epoch` to accept any epoch. */
 export function contentProblem(buffer: Buffer, at: number, epoch: number): string | null {
   const found = batch.leaderEpoch(buffer, at)
   const size = batch.batchSize(buffer, at)

@@ -4,7 +4,10 @@ export interface SegmentSummary {
   readonly baseOffset: number
   readonly endOffset: number
   readonly bytes: number
-  /** The time of the first append. A crash or a copy may make it later. Unset for segments in the object store. */
+  /**
+   * The time of the first append. It may be too late after a crash, or if the segment was copied. Unset for segments in
+   * the object store.
+   */
   readonly firstAppendMs?: number | undefined
   /** The time of the last append. Retention uses it, because timestamps of clients may be wrong. */
   readonly lastAppendMs: number
@@ -14,6 +17,6 @@ export interface SegmentSummary {
 /** A segment whose times have been checked against the clocks of all replicas. */
 export interface AgedSegment extends SegmentSummary {
   readonly firstAppendMs: number
-  /** The age that a majority of the clocks confirms for the last append; -Infinity if too few clocks are known. */
+  /** The time since the last append, as a majority of the replicas' clocks confirm it; -Infinity without a majority. */
   readonly agreedAgeMs: number
 }

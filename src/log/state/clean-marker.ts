@@ -54,7 +54,7 @@ export interface CleanSegment {
   readonly lastAppendMs: number
 }
 
-/** The part of `Durability` that the marker needs. */
+/** Lets the marker request a sync of the log's directory. `Durability` implements this. */
 interface DirectoryChanges {
   markDirectoryDirty(): void
 }

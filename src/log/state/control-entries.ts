@@ -1,8 +1,10 @@
 /**
- * The control entries of a log in memory. They give each offset its position and each record its epoch.
+ * Holds a log's control entries in memory: the Raft entries that are not records. They determine each record's position
+ * in the Raft log, and its epoch.
  *
- * The control entries below the base are deleted, except for two that still have an effect above it: the start of the
- * epoch that is current at the base, and the newest voters. The manifest keeps the effect of the deleted entries.
+ * The *base* is where the retained log begins. Control entries below the base are deleted, except for two that are
+ * still in effect: the one that started the epoch at the base, and the newest list of voters. Changes that deleted
+ * entries made to tiered storage are kept in `manifest`.
  *
  *     offsets        0   1   2       3   4           5
  *     entries     E  r   r   r   E   r   r   S   V   r        E epoch start, S log start, V voters, r record
@@ -24,7 +26,9 @@ import {
 
 export class ControlEntries {
   #base: Base
-  /** Ascending by position; the first `#below` control entries lie below the base. */
+  /**
+   * The entries, sorted by position. The first `#below` of them precede the start of the log but are still in effect.
+   */
   #list: PlacedControlEntry[]
   #below: number
   #announcedStart = 0
@@ -53,7 +57,7 @@ export class ControlEntries {
     return Math.max(this.#announcedStart, this.start)
   }
 
-  /** All control entries in order, including those below the base. */
+  /** All control entries in order, including those kept from before the start of the log. */
   get list(): readonly PlacedControlEntry[] {
     return this.#list
   }
@@ -80,7 +84,7 @@ export class ControlEntries {
     this.#announcedStart = Math.max(this.#announcedStart, startAnnouncedBy(placed.controlEntry))
   }
 
-  /** See `Log.commitControlEntries`. */
+  /** Applies the newly committed entries below `position` to `manifest`, and returns the last of them. */
   commit(position: number): PlacedControlEntry | undefined {
     // Return early in the usual case: the high watermark has risen, but there is no new control entry.
     if ((this.#list.at(-1)?.position ?? -1) < this.#committed) return undefined
@@ -131,7 +135,7 @@ export class ControlEntries {
     this.#below = kept.length
   }
 
-  /** Replaces all control entries: the log begins at `base`, where `voters` is in effect. */
+  /** Discards all control entries, and starts an empty log at `base` with the given voters. */
   reset(base: Base, voters: PlacedControlEntry, manifest?: ManifestState): void {
     this.manifest = manifest ?? { ...emptyManifest, start: base.start }
     this.#committed = 0
@@ -173,7 +177,7 @@ export class ControlEntries {
     return this.#epochBelow(this.#firstAtOffset(offset + 1))
   }
 
-  /** The epoch of the record at `offset`; -1 if the start of that epoch has been deleted. */
+  /** The epoch of the record at `offset`; -1 if the entry that started that epoch has been deleted. */
   epochOf(offset: number): number {
     if (offset < this.#base.offset && this.manifest.entries.length > 0)
       return this.manifest.epochs.findLast((start) => start.offset <= offset)?.epoch ?? -1
@@ -245,7 +249,7 @@ export class ControlEntries {
   }
 }
 
-/** The local log start that a control entry asks for; 0 for none. */
+/** Returns the offset below which a control entry tells replicas to delete their local records; 0 if it does not. */
 function startAnnouncedBy(controlEntry: ControlEntry): number {
   if (controlEntry.kind !== 'manifest') return controlEntry.kind === 'logStart' ? controlEntry.offset : 0
   const { change } = controlEntry

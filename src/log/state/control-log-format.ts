@@ -1,5 +1,6 @@
 /**
- * The file format of the control log: a sequence of entries, which only grows until the file is compacted.
+ * The file format of the control log, which holds the Raft entries that are not records. The file is a sequence of
+ * entries, and is append-only until it is compacted.
  *
  *     entry: uint32 size of the body, uint32 crc32c of the body, body
  *     body:  uint8 kind, then
@@ -13,7 +14,7 @@
  *                   for the outgoing ones. It replaces `voters` where that lacks a revision or an incarnation
  *       logStart    int64 offset, int64 position, int32 epoch, int64 new start
  *       manifest    int64 offset, int64 position, int32 epoch, a change of the manifest (manifest-format.ts)
- *       committed   the whole manifest, with at least those control entries applied that the next `base` deletes
+ *       committed   the whole manifest, saved before a `base` entry deletes the control entries that built it
  *
  * A truncation appends an entry instead of shortening the file, so a crash always leaves a prefix of the control log.
  */
@@ -58,7 +59,10 @@ const diskSize = 16
 
 type VotersControlEntry = Extract<ControlEntry, { kind: 'voters' }>
 
-/** Whether a control entry needs feature level 4, because it has a manifest, a revision or an incarnation. */
+/**
+ * Whether storing a control entry needs the file format of feature level 4. Older formats cannot hold manifest changes,
+ * or the revision and replica incarnations of a list of voters.
+ */
 export function needsLevel4(controlEntry: ControlEntry): boolean {
   if (controlEntry.kind !== 'voters') return controlEntry.kind === 'manifest'
   return (

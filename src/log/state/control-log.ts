@@ -1,6 +1,6 @@
 /**
- * The control entries of a log and the file that holds them. A change takes effect in `controlEntries` at once, and
- * reaches the file with the next `write`.
+ * The control log is the file that holds a log's control entries: the Raft entries that are not records. A change takes
+ * effect in memory (`controlEntries`) at once, and reaches the file with the next `write`.
  *
  * The file is compacted when most of its entries have no effect any more: a new file is written and synced under
  * another name, and then renamed. Entries that are appended meanwhile are copied.
@@ -31,12 +31,9 @@ export class ControlLog {
   readonly #options: ControlLogOptions
   readonly #path: string
   #file: File
-  /**
-   * The size of all whole entries in the file. After a crash a torn one may follow, until it is overwritten
-   * or removed.
-   */
+  /** The size of all complete entries in the file. After a crash, a partly written entry may follow them. */
   #bytes: number
-  /** How many control entries other than epoch starts were appended, and how many of them are durable. */
+  /** Count the appended control entries and the durable ones. Entries that start an epoch are not counted. */
   #nonEpochControlEntries = 0
   #durableNonEpochControlEntries = 0
   /** Encoded entries that are not in the file yet. */
@@ -49,8 +46,8 @@ export class ControlLog {
     bytes: number,
     readonly tornBytes: number,
     /**
-     * The position after the last entry loaded from the file; Infinity if that entry is not a control entry. A recovery
-     * point at or above this position proves that the file was synced.
+     * The Raft position after the last entry loaded from the file; Infinity if that entry has no position of its own,
+     * as with a truncation. A recovery point at or above `loadedEnd` proves that the whole file was synced.
      */
     readonly loadedEnd: number,
   ) {
@@ -86,7 +83,6 @@ export class ControlLog {
     return this.#isDirty
   }
 
-  /** Whether `write` has something to write. */
   get hasPending(): boolean {
     return this.#pending.length > 0
   }
@@ -96,9 +92,9 @@ export class ControlLog {
   }
 
   /**
-   * Whether later batches must wait, because a control entry is not durable yet. If a crash lost the entry but kept a
-   * batch after it, the batch would silently move to the entry's position. Epoch starts do not block: recovery detects
-   * their loss from the epoch of the following batches.
+   * Whether new batches must wait until the last control entries are synced. If a crash lost a control entry but kept a
+   * later batch, the batch would silently take the entry's Raft position. An entry that starts an epoch does not block
+   * batches, because recovery detects its loss from their epoch.
    */
   get blocksBatches(): boolean {
     return this.#nonEpochControlEntries !== this.#durableNonEpochControlEntries
@@ -115,10 +111,10 @@ export class ControlLog {
       this.#pending.push(encodeEntry({ kind: 'truncate', position }))
   }
 
-  /** See ControlEntries#advanceLogStart. */
+  /** Advances the log start offset to `start`, which lies in the batch that begins at `offset`. */
   advanceLogStart(start: number, offset: number): void {
     this.controlEntries.advanceLogStart(start, offset)
-    // The manifest comes first, so that no crash leaves the new base without the objects below it.
+    // Write the list of uploaded objects first. Otherwise a crash could keep the new log start but lose that list.
     this.#pending.push(
       ...manifestEntries(this.controlEntries.manifest),
       encodeEntry({ kind: 'base', base: this.controlEntries.base }),
@@ -152,20 +148,20 @@ export class ControlLog {
     )
   }
 
-  /** Marks the file as synced. Recovery calls this when the clean marker or the recovery point proves it. */
+  /** Marks the file as synced. Recovery calls this when it can prove that the file was synced before the restart. */
   markDurable(): void {
     this.#isDirty = false
   }
 
-  /** Truncates the file to its whole entries. @throws Faulted */
+  /** Removes a partly written entry from the end of the file. @throws Faulted */
   removeTornTail(): void {
     this.#file.truncate(this.#bytes)
     this.#isDirty = true
   }
 
   /**
-   * Writes the same bytes again, so that the next sync covers them; see `rewriteInPlace` in recovery.ts.
-   * @throws Faulted
+   * Overwrites the file with its own contents, so that the next sync writes them to disk. After a failed fsync the
+   * kernel may treat unwritten pages as clean. @throws Faulted
    */
   rewriteInPlace(): void {
     if (this.#bytes === 0) return
@@ -173,15 +169,15 @@ export class ControlLog {
     this.#isDirty = true
   }
 
-  /** Whether more than half of the file has no effect any more. */
+  /** Whether obsolete entries take up more than half of the file. */
   get isWorthCompacting(): boolean {
     return this.#bytes > compactBytesMin && this.#bytes > 2 * sizeOf(this.#compactedEntries())
   }
 
   /**
-   * Rewrites the file without its obsolete entries. This also writes the pending entries, so no truncation may be
-   * waiting for the recovery point to be lowered. No sync may be in progress. The caller syncs the directory; until
-   * then a crash may bring back the old file, which is equivalent. @throws Faulted
+   * Rewrites the file without its obsolete entries, and with the pending ones. The caller must first lower the recovery
+   * point for any pending truncation, and must not have a sync running. Afterwards the caller syncs the directory;
+   * until then a crash may bring back the old file, which is harmless. @throws Faulted
    */
   async compact(): Promise<void> {
     const { disk, files } = this.#options
@@ -204,8 +200,8 @@ export class ControlLog {
     let copied = this.#bytes
     let nonEpochControlEntries = this.#nonEpochControlEntries
     await file.sync()
-    // Copy the entries that were written to the old file during the sync, because they may have been acknowledged.
-    // Pending entries stay pending, because a truncation among them must wait for the recovery point.
+    // Copy the entries that were written to the old file during the sync, because they may have been acknowledged. Do
+    // not write pending entries: one may be a truncation, for which the recovery point must be lowered first.
     while (copied < this.#bytes) {
       const added = this.#read(copied)
       file.write([added], bytes)
@@ -225,7 +221,7 @@ export class ControlLog {
   async reset({ offset, position, epoch, start, voters, manifest }: NewStart): Promise<void> {
     const { disk, files } = this.#options
     const base = { offset, position, epoch, start }
-    // The leader does not send the position of the `voters` entry. Any position below the base is equivalent.
+    // The leader does not send the position of the `voters` entry. Any position before the new log's start will do.
     const placed = { controlEntry: voters, offset: Math.max(0, offset - 1), position: position - 1, epoch }
     const entries = [
       encodeEntry({ kind: 'base', base }),
@@ -245,7 +241,7 @@ export class ControlLog {
     this.#replaceFile(file, path, sizeOf(entries))
     this.#durableNonEpochControlEntries = this.#nonEpochControlEntries
     this.#isDirty = false
-    this.#pending = [] // a write stall may have left entries of the old log
+    this.#pending = [] // a full disk may have left unwritten entries of the old log
     this.controlEntries.reset(base, placed, manifest)
   }
 
@@ -288,7 +284,10 @@ function manifestEntries(manifest: ManifestState | undefined): Buffer[] {
     : [encodeEntry({ kind: 'committed', manifest })]
 }
 
-/** Parses a control log. `at` is the byte offset after the last complete entry; for `end`, see `loadedEnd`. */
+/**
+ * Parses a control log file. In the result, `at` is the byte offset after the last complete entry, and `end` is the
+ * Raft position after that entry, or Infinity if the entry has no position of its own.
+ */
 function replayAll(bytes: Buffer): { controlEntries: ControlEntries; at: number; end: number } {
   let controlEntries = new ControlEntries({ offset: 0, position: 0, epoch: 0, start: 0 })
   let at = 0

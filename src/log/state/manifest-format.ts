@@ -1,5 +1,6 @@
 /**
- * The binary format of a manifest and of its changes, in the control log and between brokers.
+ * The binary format of a manifest (the list of a partition's objects in the object store) and of changes to it. The
+ * format is used both on disk and between brokers.
  *
  *     state    int64 revision, manifest
  *     manifest int64 start, int64 local start, int32 owned epoch, ranges, epochs, and snapshots if there are any

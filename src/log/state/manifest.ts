@@ -6,11 +6,11 @@
  *     remote   [ records | index | index | records | records ]
  *     local                                 [ segment | segment | segment ]
  *
- * The entries are contiguous, and reach at least to the local log's start, unless `isAheadOfManifest`. An index object
- * lists many objects and replaces their entries, so the manifest stays small.
+ * The entries are contiguous, and normally reach at least to the local log's start (`isAheadOfManifest` is the
+ * exception). An index object lists many objects and replaces their entries, so the manifest stays small.
  *
- * Applying a control entry again changes nothing. So a manifest may be stored, or sent to a new replica, without its
- * position in the log, and the control entries above the base are then applied to it.
+ * Applying a control entry twice changes nothing. So a manifest may be stored, or sent to a new replica, without its
+ * position in the log: the reader just applies all control entries that the log still has.
  */
 
 export interface Manifest {
@@ -112,8 +112,8 @@ interface TieredLog {
 }
 
 /**
- * Whether a tiered log has deleted records that were never uploaded, before the manifest shows the deletion. This
- * happens only while no majority of the voters has disk space (replica/replica-space.ts).
+ * Whether the local log starts after the last uploaded record. That happens only while a majority of the voters lacks
+ * disk space: a replica then deletes records before the deletion is in the manifest (replica/replica-space.ts).
  */
 export function isAheadOfManifest({ manifest, start }: TieredLog): boolean {
   return manifest.revision > 0 && start > uploadedEnd(manifest)
@@ -135,7 +135,10 @@ export function restoredManifest(manifest: Manifest): ManifestState {
   return { start, entries, epochs, revision: 1, localStart: uploadedEnd(manifest), ownedEpoch: 0 }
 }
 
-/** Returns a control entry that raises `ownedEpoch`, so that the log no longer owns the objects uploaded so far. */
+/**
+ * Returns a control entry that makes the log give up ownership of the objects uploaded so far, by raising `ownedEpoch`.
+ * Garbage collection then leaves those objects alone.
+ */
 export function disowningControlEntry(
   { revision, ...manifest }: ManifestState,
   epoch: number,

@@ -8,7 +8,10 @@ import { OutOfResources } from '../../base/errors.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { ProducerSnapshot } from './producer-snapshots.ts'
 
-/** A checkpoint is due after this fraction of `recoveryPointBytes`. Background syncs delay no acknowledgement. */
+/**
+ * The fraction of the checkpoint interval after which a sync also writes a checkpoint. Background syncs write one
+ * sooner, because no producer waits for them.
+ */
 const shares = { foreground: 1, background: 1 / 8 }
 export type SyncKind = keyof typeof shares
 
@@ -26,7 +29,7 @@ export class ProducerCheckpoints {
     const { last } = segments
     if (!isClean) this.invalidate()
     else if (last !== undefined) {
-      // Estimate the bytes from the offsets, which saves a read of the index.
+      // Estimate the bytes since the last snapshot from the offsets, to avoid reading the index.
       const share = (last.endOffset - snapshots.lastOffset) / (last.endOffset - last.baseOffset)
       this.bytes = Math.round(share * last.bytes)
     }

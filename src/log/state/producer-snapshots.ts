@@ -168,8 +168,9 @@ export class ProducerSnapshots {
   }
 
   /**
-   * Rewrites the snapshots at and above `recoveryPoint`, so that the next sync covers them; see `rewriteInPlace` in
-   * recovery.ts. Deletes damaged snapshots, so that `prune` does not keep them instead of intact ones. @throws Faulted
+   * Rewrites the snapshots at and above `recoveryPoint`, because after a failed fsync the kernel may treat unwritten
+   * pages as clean. Deletes damaged snapshots, so that `prune` does not keep them instead of intact ones.
+   * @throws Faulted
    */
   rewriteInPlace(recoveryPoint: number): void {
     for (const offset of this.#offsets.filter((other) => other >= recoveryPoint)) {

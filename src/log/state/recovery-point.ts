@@ -3,10 +3,10 @@
  * `barrier`. Recovery treats bad bytes above it as a write that was torn by a crash, and truncates them. Bad bytes
  * below it are damage: the log does not open.
  *
- * The file is written after each sync of the log. It is synced only once per segment and producer checkpoint, and
- * before the log start passes it, which is enough to detect a lost segment. If the recovery point is too low after a
- * crash, damage to the last writes looks like a torn tail. It must never be too high, so it is durably lowered before a
- * truncation changes a file.
+ * The file is written after each sync of the log, but is itself synced only as often as needed to detect a lost
+ * segment: once per segment and producer checkpoint, and before the log start offset passes the recovery point. So
+ * after a crash the recovery point may be too low, and damage to the last writes then looks like a torn write. The
+ * recovery point must never be too high, so it is durably lowered before a truncation changes a file.
  *
  *     value: int64 offset, int64 position, int64 time of the last append (missing at feature level 1)
  */
@@ -80,8 +80,8 @@ export class RecoveryPoint {
   }
 
   /**
-   * Whether a power loss could reset the recovery point to 0, or to `offset` or below. Recovery would then not detect a
-   * lost control log, or lost records from `offset` on.
+   * Whether this file needs an fsync, because a power loss could revert the recovery point to 0, or to at most
+   * `offset`. Recovery would then miss the loss of the control log file, or of the records at and after `offset`.
    */
   needsSyncFor(offset: number): boolean {
     const [now, synced] = [this.#durable, this.#synced]

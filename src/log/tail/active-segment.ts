@@ -23,7 +23,7 @@ export function sealActive(
   parts.segments.active = null
 }
 
-/** @throws Faulted */
+/** Saves the producer states at `offset`. If `entries` is null, the current states are saved. @throws Faulted */
 export function writeSnapshot(
   { controlLog, snapshots, producers, durability }: LogParts,
   offset: number,

@@ -24,7 +24,7 @@ export class QueuedWrite implements SegmentWrite {
   /** When the last batch was appended, by the wall clock of the leader. */
   appendedMs = 0
   previousCrc = 0
-  /** Whether a control entry may lie directly before the first batch. */
+  /** Whether a Raft control entry may directly precede the first batch, which may then have to wait for its sync. */
   followsControlEntry = false
   /** If this write begins a new segment, the producer states before its first batch; otherwise null. */
   producersBefore: readonly ProducerEntry[] | null = null
@@ -40,7 +40,7 @@ export class AppendQueue {
   readonly #writes = new Deque<QueuedWrite>()
   /** The active segment as it will be after all queued writes; null if the next batch begins a new segment. */
   #target: { baseOffset: number; bytes: number; firstAppendMs: number; indexBytes: number } | null = null
-  /** The position after the last batch; -1 if it is not known. */
+  /** The Raft log position after the last appended batch; -1 if it is not known. */
   #batchEnd: number
   /** The last dequeued write object, kept for reuse so that an append usually allocates nothing. */
   #spare: QueuedWrite | null = null
@@ -93,7 +93,7 @@ export class AppendQueue {
     this.#target.indexBytes += indexEntryBytes * Math.min(1, bytes.length / settings.indexIntervalBytes)
   }
 
-  /** Removes the first write after it has been staged, and releases its buffers. */
+  /** Removes the first write once its batches have been added to their segment, and releases its buffers. */
   dequeue(): void {
     const write = this.#writes.shift() as QueuedWrite
     releaseAll(write.batches)
@@ -103,7 +103,7 @@ export class AppendQueue {
     this.#spare = write
   }
 
-  /** Divides the first write, which has several batches, into two. */
+  /** Splits the first queued write in two. It must have at least two batches. */
   splitFirst(): void {
     const rest = this.#writes.first as QueuedWrite
     const write = new QueuedWrite()
@@ -118,7 +118,7 @@ export class AppendQueue {
     this.#writes.unshift(write)
   }
 
-  /** Records a segment roll at `offset` that the queue did not plan. The new segment already holds `stagedBytes`. */
+  /** Tells the queue that other code has begun a new segment at `offset`, which already holds `stagedBytes` bytes. */
   rolledAt(offset: number, stagedBytes: number): void {
     if (this.#target !== null && this.#target.baseOffset < offset)
       this.#target = { ...this.#target, baseOffset: offset, bytes: stagedBytes + this.bytes }

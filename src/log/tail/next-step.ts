@@ -3,22 +3,21 @@
 export type TailState =
   /** All entries that were appended before the last `stage` call are readable. */
   | 'idle'
-  /** A small write waits for space in the write-ahead log's ring buffer. Commit rounds and flushes free space. */
+  /** A small write waits until the write-ahead log's ring buffer has space. Completed disk writes free that space. */
   | 'awaitingRing'
   /** The next write waits for the running flush, because it begins a new segment or too many bytes are unflushed. */
   | 'awaitingFlush'
-  /** The next batch waits until the control entry before it is synced (`ControlLog.blocksBatches`). */
+  /** The next batch waits until the Raft control entry before it is synced, so that no crash keeps only the batch. */
   | 'awaitingControlLogSync'
   /** Writes wait until truncations.ts has removed truncated entries from the files. */
   | 'awaitingTruncation'
-  /** Writes wait for disk space or a file descriptor. Each `sync` retries them. */
+  /** Writes wait for disk space or a file descriptor. Each `sync` tries them again. */
   | 'stalled'
-  /** 'faulted' and 'closed' are final states. */
   | 'faulted'
   | 'closed'
 
 export type TailAction =
-  /** Writes the control log's new entries to its file. */
+  /** Writes the new Raft control entries to their file. */
   | 'writeControlLog'
   /** Seals the active segment and begins a new segment. */
   | 'roll'
@@ -26,11 +25,11 @@ export type TailAction =
   | 'stageInRing'
   /** Makes the batches of the next write readable without copying them, and requests a flush. */
   | 'stageDirectly'
-  /** Begins to write the staged batches to the file of their segment. */
+  /** Begins to write the readable batches that are only in memory to their segment file. */
   | 'flush'
   /** Splits the next write in two, because the disk may have space for the first half. */
   | 'split'
-  /** Begins a write stall, because the remaining disk space is reserved. */
+  /** Pauses writes, because the remaining disk space is reserved for deletions. */
   | 'stall'
 
 export interface TailFacts {
@@ -38,9 +37,9 @@ export interface TailFacts {
   readonly isClosed: boolean
   readonly isStalled: boolean
   readonly hasTruncation: boolean
-  /** Whether the control log has entries to write, or entries that are not readable yet. */
+  /** Whether any Raft control entries are still unwritten, or not yet visible to readers. */
   readonly hasUnstagedControlEntries: boolean
-  /** 'pending' if staged batches are only in memory, and no flush is running. */
+  /** 'pending' means that some readable batches are only in memory, and no write to their file is running. */
   readonly flushStatus: 'done' | 'pending' | 'running'
   readonly isFlushRequested: boolean
   /** Whether enough unflushed bytes have accumulated for an efficient flush. */
@@ -57,7 +56,10 @@ export interface TailFacts {
   readonly fitsRing: boolean
 }
 
-/** @param isStaging whether a `stage` call still has entries to make readable */
+/**
+ * Returns the next action to perform, or the state to stop in if nothing can be done now.
+ * @param isStaging whether a `stage` call still has entries to make readable
+ */
 export function nextTailStep(facts: TailFacts, isStaging: boolean): TailAction | TailState {
   if (facts.isFaulted) return 'faulted'
   const { flushStatus, isStalled } = facts

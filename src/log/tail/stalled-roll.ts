@@ -1,6 +1,6 @@
 /**
- * Rolls the active segment if it holds deleted records while writes are stalled by a full disk. The waiting batches
- * move to a new segment. Otherwise they would keep the old segment active, and its space could not be freed.
+ * Rolls the active segment when a full disk has paused writes and the segment holds deleted records. The unwritten
+ * batches move to a new segment. Otherwise they would keep the old segment active, and it could not be deleted.
  */
 import type { LogParts } from '../log-parts.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -8,7 +8,10 @@ import { producersAt } from '../state/producer-replay.ts'
 import { sealActive } from './active-segment.ts'
 import type { UnwrittenTail } from './tail.ts'
 
-/** Call it from an action in the disk queue. `base` is the offset below which batches are deleted. @throws Faulted */
+/**
+ * Rolls the active segment if writes are paused and it has batches below `base`, the offset up to which batches are
+ * deleted. Call it inside `diskQueue.enqueue`, so that it overlaps no sync. @throws Faulted
+ */
 export function rollStalledTail(parts: LogParts, tail: UnwrittenTail, base: number): void {
   const { segments, positions, controlLog } = parts
   const { active } = segments
@@ -29,7 +32,10 @@ export function rollStalledTail(parts: LogParts, tail: UnwrittenTail, base: numb
   }
 }
 
-/** Moves the unflushed batches from `offset` on to a new segment. They stay readable throughout. @throws Faulted */
+/**
+ * Moves the unflushed batches at or after `offset` into a new segment. They stay readable during the move.
+ * @throws Faulted
+ */
 function moveStaged(parts: LogParts, tail: UnwrittenTail, active: Segment, offset: number): void {
   const { segments, positions, durability, controlLog } = parts
   const place = active.locate(offset)

@@ -2,7 +2,11 @@
  * Holds the entries of a log that are not in its files yet. A batch waits in the queue until it is *staged*: added to
  * its segment in memory, where readers can see it. A *flush* then writes the batch to the segment's file:
  *
- *     | in the file | staged: in the ring, or in their own buffers | queued |
+ *     
+ *  in the file 
+ *  staged: readable, but only in memory         
+ *  queued 
+ * 
  *                   ^ flushed                                      ^ readable ^ end
  *
  * `#run` performs the actions that `nextTailStep` returns, until the tail is idle or has to wait. `#resume` continues
@@ -21,8 +25,8 @@ import { nextTailStep, type TailFacts, type TailState } from './next-step.ts'
 import { Truncations } from './truncations.ts'
 
 /**
- * The limit for unflushed batches that bypass the write-ahead log. Followers read such batches from memory and commit
- * them, so without a limit a leader whose disk hangs would keep accepting records.
+ * The most bytes that may wait in memory for a flush without being in the write-ahead log. Followers can replicate and
+ * commit such batches, so without a limit a leader whose disk hangs would keep accepting records.
  */
 const backlogBytesMax = 8 * 1024 * 1024
 
@@ -45,12 +49,12 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   #isStallReported = false
   /** A flush is requested for the batches below this offset. */
   #requestedOffset = 0
-  /** The running thread-pool flush, and the wait for ring buffer space. Each calls `#resume` before it resolves. */
+  /** Promises for the running flush and for the wait for buffer space. Each restarts the write loop as it ends. */
   #flushing: Promise<void> | null = null
   #ringWait: Promise<void> | null = null
-  /** Keeps the ring buffer from reusing the memory of the batches that were staged since the last flush began. */
+  /** Keeps the write-ahead log's ring buffer from reusing the memory of batches that still wait for a flush. */
   #hold: RingHold | null = null
-  /** The size of the staged batches that are only in memory. */
+  /** The size of the batches that are readable but not in their segment file yet. */
   #unflushedBytes = 0
 
   constructor(parts: LogParts) {
@@ -70,13 +74,16 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     return this.queue.bytes + this.#unflushedBytes
   }
 
-  /** See `Log.stage`. @throws Faulted */
+  /** Makes the queued entries visible to readers, and schedules their write. @throws Faulted */
   stage(): void {
     this.#run(true)
     this.#parts.diskQueue.throwIfFaulted()
   }
 
-  /** See `Log.flush`. With `isOnLoop` the write is synchronous, unless a flush is already running. @throws Faulted */
+  /**
+   * Starts writing the readable batches to their segment file. With `isOnLoop` the write is synchronous, unless a flush
+   * is already running. @throws Faulted
+   */
   flush(isOnLoop = false): void {
     if (this.isStalled || this.hasTruncation || this.flushStatus === 'done') return
     this.#requestedOffset = this.#parts.positions.readableOffset
@@ -91,17 +98,17 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#requestedOffset = offset
     this.#resume()
     await this.#flushing
-    // The awaited flush may have begun before the last batches were staged. If so, wait for the next flush too.
+    // The awaited flush may have begun before the newest batches were added. If so, wait for the next flush too.
     if (positions.flushedOffset < offset) await this.#flushing
   }
 
   /**
-   * Writes all entries appended so far to the files, unless the writes stall. An earlier write stall is retried first.
-   * Call it from an action in the disk queue. @throws Faulted
+   * Writes all entries appended so far to the files, unless disk space or a file descriptor is lacking. Writes that
+   * were paused for that reason are retried. Call it inside `diskQueue.enqueue`. @throws Faulted
    */
   async drain(): Promise<void> {
     if (this.isStalled) {
-      // End the stall only if the batches that are already staged can be flushed.
+      // Resume writing only if the batches that were already waiting for a flush can now be written.
       await this.flushed()
       if (this.flushStatus === 'done') this.#stall = null
     }
@@ -111,7 +118,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#parts.diskQueue.throwIfFaulted()
   }
 
-  /** Flushes, then applies the pending truncations. Call it from an action in the disk queue. @throws Faulted */
+  /** Flushes, then applies the pending truncations to the files. Call it inside `diskQueue.enqueue`. @throws Faulted */
   async applyTruncations(): Promise<void> {
     while (this.hasTruncation) {
       await this.flushed()
@@ -119,7 +126,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     }
   }
 
-  /** Re-evaluates the state after a truncation, which may begin or end a wait. */
+  /** Runs the write loop again after a truncation, which may have blocked or unblocked the queued writes. */
   truncated(): void {
     this.#run()
   }
@@ -132,14 +139,14 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     if (bytes === 0) this.#releaseHold()
   }
 
-  /** Begins a write stall if an operation outside the tail has failed with OutOfResources. @throws any other error */
+  /** Pauses writes if `error`, from another operation on this log, is OutOfResources. Rethrows any other error. */
   stallOn(error: unknown): void {
     if (!(error instanceof OutOfResources)) throw error
     this.#fail(error)
     this.#resume()
   }
 
-  /** Emits `log.resumed` if a write stall was reported and has now ended. Called after each sync. */
+  /** Called after each sync. Emits `log.resumed` if writes were reported as paused and now work again. */
   syncEnded(): void {
     if (this.isStalled || !this.#isStallReported) return
     this.#isStallReported = false
@@ -147,13 +154,13 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     onEvent({ level: 'info', event: 'log.resumed', message: `${folder}: writes have resumed`, folder })
   }
 
-  /** Drops the queued batches. Staged batches can still be flushed. */
+  /** Drops the queued batches. Batches that are already readable can still be flushed. */
   close(): void {
     this.#state = 'closed'
     this.queue.clear()
   }
 
-  // The facts for `nextTailStep`
+  // `nextTailStep` reads the getters below to choose the next step.
 
   get isFaulted(): boolean {
     return this.#parts.diskQueue.fault !== null
@@ -190,7 +197,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   get followsUnsyncedControlEntry(): boolean {
     return this.#next.followsControlEntry && this.#parts.controlLog.blocksBatches
   }
-  /** Whether the disk has space for the next write and all unflushed batches. Checked before any acknowledgement. */
+  /** Whether the disk has space for the next write and all unflushed batches. A write waits until this is true. */
   get hasDiskSpace(): boolean {
     const { directory, space } = this.#parts.context
     return space?.allowsAppend(directory, this.#next.bytes + (this.#flusher?.unflushedBytes ?? 0)) !== false
@@ -221,9 +228,12 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     return this.#parts.durability.walTail as WalTail
   }
 
-  // The loop
+  // The write loop
 
-  /** Performs steps until the tail is idle or waits. `stages` makes an idle tail stage its queued entries. */
+  /**
+   * Performs write steps until none is left or one has to wait. If the loop was idle, it takes new entries from the
+   * queue only if `stages` is true.
+   */
   #run(stages = false): void {
     const isStaging = stages || this.#state !== 'idle'
     let state: TailState | null = null
@@ -254,7 +264,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     return null
   }
 
-  /** Starts the work that ends the wait in `state`, unless that work is already running. */
+  /** Starts the background work that `state` waits for, unless that work is already running. */
   #await(state: TailState): void {
     if (state === 'awaitingRing') {
       this.#ringWait ??= this.#walTail.whenFreed().then(() => {
@@ -271,7 +281,10 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
       this.#parts.diskQueue.enqueueInBackground(() => this.#endWaits(false))
   }
 
-  /** Continues after background work, and calls `onProgress` if entries became readable or written, or a wait began. */
+  /**
+   * Restarts the write loop after background work. Calls `onProgress` if more entries became readable or written, or if
+   * the loop now waits for something else.
+   */
   #resume(stages = false, written = this.#parts.positions.written): void {
     const { positions, onProgress } = this.#parts
     const { readable } = positions
@@ -282,8 +295,9 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   }
 
   /**
-   * Waits until the entries appended so far are staged, or the writes stall. Call it from an action in the disk queue,
-   * because a truncation or a sync of the control log must not overlap another sync. @throws Faulted
+   * Waits until the entries appended so far are readable, or writes are paused for lack of resources. This may truncate
+   * files or sync the control log, which must not overlap another sync, so call it inside `diskQueue.enqueue`.
+   * @throws Faulted
    */
   async #endWaits(stages: boolean): Promise<void> {
     const { positions, diskQueue, controlLog } = this.#parts
@@ -303,7 +317,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     }
   }
 
-  /** Records a fault, or begins a write stall. @throws any error that is not Faulted */
+  /** Pauses writes after OutOfResources, and fails the log after any other Faulted. Rethrows all other errors. */
   #fail(error: unknown): void {
     if (!(error instanceof Faulted)) throw error
     this.#parts.diskQueue.recordFault(error)
@@ -318,7 +332,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     onEvent({ level: 'warn', event: 'log.waiting', message, folder: directory })
   }
 
-  // The actions
+  // The actions that the write loop performs
 
   #writeControlLog(): void {
     const { cleanMarker, controlLog, positions } = this.#parts
@@ -362,7 +376,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     return this.#parts.context.settings().threadPoolWriteBytesMin ?? Infinity
   }
 
-  /** Flushes all staged batches: in the thread pool from `poolBytesMin` bytes on, otherwise on the event loop. */
+  /** Writes all unflushed batches: in the thread pool if they total at least `poolBytesMin`, else synchronously. */
   #beginFlush(poolBytesMin: number): void {
     const segment = this.#parts.segments.active as Segment
     const hold = this.#hold
@@ -376,7 +390,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
 
   #flushOnLoop(flush: Flush): void {
     const { context, durability } = this.#parts
-    // Skip preallocation while the write-ahead log is in use, because it only speeds up syncs of the segment.
+    // Preallocation only speeds up syncs of the segment, so skip it while the write-ahead log provides durability.
     const spareBytes = durability.walTail?.isInUse === true ? 0 : (context.space?.spareBytes ?? Infinity)
     try {
       const zeros = flush.segment.flush(Math.min(context.settings().preallocatedBytesMax, spareBytes))
@@ -417,7 +431,10 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     }
   }
 
-  /** Copies unflushed batches out of the shared ring buffer after a failure, so that this log cannot block others. */
+  /**
+   * After a failure, copies the unflushed batches out of the write-ahead log's ring buffer. All logs share that buffer,
+   * so batches that stayed there would block the other logs.
+   */
   #leaveRing(failed: RingHold | null): void {
     if (failed !== null || this.#hold !== null) this.#parts.segments.active?.unflushed?.detach()
     if (failed !== null) this.#flusher?.release(failed)

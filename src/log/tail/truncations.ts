@@ -3,16 +3,16 @@
  *
  * 1. The recovery point is lowered. Otherwise recovery after a power loss would report the missing bytes as damage.
  * 2. The files are truncated.
- * 3. If a control entry other than an epoch start was removed, the truncated files are synced before the control log
- *    records the truncation. Otherwise a power loss could bring back the batches after the control entry without it,
- *    one position lower. After a removed epoch start, such batches are recognized by their epoch.
+ * 3. If a Raft control entry was removed, the segment files are synced before its removal is written. Otherwise a power
+ *    loss could restore the later batches without that entry, which would shift their positions. An entry that starts
+ *    an epoch needs no such sync, because recovery recognizes those batches by their epoch.
  */
 import { OutOfResources } from '../../base/errors.ts'
 import type { LogParts } from '../log-parts.ts'
 
 export interface Truncation {
   readonly truncateFiles: () => void
-  /** Whether the truncated files must be synced before the control log is written (step 3 above). */
+  /** Whether the truncated segment files must be synced before the removal of Raft control entries is written. */
   readonly mustSync: boolean
 }
 
@@ -21,7 +21,7 @@ export const noFiles: Truncation = { truncateFiles: () => {}, mustSync: false }
 
 export class Truncations {
   readonly #parts: LogParts
-  /** The truncations that wait for `apply`. Nothing is staged meanwhile. */
+  /** The truncations that have not reached the files yet. While there are any, new batches stay queued. */
   readonly pending: Truncation[] = []
 
   constructor(parts: LogParts) {
@@ -60,7 +60,10 @@ export class Truncations {
     }
   }
 
-  /** Applies the pending truncations, unless a new truncation arrives. No flush may be running. @throws Faulted */
+  /**
+   * Applies the pending truncations to the files. Returns early if another truncation arrives while the recovery point
+   * is being lowered. The caller must not have a flush running. @throws Faulted
+   */
   async apply(): Promise<void> {
     const { diskQueue, durability } = this.#parts
     const { pending } = this
@@ -69,7 +72,7 @@ export class Truncations {
     if (pending.length !== count) return // the new truncation needs a lower recovery point
     for (const { truncateFiles } of pending) diskQueue.guardSync(truncateFiles)
     const mustSync = pending.some((truncation) => truncation.mustSync)
-    // A placeholder stays pending, so that nothing is staged before the sync.
+    // Leave a placeholder in `pending`, so that new batches stay queued until the sync has ended.
     pending.splice(0, count, { ...noFiles, mustSync })
     if (mustSync) await diskQueue.guard(() => durability.syncTruncations())
     pending.shift()

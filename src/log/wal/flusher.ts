@@ -1,6 +1,6 @@
 /**
- * Decides when the batches in the ring (ring.ts) are written to their segments. The write-ahead log makes the batches
- * durable, so these writes can be delayed and combined, which is far cheaper. A log is flushed when
+ * Decides when the batches in the write-ahead log's ring buffer are written to their segments. The write-ahead log
+ * makes the batches durable, so these writes can be delayed and combined, which is far cheaper. A log is flushed when
  *
  * - it has collected a chunk,
  * - the ring needs the space of its oldest batch, or
@@ -55,7 +55,7 @@ export class Flusher {
     this.chunkBytes = Math.min(chunkBytesMax, ring.bytes / 16)
   }
 
-  /** Keeps the ring's newest region, and all later regions, from being reused until `log` has flushed. */
+  /** Keeps the newest part of the ring buffer, and all that is added later, from being reused until `log` flushes. */
   hold(log: FlushedLog): RingHold {
     const region = this.#ring.newest
     const hold = { log, region, isWaiting: true }

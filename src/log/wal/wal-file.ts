@@ -7,7 +7,7 @@ import { fileIdBytes } from './frames.ts'
 import { type StoredRecords, scanWalFile } from './stored-records.ts'
 
 const namePattern = /^(\d{20})-([0-9a-f]{16})\.wal$/
-/** The most zeros that are preallocated after the last frame of a new file. */
+/** The limit for the bytes that are preallocated, by writing zeros, at the end of a new write-ahead log file. */
 const zerosMax = 1_048_576
 
 /**

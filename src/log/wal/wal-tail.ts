@@ -9,7 +9,7 @@
 import * as batch from '../../records/batch.ts'
 import type { WalRun, WriteAheadLog } from './write-ahead-log.ts'
 
-/** Batches that continue the log, with no control entry between them. */
+/** Consecutive batches that are appended to one segment, with no Raft control entry between them. */
 export interface SegmentWrite {
   readonly batches: readonly Buffer[]
   readonly bytes: number

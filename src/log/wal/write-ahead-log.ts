@@ -95,20 +95,20 @@ export class WriteAheadLog {
     return bytes <= Math.min(recordBytesMax, this.#ring.bytes * recordShare) && isEnabled()
   }
 
-  /** Whether the ring has space for a record with batches of this size. */
+  /** Whether the ring buffer has space for `bytes` bytes of batches from the log called `name`. */
   hasSpaceFor(name: Buffer, bytes: number): boolean {
     return this.#ring.hasSpaceFor(padded(frameHeaderBytes + recordBytes(name, bytes)))
   }
 
-  /** Resolves when the ring has more space. */
+  /** Resolves when space in the ring buffer has been freed. */
   whenFreed(): Promise<void> {
     this.flusher.check()
     return this.#ring.whenFreed()
   }
 
   /**
-   * Adds `record` to `run` and to the next commit round (one write and sync). The caller has checked `accepts` and
-   * `hasSpaceFor`. Returns the copy of the record's batches in the newest region of the ring.
+   * Adds `record` to the next group commit, as part of `run`, a sequence of consecutive writes of one log. Returns the
+   * copy of the record's batches in the ring buffer. The caller has checked `accepts` and `hasSpaceFor`.
    */
   append(run: WalRun, record: WalRecord, bytes: number): Buffer {
     const round = this.#roundFor(recordBytes(run.encodedName, bytes))
@@ -125,8 +125,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Checkpoints the write-ahead log if nothing was written since the last call, so that recovery after a crash need not
-   * read it. On a nearly full disk its files are deleted instead of being kept for reuse.
+   * If nothing was written since the last call, checkpoints the write-ahead log, so that crash recovery can skip it. On
+   * a nearly full disk, the write-ahead log's files are deleted instead of being kept for reuse.
    */
   async checkpointIfIdle(): Promise<void> {
     if (this.#options.space?.spareBytes === 0) this.erase(Infinity)
@@ -194,7 +194,7 @@ export class WriteAheadLog {
       file ??= await files.rotate(this.#options)
       if (file === null) return false
       file.oldestAppendMs = Math.min(file.oldestAppendMs, oldestAppendMs)
-      // A `for...of` loop in this rarely optimized function would allocate an object for each record.
+      // V8 rarely optimizes this function, so a `for...of` loop would allocate an object per iteration.
       for (let at = 0; at < runs.length; at++) {
         const { isAbandoned, name } = runs[at] as WalRun
         if (!isAbandoned) file.holders.add(name)
