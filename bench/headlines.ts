@@ -1,4 +1,4 @@
-/** The README's table. */
+/** Generates the README's table of benchmark results. */
 import { syncingKafka } from './defaults/workloads.ts'
 import { originOf, valueIn } from './results.ts'
 import { runsOf, saved } from './saved-rows.ts'
@@ -9,11 +9,14 @@ interface Headline {
   readonly label: string
   readonly rows: readonly Row[]
   readonly unit: string
-  /** Default: Kafka with its default settings. */
+  /** The setup that lograft is compared with. Defaults to Kafka with its default settings. */
   readonly peer?: string
 }
 
-/** @throws when the rows mix machines or releases, or when Kafka was not warm */
+/**
+ * Returns the table as Markdown.
+ * @throws if the results come from different machines or releases, or if Kafka's JIT compiler was still busy
+ */
 export function headlines(): string {
   const oneBroker = saved('defaults', /^MB\/s$/, /^java-100$/)
   const all: Headline[] = [

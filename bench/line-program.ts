@@ -13,7 +13,7 @@ export class LineProgram {
 
   constructor(command: string, args: readonly string[]) {
     this.child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'] })
-    // `request` reports the end of the program.
+    // Ignore write errors: `request` already throws if the program has exited.
     this.child.stdin.on('error', () => {})
     this.#lines = createInterface({ input: this.child.stdout })[Symbol.asyncIterator]()
   }

@@ -1,4 +1,4 @@
-/** `lograft migrate` compared with MirrorMaker 2. Each turn copies the same backlog from Kafka into a new lograft broker. */
+/** Compares `lograft migrate` with MirrorMaker 2. Each copies the same records from Kafka into a new lograft broker. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
@@ -23,14 +23,16 @@ interface Backlog extends Scenario {
 }
 
 interface Copier extends Contestant {
-  /** The program and its arguments. It keeps running after the copy, so that its usage can be read. */
+  /**
+   * Returns the command line of the copy tool. The tool must outlive the copy, so that its resource usage can be read.
+   */
   command(source: string, target: ProcessCluster, backlog: Backlog, options: Options): [string, ...string[]]
 }
 
 const topic = 'backlog'
 const recordBytes = 500
 const records = 2_000_000
-/** The default of Kafka's producer. */
+/** The default `batch.size` of Kafka's producer. */
 const batchBytesMax = 16_384
 const pollMs = 100
 const patienceMs = 600_000
@@ -64,7 +66,7 @@ const mirrorMaker: Copier = {
       'target.producer.compression.type': compression,
     }
     writeFileSync(file, formatProperties(properties))
-    // The heap is that of Kafka's connect-mirror-maker.sh.
+    // Use the same heap size as Kafka's connect-mirror-maker.sh.
     const flags = ['-Xms256M', '-Xmx2G', '-XX:+UseG1GC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error']
     return ['java', ...flags, '-cp', kafkaClassPath(), 'org.apache.kafka.connect.mirror.MirrorMaker', file]
   },

@@ -83,7 +83,7 @@ export function fullTable(scenarios: readonly Scenario[], results: Results, save
   return table.toString()
 }
 
-/** The manual describes one release, and the bare disk and the syncing Kafka have their own tables. */
+/** Selects the result columns for the manual. Omits a second lograft build, the raw disk, and Kafka with fsync. */
 const publishedIn = (rows: readonly Row[]) =>
   contestantsOf(rows).filter((name) => ![otherBuild, bareDisk, syncingKafka].includes(name))
 
@@ -102,7 +102,10 @@ export function ratioTable(rows: readonly Row[]): string {
   return markdownOf(rows, publishedIn(rows).slice(1).map(ratioColumn))
 }
 
-/** A line for each row, with the ratio of its metric, and the medians of further metrics for both contestants. */
+/**
+ * Builds a Markdown table that compares lograft with `peer`. For each workload it shows both medians of the main
+ * metric, their ratio, and both medians of each metric in `costs`.
+ */
 export function costTable(rows: readonly Row[], peer: string, costs: readonly string[]): string {
   const pairOf = ({ runs }: Row, metric: string) =>
     ['lograft', peer].map((name) => medianOf(valueIn(runs, metric, name))).join(' / ')

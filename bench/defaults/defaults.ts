@@ -64,7 +64,7 @@ async function* run(chosen: readonly Workload[], options: Options): AsyncIterabl
   }
 }
 
-/** The contestants that one product fields for a workload, each with its own form of the workload. */
+/** Returns the entries that one product has in a workload's results. Kafka can have two: with and without fsync. */
 function variantsOf(workload: Workload, product: string): [contestant: string, variant: Workload][] {
   if (product !== 'Kafka') return [[product, workload]]
   const usual = { ...workload, client: workload.clientOfKafka ?? workload.client }

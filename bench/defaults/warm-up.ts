@@ -26,7 +26,7 @@ export async function warmUp(turns: WarmUpTurns, turn: () => Promise<Sample>): P
   return percents
 }
 
-/** Repeats a turn that a late burst of the compiler has slowed, and returns the last attempt. */
+/** Runs one measurement, and repeats it if the JVM's JIT compiler was busy meanwhile. Returns the last attempt. */
 export async function warmTurn(turn: () => Promise<Sample>): Promise<Sample> {
   for (let attempt = 1; ; attempt++) {
     const sample = await turn()

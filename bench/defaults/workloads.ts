@@ -17,14 +17,14 @@ export interface Workload extends Scenario, ClientLoad {
   /** Also the replication factor. */
   readonly brokers: 1 | 3
   readonly partitions: number
-  /** Whether the three data directories are in memory, which stands in for brokers that do not share one disk. */
+  /** Whether the brokers keep their data on a tmpfs, so that they do not compete for the machine's one disk. */
   readonly isInMemory?: boolean
   /** Replaces `client` on Kafka. */
   readonly clientOfKafka?: Program
   readonly topicConfigs?: Readonly<Record<string, string>>
   /**
-   * Whether Kafka takes a second turn in each round, in which it syncs before it acknowledges, as lograft does. A separate
-   * workload would measure lograft twice with the same settings, at different speeds of a shared machine.
+   * Whether each round also measures Kafka with an fsync before every acknowledgement, as lograft does. This is not a
+   * separate workload, so that both Kafka setups are compared with the same measurement of lograft.
    */
   readonly hasSyncingKafka?: boolean
   /** A reader of the backlog that runs during each turn. */

@@ -1,4 +1,4 @@
-/** Kafka's own share consumers on three brokers. docs/performance.md describes the method. */
+/** Benchmarks Kafka's own share consumers against three brokers. docs/performance.md describes the method. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../client/client.ts'
 import { until } from '../../test/support/until.ts'
@@ -22,14 +22,16 @@ interface ShareScenario extends Scenario {
   readonly busyPartitions: number
 }
 
-/** Also the number of partitions, and of workers. */
+/** The number of brokers, which is also the number of partitions and of workers. */
 const brokers = 3
 const jobMs = 40
 const jobsPerPartition = 150
-/** A full poll takes two thirds of the lock's duration, as 500 jobs of 40 ms do with the defaults. */
+/**
+ * Running the jobs of one full poll takes two thirds of the lock duration, as with Kafka's defaults (500 jobs, 30 s).
+ */
 const [fullPoll, lockMs] = [50, 3000]
 const heartbeatMs = 500
-/** A turn ends after this time, and counts the jobs that have run until then. */
+/** A measurement ends after this time at the latest, and counts only the jobs that have run by then. */
 const turnMsMax = 30_000
 /** Repeated deliveries are counted until no job has run for this long. */
 const quietMs = 1000
@@ -58,7 +60,7 @@ function scenariosOf(part: string, title: string, library: Library, pollRecords:
   ]
 }
 
-/** Resolves when every worker knows its partitions, and the topic's first records have run. */
+/** Starts the workers. Resolves when each has been assigned partitions, and a few warm-up jobs have run. */
 async function startGroup(
   cluster: Cluster,
   workers: Workers,
@@ -95,7 +97,7 @@ async function drain(
   await using client = new Client({ bootstrap, logger: quietLogger })
   const before = await workers.progress(bootstrap)
   const sent = client.producer({ batchBytesMax }).sendAll(jobs)
-  // The time counts from the end of the first job, which leaves out the producer's start.
+  // The measurement starts with the first job, so that it excludes the producer's startup.
   let [progress, startMs] = [before, performance.now()]
   const watch = async (): Promise<void> => {
     while (progress.finished - before.finished < jobs.length && performance.now() - startMs < turnMsMax) {

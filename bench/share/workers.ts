@@ -18,7 +18,7 @@ export interface Progress {
 }
 
 export interface GroupOptions {
-  /** Also the name of the group. */
+  /** The name of the topic, which is also the name of the share group. */
   readonly topic: string
   readonly workers: number
   /** max.poll.records */

@@ -166,6 +166,7 @@ async function checkSupported(cluster: Cluster, name: string): Promise<void> {
 }
 
 /**
+ * Checks that the queue's topic can be created, or that the existing topic can serve as the queue.
  * @throws KafkaError if the topic cannot be created, is used for something else, or differs in an unchangeable option
  */
 async function checkTopicCanBeQueue(
@@ -185,7 +186,8 @@ async function checkTopicCanBeQueue(
       advice: `to make its records jobs, set its config ${queueConfig}=true, and create the queue again`,
     })
   const fault = await sizeFaultOf(cluster, topic)
-  // A topic that an early job auto-created has the cluster's defaults. Only warn, so that the application starts.
+  // If sending a job auto-created the topic, it has the cluster's defaults and may not match the options. Only warn in
+  // that case, so that the application can still start.
   if (fault !== null && !(await isAutoCreated(cluster, name))) throw new InvalidArgument(fault)
   if (fault !== null)
     cluster.delays.warn({ queue: name }, `${fault}; it was created by a job that came before createQueue`)
@@ -251,9 +253,8 @@ async function ensureGroup(cluster: Cluster, name: string, count: number): Promi
 }
 
 /**
- * Sends only the configs that differ from `stored`, so that a repeated call needs no AlterConfigs
- * permission. The controller decides whether a default applies, because a concurrent call may have set the
- * config since `stored` was read.
+ * Sets configs. Sends only those that differ from `stored`, so that a repeated call needs no AlterConfigs permission.
+ * Defaults are sent as "set if absent", because a concurrent call may have set them since `stored` was read.
  */
 async function setConfigs(
   cluster: Cluster,

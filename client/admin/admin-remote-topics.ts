@@ -218,7 +218,7 @@ async function openTopic(
   if (preview === null) await describeRetention(cluster, partitions, {}).then(report, nullIfUndescribed)
 }
 
-/** A restore succeeds even if the retention of its topic cannot be described. */
+/** Turns a Kafka error into null, so that a restore succeeds even if the topic's retention cannot be described. */
 function nullIfUndescribed(error: unknown): null {
   if (error instanceof KafkaError) return null
   throw error

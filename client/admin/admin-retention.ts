@@ -21,7 +21,9 @@ export interface SegmentRetention {
   readonly rule: string | null
   /** Why it stays although it exceeds a limit, such as 'high watermark'; null when the next check removes it. */
   readonly heldBy: string | null
-  /** What would delay the segment's deletion once it exceeds a limit, such as 'unfinished jobs'. Absent if nothing. */
+  /**
+   * What will block the segment's deletion once retention is due, such as 'unfinished jobs'. Absent if nothing will.
+   */
   readonly holdAtExpiry?: string
   /** How long until retention.ms removes it, if nothing is appended to it; null: never. */
   readonly expiresInMs: number | null

@@ -84,7 +84,7 @@ export async function listGroups(cluster: Cluster, options: ListGroupsOptions): 
     expectNoError(response.errorCode, `groups of broker ${nodeId}`)
     return response.groups.map(({ groupId, groupType, protocolType, groupState: state }) => ({
       groupId,
-      // A broker that sends no types has only classic groups.
+      // An older broker sends no group type. All its groups are classic groups.
       type: (groupType.toLowerCase() || 'classic') as GroupListing['type'],
       protocolType,
       state,

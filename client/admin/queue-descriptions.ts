@@ -1,4 +1,4 @@
-/** Lists and describes declared queues. */
+/** Lists and describes the queues that `createQueue` has created. */
 import type { JobState } from '../../src/protocol/apis/describe-jobs.ts'
 import { queueConfig } from '../../src/protocol/queues.ts'
 import type { Cluster } from '../connection/cluster.ts'

@@ -1,4 +1,4 @@
-/** Helpers for the parts of a declared queue: a topic, the share group of the same name, and a dead-letter topic. */
+/** Helpers for the parts of a queue: a topic, the share group of the same name, and a dead-letter topic. */
 import { describeValue } from '../base/describe-value.ts'
 import {
   asKafkaError,

@@ -20,7 +20,10 @@ interface RestoredRange {
 
 const limitNames = ['retention.ms', 'retention.bytes']
 
-/** Returns null if no restored record is deleted soon. Retention may have acted before `described` was read. */
+/**
+ * Returns how many restored records retention deletes soon, and when; null if it deletes none. The count includes the
+ * records that retention had already deleted when `described` was read.
+ */
 export function expiryOf(
   restored: readonly RestoredRange[],
   described: readonly PartitionRetention[],

@@ -1,4 +1,7 @@
-/** Sums up a leader's per-segment retention decisions for one partition. Previews and restores use the sums to warn. */
+/**
+ * Adds up how much of a partition retention will delete, from the leader's report on each segment. Config previews and
+ * restores use the totals to warn the user.
+ */
 import { sumOf } from '../../src/base/sum.ts'
 import { soonMs } from '../../src/protocol/apis/describe-retention.ts'
 import type { PartitionRetention, SegmentRetention } from './admin-retention.ts'
@@ -22,7 +25,10 @@ export interface RetentionForecast {
   readonly held: Deletion & { readonly heldBy: string | null }
 }
 
-/** @param logStartMin the offset below which records are deleted regardless of age and size, as after a snapshot */
+/**
+ * Returns what retention will delete from one partition.
+ * @param logStartMin the offset below which records are deleted regardless of age and size, as after a snapshot
+ */
 export function forecastOf({ logStart, segments }: PartitionRetention, logStartMin = 0): RetentionForecast {
   const filled = segments.filter(({ bytes }) => bytes > 0)
   const between = (from: number, to: number) =>

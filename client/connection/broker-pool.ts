@@ -33,7 +33,7 @@ export const connectMs = 1_500
 interface PooledConnection {
   connection: Connection | null
   opening: Promise<Connection> | null
-  /** Rejects the `opening` promise. It is null until the connection attempt has lasted `connectMs`. */
+  /** Aborts a slow connection attempt by rejecting `opening`. It is null until the attempt has lasted `connectMs`. */
   abandonOpening: ((reason: KafkaError) => void) | null
   /** Monotonic milliseconds of the last attempt to connect. */
   openedAt: number
@@ -55,7 +55,7 @@ export class BrokerPool {
   /** Keyed by 'PURPOSE HOST:PORT'. */
   readonly #pool = new Map<string, PooledConnection>()
   readonly #silenceWatch: SilenceWatch
-  /** When a known broker was last missing from a Metadata response, monotonic milliseconds. */
+  /** The last time that a Metadata response omitted a previously known broker, in monotonic milliseconds. */
   #lostBrokerAt = -Infinity
   /** Whether a Metadata response has listed the brokers. Before that, the pool may know only a coordinator. */
   #knowsBrokers = false
@@ -169,9 +169,9 @@ export class BrokerPool {
   }
 
   /**
-   * Closes the connections to brokers that are not in `alive`. `update` keeps the connections to bootstrap addresses,
-   * which can lead to any broker. Such a connection is closed here if it is unresponsive and the cluster may have lost
-   * a broker since the connection was opened.
+   * Closes the connections to brokers that are not in `alive`. The client cannot tell which broker is behind a
+   * bootstrap address. It therefore closes a bootstrap connection only if the connection is unresponsive, and the
+   * cluster may have lost a broker since the connection was opened.
    */
   #dropDead(alive: readonly (Address & { readonly nodeId: number })[]): void {
     const { localBroker, clock } = this.#settings.transport

@@ -130,7 +130,7 @@ export class Connection {
   onClose: (reason: KafkaError) => void = () => {}
   /** The same, for the share session that lives on this connection. */
   onSessionEnd: ((reason: KafkaError) => void) | null = null
-  /** Called repeatedly while the connection is silent. */
+  /** Called repeatedly while a request has waited `silenceMs` or longer and the broker sends no response. */
   onSilent: () => void = () => {}
 
   constructor(stream: Stream, options: ConnectionOptions) {
@@ -169,7 +169,9 @@ export class Connection {
     return this.#options.clock.monotonic() < this.#throttledUntil
   }
 
-  /** Whether a response is overdue by `silenceMs`. The broker may be delaying it on purpose, or may be dead. */
+  /**
+   * Whether a request has waited `silenceMs` with no response arriving. The broker may be holding it, or may be dead.
+   */
   get isSilent(): boolean {
     return this.#options.clock.monotonic() >= this.#silentAt
   }

@@ -2,9 +2,9 @@
  * Commits the offsets of idle partitions again, so that they do not expire. A coordinator deletes an offset
  * `offsets.retention.minutes` after its last commit, unless a member subscribes to its topic (KIP-211).
  *
- * A renewal commits the same offset and metadata that the coordinator has stored. The consumer does not count a
- * renewal among its own commits. A renewal yields to any commit by the application or an operator, and to the
- * deletion of an offset or its group.
+ * A renewal repeats the offset and metadata that the coordinator has stored, and the consumer does not count it as one
+ * of its own commits. A partition is skipped if the application or an operator has committed a different offset
+ * meanwhile, or has deleted the offset or its group.
  */
 import { asKafkaError } from '../base/errors.ts'
 import type { OffsetToCommit } from '../base/offsets.ts'

@@ -95,8 +95,8 @@ export class BatchCompletion {
   }
 
   /**
-   * Handles a batch that a full queue partition has rejected: moves its records to a different
-   * partition, or fails them.
+   * Handles a batch that the broker rejected because the partition has reached its queue's size limit. Moves the
+   * records to a different partition, or fails them.
    */
   #moveOrFail(batch: ProducerBatch, error: KafkaError): void {
     const { sequencer } = batch.partition

@@ -79,7 +79,7 @@ export class StickyPartition {
     return this.#current
   }
 
-  /** The partitions that have not been full since this time; null if there are none. */
+  /** Returns the partitions that no broker has reported full since the time `since`; null if there are none. */
   #withRoom(partitions: readonly PartitionMetadata[], since: number): readonly PartitionMetadata[] | null {
     const found = partitions.filter(({ index }) => (this.#fullAt.get(index) ?? -Infinity) < since)
     return found.length > 0 ? found : null

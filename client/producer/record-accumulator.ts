@@ -51,8 +51,8 @@ interface PendingRecord {
   readonly topic: TopicQueue
   readonly content: RecordContent
   /**
-   * The partition that the application chose, if any. The choice of the key hash or the
-   * partitioner is stored here later.
+   * The record's partition. At first it is set only if the application chose one. Later it also holds the partition
+   * that the key's hash or the partitioner selects.
    */
   partition: number | undefined
   readonly callback: IndexedDeliveryCallback

@@ -61,7 +61,7 @@ export class LockLost extends KafkaError {
 export interface Lease extends LeaseTerms {
   /** The earlier deliveries that have ended without an acknowledgement. They are part of `deliveryCount`. */
   readonly crashes: number
-  /** Whether the record ran alone in its process at the last crash. */
+  /** Whether the record was the only one running in its worker process when that process last crashed. */
   readonly hasCrashedAlone: boolean
 }
 

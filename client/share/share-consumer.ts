@@ -47,7 +47,7 @@ export class ShareConsumer {
   readonly #settings: ShareSettings
   readonly #member: ShareMember
   readonly #fetcher: ShareFetcher
-  /** The subscribed topics that have turned out to be the queues of other groups. Each is reported only once. */
+  /** The subscribed topics that are queues of other share groups. The set ensures that each is reported only once. */
   readonly #otherQueues = new Set<string>()
   /** null until the consumer has started. */
   #workers: Workers | null = null
@@ -194,9 +194,9 @@ export class ShareConsumer {
   }
 
   /**
-   * Warns or fails when the consumer reads the queue of a different group, whose jobs it cannot finish. An ordinary
-   * group gets a warning, because it may want a copy of each job. The group of another queue fails, because the
-   * application evidently meant to work on both queues.
+   * Reports that this consumer reads a queue that belongs to a different group. Only that group's acknowledgements
+   * finish the queue's jobs. A consumer in an ordinary share group logs a warning, because it may want a copy of each
+   * job. A consumer in another queue's group fails, because the application evidently meant to work on both queues.
    */
   #checkQueue(topic: string, isInQueueGroup: boolean): void {
     const { groupId } = this.#settings

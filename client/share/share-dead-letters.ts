@@ -54,8 +54,8 @@ export class ShareDeadLetters {
   }
 
   /**
-   * Whether the record's next attempt is its last under the default limit, which is one higher
-   * with leases than without.
+   * Whether the record's next attempt is the last one under the default attempt limit. With leases (locks that survive
+   * a lost connection or leader) that limit is one higher, so this attempt is an extra one.
    */
   isExtraRetry(lock: RecordLock): boolean {
     return this.#options.deliveriesMax === undefined && lock.attempt === this.attemptsMaxOf(lock) - 1

@@ -69,7 +69,9 @@ export class Workers implements IsolationMember {
   readonly #timedOut = new Map<RecordLock, number>()
   /** Ends the wait for a handler, with the error of its timeout. */
   readonly #interrupts = new Map<RecordLock, (failure: Failure) => void>()
-  /** The record that is to run alone, while it waits for the other handlers of the process to end. */
+  /**
+   * A record that is suspected of crashing workers. It waits here until all other handlers of the process have ended.
+   */
   #suspect: RecordLock | null = null
   #isStopped = false
   #onIdle: (() => void) | null = null
@@ -188,7 +190,8 @@ export class Workers implements IsolationMember {
     this.#startSuspect()
     for (const lock of this.#waiting.keys()) {
       if (this.#isolation.isActive) {
-        // Release a leased record that is waiting, or a crash of the isolated record would count against it too.
+        // Return waiting records to the broker. If the isolated record crashed the process, the broker would otherwise
+        // count the crash against them too. It counts crashes only for locks that are leases.
         if (lock.lease !== null) this.#giveBack(lock)
         continue
       }
@@ -236,7 +239,8 @@ export class Workers implements IsolationMember {
       this.#isolation.recordEnded(lock)
       return this.#giveBack(lock)
     }
-    // Without leases the delivery limit is at least 2, so a first delivery need not wait for the group's configs.
+    // Fetch the group's delivery limit only from the second attempt on: the limit is at least 2, so the first attempt
+    // is never the last. A lease already carries the limit.
     const configs =
       lock.lease === null && lock.attempt > 1 && this.#deadLetters === null
         ? await this.#configs.recent()
@@ -392,8 +396,9 @@ export class Workers implements IsolationMember {
   }
 
   /**
-   * Falls back to the previous attempt's delay. A list of delays that was written for a group without leases is one
-   * entry short, because leases allow one more attempt by default.
+   * Returns the previous attempt's delay when the application's `retryDelayMs` has none for this attempt. Brokers with
+   * leases allow one more attempt by default, so a list of delays that was written for other brokers is one entry
+   * short.
    */
   #previousRetryDelayMs({ attempt: failures }: RecordLock): number {
     this.#cluster.delays.warn(

@@ -22,7 +22,7 @@ export interface Attempt {
 }
 
 const repeatsMin = 5
-/** Retries last at least this long, because a slow database or a full buffer looks like a fault of the batch. */
+/** Retries last at least this long, because a slow database or a full buffer can look like a bad batch for a while. */
 const repeatMsMin = 120_000
 
 const ofRebalance = new Set<ErrorCode>([

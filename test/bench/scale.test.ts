@@ -18,8 +18,8 @@ t.test(
       results[name] = [runOf(samples)]
     const countOf = (phase: string, metric: string, brokers: number) =>
       valueIn(results[phase] ?? [], metric, `${brokers} brokers`)?.median ?? Number.NaN
-    // At startup the controller sends each registration to each broker, so its cost may grow
-    // quadratically with the brokers.
+    // At startup the controller sends each broker's registration to every broker, so the controller's cost may grow
+    // quadratically with the number of brokers.
     t.strictSame(
       excessesIn(results).filter((excess) => !excess.startsWith('start: controller: ')),
       [],

@@ -53,7 +53,7 @@ t.test('the examples in docs/client.md', async (t) => {
       .replaceAll('http://127.0.0.1:8081', registry.url)
     // Plain JavaScript runs as it stands, so its syntax must be that of Node 20.
     writeFileSync(join(directory, file), local)
-    // A copy lets the compiler check the types of a JavaScript example too.
+    // Also write a TypeScript copy, so that the compiler checks the types of a JavaScript example too.
     writeFileSync(join(directory, file.replace('.mjs', '.mts')), local)
   }
   const compilerOptions = {

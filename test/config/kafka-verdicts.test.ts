@@ -9,7 +9,7 @@ import { probedTopic, type RecordedVerdicts, verdictsFile, verdictsOf, type Way 
 const recorded = JSON.parse(readFileSync(verdictsFile, 'utf8')) as RecordedVerdicts
 
 interface Difference {
-  /** docs/reference/kafka-differences.md has this text. */
+  /** The text that describes this difference in docs/reference/kafka-differences.md. */
   readonly documented: string
   readonly setting: RegExp
   /** What this broker does, unlike Kafka. */
@@ -161,7 +161,8 @@ t.test(
             : await verdictsOf((api, request) => node.ask(api, request), way, name, values)
         for (const [at, value] of values.entries()) {
           compared++
-          // For a broker, Kafka has a different error code; see docs/reference/kafka-differences.md.
+          // Compare error codes only for topic configs. For broker configs the codes are known to differ from Kafka's,
+          // so compare only whether the value is accepted ('+').
           if (way.startsWith('topic') ? kafka[at] === ours[at] : (kafka[at] === '+') === (ours[at] === '+'))
             continue
           const here = ours[at] === '+' ? 'accepted' : 'refused'

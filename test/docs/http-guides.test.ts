@@ -15,7 +15,7 @@ t.test('http.md: records are produced, read, paged and filtered', async (t) => {
   const { host } = new URL(cluster.brokers[0]?.http ?? '')
   const localized = (text: string): string => text.replaceAll('localhost:8081', host)
   const [records = '', management = ''] = localized(read('http.md'))
-    // The command that follows a topic never ends.
+    // Drop the curl command that streams a topic, because it never exits.
     .replace(/^curl -N .*/m, '')
     .replace(/^(\$ )?curl /gm, "$&--fail --noproxy '*' ")
     .split('\n## Manage topics and groups\n')

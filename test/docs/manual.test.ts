@@ -10,11 +10,11 @@ const pages = readdirSync(new URL('docs', root), { recursive: true, encoding: 'u
   .map((name) => `docs/${name}`)
   .concat('docker/README.md')
 const isGenerated = (page: string): boolean => read(page).includes('<!-- written by `npm run docs`')
-/** A former address that released brokers print. */
+/** Whether a page only redirects the reader. Such pages remain because released brokers print their paths. */
 const isPointer = (page: string): boolean => read(page).startsWith('This page has moved')
 const guides = pages.filter((page) => /^docs\/[^/]+$/.test(page) && !isPointer(page))
 const readme = read('README.md').replace(/^\| contribute .*/m, '')
-/** Addresses that released brokers print, and the source does not. */
+/** Pages whose paths appear in the messages of released brokers, but no longer in the current source. */
 const releasedAddresses = ['docs/records.md', 'docs/security/listeners.md']
 
 t.test('no page for users links to docs/internals, which the package leaves out', async (t) => {

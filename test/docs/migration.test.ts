@@ -23,7 +23,7 @@ lograft consume invoices --group accounting --exit-at-end --bootstrap lograft:90
 ~~~
 `
 
-/** The result of the way back, which the page does not show: a large record, and an offset for an empty partition. */
+/** Extra commands that run after those of the page. They check what the migration back to Kafka has copied. */
 const after = `
 ~~~console
 $ lograft consume invoices --exit-at-end --format '%k\\n' --bootstrap kafka:9092

@@ -1,4 +1,6 @@
-/** The ACLs that each API needs, for docs/reference/apis.md. A test compares the names with the handlers. */
+/**
+ * The ACLs that each API needs, for docs/reference/apis.md. A test checks the API names against the broker's handlers.
+ */
 
 // biome-ignore format: one line per API keeps the list readable as a table
 export const requiredAcls: Readonly<Record<string, string>> = {

@@ -185,7 +185,8 @@ t.test('startup options that would change results are refused', { skip }, async 
 })
 
 /**
- * Inserts a row through each address. Returns the row count at each address, then in each database that was created.
+ * Creates a database for each entry of `calls`, and inserts one row through each address. Returns the row counts that
+ * the addresses see, followed by the row counts of the created databases.
  */
 async function rowCountsAt(addresses: readonly string[], calls: readonly object[] = [{}]): Promise<number[]> {
   const scenario = async (): Promise<number[]> => {

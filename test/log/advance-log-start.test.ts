@@ -39,7 +39,10 @@ t.test('a truncation in the middle removes nothing that is appended afterwards',
   }
 })
 
-/** Opens a log whose control log is so long that advancing the log start to the last record compacts it. */
+/**
+ * Opens a log with a long control log (the file of Raft entries that are not records). Advancing the log start to the
+ * last record then compacts that file.
+ */
 async function old(bench: Bench): Promise<Log> {
   const log = await bench.open()
   while ((bench.mount.stat(`${directory}/journal`)?.size ?? 0) < 5000) {

@@ -159,7 +159,8 @@ t.test('all records can be deleted on a full disk', async (t) => {
   startEpoch(log)
   for (let i = 0; i < 200; i++) append(log, { size: 30 })
   await flush(log)
-  // Leave 100 bytes: a real disk would have room in the control log's last block, but the simulated disk has no blocks.
+  // Leave 100 bytes for recording the new log start. On a real disk that write would fit into the file's last block,
+  // but the simulated disk has no blocks.
   made.disk.fill(100)
   await log.advanceLogStart(log.end)
   t.equal(log.writeStall, null)

@@ -5,10 +5,10 @@ import { Producers } from '../../src/log/state/producers.ts'
 import * as batch from '../../src/records/batch.ts'
 import { type ReadBack, readAll, recordsOf } from './fixture.ts'
 
-/** The content of one position: a record with its batch, or a control entry. */
-/** Nothing expires in the model. */
+/** A clock that never advances, so that nothing expires in the model. */
 const still = { now: () => 0, monotonic: () => 0 }
 
+/** The content of one log position: a record with its batch, or a control entry (a Raft entry without records). */
 export type Unit =
   | { kind: 'record'; epoch: number; record: ReadBack; batch: Buffer; isFirst: boolean }
   | { kind: 'controlEntry'; epoch: number; controlEntry: ControlEntry }
@@ -181,7 +181,9 @@ export class LogModel {
     )
   }
 
-  /** Returns the newest voters, even if their control entry lies below the log's base. */
+  /**
+   * Checks that the log still has the newest list of voters from before position `base`. Returns the problem, or null.
+   */
   #keptVoters(log: Log, base: number): string | null {
     const newest = this.units
       .slice(0, base)

@@ -42,7 +42,7 @@ export class Leaders {
     try {
       const partitions = partitionsOf(await admin.listTopics({ internal: true }))
       const { voters, observers } = await admin.describeQuorum()
-      // The replacement of a lost controller is an observer until it has caught up.
+      // A controller that has lost its data and been replaced is listed as an observer until it has caught up.
       const isWhole = voters.every(
         ({ nodeId, logEnd }) => logEnd >= 0 && !observers.some((observer) => observer.nodeId === nodeId),
       )

@@ -1,4 +1,7 @@
-/** A member gets arbitrary messages, and restarts from any mixture of its earlier logs, hard states and watermarks. */
+/**
+ * Sends arbitrary messages to a Raft node, and restarts it from any mixture of its earlier logs, hard states and high
+ * watermarks.
+ */
 import assert from 'node:assert/strict'
 import t from 'tap'
 import type { PlacedMembership } from '../../src/raft/membership.ts'

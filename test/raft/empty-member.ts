@@ -1,6 +1,6 @@
 import type { RaftOptions } from '../../src/raft/options.ts'
 
-/** The options of a member that starts with an empty log and no hard state. */
+/** The options of a Raft node that starts with an empty log and no hard state. */
 export const emptyMember = {
   membershipsIn: () => [],
   hardState: { epoch: 0, votedFor: -1 },

@@ -11,15 +11,15 @@ import { Raft } from '../../src/raft/raft.ts'
 import type { ChunkRequest, HardState, Operation, Ready } from '../../src/raft/ready.ts'
 import { describeMembership } from './describe.ts'
 
-/** A control entry or a batch. */
+/** An entry of the Raft log: a batch of records, or a control entry, which begins an epoch or changes the voters. */
 export interface Entry {
   readonly at: number
   /** The number of log positions that the entry takes: one per record of a batch, or 1 for a control entry. */
   readonly width: number
   readonly epoch: number
-  /** 'E' for an epoch-start control entry. */
+  /** The entry's name in tests. A leader's first entry in its epoch is named 'E'. */
   readonly label: string
-  /** The new membership, if the entry is a voters control entry. */
+  /** The new membership, if the entry changes the voters. */
   readonly membership?: PlacedMembership
 }
 
@@ -73,12 +73,12 @@ export class Member {
   readonly raft: Raft<readonly Entry[]>
   entries: Entry[]
   base: Base
-  /** The vote of the newest hard state, durable or not. */
+  /** The node that this node has voted for, even if the vote is not durable yet. */
   votedFor: number
   #announced: Pick<Ready<unknown>, 'status' | 'highWatermark'>
   /** The image that is being received. */
   #image = { position: -1, received: 0 }
-  /** The last chunk of an image that has been received completely but is not installed yet. */
+  /** The request with the last chunk of a Raft snapshot that is fully received but not installed yet. */
   #install: InstallRequest | null = null
   readonly #options: MemberOptions
   #sync: Sync | null = null
@@ -240,7 +240,7 @@ export class Member {
     return this.#takeMessagesAfterHardState()
   }
 
-  /** Checks that the `Ready` values alone tell a driver the core's current status and high watermark. */
+  /** Checks that the Raft core announces every change of its status and high watermark in a `Ready` value. */
   #checkAnnounced({ status, highWatermark }: Ready<unknown>): void {
     const before = this.#announced
     this.#announced = {

@@ -1,6 +1,6 @@
 /**
- * A member with a real log gets arbitrary messages, whose batches and control entries may contradict their headers and
- * its log.
+ * Sends arbitrary Raft messages to a replica with a real log. The entries in a message may contradict the message's
+ * header and the replica's log.
  */
 import t from 'tap'
 import type { ControlEntry, Log, PlacedControlEntry } from '../../src/log/log.ts'

@@ -1,4 +1,6 @@
-/** The event-driven parts of a replica are woken by their notifications, even if the quorum is otherwise idle. */
+/**
+ * Tests that notifications wake the parts of a replica that wait for them, even if the Raft group is otherwise idle.
+ */
 import t from 'tap'
 import { Cluster } from './cluster.ts'
 import { type Broker, type Fate, propose, valuesOf } from './fixture.ts'

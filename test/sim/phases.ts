@@ -83,9 +83,9 @@ export class Phases {
   }
 
   /**
-   * On disks that only brokers have filled, the space that deletions need must be free or in the reserve (R-46). Records
-   * that other brokers have accepted, and the changes of coordinators, may use most of it. A single broker refuses records
-   * in time, so it must keep its free space without counting the reserve.
+   * Checks that brokers have not filled their own disks too far to delete records (R-46), then lifts the disk limit. A
+   * single broker refuses records in time, so it must keep 75% of its configured minimum free. In a cluster, a broker
+   * must also store what other brokers have accepted. It must keep only 15%, including the space that it has set aside.
    */
   #makeRoom(): void {
     const { plan, recorder } = this.#context

@@ -170,7 +170,7 @@ function walSettings(seed: number): Plan['settings'] {
   }
 }
 
-/** Chooses settings with which most seeds write producer checkpoints within a segment and mark idle logs as clean. */
+/** Chooses settings with which most runs checkpoint the producer state within a segment, and checkpoint idle logs. */
 function checkpointSettings(seed: number): Plan['settings'] {
   return {
     recoveryPointBytes: [600, 4000, 8_388_608][(seed % 11) % 3] ?? 0,

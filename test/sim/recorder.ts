@@ -22,7 +22,7 @@ export class Recorder {
    * their timestamps may be ahead.
    */
   readonly refusedForGood = new Set<string>()
-  /** The epochs that have had a read-only leader, as '<quorum> <epoch>'. */
+  /** The epochs whose leader served reads while full disks kept it from committing, as '<quorum> <epoch>'. */
   readonly readOnlyEpochs = new Set<string>()
   readonly policies = new Map<string, Policy>()
   readonly copies: Copy[] = []

@@ -6,10 +6,9 @@
  *     3  convergence   everything is healed, and all replicas must come to hold the same
  *     4  final checks  everything is read, from every replica; the history is checked; the disks are compared
  *
- * In a run with a disaster, disaster/disaster.ts follows the first phase, accidents/accident.ts in one with an
- * accident, and jobs/restore.ts in one that restores a queue. In a life-cycle run, the operator of
- * life-cycle/on-call.ts acts before the second. In some runs full-disks/full-majority.ts follows the first, or
- * full-minority.ts the third.
+ * Some runs add a step. After phase 1 comes a disaster (disaster/disaster.ts), an accident (accidents/accident.ts), the
+ * restore of a queue (jobs/restore.ts), or full disks on a majority (full-disks/full-majority.ts). Before phase 2 a
+ * simulated operator may act (life-cycle/on-call.ts). After phase 3 a minority's disks may fill (full-minority.ts).
  *
  * The same plan gives the same trace, byte for byte, because the seed decides time, order and randomness.
  */

@@ -378,7 +378,7 @@ export class StateChecker {
     if (quorum.isUnsynced) return
     // A leader of a later epoch may have committed more already; then this one is a stale leader.
     const commit = quorum.commits.findLast((other) => other.epoch < epoch)
-    // The log ends with the control entry of the new epoch, except on a single voter, which writes it later.
+    // Do not count the entry that the new leader has appended to begin its epoch. A single voter appends it only later.
     const held = member.log.endPosition - (raft.leader?.needsEpochStart ? 0 : 1)
     if (commit === undefined || held >= commit.position) return
     violate(`leads epoch ${epoch} with ${held}, where ${commit.position} were committed`)

@@ -257,7 +257,7 @@ export class Machine {
     this.#disk.syncAll()
   }
 
-  /** The size of the broker's reserve. */
+  /** The disk space that the broker has set aside for use when the disk is full. */
   get reserveBytes(): number {
     return new Reserve(this.#disk.mount(), this.dataDir, Infinity).bytes
   }

@@ -1,7 +1,5 @@
 // @integration waits for the timeouts of refused clients
-/**
- * Clients that flood the coordinators of a full broker with new state cannot keep an operator from freeing disk space.
- */
+/** Tests that an operator can still free space on a full disk while clients flood the coordinators with new state. */
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
 import { record, Scene } from './full-disk-scene.ts'

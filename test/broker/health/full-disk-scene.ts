@@ -10,9 +10,9 @@ import { SimObjectStore } from '../../../src/testkit/world/sim-object-store.ts'
 import { SimulatedCluster, type SimulatedClusterOptions } from '../../support/simulated-cluster.ts'
 
 const minBytes = 200_000
-/** Free bytes below the broker's minimum, but enough for the records that it has already accepted. */
+/** An amount of free space just below the broker's minimum. The records that it has already accepted still fit. */
 export const low = minBytes - 20_000
-/** Free bytes far below the broker's minimum. */
+/** An amount of free space far below the broker's minimum. */
 export const exhausted = minBytes / 4
 export const record = 'x'.repeat(20_000)
 
@@ -104,7 +104,8 @@ export class Scene {
   }
 
   /**
-   * Completely fills the disks of the brokers `ids`, and appends a record that is too large for their disk reserves.
+   * Completely fills the disks of the brokers `ids`. Then appends a record that does not fit even into the space that
+   * each broker sets aside for a full disk.
    */
   async blockRecord(...ids: number[]): Promise<void> {
     const { cluster } = this

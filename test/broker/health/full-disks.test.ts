@@ -4,7 +4,7 @@ import t from 'tap'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { exhausted, low, record, Scene } from './full-disk-scene.ts'
 
-/** Brokers without a disk reserve, so that writing an accepted record can fail for lack of space. */
+/** These brokers set no space aside for a full disk, so writing an accepted record can fail for lack of space. */
 const withoutReserve = { settings: { reserveBytesMax: 0 } }
 
 t.test('a full leader hands over, is not preferred, and leads again when it has space', (t) =>

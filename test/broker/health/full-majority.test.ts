@@ -1,7 +1,5 @@
 // @integration starts about twenty clusters
-/**
- * Partitions that cannot commit without a replica on a full disk: what consumers see, and how deletions help (R-46).
- */
+/** Tests partitions whose commits need a replica on a full disk: what consumers see, and how deletions help (R-46). */
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
 import { Cluster, settingsOf } from '../../../client/internal.ts'
@@ -26,7 +24,7 @@ async function upload(scene: Scene): Promise<void> {
   await scene.cluster.until(() => uploadedEnd(scene.replica(3).log.manifest) === 18)
 }
 
-/** Fills the disk of broker 3, and lets that broker miss more of the 50 records than it has space for. */
+/** Fills the disk of broker 3, then produces 30 more records. They commit without broker 3, which falls behind. */
 async function fallBehind(scene: Scene): Promise<void> {
   await scene.fill(low, 3)
   await scene.produce(30)
@@ -51,12 +49,12 @@ async function killLeaderAtCommit(scene: Scene): Promise<void> {
   cluster.net.healAll()
 }
 
-/** Resolves when the partition accepts a record again. The filler files stay on the disks, and broker 1 may be dead. */
+/** Resolves when the partition accepts a record again, without the test freeing disk space or restarting a broker. */
 function untilAccepting(scene: Scene): Promise<void> {
   return scene.cluster.until(async () => (await scene.tryProduce()) === '')
 }
 
-/** Collects the offsets that a consumer gets from `offset` on, until its client closes. */
+/** Starts a consumer at `offset`, and collects the offsets that it receives until the client closes. */
 function follow(client: Client, offset: number): { offsets: number[]; error: unknown } {
   const seen = { offsets: [] as number[], error: null as unknown }
   const consumer = client.consumer({ assignments: [{ ...orders, from: offset }] })
@@ -153,7 +151,7 @@ for (const [name, remedy] of Object.entries(remedies)) {
         async (scene) => {
           if (isTiered) {
             await upload(scene)
-            // Stop uploads, so that the deletion has to go beyond the uploaded records.
+            // Stop uploads, so that freeing space requires deleting records that are not in the object store.
             await configure(scene, { 'remote.log.copy.disable': 'true' })
           }
           await fallBehind(scene)

@@ -111,7 +111,7 @@ function recover(state: State): State {
     throw new Violation('the recovery leaves the partition as it is')
   if (forced.loss === 'none' && !source.log.startsWith(state.committed) && !state.isLossAccepted)
     throw new Violation('the recovery loses a committed entry, and reports no loss')
-  // No other copy remains, so the history before the forced control entry no longer matters.
+  // The recovery makes this replica the only voter. No other copy remains, so the model drops the earlier log.
   const membership = { voters: [source.member], outgoing: [], revision: plan.revision }
   const log = emptyLog(state).append(1, source.member, membership)
   const force = ({ member }: Replica): Replica =>

@@ -90,7 +90,7 @@ export class AbstractRaft {
   #leaderSteps(state: State, leader: Replica): Transition<State>[] {
     const { member, log, role } = leader
     const steps = log.members.flatMap((voter) => this.#send(state, leader, voter, 'due'))
-    // Voters that the last control entry removes still receive that entry until it is committed.
+    // The leader keeps replicating to removed voters until the membership change that removes them is committed.
     for (const voter of log.before?.members ?? [])
       if (!log.members.includes(voter)) steps.push(...this.#send(state, leader, voter, 'possible'))
     if (role !== 'leading') return steps
@@ -199,7 +199,7 @@ export class AbstractRaft {
   }
 }
 
-/** Whether a replica campaigns by itself: as a voter, or while the control entry that removes it may be uncommitted. */
+/** Whether a replica starts elections: it does as a voter, and while its removal from the voters may be uncommitted. */
 export function mustCampaign(
   { committed }: State,
   { member, log }: Replica,

@@ -5,8 +5,8 @@ import { isJoint, type Membership, members } from '../../../src/raft/membership.
 import type { Image, Request } from './life-cycle-model-controller.ts'
 
 /**
- * A log of control entries. Records add nothing: each leader begins its epoch with an entry, which is lost or forked
- * whenever a record could be. Equal logs are the same object.
+ * A Raft log without records. The model needs none: each leader begins its epoch with an entry, and any fault that
+ * could lose a record or make logs diverge affects that entry too. Equal logs are the same object.
  */
 export class Log {
   readonly id: number

@@ -250,7 +250,7 @@ t.test('a new replica whose clock is ahead keeps a tombstone that it has just co
       await cluster.reassign('orders', [1])
       await write(cluster, ['cake', '5'])
       cluster.machine(2).jumpClock(8 * hour)
-      // The full disk delays the copy for longer than delete.retention.ms.
+      // The full disk keeps broker 2 from replicating the partition for longer than delete.retention.ms.
       cluster.machine(2).fillDisk(180_000)
       await cluster.pass(3000)
       await cluster.startReassignment('orders', [1, 2])

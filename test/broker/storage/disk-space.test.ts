@@ -1,4 +1,7 @@
-/** Tests when a broker counts as out of space, how its disk reserve grows, and which writes may use the reserve. */
+/**
+ * Tests when a broker counts as out of space. Also tests the reserve, the space that a broker sets aside for a full
+ * disk: how it grows, and which writes may use it.
+ */
 import { deflateRawSync } from 'node:zlib'
 import t from 'tap'
 import { Faulted, isDiskFull } from '../../../src/base/errors.ts'

@@ -1,4 +1,4 @@
-/** With default settings, segments are small enough for a full disk to be freed. */
+/** Tests that the default segments are small enough for retention and compaction to free space on a full disk. */
 import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { segmentLimitsOf } from '../../../src/broker/storage/segment-limits.ts'
@@ -11,7 +11,8 @@ const mebibyte = 1_048_576
 const capacityBytes = 8_000_000
 const valueBytes = 40_000
 /**
- * With this many keys, the live records are more than twice as large as the disk reserve plus the free-space minimum.
+ * With this many keys, the records that survive compaction take more than twice the space that the broker keeps
+ * available (its minimum of free space, plus what it sets aside for a full disk).
  */
 const keys = 60
 

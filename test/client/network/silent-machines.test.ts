@@ -27,8 +27,8 @@ import { type Stage, stallOf } from './silent-machines.ts'
 type Api = { readonly key: number; readonly name: string }
 
 /**
- * The longest allowed stall: enough for an election, failure detection and two heartbeats, yet
- * below `requestTimeoutMs`.
+ * The longest time that a client may take to recover. It allows for an election, failure detection and two heartbeats.
+ * It is below `requestTimeoutMs`, so a client that merely waits for its timeout fails the test.
  */
 const stallMsMax = 20_000
 
@@ -43,7 +43,7 @@ function check(title: string, program: (stage: Stage) => Promise<void>): void {
   })
 }
 
-/** A second member joins and the first one leaves. Both must get partitions, and every partition must be read. */
+/** Triggers a rebalance, during which the broker that receives `api` stops responding. The group must recover. */
 const rebalance = (api: Api, options: Partial<ConsumerOptions>) => async (stage: Stage) => {
   const seen = new Set<string>()
   const join = () => {

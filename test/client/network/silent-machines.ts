@@ -14,7 +14,7 @@ import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 export interface Stage {
   readonly cluster: SimulatedCluster
   connect(this: void): Client
-  /** Resolves when the machine that gets the next request of this API has gone silent. */
+  /** Makes the machine that receives the next request of this API stop responding. Resolves when that has happened. */
   silenceAt(this: void, api: { readonly key: number }): Promise<void>
   /** Sends a record to each partition of 'orders', and resolves when `seen` has them all. */
   roundTrip(this: void, seen: ReadonlySet<string>): Promise<void>

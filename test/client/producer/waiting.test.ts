@@ -128,7 +128,8 @@ t.test('with acks 0, a record that has not left the process fails at the close',
   await client.close({ timeoutMs: 100 })
   const sent = (await outcomes).filter(({ status }) => status === 'fulfilled').length
   t.ok(sent < burst.length, `${sent} records were sent`)
-  // A response to the closed socket would reset the connection, which discards the records that the kernel still has.
+  // Stop responding: writing to the client's closed socket would reset the connection, and the kernel would discard the
+  // records that the broker has not read yet.
   broker.on(Metadata, () => silence)
   socket.resume()
   await until(

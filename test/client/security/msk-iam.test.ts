@@ -1,5 +1,5 @@
 // @integration starts AWS's signer in a process of its own
-/** The recipe in docs/client.md, with AWS's signer, against a mock that checks tokens as SigV4 describes. */
+/** Runs the MSK IAM example of docs/client.md, with AWS's signer, against a mock that verifies SigV4 tokens. */
 import { createHash, createHmac } from 'node:crypto'
 import { join } from 'node:path'
 import t from 'tap'

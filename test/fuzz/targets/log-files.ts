@@ -1,7 +1,7 @@
 /**
- * A broker on a data directory in which one file has changed: a segment, an index, the control log, an image, a
- * snapshot of producers, or one of the small files. It starts and serves what it can, or refuses with a typed error,
- * and so do `lograft log verify` and `dump`. Unless the checksum was forged too, it never serves a changed record.
+ * Starts a broker on a data directory in which one file is corrupted, such as a segment, an index or a snapshot. The
+ * broker must either serve what it can, or refuse with a typed error. The same holds for `lograft log verify` and
+ * `lograft log dump`. The broker must never serve a corrupted record, unless the checksum was forged too.
  */
 
 import assert from 'node:assert/strict'

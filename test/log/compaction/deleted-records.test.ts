@@ -13,8 +13,10 @@ const producer = (producerId: number, baseSequence: number) => ({
 })
 
 /**
- * The first transaction of producer 1 begins in a deleted segment. Its marker and the only batch of producer 2 are among
- * the deleted records of the copied segment. The log start cuts the aborted transaction of producer 3.
+ * Builds a log with three producers, advances its start, and rewrites the last segment without the deleted records.
+ * - Producer 1 has a transaction that begins in a deleted segment, and whose marker the rewrite removes.
+ * - Producer 2 has one batch, which the rewrite removes.
+ * - Producer 3 has an aborted transaction that spans the new log start.
  */
 async function reclaimedLog(bench: Bench, isAborted: boolean) {
   const keyed = await KeyedLog.open(bench)

@@ -1,4 +1,7 @@
-/** Recovery resumes at the last producer checkpoint. The batches that it skips are verified before they are served. */
+/**
+ * Tests that recovery scans a log only from the last checkpoint of its producer state. The earlier batches must still
+ * be verified before they are served.
+ */
 import t from 'tap'
 import type { Log } from '../../../src/log/log.ts'
 import type { DiskOperation } from '../../../src/testkit/world/sim-disk.ts'

@@ -1,10 +1,13 @@
-/** The offsets, positions and epochs that consensus and KIP-320 ask for. */
+/** Tests the lookups between offsets, Raft log positions and epochs that Raft and KIP-320 need. */
 import t from 'tap'
 import type { ControlEntry } from '../../../src/log/log.ts'
 import { ControlEntries } from '../../../src/log/state/control-entries.ts'
 import { append, Bench, startEpoch } from '../fixture.ts'
 
-/** The control entries of the drawing in log.ts: E r r r E r r S V r. */
+/**
+ * Builds the non-record entries of the log `E r r r E r r S V r`. E begins an epoch, S sets the log start, V sets the
+ * voters, and r is a record.
+ */
 function drawn(): ControlEntries {
   const controlEntries = new ControlEntries({ offset: 0, position: 0, epoch: 0, start: 0 })
   const add = (controlEntry: ControlEntry, offset: number, position: number, epoch: number): void =>

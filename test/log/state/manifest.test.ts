@@ -34,7 +34,7 @@ const uploaded = (from: number, to: number, epoch = 1): ManifestChange => ({
 })
 const index: RemoteRange = { ...range(10, 30), kind: 'index', depth: 1 }
 
-/** Builds control entries from steps. A number stands for an entry that sets the log start offset. */
+/** Builds one Raft log entry for each step: a manifest change, or for a number, a new log start offset. */
 function controlEntriesOf(steps: readonly (ManifestChange | number)[]): ControlEntry[] {
   let revision = 0
   return steps.map((step) =>

@@ -1,4 +1,4 @@
-/** Checks the next step that the log's unwritten tail chooses, for every combination of inputs. */
+/** Checks `nextTailStep`, which decides how a log proceeds with its unwritten data, for every combination of inputs. */
 import t from 'tap'
 import { nextTailStep, type TailFacts } from '../../../src/log/tail/next-step.ts'
 

@@ -1,4 +1,4 @@
-/** Races truncations, resets and write stalls against each other, and against flushes and syncs in flight. */
+/** Races truncations, resets and writes that wait for disk space against each other, and against flushes and syncs. */
 import t from 'tap'
 import { append, Bench, readAll, startEpoch, votersControlEntry } from '../fixture.ts'
 
@@ -23,7 +23,7 @@ async function opened(seed: number) {
     held.splice(below(held.length), 1)[0]?.()
     await bench.clock.advance(20)
   }
-  /** Frees disk space after a few steps. Returns whether `work` has ended. */
+  /** Runs the disk until `work` ends, and frees its space after ten steps. Returns false if `work` hangs. */
   const finish = async (work: Promise<unknown>): Promise<boolean> => {
     let hasEnded = false
     void work.then(() => {

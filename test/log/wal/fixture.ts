@@ -42,7 +42,7 @@ export class Partition {
     )
   }
 
-  /** Truncates the last `count` batches and control entries. */
+  /** Removes the last `count` entries of the log. An entry is a batch, or a Raft entry without records. */
   truncate(count: number): void {
     const position = this.model.truncationPositions().at(-1 - count) ?? 0
     this.model.truncate(position)

@@ -87,7 +87,7 @@ class Run {
     partition.epoch()
   }
 
-  /** Advances the log start to the offset in the last durable log-start control entry. */
+  /** Deletes all records that were appended before the last durable change of the log start offset. */
   #trim(partition: Partition): void {
     const { log, model } = partition
     const last = log

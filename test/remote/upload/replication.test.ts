@@ -199,7 +199,7 @@ t.test(
         let isRewriting = false
         machine.onDisk = ({ kind, path }) => {
           if (kind === 'read' || !path.includes(tier.directory)) return undefined
-          // Each rewrite of the control log loses power one disk operation later than the previous rewrite.
+          // Cut the power during each rewrite of the journal file, each time one disk operation later than before.
           if (!isRewriting && path.endsWith('journal.tmp')) [isRewriting, operationsLeft] = [true, rewrites++]
           return operationsLeft-- === 0 ? 'powerOff' : undefined
         }

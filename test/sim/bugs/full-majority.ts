@@ -3,7 +3,7 @@ import { type FullDisksCluster, type FullMajorityPlan, withFullMajority } from '
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 
-/** By default, broker 3 is full and behind when its leader dies. */
+/** Adds a full-disk phase to a simulation. By default broker 3 has a full disk and lags when the leader dies. */
 const fullMajority =
   (changes: Partial<FullMajorityPlan> = {}, cluster: Partial<FullDisksCluster> = {}) =>
   (plan: Plan): Plan =>

@@ -45,7 +45,10 @@ export interface Poll extends Timed {
   readonly endedMs: number
   /** The poll belongs to the final reading, which goes from the log start to the high watermark. */
   readonly isFinal: boolean
-  /** Whether the response came from a read-only leader, whose high watermark may be lower than its predecessor's. */
+  /**
+   * Whether the response came from a leader that serves reads but cannot commit, because disks are full. Its high
+   * watermark may be lower than the previous leader's.
+   */
   readonly mayBeBehind?: boolean
 }
 

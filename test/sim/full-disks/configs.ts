@@ -1,6 +1,6 @@
 /**
- * Changes a plan so that it fills a majority of the disks. Planted bugs import this file, so it
- * must not import the broker.
+ * Changes a simulation's plan so that it fills a majority of the disks. This file must not import the broker: the
+ * planted bugs import this file, and must patch the broker's source before it is loaded.
  */
 import { accidentClients } from '../accidents/clients.ts'
 import type { Fullness } from '../disk-faults.ts'
@@ -13,7 +13,9 @@ export interface FullMajorityPlan {
   readonly full: readonly number[]
   /** How the disks fill. With 'records' producers fill them; with any other value another program does. */
   readonly fullness: Exclude<Fullness, 'refusing'> | 'records'
-  /** Whether the first record on the full disks is larger than its share of the reserve. */
+  /**
+   * Whether the first record after the disks fill is too large for the space that brokers set aside for a full disk.
+   */
   readonly hasLargeRecord: boolean
   /**
    * The brokers that lead until the full brokers have fallen behind, and then die. Any majority
@@ -61,7 +63,7 @@ export function withFullMajority(
       'lograft.election.timeout.ms': 320,
       'lograft.heartbeat.ms': 80,
       'log.retention.check.interval.ms': 300,
-      // The write-ahead log grows by whole files, which must be small compared with the disk reserve.
+      // The write-ahead log grows by whole files. They must be small compared with the space set aside for a full disk.
       walFileBytes: 12_288,
       tickMs: 40,
       peerConnectTimeoutMs: 640,

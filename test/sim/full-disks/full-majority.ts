@@ -1,7 +1,7 @@
 /**
  * Fills disks until no majority of the replicas has space, while the clients work (R-46). Committed records must stay
- * readable, and groups must be able to commit. All partitions must accept records again once an operator allows
- * deletions. Until then the filler files stay on the disks, and dead brokers stay dead.
+ * readable, and groups must be able to commit offsets. Once an operator allows deletions, all partitions must accept
+ * records again, although the test frees no space and dead brokers stay dead.
  */
 import { partitionName, type TopicPartition } from '../../../client/base/partition.ts'
 import { errorName } from '../../../src/base/error-codes.ts'
@@ -28,7 +28,9 @@ interface Parts {
 const recordBytes = 8000
 /** Long enough for every broker to have measured its disk. */
 const noticeMs = 1200
-/** How long reads and writes may take to work again. A stalled log's retries and the disk checks take seconds. */
+/**
+ * How long reads and writes may take to work again. A broker needs seconds to notice free space and retry its writes.
+ */
 const timeoutMs = 12_000
 const retentionMs = 500
 const topicResource = 2
@@ -49,7 +51,7 @@ export class FullMajority {
   async run(): Promise<void> {
     const { cluster, injector, phases } = this.#parts
     const { full, dead, shutdown } = this.#plan
-    // Produce more than the disk reserve holds, or deleting the records would not free enough space.
+    // Produce well above the brokers' minimum of free space, so that deleting these records later frees enough.
     await this.#produce(3 * minBytes)
     this.#transferLeadership(dead[0])
     await this.#fill()
@@ -81,12 +83,12 @@ export class FullMajority {
     }
   }
 
-  /** Fills the disks. If the other brokers are a majority, the full brokers then miss more records than they hold. */
+  /** Fills the disks, and keeps producing. If the other brokers are a majority, the full brokers fall far behind. */
   async #fill(): Promise<void> {
     const { full, fullness, hasLargeRecord } = this.#plan
     for (const id of full)
       this.#parts.cluster.machine(id).fillDisk(fullness === 'records' ? 1.25 * minBytes : fullness)
-    // A record that is too large for the disk reserve blocks the log, ahead of every deletion.
+    // A record that the full brokers cannot write also blocks every later log entry, including deletions.
     const [first] = this.#context.partitions
     if (hasLargeRecord && first !== undefined) await probe(this.#context, this.#client, first, 0.6 * minBytes)
     await this.#produce(5 * minBytes)
@@ -117,7 +119,10 @@ export class FullMajority {
     cluster.heal(links)
   }
 
-  /** @param ends by partition, the offset below which all records have to be readable */
+  /**
+   * Checks that consumers can still read.
+   * @param ends for each partition, the offset below which all records must be readable
+   */
   async #checkConsumers(ends: readonly number[]): Promise<void> {
     const { phases } = this.#parts
     const { partitions, recorder } = this.#context

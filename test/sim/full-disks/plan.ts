@@ -1,4 +1,7 @@
-/** The plans of `--full-disks`: no majority of the replicas has disk space, until an operator allows deletions. */
+/**
+ * Generates the simulations that `--full-disks` runs. In each, a majority of the replicas cannot write until an
+ * operator allows deletions.
+ */
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { pick } from '../context.ts'
 import { type Shutdown, shuffled } from '../faults.ts'

@@ -15,7 +15,7 @@ export class ClientProcess {
   readonly name: string
   readonly client: Client
   readonly clock: ProcessClock
-  /** The network of the process, which the taps observe. */
+  /** The network of the process. The checkers observe its traffic. */
   readonly net: Net
   /** Closes anything that the process runs apart from `client`. */
   onStop: (() => Promise<void>) | null = null

@@ -23,7 +23,7 @@ type Acknowledged = RequestOf<typeof ShareAcknowledge>['topics']
 interface History {
   /** The highest delivery count with which any leader has locked the record. */
   deliveryCount: number
-  /** The highest number of crashes that any of these delivery counts has included. */
+  /** The highest number of worker crashes that any leader has counted for the record. */
   crashes: number
   /** When an accept or reject was first confirmed. */
   finishedMs: number
@@ -42,8 +42,8 @@ export function* offsetsOf({ firstOffset, lastOffset }: { firstOffset: number; l
 const crashesByAcquisition = new WeakMap<Acquisition, Map<number, number>>()
 
 /**
- * Returns how many crashes a delivery count includes. `watchLeaders` records this, as only
- * members with leases are told.
+ * Returns how many of a record's earlier deliveries ended in a worker crash. `watchLeaders` reads the number from the
+ * leader, because not every client receives it.
  */
 export const crashesOf = (acquisition: Acquisition, offset: number): number =>
   crashesByAcquisition.get(acquisition)?.get(offset) ?? 0

@@ -33,7 +33,7 @@ export interface QueuePlan {
   readonly jobs?: JobsPlan
   /** Replaces the usual workers and their checks. */
   readonly maintenance?: MaintenancePlan
-  /** Replaces the usual workers and their checks with a backlog run (jobs/backlog.ts). */
+  /** If set, workers drain a queue without faults (jobs/backlog.ts). This replaces the usual workers and checks. */
   readonly backlog?: BacklogPlan
 }
 

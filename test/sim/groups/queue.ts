@@ -28,7 +28,7 @@ import { ClientProcess, type GroupContext, Slots } from './client-process.ts'
 import { Deliveries } from './deliveries.ts'
 import { deadLetterTopic, type QueuePlan, sessionMs, topicOfQueue } from './plans.ts'
 
-/** A small declared queue is full for much of a run, and retention deletes its finished jobs soon. */
+/** With these configs the queue is full for much of a run, and retention soon deletes its finished jobs. */
 const smallQueueConfigs = { 'retention.bytes': '6000', 'retention.ms': '500' }
 
 const isFull = (error: unknown): boolean => error instanceof KafkaError && error.code === 'POLICY_VIOLATION'
@@ -286,7 +286,7 @@ export class QueueWorkload implements Workload {
       const jobs = this.#indexes.map((partition) => ({ topic, partition, key: 'last', value: 'last' }))
       if (!this.#areAllDue) this.#jobs?.makeAllDue()
       this.#areAllDue = true
-      // A declared queue may be full and reject these jobs. A later attempt then sends them again.
+      // A queue from `createQueue` may be full and reject these jobs. The next call then sends them again.
       this.#hasSentLastJobs = !this.#isDeclared
       await client.producer({ deliveryTimeoutMs: 8000 }).sendAll(jobs)
       this.#hasSentLastJobs = true

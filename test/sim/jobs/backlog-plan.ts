@@ -1,4 +1,4 @@
-/** The fault-free plans of `--jobs`. Their workload and checks are in backlog.ts. */
+/** Generates the simulations in which workers drain a queue without any faults. backlog.ts runs and checks them. */
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { accidentClients } from '../accidents/clients.ts'
 import { clusterWith } from '../bugs/scenarios.ts'
@@ -10,7 +10,7 @@ import type { BacklogPlan } from './plan.ts'
 
 const brokers = 3
 
-/** Turns a plan into a backlog run, by replacing its cluster, its clients and its faults. */
+/** Replaces a plan's cluster, clients and faults, so that workers drain a queue on a healthy cluster. */
 export function withBacklog(plan: Plan, changes: Partial<BacklogPlan> = {}): Plan {
   const random = new SeededRandom(plan.seed).fork('backlog')
   const first = pick(['java', 'librdkafka'] as const, random)

@@ -1,8 +1,10 @@
 /**
- * A declared queue on a healthy cluster, with one partition and one leader for each worker. The workers behave like
- * Kafka's consumers, or have lograft's client, and drain an even or a skewed backlog of healthy jobs.
+ * Workers drain a queue on a healthy cluster, which has one partition and one leader for each worker. Each worker uses
+ * lograft's client or imitates one of Kafka's consumers. The jobs are in all partitions or in only one. A run fails
+ * with:
  *
- * - job-repeated: a job runs twice. A poll takes two thirds of the lock, so a response must not wait behind another
+ * - job-repeated: a job runs twice. The jobs of one poll take two thirds of the lock duration, so locks expire if a
+ *   worker gets two responses at once
  * - backlog-slow: the jobs take more than twice as long as one worker needs for a partition
  */
 import type { Client } from '../../../client/client.ts'
@@ -20,7 +22,7 @@ const jobsPerPartition = 3 * javaPollRecords
 const drainMsMax = 2 * jobsPerPartition * jobMs + sessionMs
 /** By this time, every worker has joined and has learned its final assignment. */
 const joinMs = 2 * sessionMs
-/** With the default backoff, a job whose lock has expired would return only after the run. */
+/** A short backoff, so that a job whose lock has expired is redelivered, and noticed, before the run ends. */
 const backoffMs = 10
 
 export class BacklogWorkload implements Workload {

@@ -1,8 +1,8 @@
 /**
  * A member of a share group that behaves like one of Kafka's consumers. It sends none of lograft's tagged fields, so it
- * has plain locks and a part of the partitions. It runs one job at a time, and never renews a lock.
+ * gets Kafka's ordinary locks and only some of the partitions. It runs one job at a time, and never renews a lock.
  *
- * - `java` fetches from all its leaders at once, in whole batches. Responses wait in its buffer while it runs the first.
+ * - `java` fetches whole batches from all leaders at once. While it works on one response, the others wait in a buffer.
  * - `librdkafka` fetches from one leader at a time, in turn, and waits at each one that has no records.
  */
 import { RejectRecord } from '../../../client/client.ts'
@@ -55,7 +55,7 @@ interface Acquired extends Place {
 }
 
 /**
- * A share session with one broker. After an error a new session replaces it, and its pending acknowledgements are lost.
+ * A share session with one broker. After an error the session is replaced, and its unsent acknowledgements are lost.
  */
 interface Session {
   readonly nodeId: number
@@ -97,7 +97,7 @@ export class KafkaMember {
     this.#leaders = new ClusterClient(own, `${process.name} leaders`, requestTimeoutMs)
   }
 
-  /** Works until its process ends. A process that is stopped first closes the sessions, and leaves the group. */
+  /** Runs jobs until the process ends. On a graceful stop, the member closes its sessions and leaves the group. */
   start(): void {
     const ended = Promise.all([this.#takePart(), this.#work()])
     this.#process.onStop = async () => {
@@ -192,7 +192,10 @@ export class KafkaMember {
     }
   }
 
-  /** @param request resolves with whether the session is still usable */
+  /**
+   * Marks the session as busy until `request` ends.
+   * @param request resolves with whether the session is still usable
+   */
   async #exchange(session: Session, request: Promise<boolean>): Promise<void> {
     session.isBusy = true
     if (!(await request)) {

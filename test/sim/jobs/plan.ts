@@ -1,6 +1,6 @@
 /**
- * The plans of `--jobs`: a queue with delays, backoff and dead letters under faults, a
- * maintenance run, or a backlog run.
+ * Generates the simulations that `--jobs` runs. Each tests a job queue in one of three ways: with delays, backoff and
+ * dead letters under faults; during cluster maintenance; or draining a backlog without faults.
  */
 import type { BackoffConfig } from '../../../src/config/group-settings.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'

@@ -52,8 +52,8 @@ export class ManifestChecker {
   }
 
   /**
-   * Returns the highest log start that a leader has proposed. On full disks, replicas delete up
-   * to that offset uncommitted.
+   * Returns the highest log start offset that any leader has proposed. A replica with a full disk may delete the
+   * records below that offset before the proposal is committed.
    */
   #noteProposedStart(quorum: string, log: Log): number {
     let start = this.#proposedStarts.get(quorum) ?? 0

@@ -1,4 +1,4 @@
-/** Each difference from Node that the reference lists is reported with a message that names it. */
+/** Tests that the simulation reports each of its documented differences from Node, with a message that names it. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
@@ -10,7 +10,7 @@ import { project } from './project.ts'
 interface Case {
   readonly source: string
   readonly options?: ProgramOptions
-  /** The error of a strict run, if Node itself would throw that error. */
+  /** The error expected when the run fails. Defaults to the simulation's message that names the difference. */
   readonly error?: RegExp
   readonly alwaysFails?: true
 }

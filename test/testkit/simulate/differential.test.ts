@@ -12,7 +12,9 @@ async function agrees(t: Test, entry: string, env?: Record<string, string>): Pro
   for (const [name, expected] of Object.entries(inNode)) t.strictSame(simulated[name], expected, name)
 }
 
-/** Imports each case as a module of its own, and compares its default export or its error. */
+/**
+ * Imports each case as a module under Node and under the simulation. Both must give the same default export or error.
+ */
 function casesAgree(t: Test, extension: string, cases: Files, files: Files): Promise<void> {
   const names = Object.keys(cases)
   const path = project(t, {

@@ -19,7 +19,8 @@ export const shapeSource = `const shape = (value) => ({
 })`
 
 /**
- * @param entry calls `report` with an object, which both sides provide as a global function
+ * Runs a program under Node and under the simulation, and returns both results.
+ * @param entry the program, which passes its result to the global function `report`
  * @param strict whether the simulation refuses what Node refuses
  */
 export async function resultsOf(

@@ -14,7 +14,9 @@ const read = (file: string): string => readFileSync(join(root, file), 'utf8')
 const guide = /^### Migrations\n.*?```js\n(.*?)```/ms.exec(read('docs/simulate.md'))?.[1]
 t.setTimeout(600_000)
 
-/** Each service has a table `outbox`. It stores the id of a request, and sends it to its own topic. */
+/**
+ * Returns the source of a service that stores each request's id in its `outbox` table, and sends the id to its topic.
+ */
 const service = (name: string, connect: string): string => `
   const { Client } = require('lograft/client')
   const url = process.env.DATABASE_URL

@@ -28,7 +28,7 @@ const topics = [
   { name: 'stamped', partitions: 1, configs: { 'message.timestamp.type': 'LogAppendTime' } },
 ]
 const names = topics.map(({ name }) => name)
-/** The groups do not read this topic, because kafkajs supports only gzip. */
+/** A topic with every compression codec. The consumer groups do not read it, because kafkajs supports only gzip. */
 const codecsTopic = 'codecs'
 
 interface Position {
@@ -154,7 +154,7 @@ async function dump(bootstrap: string, topic: string): Promise<string[]> {
     format,
   ])
   const lines = stdout.toString().split('\n').slice(0, -1)
-  // The two sides compact at different times, so they may differ in superseded records.
+  // The source and the target compact at different times, so compare only the latest record of each key.
   return (
     topic === 'compacted' ? [...new Map(lines.map((line) => [line.split(' ')[3], line])).values()] : lines
   ).sort()

@@ -34,7 +34,7 @@ const textOf = (findings: readonly MigrationFinding[]): string =>
 const migrate = async (sides: Sides, options: Partial<MigrationOptions> = {}) =>
   textOf((await migrationOf(sides, options).copy()).findings)
 
-/** Follows the source until the test ends. */
+/** Runs a migration that keeps copying from the source until the test ends. */
 function follow(t: Test, sides: Sides) {
   const controller = new AbortController()
   const reported: MigrationFinding[] = []

@@ -15,8 +15,9 @@ import { manualOf } from './manual.ts'
 import { obstacleOf, type Session, sessionsOf, shell } from './sessions.ts'
 
 /**
- * `serve` replaces the session's broker, which advertises its moved port for clients that do not run on Node.
- * `serve_cluster` replaces it with `lograft dev`. `follow` expects a command to continue until it is interrupted.
+ * Shell functions for the manual's examples. `serve` starts a broker in place of the previous one. That broker
+ * advertises its remapped port, for clients that do not run on Node. `serve_cluster` starts `lograft dev` instead.
+ * `follow` runs a command that may never exit, and stops it after two seconds.
  */
 const functions = `
 stop_serving() { if [ -n "$served" ]; then kill $served; wait $served; served=; fi; }

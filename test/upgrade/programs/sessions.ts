@@ -94,7 +94,10 @@ function pageSession(page: Page, pages: readonly Page[]): Session {
   }
 }
 
-/** A page that starts a local cluster may use three replicas before that command, so start the cluster in the setup. */
+/**
+ * Returns the shell commands to run before a page's examples. A page with `lograft dev` gets three brokers from the
+ * start, because its earlier examples may already need three replicas.
+ */
 function setupOf({ path, blocks }: Page): string {
   const setup = setups[path] ?? ''
   const startsCluster = blocks.some(({ code }) => code.startsWith('lograft dev '))

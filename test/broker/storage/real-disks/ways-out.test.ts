@@ -49,7 +49,8 @@ const rows = {
     create: withConfigs({ 'cleanup.policy': 'compact' }),
     async wayOut(scene) {
       await scene.untilRecovered()
-      // A record whose send has timed out may have superseded the last acknowledged one.
+      // Check only partitions that end at their last acknowledged record. In the others, a send that timed out may have
+      // stored a newer value, and compaction may have removed the acknowledged one.
       const isInDoubt = await scene.client
         .admin()
         .listOffsets(scene.ends(topic).map((_, partition) => ({ topic, partition, at: 'end' as const })))
@@ -135,7 +136,7 @@ t.test('the manual has the same rows', async (t) => {
   for (const name of names) t.ok(page.includes(`\n| ${name} |`), name)
 })
 
-/** Any three consecutive variants have both values of each parameter, and all four have every pair of values. */
+/** The four variants cover every pair of parameter values. Any three of them cover both values of each parameter. */
 const variants = [
   { brokers: 1, filler: 'the broker', partitions: 1 },
   { brokers: 3, filler: 'another program', partitions: 1 },

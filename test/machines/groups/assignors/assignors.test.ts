@@ -151,7 +151,7 @@ t.test('range: topics are co-partitioned, and static members are ordered by inst
   )
 })
 
-/** The share assignor for a group in which the members that `asks` selects request every partition. */
+/** Wraps the share assignor: each member for which `asks` returns true requests all partitions. */
 const withAsking =
   (asks: (member: number) => boolean): Assignor =>
   (cohorts) =>

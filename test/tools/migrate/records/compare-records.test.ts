@@ -74,7 +74,8 @@ t.test('a tombstone that the source removes during the copy is found at the end'
   await until('the first comparison has passed', () => copier.progress()[0]?.state === 'retrying')
   await source.send(['e=1'])
   await from.clock.advance('2m')
-  // An attempt that began earlier may have fetched the tombstone, and must fail too.
+  // A copy attempt that began before the compaction may have fetched the tombstone. Keep the disk full until that
+  // attempt has failed too.
   await source.send(['f=1'])
   await until('an attempt has begun after the compaction', () => copier.progress()[0]?.sourceEnd === 8)
   sides.to.faults.clear()

@@ -57,8 +57,7 @@ export class Side {
     const transaction = producer.transaction()
     await transaction.sendAll(texts.map((text) => ({ ...contentOf(text), topic, partition })))
     await transaction[outcome]()
-    // Wait for the transaction marker: it is written after the response, but before a new
-    // producer with this id can start.
+    // The transaction marker is written after the commit returns. Fencing the producer waits for that marker.
     await this.admin.fenceProducer(`writer-${partition}`)
   }
 
@@ -141,7 +140,7 @@ type Configs = Record<string, string>
 export interface SidesOptions {
   readonly partitions?: number
   readonly configs?: Configs
-  /** Replaces `configs` in the target. */
+  /** The topic's configs in the target cluster. Defaults to `configs`. */
   readonly targetConfigs?: Configs
   readonly source?: ClusterOptions
   readonly target?: ClusterOptions
