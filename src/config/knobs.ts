@@ -16,11 +16,15 @@ export const defaultKnobs = {
   walFileBytes: 67_108_864,
   /** Larger writes bypass the write-ahead log; with 0 all do. */
   walRecordBytesMax: 131_072,
-  /** A sync writes a producer checkpoint if the log has grown by this many bytes since the last checkpoint. */
+  /**
+   * When a log is synced, its producer state is saved too if the log has grown by this many bytes since the last save.
+   */
   recoveryPointBytes: 67_108_864,
   /** The pause between two passes of the checkpointer. Linux writes dirty pages back after the same time. */
   checkpointIntervalMs: 30_000,
-  /** An additional upper limit on the size of the disk reserve. With 0, the broker has no reserve. */
+  /**
+   * Caps the disk reserve: the space that a broker sets aside so that it keeps working on a full disk. 0 disables it.
+   */
   reserveBytesMax: Number.POSITIVE_INFINITY,
   /** The memory for records that were downloaded from the object store. */
   remoteCacheBytes: 134_217_728,

@@ -50,7 +50,7 @@ export interface TopicSettings {
   /** 'CLUSTER ID/TOPIC ID' while the topic is being restored from the object store, else null. */
   readonly restoreSource: string | null
   readonly segmentBytes: number
-  /** Whether the topic or the broker sets the segment size, which the size of the disk then does not reduce. */
+  /** Whether the segment size is configured explicitly. If not, the broker may use smaller segments on a small disk. */
   readonly isSegmentBytesSet: boolean
   /** At most `maxCompactionLagMs` in a compacted topic, since only closed segments are compacted. */
   readonly segmentMs: number

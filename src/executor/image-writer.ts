@@ -11,8 +11,8 @@ export interface ImageSettings {
 }
 
 /**
- * When disk space is short, an image of the state is written after this many bytes of changes, or after as many bytes
- * as the last image had. Otherwise the log would use up its share of the disk reserve.
+ * When the disk is nearly full, a snapshot (image) of the state is written after this many bytes of changes, or after
+ * the size of the last snapshot if that is larger. Frequent snapshots let the log be trimmed before the space runs out.
  */
 const shortLogBytes = 8192
 
@@ -79,7 +79,7 @@ export class ImageWriter {
     this.#changes = 0
     this.#bytes = 0
     try {
-      // Roll the segment so that the log below the image can be freed, because only whole segments are deleted.
+      // Only whole segments are deleted, so start a new one. The log before this snapshot can then be freed.
       if (this.#replica.space.isShort) this.#replica.maintenance.maybeRoll(offset)
       const image = Buffer.isBuffer(encoded) ? encoded : await runInTurns(encoded, this.#clock, isCancelled)
       if (image === null) return false

@@ -57,6 +57,7 @@ export function refuseRepeated(isRepeated: boolean, what: string): void {
 }
 
 /**
+ * Rejects a request that has more than `limit` items of one kind.
  * @param what a plural noun for the error message, such as 'resources'
  * @throws Refused INVALID_REQUEST
  */
@@ -83,7 +84,7 @@ export function checkRepeats(keys: readonly string[]): void {
   if (keys.length > repeatsMax) checkCount(keys.length - new Set(keys).size, 'repeated entries', repeatsMax)
 }
 
-/** `checkRepeats` for topics with their partitions. @throws Refused INVALID_REQUEST */
+/** Rejects a request that names the same partitions too often. @throws Refused INVALID_REQUEST */
 export function checkRepeatedPartitions(topics: readonly (readonly [string, readonly number[]])[]): void {
   const repeats = sumOf([...groupBy(topics, ([name]) => name).values()], (entries) => {
     const indexes = entries.flatMap(([, partitions]) => partitions)

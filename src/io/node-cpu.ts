@@ -30,7 +30,7 @@ function cpuClock(): () => CpuTime {
   }
 }
 
-/** Parses the digits from `start` on. A busy broker does this 200 times a second, so no string is created. */
+/** Parses the integer at `start` without creating a string, because a busy broker calls this 200 times a second. */
 function integerAt(text: Buffer, start: number): number {
   let value = 0
   for (let at = start; (text[at] ?? 0) >= zero; at++) value = value * 10 + ((text[at] as number) - zero)

@@ -12,8 +12,8 @@ export const leaseTag = 30_000
 export const leasesLevel = 6
 
 /**
- * A consumer rejects a record after this many crashes, if the record ran alone at the last crash. This limit is
- * independent of the delivery limit.
+ * A consumer rejects a record after this many process crashes during its deliveries, provided that no other record was
+ * being processed at the last crash. This limit is independent of the delivery limit.
  */
 export const crashesMax = 5
 

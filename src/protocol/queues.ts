@@ -4,8 +4,8 @@
 export const queueConfig = 'lograft.queue'
 
 /**
- * A read-only entry of DescribeConfigs that is true if a Metadata request auto-created the topic. The entry is returned
- * only if a request names it, because tools copy and reconcile all other entries.
+ * A read-only topic config that is true if a Metadata request auto-created the topic. DescribeConfigs returns it only
+ * when asked for it by name, so that tools that copy all of a topic's configs do not try to set it.
  */
 export const autoCreatedConfig = 'lograft.auto.created'
 

@@ -15,7 +15,7 @@ import type { Verdict } from './validate-records.ts'
 
 type ImportRules = Pick<ProduceRules, 'expandedBytesMax' | 'allowsDelays'>
 
-/** Returns the batches to store. `run` itself never changes, and is returned unless a batch needs a repair. */
+/** Validates the batches in `run` and returns those to store. Repairs are made in a copy, so `run` never changes. */
 export function validateImport(run: Buffer, rules: ImportRules): Verdict {
   const pieces: Buffer[] = []
   let unchangedFrom = 0
@@ -49,7 +49,7 @@ function validateBatch(bytes: Buffer, { expandedBytesMax, allowsDelays }: Import
   const codec = batch.codecOf(bytes, 0)
   const payload = expandProduced(codec, bytes.subarray(batch.batchHeaderSize), expandedBytesMax)
   const { maxTimestamp, hasDelay, irregularity } = scanRecords(bytes, payload.records)
-  // Reject an irregular compacted batch: a repair numbers the records consecutively, which would change their offsets.
+  // A malformed batch with offset gaps cannot be repaired: a repair renumbers the records, which changes their offsets.
   if (irregularity !== null && count < offsets) throw new MalformedRecords(irregularity)
   const { delayed } = batch.attributeBits
   const attributes = (batch.attributes(bytes, 0) & ~delayed) | (hasDelay && allowsDelays ? delayed : 0)

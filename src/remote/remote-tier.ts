@@ -224,8 +224,8 @@ export class RemoteTier {
   }
 
   /**
-   * Cancels the calls to the object store. Resolves once the pending control entries are committed
-   * or their replicas closed.
+   * Cancels the calls to the object store. Resolves once each pending Raft entry of tiered storage has been committed,
+   * or its replica has closed.
    */
   async close(): Promise<void> {
     this.#scope.cancel()

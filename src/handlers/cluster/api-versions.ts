@@ -14,7 +14,7 @@ import { featuresOf } from './features.ts'
 /** Kafka's pattern for the name and version of a client. */
 const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 const softwareNameSince = 3
-/** A connection does not store a longer client software name or version, because the client may be unauthenticated. */
+/** The longest client software name or version that is stored. It limits the memory of unauthenticated clients. */
 const softwareLengthMax = 200
 /** The first version that lists features with a minimum level of 0, which older clients cannot read (KAFKA-17492). */
 const levelZeroSince = 4

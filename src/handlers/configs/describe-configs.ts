@@ -21,7 +21,7 @@ import { brokerNameOf, isWithoutSettings, resourceType } from './config-resource
 type RequestedResource = RequestOf<typeof DescribeConfigs>['resources'][number]
 type ResourceResult = ResponseInput<typeof DescribeConfigs>['results'][number]
 
-/** A request needs its own limit, because even groups that do not exist have configs to describe. */
+/** The most resources in one request. Any group name gets a full list of configs, even if no such group exists. */
 const resourcesMax = 100_000
 
 export const describeConfigsHandler = handler(

@@ -54,7 +54,7 @@ export const shareGroupHeartbeatHandler = handler(
     }),
 )
 
-/** The 0.6 client expects all partitions without requesting them, because 0.6 brokers assigned all to every member. */
+/** lograft's 0.6 client expects all partitions without asking, because 0.6 brokers gave every member all partitions. */
 function expectsEveryPartition({ name, version }: ClientSoftware): boolean {
   return name === 'lograft' && version.startsWith('0.6.')
 }

@@ -62,7 +62,7 @@ async function advance(
     withTimeout(clock, partition.deleteRecords(bound), timeoutMs, (): ErrorName => 'REQUEST_TIMED_OUT')
   try {
     if (offset === -1 || isAcknowledged) {
-      // If most replicas are out of disk space, delete the committed records first, so that the rest can be committed.
+      // Full disks are blocking commits. Delete the committed records first, to free space for committing the rest.
       const first = partition.replica.space.lacksMajority ? await deleteBelow(partition.highWatermark) : 0
       if (typeof first === 'string') return first
       await untilCommitted(partition, clock, timeoutMs)

@@ -346,8 +346,8 @@ export class FetchResponse {
 }
 
 /**
- * Whether an empty response would mislead the client. Clients treat an empty response as the end of the partition, but
- * a read-only leader may not know the end.
+ * Whether an empty response would wrongly tell the client that it has reached the end of the partition. That can happen
+ * on a read-only leader, which may not know how far the previous leader had committed.
  */
 function suggestsWrongEnd(status: FetchStatus, partition: Partition): boolean {
   return status.availableBytes === 0 && partition.isEndUnknown && !status.isUrgent && !status.isDownloading

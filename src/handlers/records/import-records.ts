@@ -1,4 +1,4 @@
-/** ImportRecords: appends the batches of a different cluster at their own offsets, for `lograft migrate`. */
+/** ImportRecords: appends batches from another cluster at their original offsets. `lograft migrate` sends it. */
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'

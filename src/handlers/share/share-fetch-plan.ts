@@ -69,8 +69,8 @@ export class ShareFetchPlan {
       for (;;) {
         this.#findSources()
         if (this.#sources.length === 0 || maxRecords <= 0) return true
-        // If the new leases need no write before delivery, store the acknowledgements first. Acquiring afterwards also
-        // gets the records that arrive or become due during that write.
+        // These partitions deliver records without waiting for a disk write. So store the acknowledgements first and
+        // acquire records afterwards: the response then includes the records that became available meanwhile.
         if (!isConfirmed && this.#sources.every(({ partition }) => partition.storesLazily)) {
           await confirm()
           isConfirmed = true

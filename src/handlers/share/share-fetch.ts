@@ -1,7 +1,7 @@
 /**
- * ShareFetch: applies acknowledgements, reclaims leases, then acquires records. Without leases, records are acquired
- * only after the acknowledgements are durable, so that no new locks are held while waiting for the disk. New leases
- * that must be stored before delivery are written together with the acknowledgements.
+ * ShareFetch: applies acknowledgements, reclaims leases (lograft's extension of record locks), then acquires records. A
+ * session without leases acquires records only after its acknowledgements are durable, so that it holds no new locks
+ * while waiting for the disk. If new leases must be stored before delivery, they share the acknowledgements' write.
  */
 import { Refused } from '../../base/errors.ts'
 import type { PartitionId } from '../../broker/cluster/peer-calls.ts'

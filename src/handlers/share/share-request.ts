@@ -34,7 +34,7 @@ export interface AcknowledgeResult extends PartitionId {
 /** Kafka's limit, the length of a uuid. */
 const memberIdLengthMax = 36
 /**
- * This limit is well above the records that a member can hold in one partition: at most 10,000 locks
+ * The most leases or acknowledgements per partition in a request. A member holds far fewer records: up to 10,000 locks
  * (share.partition.max.record.locks), plus as many again to finish a batch.
  */
 const heldRecordsMax = 50_000

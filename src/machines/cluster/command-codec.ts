@@ -46,7 +46,7 @@ const configChange = {
   validateOnly: bool,
 } as const
 
-/** A controller of an earlier release skips this field, and overwrites configs that already have a value. */
+/** The configs to set only if they have no value yet. An older controller ignores this field and overwrites them. */
 const ifAbsent = array(string).tag(0)
 
 const commands = changeCodec<ForwardedCommand>({

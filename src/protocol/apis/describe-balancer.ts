@@ -1,6 +1,9 @@
 import { api, array, bool, int16, int32, string } from '../notation.ts'
 
-/** lograft's own API: the hosts of the brokers, their drains, and what the balancer is doing (docs/operations.md). */
+/**
+ * A lograft-only API. It reports each broker's host, which brokers are being drained of their replicas, and what the
+ * replica balancer is doing (docs/operations.md).
+ */
 export const DescribeBalancer = api({
   key: 30_010,
   name: 'DescribeBalancer',

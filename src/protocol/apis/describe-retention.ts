@@ -1,8 +1,8 @@
 import { api, array, bool, int16, int32, int64, string, struct } from '../notation.ts'
 
 /**
- * A retention preview counts the records that expire within this time. No row of a response mixes such records with
- * records that expire later.
+ * A retention preview reports records as expiring "soon" if they expire within this time. The response lists such
+ * records separately from those that expire later.
  */
 export const soonMs = 3_600_000
 
@@ -68,7 +68,9 @@ export const DescribeRetention = api({
             .tag(2),
           /** -1: unknown. */
           firstAppendMs: int64.or(-1).tag(3),
-          /** What would delay the segment's deletion once it exceeds a limit, not counting earlier segments. */
+          /**
+           * What would keep this segment from being deleted once it is past retention. Earlier segments are ignored.
+           */
           holdAtExpiry: string.nullable.or(null).tag(4),
         }).or([]),
         /** In a compacted topic: tombstones and transaction markers from this offset on stay. Else -1. */

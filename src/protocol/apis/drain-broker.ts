@@ -1,6 +1,6 @@
 import { api, bool, int16, int32, string } from '../notation.ts'
 
-/** lograft's own API: begins or ends the drain of a broker (docs/operations.md). */
+/** A lograft-only API that starts or stops moving all replicas off a broker (docs/operations.md). */
 export const DrainBroker = api({
   key: 30_011,
   name: 'DrainBroker',

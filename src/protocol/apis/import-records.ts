@@ -40,6 +40,7 @@ export const ImportRecords = api({
 })
 
 /**
- * The most offsets that one request may add to a partition. The limit exists because every 2^31 offsets need a segment.
+ * The most offsets that one request may add to a partition. A segment spans at most 2^31 offsets, so a huge offset gap
+ * would create a huge number of segment files.
  */
 export const importedOffsetsMax = 2 ** 38

@@ -18,7 +18,8 @@ export const IncrementalAlterConfigs = api({
         configOperation: int8,
         value: string.nullable,
         /**
-         * A lograft extension: sets the config only if the topic or group has no value for it. Other brokers skip it.
+         * A lograft extension: sets the config only if the topic or group has no value for it yet. Kafka ignores this
+         * field.
          */
         ifAbsent: bool.or(false).tag(30_000),
       }),

@@ -63,7 +63,7 @@ export const ShareFetch = api({
     nodeEndpoints,
     /** null unless the member's locks are leases. */
     leaseTerms: leaseTerms.nullable.or(null).tag(leaseTag),
-    /** With leases: the topics in `responses` that are the declared queues of other groups. */
+    /** The topics in `responses` that are job queues of other share groups. Empty unless the session uses leases. */
     otherQueues: array(string)
       .or([])
       .tag(leaseTag + 1),

@@ -52,7 +52,7 @@ export const names = section('names', {
   }),
 })
 
-/** The membership fields. They are empty in control entries that carry no membership. */
+/** The fields that describe a Raft configuration. They are empty in a log entry that does not change the voters. */
 const membership = {
   /** Brokers. */
   voters: array(int32).or([]),
@@ -89,11 +89,11 @@ export const appendRequests = messages('appendRequests', {
     position: int64,
     offset: int64,
     epoch: int32,
-    /** The id of the leader, if this control entry starts an epoch. */
+    /** The leader's id, if this is the first entry of a leader epoch. */
     leaderId: int32.or(-1),
-    /** The new log start offset, if this control entry moves the log start. */
+    /** The new log start offset, if this entry advances that offset. */
     logStart: int64.or(-1),
-    /** The change to the manifest, if this is a manifest control entry (log/state/manifest-format.ts). */
+    /** A change to the list of the log's objects in tiered storage, if any (log/state/manifest-format.ts). */
     manifest: bytes.since(3),
     ...membership,
   }),

@@ -285,8 +285,8 @@ export class OwnHistory {
   async #put(): Promise<Claim> {
     const { store, world } = this.#context
     const leadership = this.#leadership
-    // This control entry only raises the manifest's revision, so that a clone of this log can tell that the
-    // claim is not the clone's own.
+    // Commit a no-op to raise the manifest's revision. If this log was cloned, the clone can then tell that it did not
+    // write the manifest copy that is uploaded below.
     if (leadership.manifest.revision === this.#inherited.revision)
       await leadership.commit({ type: 'localStart', offset: 0 })
     const { manifest } = leadership

@@ -78,7 +78,7 @@ export class PartitionUploader {
     await this.#expandFirst().catch(note)
     // The copy comes first as well: it claims the history, and in a full store it needs the free space most.
     await this.history.writeCopy().catch(note)
-    // If most replicas are out of disk space, evict local segments first: committing an upload may need their space.
+    // If full disks are blocking commits, delete local copies of uploaded segments first: an upload needs a commit.
     if (this.partition.replica.space.lacksMajority) await this.#maybeEvict().catch(note)
     const hasBacklog = this.history.isClaimed && (await this.#uploadSome().catch(note))
     if (this.history.isClaimed) await this.history.writeCopy().catch(note)
@@ -242,8 +242,8 @@ export class PartitionUploader {
   }
 
   /**
-   * Commits an uploaded object to the manifest. If the log start has passed the object meanwhile, the commit has no
-   * effect and the object becomes garbage.
+   * Adds an uploaded object to the manifest, the replicated list of the log's remote objects. If the object's records
+   * have been deleted meanwhile, the commit has no effect, and the object is garbage-collected later.
    */
   async #commitObject(change: ManifestChange, { key }: RemoteRange): Promise<void> {
     try {

@@ -1,4 +1,4 @@
-/** The members of a record in JSON (docs/reference/records.md), and typed access to them. */
+/** Defines the properties of a record's JSON form (docs/reference/records.md), and reads them with type checks. */
 import { parseChoice } from '../../base/choices.ts'
 import { bytesOfJson, describeJson, integerOfJson, isText } from '../registry/json-scalars.ts'
 import { JsonSpan } from '../registry/json-span.ts'
@@ -44,10 +44,10 @@ function unwrapped(json: Written): Written {
   return typeof value === 'number' && `${value}` !== text ? markedNumber(text) : value
 }
 
-/** The most headers that a record may have. The same limit applies to the members of a JSON object in `objectOf`. */
+/** The most headers that a record may have. `objectOf` applies the same limit to the properties of any JSON object. */
 export const headersMax = 100_000
 
-/** Returns the members of an object; null for any other value. @throws InvalidRecord beyond `headersMax` */
+/** Returns a JSON value as an object; null if it is not one. @throws InvalidRecord above `headersMax` properties */
 export function objectOf(json: Written | undefined, path?: string): WrittenObject | null {
   if (!(json instanceof JsonSpan))
     return typeof json === 'object' && !Array.isArray(json) ? (json as WrittenObject | null) : null

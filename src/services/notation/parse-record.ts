@@ -1,6 +1,6 @@
 /**
- * The parser of records in JSON (docs/reference/records.md), for the command line, HTTP and the declaration file. Each of them
- * finds schemas in its own way, between `parseJsonRecord` and `serializeContent`.
+ * Parses records that are written as JSON (docs/reference/records.md), for the command line, HTTP and the test kit. A
+ * caller runs `parseJsonRecord`, looks up the schemas in its own way, and then runs `serializeContent`.
  */
 
 import {

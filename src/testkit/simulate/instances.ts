@@ -43,10 +43,13 @@ export class SupervisedInstance<App = unknown> {
   lastProblem: string | null = null
   /** What the current start is waiting for, in full sentences. */
   awaited = awaitedOfMain
-  /** Whether the instance stays up only so that the scenario can call it. Crashing it would make its job run again. */
+  /**
+   * Whether the instance has finished its work and stays up only so that the test can call its exports. Random crashes
+   * skip such an instance, because a restart would run its work again.
+   */
   isDormant = (): boolean => false
   hasBeenCalled = false
-  /** The process and the exports of a job that has ended, which `call` still uses. */
+  /** The process and the exports of a program that has finished, kept so that the test can still call the exports. */
   remains: { readonly process: SimulatedProcess; readonly app: App } | null = null
   readonly #main: () => App | Promise<App>
   readonly #supervision: Supervision

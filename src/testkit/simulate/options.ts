@@ -25,8 +25,8 @@ export interface SimulateOptions
   /** The virtual time after which a scenario counts as hung; '10m' by default. Faults stop after half of it. */
   readonly timeLimit?: Duration | undefined
   /**
-   * If true, a seed fails when a program meets a difference between the simulation and Node. By default most
-   * differences cause only warnings.
+   * If true, a seed fails when a program does something that the simulation handles differently from Node. By default,
+   * most such differences only cause warnings.
    */
   readonly strict?: boolean | undefined
   /**

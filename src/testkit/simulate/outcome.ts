@@ -14,9 +14,7 @@ export interface FiredFault {
 }
 
 export interface RequestCount {
-  /**
-   * The method and host of HTTP requests, such as `POST shop`. For calls to an instance, a text such as `call of shop`.
-   */
+  /** What was requested: an HTTP method and host (`POST shop`), or a direct call to an instance (`call of shop`). */
   readonly target: string
   readonly sent: number
   /** The number of requests that got a status below 400, or of calls that returned. */
@@ -49,7 +47,7 @@ export interface SeedResult<T> extends SeedReport {
 /** The result of a seed that has passed, with what the seed covered. */
 export interface PassedSeed<T> extends SeedResult<T> {
   readonly coverage: Coverage
-  /** The differences between the simulation and Node that the seed's programs have met. */
+  /** Warnings about things that the programs did and that the simulation handles differently from Node. */
   readonly warnings: readonly string[]
 }
 

@@ -1,4 +1,4 @@
-/** Lets a fake do real work that it needs only in some scenarios, such as loading a second database. */
+/** Lets a mock do real I/O outside the simulation when a test turns out to need it, such as loading a database. */
 import { processStorage } from './runtime/processes.ts'
 
 /**

@@ -52,7 +52,7 @@ export interface RunOutcome<T> {
   readonly traceHash: string
   readonly coverage: Coverage
   readonly warnings: readonly string[]
-  /** The callback of `rerunAfter`, if the run was abandoned by that function. */
+  /** Set if `rerunAfter` has abandoned the run: the work to do before the seed runs again. */
   readonly prepare?: (() => unknown) | undefined
 }
 

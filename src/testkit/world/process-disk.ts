@@ -15,9 +15,7 @@ export interface SpaceLimit {
   freeBytes: number
   /** Whether the file at `path` grows regardless of this limit. */
   exempts(path: string): boolean
-  /**
-   * Whether the file at `path` is kept from shrinking. Shrinking would not help, because freed space is never credited.
-   */
+  /** Whether shrinking the file at `path` fails with ENOSPC. Under this limit, shrinking would free no space anyway. */
   freezes(path: string): boolean
   /** Called for each write that fails with ENOSPC. */
   exceeded(): void

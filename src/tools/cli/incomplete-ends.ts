@@ -1,6 +1,7 @@
 /**
- * Finds the partitions whose leader is read-only and does not know the committed end of the log. `topic trim` and
- * `topic empty` cannot wait for the end offset of such a partition, because deleting records is how it recovers.
+ * Finds the partitions whose leader is read-only and does not know how far the log is committed. `topic trim` and
+ * `topic empty` must not wait for the end offset of such a partition: the leader may recover only after they have freed
+ * disk space.
  */
 import { KafkaError, type TopicPartition } from '../../../client/client.ts'
 import type { Cluster } from '../../../client/internal.ts'

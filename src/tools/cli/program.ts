@@ -68,8 +68,8 @@ async function runCommand(words: readonly string[], hooks: Hooks): Promise<numbe
 }
 
 /**
- * Declares the group of commands that the first word names, which shortens the start, or else all of them. docs/reference/cli.md
- * is generated from the result.
+ * Builds the command-line parser. To start faster, it declares only the command that the first word names, or all
+ * commands if that word names none. docs/reference/cli.md is generated from the result.
  */
 export function program(words: readonly string[], hooks: Hooks = {}): Command {
   const root = new Command('lograft')

@@ -1,4 +1,4 @@
-/** Warns about the consequences of deleting only the topic or only the group of a declared queue. */
+/** A job queue consists of a topic and a share group. This file warns a user who deletes only one of the two. */
 import type { Admin } from '../../../client/client.ts'
 import { configOfEach } from '../../../client/internal.ts'
 import { queueConfig } from '../../protocol/queues.ts'

@@ -14,7 +14,7 @@ export interface AclScope {
   }
   /** The topics of the target that may have records which this migration has not copied. */
   readonly foreignTopics: readonly string[]
-  /** Kafka compares hosts as text, whereas lograft compares them as addresses. */
+  /** Whether the source compares ACL hosts as text, as Kafka does. lograft compares them as IP addresses. */
   readonly comparesHostsAsText: boolean
 }
 
@@ -99,7 +99,7 @@ function covers({ patternType, resourceName }: Acl, name: string): boolean {
     : [aclWildcard, name].includes(resourceName)
 }
 
-/** Whether an ACL gives access to the topic. Alter on the cluster does, because it allows creating further ACLs. */
+/** Whether an ACL gives access to the topic. Alter on the cluster counts, because it lets a user create any ACL. */
 function opens(allow: Acl, topic: string): boolean {
   if (allow.resourceType === 'Cluster') return allow.operation === 'Alter' || allow.operation === 'All'
   return allow.resourceType === 'Topic' && covers(allow, topic)

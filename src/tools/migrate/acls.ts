@@ -32,7 +32,7 @@ export async function findAclChanges(
   const { denies, allows, remarks } = draft.allows.length === 0 ? draft : planWith(await findForeignTopics())
   const findings: MigrationFinding[] = [...remarks]
   const openSetting = 'allow.everyone.if.no.acl.found'
-  // If an ACL is not copied, its resource may have no ACL at all, so an open default becomes a problem.
+  // A resource whose ACL could not be copied may have no ACL at all. Allowing everyone by default is then a problem.
   const remarkOn = remarks.some(({ type }) => type === 'problem') ? problemWith : noteOn
   if ((await brokerSetting(target, openSetting)) === 'true')
     findings.push(

@@ -92,7 +92,7 @@ function valueInTarget(
     return { reason: 'it belongs to an operation in the source' }
   if (!hasObjectStore && /^(remote|local\.retention)\./.test(name))
     return { reason: 'the target has no object store, so it keeps all records on its disks' }
-  // Unlike Kafka, lograft refuses acks=all when the config is above the number of replicas.
+  // Unlike Kafka, lograft rejects acks=all writes if min.insync.replicas exceeds the replication factor.
   if (name === 'min.insync.replicas' && Number(value) > replicationFactor) {
     const note = `${name} is lowered from ${value} to the replication factor, ${replicationFactor}`
     return { value: String(replicationFactor), note }

@@ -1,6 +1,7 @@
 /**
- * A finding is one result of comparing the two clusters. Each part of a migration only returns findings. A real run
- * applies the changes among them, a dry run prints the changes, and a comparison reports them as differences.
+ * A finding is one result of comparing the two clusters: a change to make, a note or a problem. The code that plans
+ * topics, ACLs, groups and schemas only returns findings. A real run applies the changes, a dry run prints them, and a
+ * comparison reports them as differences.
  */
 import { Semaphore } from '../../io/waiting.ts'
 import { SideError } from './side.ts'
@@ -58,7 +59,7 @@ export const resourceKey = ({ kind, name }: Resource): string => `${kind} ${name
 
 export const wholeCluster: Resource = { kind: 'cluster', name: '' }
 
-/** Turns a failed request into a problem of its resource, so that the other resources are still migrated. */
+/** Runs `work`. If a request fails, returns a problem for `resource`, so that other resources are still migrated. */
 export async function orProblem<T>(
   resource: Resource,
   work: () => Promise<readonly T[]>,

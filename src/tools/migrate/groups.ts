@@ -47,7 +47,7 @@ export class Groups {
   readonly #source: Side
   readonly #target: Side
   readonly #selection: NameSelection
-  /** The `TargetGroup.copied` offsets of each group in the last plan. */
+  /** For each group, the target's offsets that matched the source's in the last round, keyed by partition name. */
   #copied = new Map<string, TargetGroup['copied']>()
 
   constructor(source: Side, target: Side, selection: NameSelection) {
@@ -66,7 +66,7 @@ export class Groups {
     const selectedTopics = new Set(topics)
     // Include the groups of queues, which have configs even before their first member joins.
     const names = [...new Set([...inSource.keys(), ...queues])]
-    // Include the target's groups without a protocol: they may be copies of groups since deleted in the source.
+    // Include target groups that no consumer has joined: they may be copies of groups since deleted in the source.
     const copies = [...inTarget.values()].filter(
       ({ type, protocolType }) => type !== 'share' && protocolType === '',
     )
@@ -75,7 +75,7 @@ export class Groups {
       .map(groupNamed)
     const found = await forEachResource(selected, async ({ name }): Promise<GroupPair[]> => {
       const [listed, present] = [inSource.get(name), inTarget.get(name)]
-      // Read the target first, so that offsets that a concurrent migration commits never appear ahead of the source's.
+      // Read the target first. Otherwise a concurrent migration could make the target look ahead of the source.
       const offsets = await offsetsOf(this.#target, present)
       const source = (await offsetsOf(this.#source, listed)).filter(({ topic }) => selectedTopics.has(topic))
       const type = listed?.type ?? (queues.includes(name) ? 'share' : 'classic')
@@ -215,7 +215,7 @@ function alterConfigs(target: Side, name: string, configs: readonly ConfigEntry[
 
 /** Commits a group's offsets in the target. The coordinator rejects the commit if a member has joined meanwhile. */
 function commit(target: Side, { name, type }: GroupPair, commits: readonly GroupOffset[]): Promise<void> {
-  // Omit the source's leader epochs, because a consumer waits forever if its epoch is above the partition's epoch.
+  // Omit the source's leader epochs. A consumer would wait forever for an epoch that the target has not reached.
   const offsets = commits.map(({ topic, partition, offset, metadata }) => ({
     topic,
     partition,

@@ -1,4 +1,4 @@
-/** Runs the parts of a migration: once, repeatedly, as a plan, or as a comparison (docs/reference/migrate.md). */
+/** Runs a migration: as a single copy, a continuous copy, a dry run or a comparison (docs/reference/migrate.md). */
 import type { TopicPartition } from '../../../client/client.ts'
 import { findFeatureLevel } from '../../../client/internal.ts'
 import { BoundedMap } from '../../base/maps.ts'
@@ -46,7 +46,9 @@ export interface MigrationOptions {
   /** If set, copying repeats at this interval until `signal` aborts. */
   readonly followIntervalMs: number | undefined
   readonly signal: AbortSignal
-  /** Called for each change after it is applied. In follow mode, it is also called for each new note or problem. */
+  /**
+   * Called after each change is applied. While copying continuously, it is also called for each new note or problem.
+   */
   report(finding: MigrationFinding): Promise<void>
 }
 
@@ -58,9 +60,7 @@ export interface MigrationOutcome {
   readonly groups: number
 }
 
-/**
- * After each round, a part of the migration pauses for this multiple of its duration, to limit the load on the source.
- */
+/** With `--follow`, each step is repeated after a pause of this many times its duration, to spare the source. */
 const pauseFactor = 4
 const pauseMsMax = 30_000
 const groupsRememberedMax = 100_000
@@ -77,7 +77,7 @@ export class Migration {
   readonly #copier: RecordCopier
   readonly #groups: Groups
   /**
-   * The groups for which a change has been reported. Only the first is reported, or offset commits would flood the log.
+   * The groups with a reported change. Later changes of a group are not reported: offset commits would flood the log.
    */
   readonly #reportedGroups = new BoundedMap<string, true>(groupsRememberedMax)
   #comparison: MigrationProgress['comparison'] = null
@@ -109,7 +109,7 @@ export class Migration {
     const causes = new Map(failures.filter(isProblem).map((one) => [resourceKey(one), one]))
     const stopped = this.#recordRemarks()
     const isStopped = new Set(stopped.filter(isProblem).map(resourceKey))
-    // Report a failed change only if the comparison still finds it missing: a concurrent migration may have applied it.
+    // Report a failed change only if it is still needed, because a concurrent migration may have applied it.
     const findings = outcome.findings
       .filter((one) => !isStopped.has(resourceKey(one)))
       .map((one) => (isChange(one) ? (causes.get(resourceKey(one)) ?? difference(one)) : one))
@@ -176,7 +176,9 @@ export class Migration {
     return this.#isProtected ? this.#apply(await this.#schemaFindings(), 'in order') : []
   }
 
-  /** The topics are listed before the ACLs are read, so that no new topic is copied without its ACLs. */
+  /**
+   * Copies ACLs, then topics. Topics are listed before ACLs are read, so that no new topic is copied without its ACLs.
+   */
   #copyAclsAndTopics(): Promise<Remark[]> {
     return orProblem(wholeCluster, async () => {
       const list = await this.#listTopics()
@@ -187,7 +189,7 @@ export class Migration {
   }
 
   /**
-   * Creates and configures topics before copying their records, because the old configs might compact or delete them.
+   * Creates and configures the topics before copying records, which the target's old configs might compact or delete.
    */
   async #copyTopics(list: TopicList): Promise<Remark[]> {
     const findings = await this.#topicFindings(list)
@@ -207,8 +209,8 @@ export class Migration {
   }
 
   /**
-   * Copies group offsets and snapshots. Groups come first, because a group's offset may keep a
-   * snapshot from trimming the log.
+   * Copies group offsets, then snapshots. Saving a snapshot may trim the log, and only a group offset that is already
+   * in the target can protect that group's unread records.
    */
   #copyPositions(): Promise<Remark[]> {
     const { source, target } = this.#options

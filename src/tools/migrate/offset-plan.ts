@@ -46,7 +46,7 @@ export function planOffsets(
     const name = partitionName(offset)
     const range = ranges.get(name)
     if (range === undefined) return []
-    // Cap the offset at the copied end. A capped offset drops its metadata, which describes the original offset.
+    // Do not commit beyond the copied records. A lowered offset loses its metadata, which describes the original.
     const wanted =
       offset.offset <= range.copiedEnd ? offset : { ...offset, offset: range.copiedEnd, metadata: '' }
     const verdict = verdictOn(offset, wanted, present.get(name), target)
@@ -67,7 +67,7 @@ export function planOffsets(
     commits: having('commit').map(({ wanted }) => wanted),
     copied: new Map(having('equal', 'commit').map(({ name, wanted }) => [name, wanted.offset])),
     notes: [
-      // This is only a note: offsets do not show where a consumer started, and a run after the cutover must not fail.
+      // The group is further in the target than in the source. That is normal after the cutover, so it is only a note.
       ...sentence(
         having('continued'),
         (list) =>

@@ -5,14 +5,14 @@ import { groupBy } from '../../base/maps.ts'
 import { abridged, counted, noteOn, type Remark, resourceKey } from './findings.ts'
 
 export class RemarkLog {
-  /** The latest notes and problems of each part of the migration. */
+  /** The latest notes and problems of each migration step, such as copying topics or schemas. */
   readonly #remarks = new Map<unknown, readonly Remark[]>()
 
   get problems(): Remark[] {
     return [...this.#remarks.values()].flat().filter(({ type }) => type === 'problem')
   }
 
-  /** Stores the notes and problems of a part's latest round, and returns the messages to report. */
+  /** Stores the latest notes and problems of one migration step. Returns those that are new or have cleared. */
   update(part: unknown, remarks: readonly Remark[]): Remark[] {
     const [previous, problemsBefore] = [this.#remarks.get(part) ?? [], this.problems]
     const known = new Set(previous.map(identityOf))

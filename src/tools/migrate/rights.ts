@@ -18,7 +18,10 @@ import {
 import type { NameSelection } from './selection.ts'
 import { nullOn, type Side } from './side.ts'
 
-/** The name of a topic that should not exist. A broker reports it as unknown only to a user who may describe it. */
+/**
+ * A made-up topic name for testing permissions. A broker answers "unknown topic" if the user may describe the name, and
+ * "not authorized" otherwise.
+ */
 const absentName = 'lograft-migrate-probe'
 
 /**

@@ -80,8 +80,8 @@ function find<T>(side: Side, path: string): Promise<T | null> {
 }
 
 async function subjectsOf(side: Side): Promise<string[]> {
-  // List with and without the wildcard prefix: a registry with contexts may need it, and other
-  // registries take it literally.
+  // List the subjects twice. Some registries show all schema contexts only with the wildcard prefix, while others take
+  // the prefix literally.
   const lists = [
     await send<string[]>(side, 'GET', '/subjects?deleted=true'),
     await send<string[]>(side, 'GET', `/subjects?deleted=true&subjectPrefix=${anyContext}`),
@@ -206,7 +206,7 @@ async function configChanges(source: Side, target: Side, scope: string): Promise
 }
 
 /**
- * Notes a mode other than the default. Modes are not copied, because operators make the source
+ * Returns a note if the source's mode is not READWRITE. Modes are not copied, because operators make the source
  * read-only for the cutover.
  */
 async function modeNotes(source: Side, scope: string): Promise<MigrationFinding[]> {

@@ -67,7 +67,7 @@ export class Side {
     }
   }
 
-  /** As `call`, for requests that `Admin` does not offer. */
+  /** Runs a request that `Admin` does not offer, and converts its error to a `SideError`. */
   callCluster<T>(right: string, request: (cluster: Cluster) => Promise<T>): Promise<T> {
     return this.call(right, (admin) => admin.withCluster(request, 'migrate'))
   }

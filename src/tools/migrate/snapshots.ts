@@ -1,6 +1,6 @@
 /**
  * Plans the copy of snapshots for topics with `cleanup.policy=snapshot`. Each snapshot is saved anew instead of being
- * copied as records, because its description contains the topic id, which differs in the target.
+ * copied as records, because its metadata contains the topic id, which differs in the target.
  */
 import { KafkaError, type Snapshot } from '../../../client/client.ts'
 import { partitionName } from '../../../client/internal.ts'

@@ -125,8 +125,7 @@ export async function forceLog(
   log: Log,
   voter: Omit<ForcedVoters, 'epoch'>,
 ): Promise<void> {
-  // Include the hard state's epoch: a replica that is still copying its log may have seen
-  // later epochs than its log has.
+  // A replica that is still catching up may have seen a later epoch than its log has, so check Raft's hard state too.
   const knownEpoch = Math.max(log.lastEpoch, broker.hardStateOf(log.directory)?.epoch ?? 0)
   const epoch = epochAfterRecovery(knownEpoch, broker.world.clock.now())
   await forceVoters(log, { ...voter, epoch })

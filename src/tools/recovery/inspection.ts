@@ -18,10 +18,7 @@ const replicaSchema = Type.Object({
   lastEpoch: count,
   endPosition: count,
   endOffset: count,
-  /**
-   * The members in the log's newest voters entry; null if there is no such entry, so that the
-   * initial voters still apply.
-   */
+  /** The latest Raft configuration in the log; null if the log has none, so that the initial voters still apply. */
   membership: orNull(Type.Object({ voters: ids, outgoing: ids, revision: count })),
   /** Whether the replica has not finished copying the log. Its member id may then mean an earlier replica. */
   isPartial: Type.Boolean(),
@@ -102,7 +99,8 @@ function describe(broker: StoppedBroker, name: string, log: Log): InspectedRepli
 }
 
 /**
- * Whether the log is an unfinished copy. Returns false if the hard state is damaged, because the log is still usable.
+ * Whether this replica was still copying the log from its leader when it stopped. Returns false if Raft's hard state is
+ * damaged, because the log is still usable.
  */
 function isUnfinished({ world, files }: StoppedBroker, log: Log): boolean {
   try {

@@ -1,8 +1,8 @@
 /**
- * The assignor of share groups. By default a member gets as few partitions as on Kafka, because Kafka's consumers rely
- * on small assignments. The Java consumer fetches from all its leaders at once, so locks would expire in its buffer.
- * librdkafka waits at each empty leader in turn. A member that requests `everyPartition` gets all partitions of its
- * topics instead, so it is never idle while any partition has records.
+ * Assigns partitions to the members of a share group. By default a member gets as few partitions as on Kafka, because
+ * Kafka's consumers rely on that. With many partitions, the Java consumer would prefetch records whose locks expire in
+ * its buffer, and librdkafka would wait at one idle broker after another. A member that requests `everyPartition` gets
+ * all partitions of its topics instead, so it is never idle while any partition has records.
  * @source KIP-932
  */
 import type { Steps } from '../../../base/steps.ts'
@@ -45,9 +45,9 @@ export function* shareAssignor(cohorts: readonly Cohort[]): Steps<Map<string, As
 }
 
 /**
- * Assigns partitions to the members that want all partitions. Above `assignedPairsMax`, each member gets only a range
- * of consecutive partitions. The ranges start at even intervals, so that every partition has at least one such member
- * and about as many as the other partitions.
+ * Assigns partitions to the members that want all partitions. If that would exceed `assignedPairsMax`, each member gets
+ * only a range of consecutive partitions. The ranges are spread evenly, so that every partition is covered, each by
+ * about the same number of members.
  */
 function* assignRuns(cohorts: readonly Cohort[], work: WorkCounter): Steps<Map<string, PartitionKey[]>> {
   const asking = cohorts.map(({ topics, members }) => ({ topics, members: members.filter(wantsAll) }))
@@ -81,9 +81,9 @@ function* poolsOf(cohorts: readonly Cohort[], work: WorkCounter): Steps<Cohort[]
 }
 
 /**
- * Divides a pool's partitions among its members as Kafka does. Every partition gets the same number of members: the
- * smallest number that leaves no member without a partition. Members keep their previous partitions where the balance
- * allows. Members that want all partitions are counted too, so that the other members get no more than on Kafka.
+ * Divides the partitions of `topics` among `members` as Kafka does. Every partition gets the same number of members:
+ * the smallest number that leaves no member without a partition. Members keep their previous partitions where the
+ * balance allows. Members that want all partitions are counted too, so that the others get no more than on Kafka.
  */
 function* divide({ topics, members }: Cohort, work: WorkCounter): Steps<Holder[]> {
   const byTopic = new Map(topics.map((topic) => [topic.topicId, partitionsOf(topic)]))
@@ -123,7 +123,7 @@ function* divide({ topics, members }: Cohort, work: WorkCounter): Steps<Holder[]
   return holders
 }
 
-/** One entry for each member that a partition still lacks. The partitions with the fewest members go first. */
+/** A queue of the partitions that need more members, with one entry per missing member. The emptiest come first. */
 class Vacancies {
   /** The entries are stored in reverse order, so that most removals are at the end of the array. */
   readonly #entries: SharedPartition[]

@@ -59,8 +59,8 @@ export function* computeTarget(
 ): Steps<InstallTargetCommand | null> {
   const { cohorts, topics } = yield* resolveSubscriptions(group.members, inputs)
   const isUnchanged = !group.isStale && isSameTopics(group.topics, topics)
-  // Always recompute if a member subscribes by regex: ACLs can change its matches while the group's topics stay the
-  // same. Always recompute for a share group: a coordinator of an earlier release may have used a different policy.
+  // Recompute the assignment even without a change in two cases. With a regex subscription, ACLs can change which
+  // topics a member matches. In a share group, an older coordinator may have assigned by different rules.
   if (isUnchanged && !group.hasRegex && group.type !== 'share') return null
   const assignor =
     group.type === 'share' ? shareAssignorName : preferredAssignor(group.members, inputs.consumerAssignors)

@@ -8,7 +8,7 @@ import { Notice } from '../ui/states.tsx'
 import { Table } from '../ui/table.tsx'
 import { NameLink, Size, Text } from '../ui/text.tsx'
 
-/** This limit exceeds the longest advised command, so that no command is truncated. */
+/** The most characters shown of a text. It is high enough that no suggested command is truncated. */
 const lengthMax = 2000
 
 export function FullBrokers() {

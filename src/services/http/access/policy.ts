@@ -1,4 +1,4 @@
-/** Whom the HTTP port serves, decided once from the settings. docs/reference/security.md has the rules as a table. */
+/** Decides once, from the settings, who may use the HTTP port. docs/reference/security.md has the rules as a table. */
 import { type HostNames, isLoopback } from './host-names.ts'
 
 export type AuthenticationMethod = 'password' | 'token' | 'certificate'

@@ -37,7 +37,7 @@ export function brokerRoutes(app: FastifyInstance, { status, reports }: HttpCont
   serve(app, clusterApi['GET /api/cluster/full-brokers'], needsCluster('Describe'), async (request) => {
     const full = status.brokerIds().filter((nodeId) => status.isOutOfSpace(nodeId))
     if (full.length === 0) return []
-    // The advised commands include --bootstrap, or a pasted command could delete the records of a different cluster.
+    // Put --bootstrap in the suggested commands. Without it, a pasted command could delete records in another cluster.
     const { brokers } = await readerOf(request).describeCluster()
     const bootstrap = brokers.slice(0, addressesMax).map(formatAddress).join(',')
     return await describeFullBrokers(callerOf(request).client, full, ['--bootstrap', bootstrap])

@@ -14,7 +14,7 @@ import { adviseOnDisk, adviseOnSpace, type SpaceAdvice, type TopicOnDisk } from 
 
 export interface FullBroker {
   readonly nodeId: number
-  /** What the volume holds besides replicas, such as the write-ahead log, the reserve and the files of other programs. */
+  /** The bytes on the disk that are not replicas, such as the write-ahead log and the files of other programs. */
   readonly otherBytes: number | null
   /** The size of all replicas. This and `otherBytes` are null if the broker has not described its disk. */
   readonly logBytes: number | null
@@ -28,7 +28,10 @@ const topicsMax = 5
 /** The timeout is short, because the advice is useful even if a stalled broker does not respond. */
 const timeoutMs = 3000
 
-/** @param clusterFlags the flags with which the advised commands reach the cluster */
+/**
+ * Returns the largest topics of each full broker, with commands that would free their space.
+ * @param clusterFlags the connection flags to add to each command, such as `--bootstrap`
+ */
 export async function describeFullBrokers(
   client: Client,
   nodeIds: readonly number[],

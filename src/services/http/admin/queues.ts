@@ -1,4 +1,4 @@
-/** /api/queues: declared queues, each with its topic, its group and its dead letters. */
+/** The handlers of /api/queues. A job queue consists of a topic, a share group and its dead letters. */
 import type { FastifyInstance } from 'fastify'
 import { onGroup } from '../../../protocol/acl.ts'
 import { callerOf } from '../access/caller.ts'

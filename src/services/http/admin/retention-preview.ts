@@ -67,9 +67,9 @@ export function describeSnapshots(
 }
 
 /**
- * Returns what a partition loses with these configs, through retention and through trimming below snapshots.
+ * Returns which records of a partition these configs would delete, by retention or because a snapshot replaces them.
  * @param snapshots the snapshots of this partition
- * @param pins the committed offsets of the pinned groups; -1 for none
+ * @param pins the committed offsets of the groups whose unread records must be kept; -1 for a group without an offset
  */
 export function previewOf(
   retention: PartitionRetention,

@@ -8,7 +8,7 @@ import { pinnedGroups, type TopicConfigs } from './retention-preview.ts'
 export interface TopicOnDisk {
   readonly name: string
   readonly isInternal: boolean
-  /** For a snapshot topic, the topic that the snapshots belong to; null for any other topic. */
+  /** If this topic stores the snapshots of another topic, the name of that topic; otherwise null. */
   readonly snapshotsOf: string | null
   /** The configs of the topic, or of `snapshotsOf`; null if they could not be read. */
   readonly configs: TopicConfigs | null
@@ -33,8 +33,8 @@ interface Remedy {
 }
 
 /**
- * The time limit that the advised configs set. It takes effect while the operator waits,
- * without causing work per record.
+ * The `retention.ms` or `max.compaction.lag.ms` that the suggested commands set. It is short enough to free space while
+ * the operator waits, but not so short that every new record triggers a cleanup.
  */
 const shortMs = 10_000
 /** Compaction is advised if at least this share of a partition has not been compacted. */
@@ -50,7 +50,7 @@ export interface DiskContents {
 }
 
 /**
- * If more than this fraction of the disk is free, the broker's free-space minimum cannot be the cause of the problem.
+ * If a broker reports a full disk while more than this fraction is free, the cause must be a quota or lack of inodes.
  */
 const ampleFreeShare = 1 / 8
 
@@ -62,7 +62,10 @@ export function adviseOnDisk({ totalBytes, freeBytes, logBytes, otherBytes }: Di
   return 'Other files take more space than the topics. Remove those of other programs or enlarge the disk first: the commands below act on all brokers, and may not free enough.'
 }
 
-/** @param clusterFlags the flags with which the command reaches the cluster */
+/**
+ * Returns a command that frees the topic's disk space, with an explanation.
+ * @param clusterFlags the connection flags to add to the command, such as `--bootstrap`
+ */
 export function adviseOnSpace(topic: TopicOnDisk, clusterFlags: readonly string[]): SpaceAdvice {
   const { words, topic: name, explanation } = remedyOf(topic)
   if (words === null) return { command: null, explanation }

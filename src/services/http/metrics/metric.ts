@@ -1,5 +1,6 @@
 /**
- * How a metric is declared, and written in Prometheus' text format. docs/reference/metrics.md is generated from the declarations.
+ * Declares metrics and writes them in Prometheus' text format. docs/reference/metrics.md is generated from the
+ * declarations.
  * @source https://prometheus.io/docs/instrumenting/exposition_formats/
  */
 import { type DurationHistogram, durationBounds } from '../../../io/duration-histogram.ts'

@@ -59,7 +59,7 @@ type Scrape = HttpContext &
     readonly remote: RemoteMetrics | undefined
   }
 
-/** By the headings of docs/reference/metrics.md. */
+/** All metrics, grouped by the heading under which docs/reference/metrics.md lists them. */
 export const metricSections: Readonly<Record<string, readonly Metric<Scrape>[]>> = {
   Health: [...healthMetrics, outOfSpaceMetric],
   Requests: requestMetrics,

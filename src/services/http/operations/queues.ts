@@ -1,4 +1,4 @@
-/** /api/queues: declared queues, each with its topic, its group and its dead letters. */
+/** The schemas of /api/queues. A job queue consists of a topic, a share group and its dead letters. */
 import { Type } from '@sinclair/typebox'
 import { jobCountFields } from './groups.ts'
 import { operations } from './operation.ts'

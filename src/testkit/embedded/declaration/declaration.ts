@@ -1,4 +1,7 @@
-/** Reads and checks a declaration file (docs/reference/declaration-file.md). This needs no broker. */
+/**
+ * Reads and validates a declaration file, which lists the topics, schemas and seed records of a test cluster
+ * (docs/reference/declaration-file.md). No broker is needed.
+ */
 import type { SchemaType } from '../../../../client/client.ts'
 import { parseChoice } from '../../../base/choices.ts'
 import { Refused } from '../../../base/errors.ts'

@@ -43,8 +43,8 @@ export function isolateFromBrokers(
 }
 
 /**
- * Makes a broker's disk full until the fault is undone, whatever the broker deletes. The broker keeps its disk reserve,
- * because releasing it would free nothing. The metadata log is exempt from the limit instead.
+ * Makes a broker's disk full until the fault is undone. Deleting files frees nothing, so the broker cannot use the
+ * space that it has set aside for a full disk. To make up for that, the metadata log may still grow.
  * @param freeBytes by default just less than the minimum below which the broker rejects records
  */
 export function limitSpace(

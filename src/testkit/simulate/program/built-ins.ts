@@ -152,8 +152,8 @@ export class BuiltIns {
       case 'fs':
         return createBlockingFs({
           pathOf: (path) => {
-            // An ended process gets here only by catching the exception of `process.exit`. It must
-            // not touch files any more.
+            // A process that has exited gets here only if it caught the exception of `process.exit`. Deny it file
+            // access.
             if (!this.#life.isAlive) throw new ProcessExited('the simulated process has ended')
             return pathIn(process.cwd(), path)
           },

@@ -10,7 +10,7 @@ interface Lexed {
 
 const installed = new Map<string, Lexed>()
 
-/** @param resolve returns the file that a module requires, or null */
+/** @param resolve maps the specifier of a `require` call to a file; null if there is no file to scan */
 export function namedExportsOf(
   file: string,
   resolve: (specifier: string, importer: string) => string | null,

@@ -1,4 +1,7 @@
-/** Reports when a program meets a difference between the simulation and Node. docs/reference/simulate.md lists them. */
+/**
+ * Reports when a program does something that the simulation handles differently from Node. docs/reference/simulate.md
+ * lists the differences.
+ */
 
 /** Mistakes that Node rejects, but that bundlers and TypeScript loaders accept. */
 export type Leniency =

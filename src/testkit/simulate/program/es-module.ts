@@ -8,7 +8,10 @@ import type { Getter } from './namespace.ts'
 export interface ModuleHost {
   find(specifier: string, attributes: ImportAttributes): Importable
   namespaceOf(module: Importable): object
-  /** Called when a module imports a property that Node does not detect as an export. If null, such an import throws. */
+  /**
+   * Called when a named import exists on a CommonJS module at run time, but Node's static analysis would not find it.
+   * If this is null, such an import throws, as in Node.
+   */
   readonly onUndetected: ((error: SyntaxError) => void) | null
 }
 
@@ -30,7 +33,9 @@ export class EsModule implements Importable {
   readonly #dependencies = new Map<string, Importable>()
   /** The getters of the exported variables, keyed by local name. */
   #getters: Readonly<Record<string, Getter>> = {}
-  /** The imports that Node does not detect as exports. They can be checked only after the dependencies have run. */
+  /**
+   * Named imports from CommonJS that static analysis did not find. They are checked after the dependencies have run.
+   */
   readonly #undetected: ImportedName[] = []
   readonly #body: ModuleBody
   readonly #url: string
@@ -118,7 +123,7 @@ export class EsModule implements Importable {
       const waits = [...this.#dependencies.values()].flatMap((dependency) => this.#visit(dependency) ?? [])
       const pending = waits.length === 0 ? this.#run() : Promise.all(waits).then(() => this.#run())
       this.#state = { phase: 'started', pending }
-      // A rejection is ignored here, because the importing modules report it.
+      // Only success is recorded. If `pending` rejects, the importing modules report the error.
       const markDone = (): void => {
         this.#state = { phase: 'started', pending: undefined }
       }
@@ -218,7 +223,7 @@ export class EsModule implements Importable {
       : owner.resolve(name, asked)
   }
 
-  /** Resolves a re-export of a name that Node does not detect. The name is checked later, when this module runs. */
+  /** Resolves a re-export of a CommonJS name that static analysis did not find. It is checked when this module runs. */
   #undetectedExport(name: string, origin: ImportedName): Resolution {
     return this.#providersOf(origin).length === 0
       ? null

@@ -34,9 +34,7 @@ export interface ValueSource {
   names(): readonly string[]
   /** Called once, after `load`. Returns the function that reads an export. */
   exportsOf(value: unknown): (name: string) => unknown
-  /**
-   * Whether any name may be imported. A test's replacement for a module defines only the exports that the test needs.
-   */
+  /** If true, importing a name that the module lacks is not an error. A test's mock may define only some exports. */
   readonly isPartial?: boolean
 }
 

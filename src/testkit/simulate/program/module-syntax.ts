@@ -163,7 +163,7 @@ class Rewriter {
     }
   }
 
-  /** The code of a direct `eval` sees the module's scope, so it can be rewritten in the same way when it runs. */
+  /** Notes a call. If it is an `eval` whose code may contain `import()`, arranges to rewrite that code at run time. */
   #noteCall({ callee, arguments: [code] }: CallExpression): void {
     this.#noteCallee(callee)
     if (callee.type !== 'Identifier' || callee.name !== 'eval' || code === undefined) return

@@ -50,7 +50,9 @@ interface ScriptModule {
 
 interface NamedExports {
   readonly names: readonly string[]
-  /** Whether any name may be imported from the module. See `ValueSource.isPartial`. */
+  /**
+   * If true, importing a name outside `names` is not an error, because the module re-exports one that was not scanned.
+   */
   readonly isPartial: boolean
 }
 
@@ -145,7 +147,7 @@ export class Modules {
     })
   }
 
-  /** Whether a file that NODE_OPTIONS preloads exists. It may exist only in the deployment's container image. */
+  /** Whether a module that NODE_OPTIONS preloads can be found. It may be installed only in production. */
   #hasPreload(specifier: string, importer: string, kind: ImportKind): boolean {
     try {
       this.#targets.find(specifier, importer, kind)
@@ -341,8 +343,8 @@ export class Modules {
   }
 
   /**
-   * Finds the named exports of a CommonJS file. A replaced or shared module has no source text to scan, so its
-   * properties are used when the file re-exports it.
+   * Finds the named exports of a CommonJS file by scanning its source. If the file re-exports a mock, or a module that
+   * Node's own loader loads, that module is loaded and its property names are added.
    */
   #namedExportsOf(file: string): NamedExports {
     const loads: (() => unknown)[] = []

@@ -6,8 +6,9 @@
 export type Getter = () => unknown
 
 /**
- * @param unlisted returns the value for a name that is no export
- * @param register gets the namespace before any export is read, because a namespace may contain itself
+ * Creates a module namespace object whose properties call `getters`.
+ * @param unlisted returns the value for a name that is not exported
+ * @param register receives the namespace before any export is read, because a namespace may contain itself
  */
 export function createNamespace(
   getters: ReadonlyMap<string, Getter>,

@@ -21,10 +21,7 @@ export interface ProcessControl {
   /** The process has sent a signal to itself. */
   signal(signal: string): void
   onExitCode(): void
-  /**
-   * Returns a built-in module by its name without the `node:` prefix.
-   * @param name without `node:`
-   */
+  /** Returns a built-in module by its name without the `node:` prefix. */
   builtIn(name: string): object
 }
 

@@ -75,8 +75,8 @@ export class ProgramLife {
   #isExiting = false
   #isAwaitingIdle = false
   /**
-   * Whether the program behaves like a service: it has signaled itself to shut down, or has
-   * waited only for an interval.
+   * Whether the program looks like a long-running service rather than a one-off job: it has sent itself a signal, or it
+   * has been idle with a `setInterval` timer running.
    */
   #actsAsService = false
   #consumesSinceMs = Infinity
@@ -186,8 +186,8 @@ export class ProgramLife {
   }
 
   /**
-   * Whether Node would have exited, because no timer, socket or server is left. A module that the test has replaced may
-   * still hold callbacks, which keeps the program alive.
+   * Whether real Node would have exited, because no timer, socket or server is left. False if the test may still call
+   * into the program, for example through a callback that a mocked module holds.
    */
   get #wouldHaveExited(): boolean {
     const { replacements, ready } = this.#program
@@ -196,7 +196,7 @@ export class ProgramLife {
     return !isHeld && this.#isEvaluated && this.#life.handles.isIdle
   }
 
-  /** Whether the program can get no more work. The scenario may still call the program's exports. */
+  /** Whether the program has finished and should exit. A program whose exports the test may call usually stays up. */
   #hasEnded(): boolean {
     const { ready, file, replacements } = this.#program
     if (ready === 'exit') return this.#isEvaluated && this.#life.handles.isIdle
@@ -207,7 +207,7 @@ export class ProgramLife {
       if (offersFunctions(exports)) return false
       if (replacements.size === 0) return true
     } else if (typeof exports === 'function' || Object.keys(Object(exports)).length > 0) return false
-    // Keep the program up, because it may have subscribed to a fake that calls it later.
+    // Unless the run is strict, keep the program up: it may have registered a callback with a mocked module.
     const detail = `Instance '${this.#instance.name}' has nothing left to do, and stays up. For a job, pass ready: 'exit'.`
     if (!differences.isStrict && this.#phase !== 'stopping')
       differences.warn(describeDifference('idle program', detail))
@@ -299,8 +299,8 @@ export class ProgramLife {
     if (place !== undefined) exit.message += ` ${place}`
     const { scenario, isAlive } = this.#life
     this.#exitWith(code, exit)
-    // Code that catches the exit and continues has no timers or I/O, but can still call a
-    // module that the test replaced.
+    // The simulated `process.exit` throws. Report a program that catches the exception: although its timers and I/O are
+    // dead, it could still call a mocked module.
     if (isAlive && place !== undefined && this.#program.replacements.size > 0) {
       scenario.clock.setTimer(1, () => {
         if (!exit.isUncaught)
@@ -349,7 +349,10 @@ export class ProgramLife {
     return isJob
   }
 
-  /** An idle program that may still get work exits only if it is being stopped or has set an exit code. */
+  /**
+   * Polls until the program is idle, then exits it. Gives up if the program may still get work, unless it is being
+   * stopped or has set a nonzero exit code.
+   */
   #exitWhenIdle(): void {
     if (this.#isAwaitingIdle) return
     this.#isAwaitingIdle = true

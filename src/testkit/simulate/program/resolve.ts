@@ -44,7 +44,8 @@ const resolved = new Map<string, string>()
 export const isInstalled = (file: string): boolean => /[\\/]node_modules[\\/]/.test(file)
 
 /**
- * Returns a path, or the name of a built-in module if `imports` leads to one; null if nothing is found.
+ * Resolves a specifier to a path; null if nothing is found. If the `imports` field of a package.json maps the specifier
+ * to a built-in module, returns that module's name.
  * @throws Error with Node's code if a package does not export or define the specifier
  */
 export function resolveSpecifier(specifier: string, importer: string, lookup: Lookup): string | null {

@@ -1,4 +1,4 @@
-/** Maps a program's import specifier to a file, a `data:` URL, a replacement, or a module that all programs share. */
+/** Maps a program's import specifier to a file, a `data:` URL, a test's mock, or a module that all programs share. */
 import { createRequire, isBuiltin } from 'node:module'
 import { isAbsolute, join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -27,8 +27,8 @@ export interface ImportTargetsOptions {
 }
 
 /**
- * The packages that are loaded once and shared across restarts. lograft has no state that a crash must lose, and
- * reflect-metadata patches `Reflect` permanently.
+ * The packages that are loaded once, instead of again after each simulated restart. lograft-kafkajs has no module state
+ * that a crash should reset, and reflect-metadata patches `Reflect` permanently.
  */
 const sharedPackages: readonly unknown[] = ['lograft-kafkajs', 'reflect-metadata']
 
@@ -56,7 +56,7 @@ export class ImportTargets {
     this.#options = options
   }
 
-  /** @throws Error with Node's code */
+  /** Returns what `specifier` refers to. @throws Error with the `code` that Node would use, if it cannot be resolved */
   find(specifier: string, importer: string, kind: ImportKind): ImportTarget {
     const name = specifier.replace(/^node:/, '')
     const byName = this.#replacement(name)

@@ -33,7 +33,7 @@ export interface ProcessWorld {
   readonly brokers: readonly Address[]
   /** Whether the broker with this index accepts clients. */
   isHealthy(index: number): boolean
-  /** Implements the public function `rerunAfter` (rerun.ts). */
+  /** Abandons the run, awaits `prepare` outside the simulation, and runs the seed again (rerun.ts). */
   rerunAfter(prepare: () => unknown): void
 }
 

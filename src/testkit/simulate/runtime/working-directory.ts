@@ -1,6 +1,6 @@
 /**
  * Wrappers that make the relative paths of a simulated program absolute, because Node's modules do not know the
- * program's working directory. The wrappers must be in this directory: real-work.ts skips its stack frames when it
+ * program's working directory. Keep this file in runtime/: real-work.ts skips stack frames from this directory when it
  * looks for the code that started an operation.
  */
 import { isAbsolute, resolve, sep } from 'node:path'

@@ -109,7 +109,7 @@ export class LogRestorer {
   ): Promise<void> {
     const { nodeId } = this.broker.directory.identity
     const voters = { kind: 'voters', voters: [nodeId], outgoing: [], revision: 0 } as const
-    // Two control entries are assumed before the base offset: the start of an epoch, and the list of voters.
+    // A position counts Raft's own entries as well as records. Assume two: a leader's first entry and the voter list.
     const position = offset + 2
     return log.reset({
       offset,

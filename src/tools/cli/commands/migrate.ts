@@ -74,7 +74,7 @@ function checkFlags({ interval, follow, topic = [] }: MigrateFlags): void {
     )
 }
 
-/** Only flags select the source, so that the environment and the current context never apply to it. */
+/** Selects the source cluster from flags alone. Environment variables and the current context apply to the target. */
 function chooseSource({
   source: bootstrap,
   sourceConfig: path,

@@ -1,6 +1,7 @@
 /**
- * Translates the environment of a Kafka container into settings (docs/reference/kafka-variables.md). Every variable becomes a
- * setting, a problem or part of a warning. Messages name variables and never quote a value that is not understood.
+ * Translates the environment variables of a Kafka container into settings (docs/reference/kafka-variables.md). Each
+ * variable yields a setting, an error or a warning. Messages name the variable, but never quote a value that was not
+ * understood.
  */
 import { Refused } from '../../../base/errors.ts'
 import { isKafkaOnly, kafkaOnlyFault } from '../../../config/kafka-settings.ts'

@@ -31,7 +31,7 @@ export async function comparePartition(
   const attempt = async (): Promise<void> => {
     const readsContents =
       depth === 'contents' || (depth === 'compacted' && (await context.source.cleanup(topic)).isCompacted)
-    // Read the offsets only after acquiring a slot, because a comparison of contents may wait long for one.
+    // Read the offsets inside the semaphore, because they could become stale during a long wait for it.
     await (readsContents ? context.comparisons.run(() => compare(true)) : compare(false))
   }
   const retries = new Retries(context, context.source.cluster.settings.callTimeoutMs)

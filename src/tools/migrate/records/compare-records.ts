@@ -21,8 +21,8 @@ interface RecordPair {
 
 const fetchBytesMax = 1024 * 1024
 /**
- * The most keys that are tracked in memory as possibly different. Whenever the limit is reached,
- * both logs are read again.
+ * The most keys to remember whose latest record is in only one cluster. At this limit, both logs are read again to
+ * compare the last values of these keys, and the set is cleared.
  */
 const doubtfulKeysMax = 250_000
 
@@ -63,8 +63,8 @@ export async function findDifference(logs: LogPair, pairs: readonly RecordPair[]
 }
 
 /**
- * Pairs the records from `from` to the target's end by offset, about one batch at a time. Equal batches are skipped
- * without being decompressed, unless `wantsEqual` returns true.
+ * Yields the source's and the target's record for each offset in [from, target's end), about one batch at a time. Equal
+ * batches are skipped without being decompressed, unless `wantsEqual` returns true.
  */
 export async function* recordPairs(
   logs: LogPair,

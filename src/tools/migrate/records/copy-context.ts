@@ -20,7 +20,8 @@ export interface CopyContext {
 }
 
 /**
- * Reads the target's offsets first. Otherwise a concurrent copier could make the target look longer than the source.
+ * Reads a partition's start and end offsets in both clusters. The target is read first. Otherwise a concurrent
+ * migration could make the target look longer than the source.
  */
 export async function openLogs(context: CopyContext, partition: TopicPartition): Promise<LogPair> {
   const target = await context.target.open(partition)
@@ -70,8 +71,8 @@ export class Retries {
 }
 
 /**
- * OFFSET_OUT_OF_RANGE is retried too. It follows retention, a truncation, or an append by a concurrent copier, and the
- * next attempt's verification finds out which.
+ * Whether to retry after an error. OFFSET_OUT_OF_RANGE is retried because it can result from retention, a truncation or
+ * a concurrent migration. The next attempt compares the logs again and finds out which.
  */
 const isTransient = (error: unknown): error is KafkaError =>
   error instanceof KafkaError && (error.retriable || error.code === 'OFFSET_OUT_OF_RANGE')

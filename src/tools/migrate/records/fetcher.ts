@@ -86,7 +86,7 @@ export class Fetcher {
     while (this.#freeBytes <= 0) await this.#cluster.scope.race(this.#untilReleased.wait())
     this.#freeBytes -= responseBytesMax
     const rows = await this.#request(leader, queries).finally(() => this.#free(responseBytesMax))
-    // All rows share the response's buffer, so count the references and free its memory when the last one is released.
+    // All partitions share the response's buffer, so its bytes count against the limit until the last is released.
     const bytes = sumOf(rows, (row) => sizeOf(row?.records ?? []))
     let holders = 1
     const release = (): void => {
@@ -123,7 +123,7 @@ export class Fetcher {
     this.#untilReleased.resolveAll()
   }
 
-  /** Sends one Fetch request, and returns the response row of each query. A throttled response may omit rows. */
+  /** Sends one Fetch request, and returns each query's partition response. A throttling broker may omit some. */
   async #request(leader: number, queries: readonly FetchQuery[]): Promise<(Row | undefined)[]> {
     const hasIds = queries.every(({ route }) => route.topicId !== zeroUuid)
     const byTopic = groupBy(queries, ({ route }) => `${route.topic} ${route.topicId}`)

@@ -6,7 +6,7 @@ import { groupBy } from '../../../base/maps.ts'
 import { ImportRecords } from '../../../protocol/apis/import-records.ts'
 import { LeaderQueue, type PartitionRoute, type Query, type QueryOutcome } from './leader-queue.ts'
 
-/** One partition's part of an ImportRecords request, whose definition describes the fields. */
+/** The data for one partition in an ImportRecords request. protocol/apis/import-records.ts describes the fields. */
 export interface Import {
   readonly expectedEnd: number
   readonly endOffset: number
@@ -18,7 +18,7 @@ interface ImportQuery extends Query {
   readonly part: Import
 }
 
-/** Three requests form a pipeline: one is being sent, one validated, and one committed. */
+/** Up to three requests per broker are in flight: one being sent, one being validated, and one being committed. */
 const inFlightMax = 3
 
 export class Importer {

@@ -1,6 +1,4 @@
-/**
- * Batches the queries of many partitions into few requests per leader, so that each partition's code can be sequential.
- */
+/** Combines the queries of many partitions into few requests per leader. Each caller simply awaits its own query. */
 import type { KafkaError, TopicPartition } from '../../../../client/client.ts'
 import { type CancellationScope, partitionName } from '../../../../client/internal.ts'
 import { isError } from '../../../base/errors.ts'

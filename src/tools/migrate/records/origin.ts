@@ -1,7 +1,6 @@
 /**
- * Records in each copied batch where it came from. A copied batch has no producer id, so clients and brokers
- * ignore two of its header fields, which store the origin instead. The origin therefore needs no other state,
- * and lasts as long as the records.
+ * Stamps each copied batch with its origin, so that a migration needs no separate state. A copied batch has no producer
+ * id, so clients and brokers ignore two of its header fields. These fields store the origin:
  *
  *     producer epoch   the leader epoch of the batch in the source; -1 if it is unknown or too large
  *     base sequence    a hash of the source topic's id: an even number below 0, which no producer sends

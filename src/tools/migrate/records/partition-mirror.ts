@@ -18,11 +18,11 @@ import { verifyCopy } from './verify-copy.ts'
 
 /** The polling interval for partitions that have caught up. All such partitions are fetched at the same time. */
 const pollMs = 250
-/** With `follow`, how often a partition that has caught up checks whether another writer has changed the target. */
+/** In a continuous copy, how often an idle partition checks whether another writer has changed the target. */
 const targetCheckMs = 1000
-/** How long a copy without `follow` waits for an open transaction. */
+/** How long a one-time copy waits for an open transaction in the source to end. */
 const transactionWaitMs = 10_000
-/** With `follow`, a partition counts as caught up for this long after the copier last read the source's end offset. */
+/** In a continuous copy, a partition counts as caught up for this long after the source's end offset was last read. */
 const staleMs = 3000
 
 export class PartitionMirror {
@@ -37,15 +37,15 @@ export class PartitionMirror {
   /** Resolves when the first verification has succeeded or failed. */
   readonly #firstVerification = this.#verifications.wait()
   #targetTopicId: string | null = null
-  /** Without `follow`, the offset at which the copy stops: the lowest end offset that was seen in the source. */
+  /** The offset at which a one-time copy stops: the lowest end offset that was seen in the source. */
   #goal = Infinity
   #targetStart = 0
   #fetchOffset = 0
   /** The pending import of the records below `#fetchOffset`. */
   #importing = Promise.resolve()
-  /** The last time at which the target was known to have missed no tombstone, in monotonic milliseconds. */
+  /** When the target last had every tombstone of the source, in monotonic milliseconds. */
   #completeMs = -Infinity
-  /** Whether the copy has crossed an offset gap that may have held a tombstone since it last caught up. */
+  /** Whether the copy has skipped compacted offsets that may have held a tombstone. It is reset on catching up. */
   #hasPassedHole = false
 
   constructor(
@@ -85,8 +85,8 @@ export class PartitionMirror {
   }
 
   /**
-   * Waits until the target's topic is re-created. That remedies most problems, and must not
-   * need a restart of the command.
+   * Waits until the operator re-creates the topic in the target. That fixes most problems, so the copy then resumes
+   * without a restart of the command.
    */
   async #untilTargetIsRecreated(): Promise<void> {
     const { scope, metadata } = this.#context.target.cluster
@@ -107,8 +107,7 @@ export class PartitionMirror {
   }
 
   /**
-   * Verifies the target's log, then copies. With `follow`, it returns only if another writer has
-   * changed the target's log.
+   * Verifies the target's log, then copies. A continuous copy returns only if another writer changes the target's log.
    */
   async #attempt(): Promise<void> {
     const { progress } = this
@@ -138,7 +137,7 @@ export class PartitionMirror {
       const [offset, fetchedMs] = [this.#fetchOffset, this.#nowMs]
       const step = await this.#step(logs)
       if (step === 'may-lack-tombstone') {
-        // Cross the offset gap only after the comparison has succeeded, so that a later run finds the same problem.
+        // Compare the logs before copying past the gap. If a tombstone was missed, a later run then stops here too.
         await this.#compareContents()
         this.#hasPassedHole = true
       }
@@ -182,7 +181,8 @@ export class PartitionMirror {
   }
 
   /**
-   * @param isLast whether to also import the empty offsets after the last batch. Otherwise the next import fills them
+   * Imports the fetched batches into the target.
+   * @param isLast if true, also advances the target's end offset over any gap after the last batch
    */
   async #import(logs: LogPair, fetched: FetchOutcome, isLast: boolean): Promise<void> {
     const { progress } = this
@@ -219,8 +219,8 @@ export class PartitionMirror {
   }
 
   /**
-   * Whether the target must keep records that the source has trimmed. They stay until the snapshot that replaces them
-   * is copied, or a failover to the target would lose the state.
+   * Whether the target must keep records that the source has replaced with a snapshot. Deleting them before that
+   * snapshot is copied would lose data on a failover to the target.
    */
   async #leavesTrimToSnapshot(): Promise<boolean> {
     const { topic, sourceStart, targetEnd } = this.progress
@@ -238,8 +238,8 @@ export class PartitionMirror {
   }
 
   /**
-   * Whether a gap that compaction has left may have held the tombstone of an already copied record. A recent copy is
-   * safe, because compaction keeps a tombstone for `delete.retention.ms` after removing the records before it.
+   * Whether compaction in the source may have removed a tombstone before it was copied. That is impossible if the copy
+   * had caught up within the last `delete.retention.ms`, because tombstones are kept for that long.
    */
   async #mayLackTombstone(): Promise<boolean> {
     if (this.#hasPassedHole) return false
@@ -248,9 +248,8 @@ export class PartitionMirror {
   }
 
   /**
-   * Whether a compacted partition needs a comparison because `follow` has resumed an earlier run. The
-   * earlier run may have stopped after crossing an offset gap, but before comparing. A run without `follow`
-   * always ends with a comparison.
+   * Whether this is a continuous copy that has just resumed a compacted partition. Both logs must then be compared,
+   * because the earlier run may have missed a tombstone. A one-time copy always ends with a comparison anyway.
    */
   async #resumesCompacted(): Promise<boolean> {
     if (!this.#follow || this.#completeMs > -Infinity) return false

@@ -37,7 +37,8 @@ export interface RecordCopierOptions {
 }
 
 /**
- * The limit on the bytes that are fetched but not yet committed. With garbage, the process needs several times as much.
+ * The most bytes that may be fetched but not yet committed in the target. The process uses several times as much
+ * memory, because buffers are not garbage-collected at once.
  */
 const heldBytesMax = 12 * 1024 * 1024
 /** The limit on concurrent verifications, each of which holds one batch from each cluster in memory. */
@@ -101,10 +102,7 @@ export class RecordCopier {
     return [...this.#copies.values()].map((copy) => copy.report())
   }
 
-  /**
-   * Resolves when all added partitions are in a final state, or `signal` has aborted. A failed
-   * partition does not reject.
-   */
+  /** Resolves when every added partition is copied or has failed, or when `signal` aborts. Failures do not reject. */
   async finished(): Promise<void> {
     // The iterator also yields the partitions that are added meanwhile.
     for (const { finished } of this.#copies.values()) await finished

@@ -58,11 +58,11 @@ export type CopyState =
   | 'copying'
   /** The last attempt has failed with `problem`, and will be retried. */
   | 'retrying'
-  /** The target has all requested records. Without `follow`, this state is final. */
+  /** The target has all requested records. In a one-time copy, this state is final. */
   | 'caught-up'
-  /** With `follow`: the copy had caught up, but has not been able to read the source's end offset for some seconds. */
+  /** A continuous copy had caught up, but has not been able to read the source's end offset for some seconds. */
   | 'stale'
-  /** The copy has ended with `problem`. With `follow`, it begins anew when the target's topic is re-created. */
+  /** The copy has ended with `problem`. A continuous copy starts over when the target's topic is re-created. */
   | 'stopped'
 
 /** The offsets are -1 until the partition has been verified. */

@@ -10,7 +10,7 @@ const fetchBytesMax = 32 * 1024
 const remedy = 'Delete the topic in the target to copy it again'
 
 /**
- * Verifies only the target's last batch. The earlier batches were verified before that batch was appended.
+ * Checks that the target's last batch matches the source. Earlier batches were checked before it was appended.
  * @throws CopyProblem, KafkaError
  */
 export async function verifyCopy(logs: LogPair): Promise<void> {
@@ -28,13 +28,13 @@ export async function verifyCopy(logs: LogPair): Promise<void> {
     lastRemoved = pairs.findLast((pair) => pair.source === undefined)?.offset ?? lastRemoved
   }
   if (origin === null || lastRemoved < 0) return
-  // The source lacks the record. Leader epoch boundaries survive compaction, so they tell a
-  // truncation from a compaction.
+  // The source lacks a copied record. If the record's leader epoch now ends at or before its offset, the source was
+  // truncated. Otherwise compaction has removed the record, which is harmless.
   const epochEnd = await source.client.epochEnd(source, origin.leaderEpoch)
   if (epochEnd <= lastRemoved) throw truncated(`it has lost the records from offset ${epochEnd} on`)
 }
 
-/** @throws CopyProblem unless the batch was copied from the source topic, which may have deleted it since */
+/** Returns the origin stamp of the target's last batch. @throws CopyProblem if it is not from the source topic */
 function verifyOrigin(last: Buffer, source: OpenedLog): BatchOrigin {
   const origin = originOf(last)
   if (origin === null) {
@@ -51,7 +51,7 @@ function verifyOrigin(last: Buffer, source: OpenedLog): BatchOrigin {
 
 /**
  * Checks that the target's log starts no later than the source's, unless the target's own retention explains the gap.
- * @param hasRecords whether the target has records. `retention.bytes` never empties a log, so cannot explain that
+ * @param hasRecords whether the target has records. If not, `retention.bytes` is no explanation: it never empties a log
  * @throws CopyProblem, KafkaError
  */
 export async function verifyStart({ source, target }: LogPair, hasRecords: boolean): Promise<void> {

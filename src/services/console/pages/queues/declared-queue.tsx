@@ -1,4 +1,4 @@
-/** The console's views that only declared queues have: their options, and the dialogs that create and delete them. */
+/** The console's views for job queues: a queue's options, and the dialogs that create and delete a queue. */
 import { useState } from 'preact/hooks'
 import { parseDuration } from '../../../../base/units.ts'
 import { linkTo, navigate } from '../../address.ts'
@@ -136,7 +136,7 @@ function DeleteQueue({ name, onClose }: { name: string; onClose: () => void }) {
   )
 }
 
-/** Shows nothing to a user who may not read the configs. */
+/** Shows a queue's options, or nothing if the user may not read its configs. */
 export function QueueOptions({ name }: { name: string }) {
   const { value } = useRoute(queueRoute, { params: { queue: name } })
   return value && <OptionsLine queue={value} />

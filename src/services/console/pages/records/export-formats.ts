@@ -4,7 +4,10 @@ import type { Content, ShownRecord } from './shown-record.ts'
 export interface ExportFormat {
   readonly mediaType: string
   readonly head: string
-  /** The file can be produced again (docs/reference/records.md), so it has every byte, and the oldest record first. */
+  /**
+   * Whether the exported file can be loaded back into a topic (docs/reference/records.md). Such a file preserves every
+   * byte, and lists the oldest record first.
+   */
   readonly isLoadable: boolean
   line(record: ShownRecord): string
 }

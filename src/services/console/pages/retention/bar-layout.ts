@@ -5,7 +5,7 @@ export type PartitionTimeline = ResponseFrom<'GET /api/topics/:topic/timeline'>[
 export type Segment = PartitionTimeline['segments'][number]
 export type SegmentState = 'kept' | 'held' | 'deleted' | 'soon'
 
-/** One segment, or neighbors that look alike and are too narrow to be drawn apart. */
+/** A rectangle on the time axis: one segment, or several adjacent ones that look alike and are too narrow to draw. */
 export interface Block {
   readonly state: SegmentState
   readonly tier: Segment['tier']
@@ -41,7 +41,7 @@ export function blocksOf(timeline: PartitionTimeline, axisMs: number): Block[] {
   return blocks
 }
 
-/** Widens narrow blocks and moves their neighbors aside, so that no block hides another or passes the present. */
+/** Widens narrow blocks and moves their neighbors aside, so that no blocks overlap or extend past the axis. */
 function separate(blocks: readonly Block[]): void {
   let edge = 0
   for (const block of blocks) {
@@ -64,8 +64,8 @@ function stateOf(segment: Segment, timeline: PartitionTimeline): SegmentState {
 }
 
 /**
- * Returns the end offset of the records that are kept by a hold on the whole partition, such as a missing snapshot. The
- * segments of these records do not exceed a limit themselves.
+ * Returns the offset below which segments are drawn as held: kept because the whole partition waits for something, such
+ * as a snapshot. Returns 0 if there is no such wait.
  */
 function endOfHold({ outlook, segments, snapshots, highWatermark }: PartitionTimeline): number {
   switch (outlook?.heldBy) {

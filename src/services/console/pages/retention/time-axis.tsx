@@ -1,7 +1,7 @@
 /** The labels of an axis of time that ends at the present. */
 import { formatDuration } from '../../text/format.ts'
 
-/** @param ticks ages, from the start of the axis down to 0 */
+/** @param ticks the ages to label, in milliseconds, from the oldest down to 0 (now) */
 export function TimeAxis({ ticks }: { ticks: readonly number[] }) {
   const [axisMs = 1] = ticks
   return (

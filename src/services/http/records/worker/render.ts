@@ -239,7 +239,10 @@ function decoded(bytes: Buffer, encoding: ReadEncoding): Field {
   return encoding === 'auto' && controlCharacter.test(text) ? base64() : field('text', text)
 }
 
-/** The further members that a reader needs to restore the bytes (docs/reference/records.md), each after a comma. */
+/**
+ * Returns the extra JSON properties, such as `valueEncoding`, that a reader needs to recover the exact bytes of a key
+ * or value (docs/reference/records.md). The text is empty or starts with a comma.
+ */
 function restoringMembers(
   part: Part,
   field: Field | null,

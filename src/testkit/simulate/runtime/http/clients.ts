@@ -75,7 +75,7 @@ export class VirtualClients {
 
   #count(request: ClientRequest, { host }: Address): void {
     const succeed = this.#network.processes.coverage.countRequest(`${request.method} ${host}`)
-    // Node discards a response body only if there is no listener, so discard it here if this was the only listener.
+    // Node drains a response that has no listener. Adding this listener disables that, so drain it here instead.
     request.prependOnceListener('response', (response) => {
       if ((response.statusCode ?? 0) < 400) succeed()
       if (request.listenerCount('response') === 0) response.resume()

@@ -1,4 +1,4 @@
-/** The servers of a run, and which of them an address reaches. docs/reference/simulate.md has the rules as a table. */
+/** Tracks the servers of a simulated run, and decides which server an address reaches (docs/reference/simulate.md). */
 import { isIP } from 'node:net'
 import type { Address } from '../../../../../client/internal.ts'
 import type { Connection } from '../../../../io/world.ts'
@@ -102,7 +102,8 @@ export class VirtualNetwork {
       if (known !== undefined || !isOpen(endpoint)) return known ?? target
       const route = { host: owner.host, port: ++this.#bindings }
       routes.set(servername, route)
-      // Only HTTP traffic is traced. A database outlives a run, so the ids in its responses would differ in a replay.
+      // Record only HTTP traffic in the run's trace. A database keeps its state between runs, so its responses would
+      // differ when the seed is replayed.
       stops.push(
         owner.listen(route.port, (connection) => accept(connection, endpoint, servername), asked.isHttp),
       )
