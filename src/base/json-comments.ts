@@ -10,8 +10,10 @@ const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"?|\/\/[^\r\n]*|\/\*.*?(?:\*\/|$)/gs
 const isComment = (token: string): boolean =>
   token.startsWith('//') || (token.startsWith('/*') && token.endsWith('*/') && token !== '/*/')
 
+const blank = (comment: string): string => comment.replace(/[^\r\n]+/g, (line) => ' '.repeat(line.length))
+
 /** Replaces line and block comments with spaces, so that a syntax error keeps its position. */
 export function blankComments(text: string): string {
   if (!/\/[/*]/.test(text)) return text
-  return text.replace(tokens, (token) => (isComment(token) ? token.replace(/[^\r\n]/g, ' ') : token))
+  return text.replace(tokens, (token) => (isComment(token) ? blank(token) : token))
 }
