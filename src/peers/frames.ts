@@ -89,7 +89,10 @@ export class PeerFrameDecoder extends FrameDecoder {
     return { head: frame.subarray(0, this.#headBytes), payload: frame.subarray(this.#headBytes) }
   }
 
-  /** Returns a message frame without a payload as a view, not a copy. Decoded messages keep no slice of the head. */
+  /**
+   * Avoids a copy for a message frame that has no payload: returns a view of the socket's buffer. This is safe because
+   * the decoded messages keep no reference to the frame's bytes.
+   */
   protected override extract(chunk: Buffer, start: number, end: number): Buffer {
     const isBorrowed = this.#headBytes === end - start && chunk[start] === frameKinds.messages
     return isBorrowed ? chunk.subarray(start, end) : super.extract(chunk, start, end)

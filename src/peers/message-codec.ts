@@ -20,7 +20,10 @@ import {
   sections,
 } from './message-sections.ts'
 
-/** The target size of a frame of batches or image chunks. It limits how long an urgent frame has to wait. */
+/**
+ * The target size of a frame of record batches or Raft snapshot chunks. An urgent frame waits until the current frame
+ * is sent, so this size limits the wait.
+ */
 const bulkBytesMax = 1_048_576
 const messagesMax = 10_000
 

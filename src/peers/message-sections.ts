@@ -46,7 +46,7 @@ interface Columns<In, Out> {
   ): void
 }
 
-/** Builds a section whose wire layout encodes and decodes messages directly, without conversion. */
+/** Builds the codec for a message type whose fields match its wire `layout`, so that no conversion is needed. */
 function plain<M>(kind: number, layout: Columns<NoInfer<M>, M>): Section<M> {
   return {
     kind,
@@ -55,7 +55,9 @@ function plain<M>(kind: number, layout: Columns<NoInfer<M>, M>): Section<M> {
   }
 }
 
-/** Builds a section that converts its messages to and from the fields of a wire layout. */
+/**
+ * Builds the codec for a message type that `encode` and `decode` convert to and from the fields of its wire `layout`.
+ */
 function section<M, In, Out>(
   kind: number,
   layout: Columns<In, Out>,
@@ -143,7 +145,7 @@ export const sectionByKind: ReadonlyMap<number, Section<QuorumMessage>> = new Ma
 type AppendIn = ValueInput<typeof wire.appendRequests>['messages'][number]
 type AppendOut = ValueOf<typeof wire.appendRequests>['messages'][number]
 
-/** Returns the size of a message's batches or image chunk; 0 for a message that has neither. */
+/** Returns the size of the record batches or the Raft snapshot chunk in a message; 0 if it has neither. */
 export function bulkBytes(message: QuorumMessage): number {
   if (message.type === 'installRequest') return message.chunk.length
   return message.type === 'appendRequest' ? batchesBytes(message) : 0
@@ -235,7 +237,7 @@ function checkManifest(manifest: Buffer): Buffer {
   return manifest
 }
 
-/** The control log counts the voters of a control entry in 16 bits. */
+/** The most voters in a membership. The log stores their number in 16 bits. */
 const votersMax = 0xffff
 
 type MembershipFields = Pick<ControlEntryOut, 'voters' | 'outgoing' | 'disks' | 'incarnations' | 'revision'>

@@ -43,8 +43,8 @@ export class Candidate<Entries> implements Role<Entries> {
       if (this.#preVote) state.send(voter, request)
       else state.sendAfterHardState(voter, request)
     }
-    // A real vote counts only once it is durable, even the candidate's own (R-07): see `hardStateDurable`. A vote from
-    // outside the newest configuration is recorded, but not counted.
+    // Only in a pre-vote does the candidate count its own vote at once. In a real election the vote must be on disk
+    // first (R-07), so `hardStateDurable` counts it.
     if (this.#preVote) this.#votes.set(state.id, true)
   }
 
@@ -70,7 +70,7 @@ export class Candidate<Entries> implements Role<Entries> {
     this.#countVote(from, message.granted, nowMs)
   }
 
-  /** Counts this member's vote for itself, now that its hard state is durable. */
+  /** Counts the candidate's vote for itself, now that its epoch and vote (the hard state) are on disk. */
   hardStateDurable(nowMs: number): void {
     if (!this.#preVote) this.#countVote(this.#state.id, true, nowMs)
   }

@@ -23,7 +23,7 @@ export type Event<Entries> =
    * ignored (R-11).
    */
   | { readonly type: 'logDurable'; readonly position: number; readonly truncations: number }
-  /** The driver has durably stored the `Ready.hardState` of this epoch. */
+  /** The epoch and vote that `Ready.hardState` asked to store for `epoch` are now on disk. */
   | { readonly type: 'hardStateDurable'; readonly epoch: number; readonly nowMs: number }
   /**
    * The result of a `LogRead`: the entries [from, until), of `bytes` bytes. Ignored when the follower no
@@ -43,9 +43,9 @@ export type Event<Entries> =
   /** A leader whose epoch is at most `above` steps down, and campaigns in a higher one. */
   | { readonly type: 'raiseEpoch'; readonly above: number; readonly nowMs: number }
   /**
-   * Asks a majority to confirm that this member still leads (Raft's ReadIndex). `readIndexId` must increase. A
-   * `leadershipConfirmed` notice follows, unless the member loses its leadership first. The high watermark then covers
-   * all earlier commits, provided that the leader is ready.
+   * Asks a majority to confirm that this node is still the leader (Raft's ReadIndex). Each request needs a higher
+   * `readIndexId`. A `leadershipConfirmed` notice follows, unless leadership is lost first. If the leader is ready to
+   * serve, its high watermark then covers everything that was committed before the request.
    */
   | { readonly type: 'confirmLeadership'; readonly readIndexId: number; readonly nowMs: number }
   /**
@@ -56,8 +56,8 @@ export type Event<Entries> =
   /** On the leader: step down at once, and tell `to` to campaign. For a leader that cannot replicate its whole log. */
   | { readonly type: 'resign'; readonly to: number; readonly nowMs: number }
   /**
-   * Asks the leader to change the voters to `voters`, once the new voters have caught up. The event is ignored during
-   * another change: see `LeaderView.voterChange`.
+   * Asks the leader to change the voters to `voters`, once the new voters have caught up. The leader ignores this event
+   * while another change of voters is in progress.
    */
   | {
       readonly type: 'changeVoters'
@@ -69,7 +69,7 @@ export type Event<Entries> =
   | { readonly type: 'cancelVoterChange' }
   /** On the leader: replicate the log to these members, too, although they do not vote. */
   | { readonly type: 'observers'; readonly observers: readonly number[]; readonly nowMs: number }
-  /** Changes `RaftOptions.mayLoseCommitted`. */
+  /** Sets whether a crash may lose committed entries, as it may when writes are not synced. */
   | { readonly type: 'configure'; readonly mayLoseCommitted: boolean }
   /** The log is about to be replaced by an image: see ready.ts. */
   | { readonly type: 'installing'; readonly nowMs: number }

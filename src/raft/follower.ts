@@ -20,12 +20,18 @@ export class Follower<Entries> implements Role<Entries> {
   /** The durable position that the leader was last told, outside of heartbeat replies. */
   #acknowledged: number
   #isReplyDue = false
-  /** Whether the current leader has sent an image chunk, so that an image installed now comes from this leader. */
+  /**
+   * Whether the current leader has sent a chunk of a Raft snapshot. Only then is a snapshot that finishes installing
+   * known to match this leader's log.
+   */
   #hasChunk = false
   /** Below this position the leader may have removed tombstones. It tells only a follower that is so far behind. */
   #removalPosition = 0
   #leaderHighWatermark = 0
-  /** The first high watermark received from the leader. A non-electable voter has caught up when it gets there. */
+  /**
+   * The first high watermark received from the leader. A voter that is rebuilding its log may not campaign until its
+   * own high watermark has reached this one.
+   */
   #firstHighWatermark = Infinity
   readonly #lag: FollowerLag
   /** The session in which the leader gave its quiesce promise (0: none), and the send time of that heartbeat. */
@@ -261,7 +267,10 @@ export class Follower<Entries> implements Role<Entries> {
     return this.#agrees(Math.min(range.until, log.start), range.epoch)
   }
 
-  /** Whether the leader has compacted away tombstones that this voter lacks. New and rebuilt members are exempt. */
+  /**
+   * Whether this voter needs entries from `position` on, from which the leader may have compacted away tombstones. The
+   * voter would then keep deleted keys forever. New replicas and replicas that are being rebuilt are exempt.
+   */
   #hasMissedRemoval(position: number): boolean {
     const { log, membership, id, isNonElectable } = this.#state
     return (
@@ -293,8 +302,8 @@ export class Follower<Entries> implements Role<Entries> {
   }
 
   /**
-   * Accepts a chunk of an image only if the log does not match up to the image's position yet, so that late and
-   * repeated chunks change nothing (R-27).
+   * Handles a chunk of a Raft snapshot. The chunk is ignored if the log already matches the leader's up to the end of
+   * the snapshot, so late and repeated chunks change nothing (R-27).
    */
   #install(request: InstallRequest): void {
     const state = this.#state

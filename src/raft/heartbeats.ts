@@ -4,8 +4,8 @@
  *
  * Check-quorum: a leader that was not in contact with a majority for an election timeout steps down.
  *
- * Acknowledging an entry that was appended after the last round of heartbeats also proves contact. Such a follower is
- * skipped in the next round, unless it has become idle.
+ * A follower also proves contact by acknowledging an entry that was appended after the last round of heartbeats. The
+ * next round skips that follower, unless there is nothing more to replicate to it.
  *
  * ReadIndex: a leader that was replaced may not know it yet, and would serve reads from old state. So a read waits
  * until a majority has replied to a heartbeat that was sent after the request. Each round of heartbeats has a distinct
@@ -40,8 +40,8 @@ export class Heartbeats<Entries> {
   /** The id of the newest request to confirm leadership; -1: none. */
   #readIndexId = -1
   /**
-   * The heartbeat round that confirms leadership: the newest request that it covers, and when it was sent. `sentMs` is
-   * Infinity while no round is open.
+   * The round of heartbeats whose replies will confirm that this node still leads. `readIndexId` is the newest request
+   * that the round answers. `sentMs` is when the round was sent, or Infinity if no round awaits replies.
    */
   #round = { readIndexId: -1, sentMs: Infinity }
   /** Some follower was given a quiesce promise in the current session. */
@@ -136,14 +136,14 @@ export class Heartbeats<Entries> {
     return this.#reached(nowMs, ({ contactMs, isQuiescent }) => (isQuiescent ? nowMs : contactMs))
   }
 
-  /** Requests a confirmation that this member still leads; see `Notice`. `readIndexId` must increase. */
+  /** Asks a majority to confirm that this node still leads. Each request needs a higher `readIndexId`. */
   confirmLeadership(readIndexId: number): void {
     this.#readIndexId = readIndexId
   }
 
   /**
-   * Completes the open confirmation round if a majority has replied, then starts a round for any newer requests. At
-   * most one round is open at a time (R-24).
+   * Confirms leadership if a majority has replied to the current round of heartbeats. Then starts a new round if newer
+   * requests are waiting for a confirmation. Only one such round runs at a time (R-24).
    */
   confirmPending(nowMs: number): void {
     this.#maybeConfirm()

@@ -2,13 +2,13 @@
  * Leads its epoch: orders proposals, replicates them, and commits what a majority of the voters holds
  * durably.
  *
- * A leader is *ready* to serve when the control entry that begins its epoch is committed: only then does it know
- * everything that earlier leaders committed (R-08). A single voter is ready at once. It appends that entry together
- * with its first proposal, or when other members are to receive the log.
+ * A leader is *ready* to serve when the first entry of its epoch (Raft's no-op entry) is committed. Only then does it
+ * know everything that earlier leaders committed (R-08). A leader that is the only voter is ready at once. It delays
+ * the no-op entry until its first proposal, or until another replica needs the log.
  *
- * A change of voters takes two control entries, see membership.ts. The leader appends the first entry when the new
- * voters have caught up. Whoever leads appends the second entry as soon as the first is committed. Removed voters
- * receive the log until the second entry is committed. A removed leader leads until then, and then transfers its
+ * A change of voters takes two log entries (joint consensus, see membership.ts). The leader appends the first entry
+ * when the new voters have caught up. Whoever leads appends the second entry as soon as the first is committed. Removed
+ * voters receive the log until the second entry is committed. A removed leader leads until then, and then transfers its
  * leadership (R-31).
  *
  * @source Raft 5.3, 5.4.2, 6, 8; thesis 4.2.2
@@ -34,7 +34,10 @@ export interface FollowerStatus {
   readonly contactMs: number
   /** The latest time at which the leader's log held no more than the follower holds now. */
   readonly caughtUpMs: number
-  /** Whether this voter has lost durable entries. It counts for majorities again when it has caught up. */
+  /**
+   * Whether this voter has lost entries that it had reported as durable. The leader leaves it out of majorities until
+   * it has caught up (R-32).
+   */
   readonly isCatchingUp: boolean
 }
 
@@ -61,7 +64,7 @@ export class Leader<Entries> implements Role<Entries> {
   readonly #replication: Replication<Entries>
   readonly #heartbeats: Heartbeats<Entries>
   readonly #transfer: LeadershipTransfer<Entries>
-  /** Position of the control entry that begins the epoch; Infinity: it is not in the log yet. */
+  /** The log position of this epoch's first entry (Raft's no-op entry); Infinity until that entry is appended. */
   #epochStart = Infinity
   /** True if elected as a single voter with a durable log: all earlier entries then count as committed at once. */
   readonly #isCommittedFromStart: boolean
@@ -82,7 +85,8 @@ export class Leader<Entries> implements Role<Entries> {
     this.#heartbeats = new Heartbeats(state, this.#replication, nowMs)
     this.#transfer = new LeadershipTransfer(state, this.#replication)
     this.#nowMs = nowMs
-    // Add the followers before appending the epoch start, so that the first probe asks for the previous end of the log.
+    // Add the followers before appending the epoch's first entry. The leader then starts looking for a match with their
+    // logs at its old log end, which they may already have.
     this.#replication.add(members(state.membership), nowMs)
     this.#heartbeats.tick(nowMs)
     this.#isCommittedFromStart = state.isSingleVoter && state.log.durable === state.log.end
@@ -96,7 +100,10 @@ export class Leader<Entries> implements Role<Entries> {
   get deadlineMs(): number {
     return Math.min(this.#heartbeats.dueMs, this.#transfer.deadlineMs)
   }
-  /** Whether this is a single voter without followers or open requests, so that a proposal causes no output. */
+  /**
+   * Whether this leader is the only voter and has no followers or pending requests. A proposal then needs no message to
+   * be sent.
+   */
   get isIdle(): boolean {
     return this.#isIdle
   }
@@ -106,7 +113,10 @@ export class Leader<Entries> implements Role<Entries> {
   get isReady(): boolean {
     return this.#isCommittedFromStart || this.#isEpochStartCommitted
   }
-  /** Whether the driver still has to propose the control entry that begins the epoch, before any other entry. */
+  /**
+   * Whether this epoch's first entry (Raft's no-op entry) is still missing. The caller must append that entry before
+   * any other.
+   */
   get needsEpochStart(): boolean {
     return this.#epochStart === Infinity
   }
@@ -150,7 +160,7 @@ export class Leader<Entries> implements Role<Entries> {
     return this.#state.membership.voters.filter((voter) => this.#isInSync(voter, nowMs))
   }
 
-  /** The position up to which a voter's log counts as durable for a commit. */
+  /** Returns the position up to which the leader counts a voter's log as durable when it decides what is committed. */
   readonly durableOf = (voter: number): number => this.#replication.durableOf(voter)
 
   #isInSync(member: number, nowMs: number): boolean {
@@ -265,8 +275,8 @@ export class Leader<Entries> implements Role<Entries> {
     if (!this.#maybeChangeVoters()) return
     this.#maybeUpdateFollowers()
     this.#heartbeats.confirmPending(this.#nowMs)
-    // Send no entries before a single voter's epoch start is committed. The voter wrote no hard state, so after a crash
-    // that lost the epoch start it would reuse the epoch for different entries.
+    // A leader that is the only voter does not save its new epoch in the hard state. It must commit the epoch's first
+    // entry before sending any entries. Otherwise, after a crash, it could reuse the epoch for different entries.
     if (this.#isEpochStartCommitted || !this.#isCommittedFromStart) this.#replication.sendPending(this.#nowMs)
     this.#isIdle =
       isSingleVoter(this.#state.membership, this.#state.id) &&
@@ -368,7 +378,7 @@ export class Leader<Entries> implements Role<Entries> {
     return position < this.#state.highWatermark
   }
 
-  /** Appends the next control entry of a change of voters when it is due. Returns whether this member still leads. */
+  /** Appends the next log entry of a change of voters, if that entry is due. Returns whether this node still leads. */
   #maybeChangeVoters(): boolean {
     const state = this.#state
     const { membership } = state
@@ -429,7 +439,7 @@ export class Leader<Entries> implements Role<Entries> {
     for (const { id: to, phase } of this.#replication.followers) {
       if (wanted.has(to)) continue
       this.#replication.remove(to)
-      // Tell the removed member that its removal is committed.
+      // Send the new high watermark to the removed voter, so that it learns that its removal is committed.
       if (phase === 'replicate') this.#state.send(to, { type: 'commitNotification', epoch, highWatermark })
     }
   }

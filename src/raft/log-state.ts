@@ -12,7 +12,7 @@ import type { EpochRange } from './message.ts'
 
 export interface EpochStart {
   readonly epoch: number
-  /** The position of the control entry that begins the epoch. */
+  /** The log position of the epoch's first entry. */
   readonly from: number
 }
 
@@ -59,7 +59,7 @@ export class LogState {
   get lastEpoch(): number {
     return this.#epochs.at(-1)?.epoch ?? this.#startEpoch
   }
-  /** The position at which the last epoch begins; -1 if that lies below the start of the log. */
+  /** The log position of the newest epoch's first entry; -1 if that entry lies before the start of the log. */
   get lastEpochStart(): number {
     return this.#epochs.at(-1)?.from ?? -1
   }

@@ -2,10 +2,10 @@
  * Which members vote. A change goes through a joint configuration, in which an election or a commit needs a
  * majority of the old voters and a majority of the new ones, each counted separately:
  *
- *     {1 2 3}  --- control entry: {1 2 3} to {2 3 4} --->  joint  --- committed; control entry: {2 3 4} --->  {2 3 4}
+ *     {1 2 3}  --- log entry: {1 2 3} to {2 3 4} --->  joint  --- committed; log entry: {2 3 4} --->  {2 3 4}
  *
- * A membership takes effect as soon as its control entry is appended, committed or not. Truncating the entry undoes the
- * change (R-31). A change that keeps the voters, and only raises the revision, takes one control entry.
+ * A membership takes effect as soon as its log entry is appended, committed or not. Truncating the entry undoes the
+ * change (R-31). A change that keeps the same voters, and only raises the revision number, needs just one entry.
  *
  * Changes by one server at a time (thesis 4.1) were rejected: to replace one of three voters takes two such
  * changes, and the quorum of two or four voters in between is less available than either end.
@@ -19,12 +19,12 @@ export interface Membership {
   readonly outgoing: readonly number[]
   /** The revision of the controller's placement that chose these voters; 0 before the first. Opaque to the core. */
   readonly revision: number
-  /** See `ControlEntry` in log/log.ts. */
+  /** The ids of the voters' disks. Only the release of feature level 3 reads them; they are kept for a rollback. */
   readonly disks?: readonly string[]
 }
 
 export interface PlacedMembership extends Membership {
-  /** The position of the membership's control entry; -1 for the initial membership. */
+  /** The position of the log entry that defines this membership; -1 for the initial membership. */
   readonly position: number
 }
 
@@ -80,8 +80,9 @@ export class MembershipHistory {
   }
 
   /**
-   * Whether `id` votes in the current membership, or in an earlier membership that a truncation may still bring back. A
-   * voter that is being removed may have the only log that is long enough to win, until its removal is committed.
+   * Whether `id` may start an election: it must be a voter in the current membership, or in an earlier one that a log
+   * truncation could bring back. Until its removal is committed, a removed voter may have the only log that is long
+   * enough to win.
    * @source thesis 4.2.2
    */
   mayCampaign(id: number, highWatermark: number): boolean {
@@ -98,7 +99,7 @@ export class MembershipHistory {
     this.#list.push(membership)
   }
 
-  /** Removes the memberships whose control entries lie at or above `position`. */
+  /** Undoes the memberships that were defined by log entries at or after `position`. */
   truncate(position: number): void {
     while (this.current.position >= position) {
       assert(this.#list.length > 1, 'the membership at the start of the log is never truncated')

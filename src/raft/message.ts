@@ -56,7 +56,7 @@ export interface AppendRequest<Entries> {
   readonly epoch: number
   readonly from: number
   readonly fromEpoch: number
-  /** The epochs of the entries, in order. Each epoch begins with its epoch-start control entry. */
+  /** The leader epochs that the entries belong to, in log order. Each epoch begins with Raft's no-op entry. */
   readonly epochRanges: readonly EpochRange[]
   /** The entries, passed on by reference: the core never reads them. null for a probe. */
   readonly entries: Entries | null
@@ -147,9 +147,9 @@ export interface Fenced {
 }
 
 /**
- * Replaces the log of a follower that needs entries which the leader has trimmed. The new log begins at `position`,
- * with the image of the state below it. The image is sent in chunks, each after the previous chunk is acknowledged. An
- * empty image (`size` 0) takes one request.
+ * Raft's InstallSnapshot. It replaces the log of a follower that needs entries which the leader has deleted. The new
+ * log begins at `position`, and a snapshot (the *image*) holds the state before that. The leader sends the image in
+ * chunks, and waits for a reply to each chunk. An empty image (`size` 0) takes one request.
  * @source Raft 7; R-27
  */
 export interface InstallRequest {
@@ -172,7 +172,7 @@ export interface InstallRequest {
   /** Bytes of the whole image, and their crc32c. */
   readonly size: number
   readonly crc: number
-  /** The byte offset of `chunk` in the image. */
+  /** The byte offset of `chunk` within the whole snapshot. */
   readonly at: number
   readonly chunk: Buffer
 }

@@ -5,8 +5,8 @@ import type { HardState } from './ready.ts'
 export interface RaftOptions<Entries> {
   readonly id: number
   /**
-   * The memberships in the log, ordered by position. The first membership is in force at the log's start, so its
-   * control entry may lie below the start.
+   * The sets of voters that the log defines, in log order. The first set is the one in force at the start of the log,
+   * so the entry that defined it may already be deleted.
    */
   readonly memberships: readonly PlacedMembership[]
   /** Finds the memberships in entries that are appended: the core never reads entries. */
@@ -31,15 +31,19 @@ export interface RaftOptions<Entries> {
   /** Whether followers act on each commit, so that they must hear of it at once. Default: false. */
   readonly announcesEachCommit?: boolean
   /**
-   * Set for a voter that has discarded its diverged log: the epoch of the leader that contradicted the log. The voter
-   * votes only for candidates whose log has reached this epoch, because only those surely hold its valid entries.
+   * Set if this voter has discarded its log because a leader's log conflicted with it. The value is that leader's
+   * epoch. The voter votes only for candidates whose log has reached this epoch, because other candidates may lack
+   * committed entries that it discarded.
    */
   readonly divergedEpoch?: number
-  /** Lets a non-electable voter campaign with an empty log, because the operator has given up the quorum's log. */
+  /**
+   * Lets a voter campaign with an empty log despite `isNonElectable`, because the operator has accepted the data loss.
+   */
   readonly mayStartOver?: boolean
   /**
-   * Whether to postpone an election that is due. The reason may be a backlog of hard-state writes, as when many quorums
-   * elect leaders at once, or that another member would be a better leader. Default: never.
+   * Returns whether this voter should postpone an election that is due. It should when many votes are waiting to be
+   * written to disk, as when many partitions elect leaders at once, or when another voter would be a better leader. By
+   * default, elections are never postponed.
    */
   readonly shouldPutOffElection?: () => boolean
   /** Returns a uniform random number in [0, 1). */
@@ -77,8 +81,8 @@ export interface RaftSettings {
   /** Lets this member vote at once after a start, without waiting an election timeout. Set if no leader can exist. */
   readonly votesAtStart?: boolean
   /**
-   * Sends a follower at most one commit notification per heartbeat interval, instead of one per commit. Set it if
-   * consumers do not read from followers. `announcesEachCommit` overrides it.
+   * Makes the leader tell each follower about new commits at most once per heartbeat interval, instead of after every
+   * commit. Set it if consumers do not read from followers. `announcesEachCommit` overrides it.
    */
   readonly limitsCommitNotifications?: boolean
   /** The approximate size of one append. */

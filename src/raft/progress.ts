@@ -38,7 +38,7 @@ export class Progress {
   #durableBefore = 0
   /** How much the follower has of the image that it is sent. `position` -1: it has not replied yet. */
   #install = { position: -1, received: 0, isDue: false, sentMs: -Infinity }
-  /** The follower claims entries that the leader's log lacks; see `Replication.checkClaim`. */
+  /** Whether the follower has claimed more entries than the leader's log holds, so that its replies are not trusted. */
   isAhead = false
   /** The driver is reading the log for this follower. */
   isReading = false
@@ -212,14 +212,14 @@ export class Progress {
     this.isReading = false
   }
 
-  /** Restarts the image transfer. The follower's reply to the first chunk says how many bytes it already has. */
+  /** Restarts sending the Raft snapshot. The follower's reply to the first chunk says how many bytes it already has. */
   restartInstall(): void {
     this.#install = { position: -1, received: 0, isDue: true, sentMs: -Infinity }
   }
 
   /**
-   * Records that the follower has stored a chunk, which makes the next one due. Repeated replies are ignored, so that
-   * only one chunk is in flight (R-24).
+   * Records that the follower has stored a chunk of the Raft snapshot, so the next chunk may be sent. Repeated replies
+   * are ignored, so that only one chunk is in flight (R-24).
    */
   chunkReceived(position: number, received: number, nowMs: number): void {
     const { position: before, received: receivedBefore } = this.#install
@@ -227,7 +227,10 @@ export class Progress {
     this.#install = { position, received, isDue: true, sentMs: nowMs }
   }
 
-  /** If the next chunk is due, marks it as sent and returns how much of the image the follower has; else null. */
+  /**
+   * Returns null unless the next snapshot chunk should be sent now. Otherwise marks the chunk as sent, and returns the
+   * snapshot's log position and the number of bytes that the follower already has.
+   */
   takeDueChunk(nowMs: number): { position: number; received: number } | null {
     const install = this.#install
     if (this.#phase !== 'install' || !install.isDue) return null

@@ -22,15 +22,15 @@
  * other (R-01 to R-06); pipelined appends; leadership transfer; acknowledgement of durable entries only;
  * quiescence.
  *
- * A single voter elects itself and writes no hard state: no other member can win the epoch, and the control entry that
- * begins the epoch records the election. That entry is appended with the first proposal, and no other member learns of
- * either before they are durable. So a restart writes nothing for an unused partition.
+ * A node that is the only voter elects itself without storing its epoch and vote (the hard state). No other node can
+ * win the epoch, and the epoch's first log entry records the election. That entry is appended with the first proposal,
+ * and no other node learns of either before they are durable. So a restart writes nothing for an unused partition.
  *
  * An observer receives the log and does not vote. It still replies to vote requests, because the candidate may
  * know a newer membership (R-12).
  *
  * The core relies on one precondition: no id is used again by a member that has lost its state (base/member.ts).
- * Assertions check only the core and its driver: no message or stored state can make an assertion fail.
+ * Assertions catch only bugs in the core and its caller. No message or stored state can make an assertion fail.
  *
  * @source "In Search of an Understandable Consensus Algorithm (Extended Version)", cited as Raft; Diego
  * Ongaro's dissertation "Consensus: Bridging Theory and Practice", cited as thesis; docs/internals/reliability.md for
@@ -96,7 +96,9 @@ export class Raft<Entries> {
   get leader(): LeaderView | null {
     return this.#role instanceof Leader ? this.#role : null
   }
-  /** Whether this member leads and may serve; see leader.ts. */
+  /**
+   * Whether this node is the leader and knows everything that earlier leaders committed, so that it may serve clients.
+   */
   get isReady(): boolean {
     return this.#role instanceof Leader && this.#role.isReady
   }
@@ -106,7 +108,7 @@ export class Raft<Entries> {
   get followerSync(): FollowerSync {
     return this.#role instanceof Follower ? this.#role.sync : 'out-of-sync'
   }
-  /** The membership in force: the newest in the log, committed or not. */
+  /** The current set of voters, which is the newest one in the log, committed or not. */
   get membership(): PlacedMembership {
     return this.#state.membership
   }
@@ -114,11 +116,10 @@ export class Raft<Entries> {
   get isMembershipCommitted(): boolean {
     return this.membership.position < this.highWatermark
   }
-  /** See `RaftOptions.isNonElectable`. False once this member has caught up. */
+  /** Whether this voter may not campaign, because it has lost its log and has not caught up with a leader yet. */
   get isNonElectable(): boolean {
     return this.#state.isNonElectable
   }
-  /** Computes the current status. `Ready.status` reports each change. */
   get status(): Status {
     const { role, epoch, leaderId, isReady, membership, isMembershipCommitted, isNonElectable } = this
     const hasCommittedInEpoch = this.#state.log.epochBefore(this.highWatermark) === epoch
@@ -136,7 +137,7 @@ export class Raft<Entries> {
       divergence: this.#state.divergence,
     }
   }
-  /** The members that this member replicates with: a leader's followers, or a follower's leader. */
+  /** The ids of the nodes that this node replicates with: a leader's followers, or a follower's leader. */
   get peers(): readonly number[] {
     if (this.#role instanceof Leader) return this.#role.followers
     return this.leaderId === -1 ? [] : [this.leaderId]
@@ -168,12 +169,15 @@ export class Raft<Entries> {
     return this.#role.deadlineMs
   }
 
-  /** The membership in force for the entry at `position`. */
+  /** Returns the set of voters that was in force for the log entry at `position`. */
   membershipAt(position: number): PlacedMembership {
     return this.#state.memberships.at(position)
   }
 
-  /** Whether this member leads, or is in contact with a leader. An observer keeps `leaderId` after losing contact. */
+  /**
+   * Whether this node leads, or is in contact with a leader. `leaderId` cannot tell, because a non-voting replica keeps
+   * that value after losing contact.
+   */
   hasLeader(nowMs: number): boolean {
     return this.leaderId !== -1 && this.#role.hasLeader(nowMs)
   }

@@ -15,9 +15,9 @@ class PendingReady<Entries> implements Ready<Entries> {
 
 const emptyReady: Ready<never> = new PendingReady()
 
-/** Collects the outputs of the core for the next `Ready`. Events without output allocate nothing. */
+/** Collects the Raft core's output for the next `Ready`. Nothing is allocated until there is some output. */
 export class ReadyBuilder<Entries> {
-  /** Set by any code that may change the `Status`. The status is recomputed only then. */
+  /** Any code that may change the `Status` must set this flag. The status is recomputed only when the flag is set. */
   statusMayChange = true
   #pending: PendingReady<Entries> | null = null
   #status: Status | null = null
@@ -70,7 +70,9 @@ export class ReadyBuilder<Entries> {
     ready.notices = withItem(ready.notices, notice)
   }
 
-  /** Drops the pending `chunkReceived` notices, which are stale after a change of role or of the log. */
+  /**
+   * Drops the received snapshot chunks that were not reported yet. They are stale once the role or the log has changed.
+   */
   dropChunks(): void {
     const ready = this.#pending
     if (ready === null || ready.notices.length === 0) return

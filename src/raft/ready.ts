@@ -1,6 +1,6 @@
 /**
- * The output of the consensus core, and its whole contract with the driver (replica/raft-driver.ts). `Raft.ready`
- * returns only what has changed since the last call, so the driver never has to compare states. The driver
+ * `Ready` is the output of the Raft core: the work that its caller, the *driver* (replica/raft-driver.ts), must do.
+ * `Raft.ready` returns only what has changed since the last call. To "step" is to pass an event to the core. The driver
  *
  *   1. applies `operations` to the log at once, in order; writing and syncing may follow later;
  *   2. makes `hardState` durable, if it is set, and then steps `hardStateDurable`;
@@ -24,54 +24,68 @@ export interface Ready<Entries> {
   readonly messages: readonly Envelope<Entries>[]
   readonly messagesAfterHardState: readonly Envelope<Entries>[]
   readonly reads: readonly LogRead[]
-  /** The new end of the committed entries; -1 if it has not changed. See also `RaftOptions.mayLoseCommitted`. */
+  /** The log position at which the committed entries now end; -1 if it has not changed. */
   readonly highWatermark: number
   /** The new status; null if it has not changed. The first Ready always has one. */
   readonly status: Status | null
   readonly notices: readonly Notice[]
 }
 
-/** The volatile state of a member that rarely changes. etcd/raft calls its counterpart the soft state. */
+/** The part of a Raft node's in-memory state that rarely changes. etcd/raft calls this the soft state. */
 export interface Status {
   readonly role: RoleName
   readonly epoch: number
   /** The id of the leader; -1 when unknown. */
   readonly leaderId: number
-  /** Whether this member leads and may serve; see leader.ts. */
+  /**
+   * Whether this node is the leader and knows everything that earlier leaders committed, so that it may serve clients.
+   */
   readonly isReady: boolean
   /** Whether this member leads, and is not transferring its leadership. */
   readonly acceptsProposals: boolean
   /** Whether this member is a follower that keeps up with its leader. */
   readonly isInSync: boolean
-  /** Whether this member is a ready leader, or knows its leader and has committed an entry of the current epoch. */
+  /**
+   * Whether this node's committed entries are known to match the current leader's. That is so on a ready leader, and on
+   * a follower that knows its leader and has committed an entry of the current epoch.
+   */
   readonly isVerified: boolean
   readonly membership: PlacedMembership
   readonly isMembershipCommitted: boolean
-  /** See `RaftOptions.isNonElectable`. */
+  /** Whether this voter may not campaign, because it has lost its log and has not caught up with a leader yet. */
   readonly isNonElectable: boolean
-  /** Set once a leader has contradicted committed entries. The member then ignores all events, and must be rebuilt. */
+  /**
+   * Set when a leader's log conflicts with entries that this node has committed. The node then ignores all events, and
+   * its replica must be rebuilt.
+   */
   readonly divergence: Divergence | null
 }
 
 /** An occasional event that the core reports to the driver. Steady replication produces no notices. */
 export type Notice =
-  /** The driver sends the next chunk of an image, as an InstallRequest. */
+  /** Asks the caller to send the next chunk of a Raft snapshot to a follower, as an InstallRequest. */
   | ({ readonly type: 'chunkDue' } & ChunkRequest)
   /**
-   * The driver collects the chunks, and replies to each but the last with an InstallReply. When the image is complete,
-   * the driver steps `installing`, durably resets the log to the image's position, and steps `reset`.
+   * A chunk of a Raft snapshot has arrived. The caller collects the chunks, and answers each but the last with an
+   * InstallReply. After the last chunk, the caller passes the event `installing` to the core, durably resets the log to
+   * the snapshot's position, and passes the event `reset`.
    */
   | { readonly type: 'chunkReceived'; readonly request: InstallRequest }
   /** A majority has confirmed the `confirmLeadership` request with this id, and all earlier requests. */
   | { readonly type: 'leadershipConfirmed'; readonly readIndexId: number }
-  /** This member breaks a promise that let its idle quorum skip heartbeats, so the broker's session must end. */
+  /**
+   * An idle Raft group skips heartbeats while its nodes promise to keep their roles for their broker's current session.
+   * This node can no longer keep that promise, so the caller must end the session.
+   */
   | { readonly type: 'promiseBroken' }
   /**
-   * A voter has lost entries that it had reported as durable. Unless `RaftOptions.mayLoseCommitted` allows that, the
-   * voter counts again only when it has caught up (R-32).
+   * A voter has lost entries that it had reported as durable. The leader leaves that voter out of majorities until it
+   * has caught up (R-32), unless `RaftOptions.mayLoseCommitted` is set.
    */
   | { readonly type: 'voterLostEntries'; readonly peer: number }
-  /** A follower claims entries that the leader's log lacks. It counts for no majority until its log is emptied. */
+  /**
+   * A follower claims entries that the leader lacks. The leader leaves it out of majorities until its log is emptied.
+   */
   | { readonly type: 'followerAhead'; readonly peer: number }
 
 /** The state that a member must never lose: the newest epoch that it has seen, and its vote in it (-1: none). */
@@ -93,9 +107,9 @@ export type Operation<Entries> =
       readonly epochRanges: readonly EpochRange[]
       readonly entries: Entries
     }
-  /** Append the control entry that begins `epoch`, which this member leads. */
+  /** Append the first entry of `epoch` (Raft's no-op entry). This node is the leader of that epoch. */
   | { readonly type: 'epochStart'; readonly epoch: number; readonly leaderId: number }
-  /** Append the control entry of a membership, in the current epoch. */
+  /** Append an entry that changes the voters, in the current epoch. */
   | {
       readonly type: 'voters'
       readonly voters: readonly number[]
@@ -104,8 +118,9 @@ export type Operation<Entries> =
     }
 
 /**
- * Asks for the next chunk of an image for follower `to`, which needs entries that the leader has deleted. The follower
- * has `received` bytes of the image at `position`. `position` is -1 until the follower has reported progress.
+ * Asks for the next chunk of a Raft snapshot for follower `to`, which needs entries that the leader has deleted. The
+ * follower already has `received` bytes of the snapshot that was taken at log position `position`. `position` is -1
+ * until the follower has reported progress.
  */
 export interface ChunkRequest {
   readonly to: number

@@ -103,8 +103,8 @@ export class Replication<Entries> {
   }
 
   /**
-   * Resends probes, appends and chunks of an image that have had no reply for too long. It is called for each heartbeat
-   * reply, because nothing else would reveal the loss.
+   * Resends the probes, appends and snapshot chunks that a follower has left unanswered for too long. The leader calls
+   * this for each heartbeat reply, because nothing else would reveal that a message was lost.
    */
   resendLost(to: number, { matched, durable }: HeartbeatReply, nowMs: number): void {
     const progress = this.progressOf(to)
@@ -158,9 +158,10 @@ export class Replication<Entries> {
   }
 
   /**
-   * Requests one log read per follower, however many proposals there were. A new high watermark that no append carries
-   * is sent as a commit notification. The notification may be skipped while more entries await their commit, or under
-   * `limitsCommitNotifications`: a later append or heartbeat then carries the high watermark.
+   * Sends each follower what it lacks, with one log read per follower however many proposals there were. A follower
+   * that lacks only the new high watermark gets a commit notification. That notification may be skipped while more
+   * entries await their commit, or if `limitsCommitNotifications` is set. A later append or heartbeat then carries the
+   * high watermark.
    */
   sendPending(nowMs: number): void {
     const { log, settings, epoch, highWatermark, announcesEachCommit } = this.#state

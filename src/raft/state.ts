@@ -9,7 +9,7 @@ import { RestoreGuard } from './restores.ts'
 
 const putOffMax = 6
 
-/** The state of a member that persists across role changes. The methods record each change in `output`. */
+/** The state that a Raft node keeps when its role changes. The methods record each change in `output`. */
 export class State<Entries> {
   readonly id: number
   readonly memberships: MembershipHistory
@@ -20,9 +20,9 @@ export class State<Entries> {
   readonly output = new ReadyBuilder<Entries>()
   readonly membershipsIn: (entries: Entries) => readonly PlacedMembership[]
   readonly restores: RestoreGuard
-  /** See `RaftOptions.mayLoseCommitted`. */
+  /** Whether a crash may lose committed entries, because writes are not synced. */
   mayLoseCommitted: boolean
-  /** See `Status.divergence`. */
+  /** Set when a leader's log conflicts with entries that this node has committed. */
   divergence: Divergence | null = null
   /** The leader of this epoch, even if contact with it was lost; -1: none was heard. */
   epochLeaderId = -1
@@ -34,7 +34,7 @@ export class State<Entries> {
   /** On the leader: the voters that have lost entries, and the position at which each counts again. */
   readonly catchingUp = new Map<number, number>()
   readonly announcesEachCommit: boolean
-  /** See `RaftOptions.isNonElectable`. */
+  /** Whether this voter may not campaign, because it has lost its log and has not caught up with a leader yet. */
   isNonElectable: boolean
   /** See `RaftOptions.divergedEpoch`; 0 for none. */
   readonly divergedEpoch: number
@@ -62,9 +62,9 @@ export class State<Entries> {
     this.divergedEpoch = options.divergedEpoch ?? 0
     this.#mayStartOver = options.mayStartOver ?? false
     this.#shouldPutOffElection = options.shouldPutOffElection ?? (() => false)
-    // The log's epoch is ahead of the hard state if this member was a single voter (see raft.ts), or received entries
-    // from a new leader just before a crash. That epoch already has a leader, so this member must not vote in it. The
-    // same holds for `divergedEpoch`.
+    // The log can have a newer epoch than the stored hard state: if this node was the only voter, or crashed just after
+    // receiving entries from a new leader. That epoch already has a leader, so this node must not vote in it.
+    // `divergedEpoch` also has a leader: the one whose log conflicted with this node's.
     const ledEpoch = Math.max(log.lastEpoch, this.divergedEpoch)
     const isHardStateOld = ledEpoch > hardState.epoch
     this.#epoch = isHardStateOld ? ledEpoch : hardState.epoch
@@ -118,9 +118,9 @@ export class State<Entries> {
   }
 
   /**
-   * Returns how long to postpone an election that is due; 0 to start it now. While hard-state writes are backed up,
-   * another election would only delay the votes of the running elections. After `putOffMax` postponements in a row the
-   * member campaigns anyway, because all disks may be that slow.
+   * Returns how long to postpone an election that is due; 0 to start it now. While many votes are waiting to be written
+   * to disk, another election would only delay them. After `putOffMax` postponements in a row this node campaigns
+   * anyway, because the other voters' disks may be just as slow.
    */
   putOffElectionMs(): number {
     if (!this.#shouldPutOffElection() || this.#timesPutOff === putOffMax) {
@@ -136,7 +136,10 @@ export class State<Entries> {
     return this.restores.nextEpoch(this.#epoch, this.log.end === 0, this.random)
   }
 
-  /** Enters the next epoch without writing a hard state; raft.ts explains why a single voter may do so. */
+  /**
+   * Enters the next epoch without storing it in the hard state. This is safe for the only voter, because no other node
+   * can win the epoch.
+   */
   enterEpochAsSingleVoter(): void {
     assert(this.isSingleVoter, 'only a single voter leads without a hard state')
     this.#epoch = this.nextEpoch()
@@ -163,7 +166,7 @@ export class State<Entries> {
   maybeCommit(position: number): boolean {
     if (position <= this.#highWatermark) return false
     assert(position <= this.log.end, 'only what the log holds is committed')
-    // Only the commit of an epoch start or of a membership can change the status.
+    // A commit can change the status only if it includes the epoch's first entry or a change of voters.
     if (this.#highWatermark <= Math.max(this.log.lastEpochStart, this.membership.position))
       this.output.statusMayChange = true
     this.#setHighWatermark(position)
@@ -192,7 +195,7 @@ export class State<Entries> {
     this.output.apply({ type: 'append', from, epochRanges, entries })
   }
 
-  /** Appends the control entry that begins this epoch. Returns its position. */
+  /** Appends this epoch's first entry (Raft's no-op entry), and returns its position. */
   appendEpochStart(): number {
     const position = this.log.end
     this.log.append(this.#epoch, 1)
@@ -204,7 +207,7 @@ export class State<Entries> {
     return position
   }
 
-  /** Appends the control entry of a membership, which is in force from here on. */
+  /** Appends an entry that changes the voters. The change takes effect at once, before it is committed. */
   appendVoters(voters: readonly number[], outgoing: readonly number[], revision: number): void {
     const position = this.log.end
     this.log.append(this.#epoch, 1)
@@ -229,7 +232,7 @@ export class State<Entries> {
     this.output.send({ to, message })
   }
 
-  /** Sends a message only once the hard state is durable, because the message reveals this member's epoch or vote. */
+  /** Sends a message that reveals this node's epoch or vote. The message is held back until both are on disk. */
   sendAfterHardState(to: number, message: Message<Entries>): void {
     this.output.sendAfterHardState({ to, message })
   }

@@ -95,7 +95,7 @@ export class FollowerReads {
     return started
   }
 
-  /** Queues a read, replacing any queued read for the same follower. Otherwise each probe would add another read. */
+  /** Queues a log read for a follower. It replaces that follower's queued read, so that reads cannot pile up. */
   #hold(request: LogRead): void {
     const at = this.#waiting.findIndex((earlier) => earlier.to === request.to)
     this.#waiting[at < 0 ? this.#waiting.length : at] = request
@@ -106,8 +106,9 @@ export class FollowerReads {
   }
 
   /**
-   * The position up to which entries may be sent. A follower that is paused for lack of disk space still gets the
-   * control entries before its next record, so that it stays in sync on an idle partition.
+   * Returns the position up to which entries may be sent to a follower. A follower that is out of disk space may get no
+   * records, but it still gets the other Raft entries before its next record. It then stays in sync on an idle
+   * partition.
    */
   #boundFor({ to, from }: LogRead): number {
     const { log } = this.#context

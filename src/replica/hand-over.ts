@@ -37,7 +37,7 @@ export class HandOver implements TurnWatcher {
     this.#context.step({ type: 'transferLeadership', to, nowMs: this.#context.host.nowMs() })
   }
 
-  /** On a leader, starts checking the disk after each turn, until the disk is known to have space and to be fast. */
+  /** Makes a leader check its disk at the end of each event-loop turn, until the disk has free space and is fast. */
   checkDisk(): void {
     if (this.#context.raft.role === 'leader') this.#context.watchTurns(this)
   }
@@ -52,7 +52,7 @@ export class HandOver implements TurnWatcher {
     return true
   }
 
-  /** Transfers leadership if a voter has a far faster disk. Returns whether to keep measuring. */
+  /** Transfers leadership if another voter has a far faster disk. Returns whether to keep measuring the disks. */
   #leaveSlowDisk(): boolean {
     const verdict = this.#slowLeader?.endTurn() ?? 'fast'
     if (typeof verdict === 'string') return verdict === 'undecided'

@@ -1,5 +1,5 @@
 /**
- * Stores the hard state (epoch and vote) of one quorum member in the file `vote` in its partition's directory.
+ * Stores a replica's Raft hard state (epoch and vote) in the file `vote` in the partition's directory.
  *
  *     uint8 version, int32 epoch, int32 id of the candidate (-1: no vote)
  *     version 3 has an int64 for the candidate, and is written if the candidate's incarnation is not 0
@@ -34,7 +34,9 @@ export interface HardStateFileOptions {
 export class HardStateFile {
   readonly #slots: TwoSlotFile
 
-  /** @throws Faulted when the file is damaged: without the hard state this member could vote twice in an epoch */
+  /**
+   * @throws Faulted when the file is damaged, because without its stored vote this replica could vote twice in an epoch
+   */
   constructor(options: HardStateFileOptions) {
     this.#slots = new TwoSlotFile({
       disk: options.disk,
@@ -43,7 +45,7 @@ export class HardStateFile {
     })
   }
 
-  /** Returns the newest hard state, with epoch 0 when none was ever stored. */
+  /** Returns the stored epoch and vote. The epoch is 0 if nothing was ever stored. */
   read(): HardState & { readonly copyTarget?: CopyTarget } {
     const value = this.#slots.value
     if (value === null) return { epoch: 0, votedFor: -1 }

@@ -12,7 +12,10 @@ import type { SyncTask } from './sync-queue.ts'
 
 /** The delay before a hard state is stored again after the disk was full. */
 const shortageRetryMs = 500
-/** Limits the replies that pile up on a full disk. The oldest are dropped, because Raft tolerates lost messages. */
+/**
+ * The most messages that may wait for the hard state to be stored, as on a full disk. Beyond that the oldest are
+ * dropped, which is safe because Raft tolerates lost messages.
+ */
 const waitingMessagesMax = 256
 
 export class HardStateWriter implements SyncTask {
@@ -38,7 +41,7 @@ export class HardStateWriter implements SyncTask {
     this.#context.host.syncs.request(this)
   }
 
-  /** Sends the messages when every earlier hard state is durable, which is usually at once. */
+  /** Sends the messages at once, or, if the epoch and vote are being stored, as soon as they are on disk. */
   sendAfterHardState(messages: readonly Envelope<LogEntries>[]): void {
     if (this.#isStoring) this.#messages = [...this.#messages, ...messages].slice(-waitingMessagesMax)
     else this.#context.send(messages)
@@ -57,7 +60,7 @@ export class HardStateWriter implements SyncTask {
     this.#context.host.syncs.request(this)
   }
 
-  /** Called by the sync queue. */
+  /** Stores the pending epoch and vote. The broker's sync queue calls this method when it has a free slot. */
   async sync(): Promise<void> {
     const running = this.#run()
     this.#context.background.spawn(() => running)
@@ -83,7 +86,10 @@ export class HardStateWriter implements SyncTask {
     this.#sendWaiting()
   }
 
-  /** Records that the file `vote` must exist (R-50). It runs outside the sync queue, so that members share a sync. */
+  /**
+   * Records that the file `vote` exists, so that a restart notices if the file is lost (R-50). This runs outside the
+   * sync queue, so that many replicas can record their files with one sync.
+   */
   async #require(hardState: HardState): Promise<void> {
     try {
       await this.#context.requiredFiles.add('vote')

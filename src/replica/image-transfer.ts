@@ -1,8 +1,8 @@
 /**
- * Brings a follower up to date when its leader has trimmed the entries that it needs: the follower's log is replaced by
- * an empty log that begins where an *image* (Raft's snapshot) ends. For a state machine, the image is its newest saved
- * state. Any other log restarts at the leader's log start, and the image holds the producer states there. A tiered
- * partition's manifest is sent with the image.
+ * Brings a follower up to date when the leader has deleted the entries that the follower needs. The follower's log is
+ * replaced by an empty log that begins where an *image* (Raft's snapshot) ends. If the log feeds a state machine, the
+ * image is the machine's newest saved state. Otherwise the image holds the producer states at the leader's log start.
+ * For a tiered partition, the leader also sends the manifest, which lists the records in the object store.
  *
  * ImageSender, on the leader, splits the image into chunks. ImageReceiver, on the follower, reassembles them. Each
  * holds one image at a time.
@@ -27,15 +27,16 @@ export class ImageSender {
   readonly #initial: PlacedMembership
   #loaded: LoadedImage | null = null
 
-  /** `initial` is the membership that applies until the log has a `voters` control entry. */
+  /** `initial` is the set of voters that applies until a log entry changes the voters. */
   constructor(log: Log, initial: PlacedMembership) {
     this.#log = log
     this.#initial = initial
   }
 
   /**
-   * Returns the chunk that `request` asks for, or the first chunk of a newer image if the requested image is gone.
-   * Returns null if this member has no image that reaches its own log start. @throws Faulted
+   * Returns the snapshot chunk that `request` asks for, or the first chunk of a newer snapshot if the requested one is
+   * gone. Returns null if this replica has no snapshot that covers everything before its log start.
+   * @throws Faulted
    */
   chunk(request: ChunkRequest, bytesMax: number, hasMachine: boolean): InstallRequest | null {
     if (request.position === -1 || this.#loaded?.position !== request.position) {
@@ -45,7 +46,7 @@ export class ImageSender {
     const { image, ...loaded } = this.#loaded
     const at = loaded.position === request.position ? Math.min(request.received, image.length) : 0
     const chunk = image.subarray(at, at + bytesMax)
-    // Release the image with its last chunk. If that chunk is lost, the image is loaded again.
+    // Free the snapshot's memory when its last chunk is sent. If that chunk is lost, the snapshot is loaded again.
     if (at + chunk.length === image.length) this.#loaded = null
     return { type: 'installRequest', epoch: request.epoch, ...loaded, at, chunk }
   }
@@ -86,7 +87,10 @@ export class ImageSender {
   }
 }
 
-/** The position before the control entries at `offset`. They are excluded because they may not be committed yet. */
+/**
+ * Returns the log position of `offset`, before any Raft entries without records that lie at that offset. A snapshot
+ * must not cover those entries, because they may not be committed yet.
+ */
 function positionBefore(log: Log, offset: number): number {
   const record = log.positionOf(offset)
   return log.controlEntriesBetween(0, record).find((placed) => placed.offset >= offset)?.position ?? record
@@ -94,7 +98,7 @@ function positionBefore(log: Log, offset: number): number {
 
 export class ImageReceiver {
   readonly #bytesMax: number
-  /** The most recently received chunk, which identifies the image in transfer. */
+  /** The most recently received chunk, which identifies the snapshot that is being received. */
   #last: InstallRequest | null = null
   #image = noBytes
   #received = 0
@@ -103,7 +107,10 @@ export class ImageReceiver {
     this.#bytesMax = bytesMax
   }
 
-  /** Adds a chunk. Repeated and out-of-order chunks are ignored. If the image is damaged, the transfer restarts. */
+  /**
+   * Adds a chunk to the snapshot. Repeated and out-of-order chunks are ignored. If the complete snapshot is damaged,
+   * the transfer restarts.
+   */
   receive(install: InstallRequest): 'incomplete' | 'complete' | 'damaged' | 'too large' {
     const { position, size, crc, at, chunk } = install
     if (size > this.#bytesMax) return 'too large'

@@ -1,4 +1,7 @@
-/** Raft's InstallSnapshot: sends an image to a follower that needs deleted entries, and installs a received image. */
+/**
+ * Raft's InstallSnapshot. A leader sends a snapshot (called an *image* here) to a follower that needs deleted entries,
+ * and the follower installs it.
+ */
 import { Reader } from '../base/bytes.ts'
 import { brokerOf, formatMember } from '../base/member.ts'
 import { decodeManifestState } from '../log/state/manifest-format.ts'
@@ -9,7 +12,7 @@ import { deletablePosition } from './log-trimmer.ts'
 import type { MemberContext } from './member-context.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
-/** The size limits, in bytes, for one chunk and for a whole image. */
+/** The size limits, in bytes, for one chunk of a Raft snapshot and for the whole snapshot. */
 export interface ImageLimits {
   readonly chunkBytes: number
   readonly bytesMax: number
@@ -53,7 +56,7 @@ export class Installer {
     else this.#warn(`an image of ${size} bytes from broker ${brokerOf(leaderId)} is larger than allowed`)
   }
 
-  /** Replaces the log by an empty one that begins where the image ends. */
+  /** Replaces the log by an empty one that begins where the Raft snapshot `image` ends. */
   async #install(request: InstallRequest, image: Buffer): Promise<void> {
     const context = this.#context
     const { log, hasMachine } = context

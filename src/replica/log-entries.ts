@@ -32,7 +32,10 @@ export interface ReadEntries {
   readonly bytes: number
 }
 
-/** The most control entries in one append. An idle tiered partition accumulates many, some of several kilobytes. */
+/**
+ * The most control entries (Raft entries that are not records) in one append request. An idle tiered partition
+ * accumulates many of them, and some take several kilobytes.
+ */
 const controlEntriesMax = 64
 
 /**
@@ -59,7 +62,7 @@ export function readLogEntries<Read extends EntriesToRead>(
   }
   const found = log.read(Math.max(offset, log.start), { boundOffset, maxBytes: read.bytesMax, minOne: true })
   if (!(found instanceof Promise)) return withControlEntries(log, from, boundPosition, found)
-  // Check again before adding the control entries, because the log may have changed during the read.
+  // The log may have changed during the asynchronous read, so check again that the read is still valid.
   return found.then((batches) =>
     isCurrent(read) && from >= log.base.position
       ? withControlEntries(log, from, boundPosition, batches)
@@ -93,7 +96,7 @@ export function appendLogEntries(log: Log, entries: LogEntries): boolean {
       const rest = restOf(size === run.length ? run : run.subarray(at, at + size), log.end)
       if (next < 0 || rest === null || leaderEpoch(rest, 0) !== log.lastEpoch) return false
       log.append(rest, appendTimeOf(entries, log.end))
-      // A control entry that lies inside the batch cannot be appended.
+      // Fail if the next control entry (a Raft entry that is not a record) belongs in the middle of this batch.
       if (
         next < controlEntries.length &&
         (controlEntries[next] as PlacedControlEntry).position < log.endPosition
@@ -105,8 +108,9 @@ export function appendLogEntries(log: Log, entries: LogEntries): boolean {
 }
 
 /**
- * Appends the control entries that continue the log, starting at index `from`. Returns the index of the first entry
- * that was not appended, or -1 if an entry does not match the log.
+ * Appends the control entries (Raft entries that are not records) that belong at the current end of the log, starting
+ * with `controlEntries[from]`. Returns the index of the first entry that was not appended, or -1 if an entry does not
+ * match the log.
  */
 function appendControlEntries(log: Log, controlEntries: readonly PlacedControlEntry[], from: number): number {
   let next = from

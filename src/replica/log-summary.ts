@@ -6,7 +6,7 @@ import type { Log, PlacedControlEntry } from '../log/log.ts'
 import type { EpochStart, LogStateAtOpen } from '../raft/log-state.ts'
 import type { Membership, PlacedMembership } from '../raft/membership.ts'
 
-/** Returns the memberships that the `voters` entries in `controlEntries` define, in order. */
+/** Returns the sets of voters that these log entries define, in log order. */
 export function membershipsIn(controlEntries: readonly PlacedControlEntry[]): PlacedMembership[] {
   if (controlEntries.length === 0) return noItems
   const memberships: PlacedMembership[] = []
@@ -19,8 +19,8 @@ export function membershipsIn(controlEntries: readonly PlacedControlEntry[]): Pl
 }
 
 /**
- * Returns `initial`, followed by the memberships in the control log. They include the membership that was in force at
- * the log start (log/state/control-entries.ts).
+ * Returns `initial`, followed by each set of voters that the log defines. This includes the set that was in force at
+ * the log start.
  */
 export function membershipsOf(log: Log, initial: Membership): PlacedMembership[] {
   return [{ position: -1, ...initial }, ...membershipsIn(log.controlEntriesBetween(0, log.endPosition))]
@@ -55,7 +55,10 @@ export function logStateOf(log: Log): LogStateAtOpen {
   }
 }
 
-/** Converts `Log.removalOffset` to a position; 0 if that offset is not above the log start. @throws Faulted */
+/**
+ * Returns the log position below which compaction may have removed tombstones; 0 if that is not after the log start.
+ * @throws Faulted
+ */
 export function removalPositionOf(log: Log): number {
   const offset = Math.min(log.removalOffset, log.end)
   return offset > log.start ? log.positionOf(offset - 1) + 1 : 0

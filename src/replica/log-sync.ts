@@ -6,11 +6,11 @@
  *
  * With `flush.messages` above 1, written batches count as durable. A sync follows after that many records or after
  * `flush.ms`. A full segment is synced too, so that shutdown and recovery handle one segment at most. Control entries
- * always wait for a sync: otherwise a power loss could let an epoch begin twice, or remove a trimmed file before the
- * decision to trim it is on disk.
+ * (Raft entries that are not records) always wait for a sync. Otherwise a power loss could let an epoch begin twice, or
+ * lose the entry that advanced the log start after the files were already deleted.
  *
- * Nothing counts as durable before the log is among the required files (required-files.ts). While the log has a
- * write stall, a sync twice a second finds out whether there is disk space again.
+ * Nothing counts as durable until the broker has recorded that this log exists (required-files.ts). While a full disk
+ * blocks the log's writes, a sync twice a second finds out whether there is disk space again.
  */
 import type { Log } from '../log/log.ts'
 import type { MemberContext } from './member-context.ts'
@@ -25,7 +25,9 @@ export class LogSync implements SyncTask {
   #isRequired: boolean
   #settings: ReplicaSettings
   #state: 'idle' | 'queued' | 'running' | 'closed' = 'idle'
-  /** The position after the last control entry. */
+  /**
+   * The log position after the last entry that is not a record. Such entries always need a sync to count as durable.
+   */
   #controlEntryEnd = 0
   /** The offset up to which the last sync has reached. */
   #syncedEnd: number
@@ -49,12 +51,12 @@ export class LogSync implements SyncTask {
     this.#settings = settings
   }
 
-  /** With `flush.messages` above 1, what is written counts as durable. */
+  /** Whether batches count as durable as soon as they are written, without a sync. */
   get isWrittenDurable(): boolean {
     return this.#settings.flushMessages > 1
   }
 
-  /** Reports to Raft the entries that count as durable without another sync. Returns whether the position advanced. */
+  /** Tells the Raft core how much of the log counts as durable by now. Returns whether that position has advanced. */
   reportDurable(): boolean {
     const log = this.#log
     const { raft } = this.#context
@@ -65,7 +67,9 @@ export class LogSync implements SyncTask {
     return raft.durablePosition === position
   }
 
-  /** Records that a control entry was appended. `end` is the position after the entry. */
+  /**
+   * Notes that an entry which is not a record was appended, and needs a sync. `end` is the position after the entry.
+   */
   controlEntryAppended(end: number): void {
     this.#controlEntryEnd = end
   }
@@ -167,7 +171,7 @@ export class LogSync implements SyncTask {
 
   #synced(position: number, truncations: number): void {
     if (this.#state === 'running') this.#state = 'idle'
-    // Ignore a sync that ends while an image is being installed, because `position` may belong to the old log.
+    // Ignore a sync that ends while a Raft snapshot is replacing the log, because `position` may belong to the old log.
     if (!this.#context.raft.isInstalling) this.#context.step({ type: 'logDurable', position, truncations })
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Proposes and applies the control entries that advance the log start or change the manifest. The manifest changes as
- * soon as such an entry is committed. Files are deleted once the entry is also durable on this replica. After a restart
- * the entries are applied again, which completes any interrupted deletion.
+ * Proposes and applies the Raft entries that advance the log start or change the manifest (the list of a partition's
+ * records in the object store). The manifest changes as soon as such an entry is committed. Files are deleted once the
+ * entry is also durable on this replica. After a restart the entries are applied again, which completes any interrupted
+ * deletion.
  */
 import { assert } from '../base/assert.ts'
 import { Refused } from '../base/errors.ts'
@@ -13,9 +14,9 @@ import { leadershipLost, waitsForSpace } from './refusals.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
 interface Advance {
-  /** The position of the control entry. */
+  /** The position of the log entry that asks to advance the log start. */
   readonly position: number
-  /** The local log start offset that the control entry asks for. */
+  /** The offset at which the log on the local disk should start. */
   readonly offset: number
 }
 
@@ -26,7 +27,10 @@ interface Waiter extends Advance {
 
 type Driver = Pick<RaftDriver, 'highWatermark' | 'proposeControlEntry' | 'storeHighWatermark'>
 
-/** How long a caller waits while no majority has disk space. The timeout lets it free space in other logs. */
+/**
+ * How long a request to trim the log waits for its commit while no majority of the voters has disk space. After the
+ * timeout, the caller can go on to free space in other logs.
+ */
 const spaceTimeoutMs = 3000
 
 /** The position below which entries are both committed and durable on this replica. */
@@ -41,12 +45,15 @@ export class LogTrimmer implements TurnWatcher {
   /** The committed advances of the log start that are not applied yet, in log order. */
   #advances: Advance[] = []
   #waiters: Waiter[] = []
-  /** The position of the newest committed control entry. */
+  /** The position of the newest committed log entry that is not a record. */
   #committed = -1
   #isTrimming = false
-  /** The first offset that this member must keep; see `Replica.retainFrom`. */
+  /** The first offset that this replica must keep, because its state machine's newest snapshot ends there. */
   #retainedFrom: number
-  /** A log start that the leader has sent directly in this turn, ahead of its control entry; 0 for none. */
+  /**
+   * The offset below which the leader has told this follower to delete records now, without waiting for the log entry
+   * that advances the log start; 0 for none. It is reset after each event-loop turn.
+   */
   #earlyStart = 0
   /** The last log start offset that was reported to listeners. */
   #announcedStart: number
@@ -60,13 +67,16 @@ export class LogTrimmer implements TurnWatcher {
     context.watchTurns(this)
   }
 
-  /** See `Replica.advanceLogStart`. */
+  /**
+   * Replicates a new log start offset, and deletes the records below it after the commit. Resolves with the new start.
+   */
   async advanceLogStart(offset: number): Promise<number> {
     const { name, log, raft } = this.#context
     const { highWatermark } = this.#driver
     if (offset > highWatermark)
       throw new Refused('OFFSET_OUT_OF_RANGE', `${offset} is above the high watermark ${highWatermark}`)
-    // On a full disk the log start may advance before the commit, so also check for an uncommitted control entry.
+    // On a full disk the log start may advance before the entry that asks for it is committed. The caller must still
+    // wait for that commit, so look for such an entry.
     const proposed = this.#proposed(offset, raft.highWatermark)
     if (offset <= logStartOf(log) && proposed === undefined) return logStartOf(log)
     if (offset > this.#retainedFrom) {
@@ -87,54 +97,63 @@ export class LogTrimmer implements TurnWatcher {
     this.#wake()
   }
 
-  /** Deletes the records below `start` at the end of this turn, ahead of the control entry (replica-space.ts). */
+  /**
+   * Deletes the records below `start` at the end of this event-loop turn. A follower with a full disk needs this,
+   * because it may be unable to receive the log entry that advances the log start.
+   */
   trimEarly(start: number): void {
     this.#earlyStart = start
     this.#wake()
   }
 
-  /** On a new leader, proposes the log start again if its control entry was lost, so that followers delete too. */
+  /**
+   * Called on a new leader. If this replica has deleted records but the log entry that asked for it was lost, proposes
+   * that entry again, so that the followers delete the records too.
+   */
   elected(): void {
     const { log, raft, hasMachine } = this.#context
     const { start, base, manifest } = log
     if (start === 0 || hasMachine || raft.leader?.acceptsProposals !== true) return
     const mayBeAheadOfOthers = manifest.entries.length === 0 && !isSingleVoter(raft.membership, raft.id)
     if (!mayBeAheadOfOthers && !isAheadOfManifest(log)) return
-    // If the control entry for this log start is still in the log, nothing was lost.
+    // Nothing needs to be proposed if the log still has the entry that asked for this log start.
     if (this.#proposed(start, base.position) !== undefined) return
     try {
       this.#driver.proposeControlEntry({ kind: 'logStart', offset: start })
     } catch (error) {
-      // Ignore the refusal: it means that the member has failed, which is already reported.
+      // Ignore `Refused`: it means that this replica has failed, and that failure is already reported.
       if (!(error instanceof Refused)) throw error
     }
   }
 
-  /** Drops the advances whose control entries were truncated at `position`, and rejects their callers. */
+  /**
+   * Called when the log was truncated at `position`. Cancels the trims whose entries were removed, and rejects the
+   * callers that wait for those entries.
+   */
   truncated(position: number): void {
     this.#settle((waiter) => waiter.position >= position, leadershipLost())
     this.#advances = this.#advances.filter((advance) => advance.position < position)
     this.#committed = Math.min(this.#committed, position - 1)
   }
 
-  /** Drops all advances, because the new log begins above them. */
+  /** Cancels all pending trims after a Raft snapshot has replaced the log, because the new log starts after them. */
   logReplaced(): void {
     this.#advances = []
     this.#wake()
   }
 
-  /** Rejects all waiting callers. Their control entries stay in the log, and may still take effect. */
+  /** Rejects all waiting callers. The entries that they proposed stay in the log, and may still take effect. */
   rejectAll(refused: Refused): void {
     this.#settle(() => true, refused)
   }
 
-  /** Applies the committed control entries to the manifest, and queues any resulting advance of the log start. */
+  /** Applies the newly committed entries that are not records, and queues a trim if they advance the log start. */
   applyCommitted(): void {
     const { log, raft } = this.#context
     const last = raft.isInstalling ? undefined : log.commitControlEntries(raft.highWatermark)
     if (last === undefined) return
     this.#committed = last.position
-    // Cap the offset, because a manifest received from the leader may name a start that this log has not reached.
+    // Cap the offset, because the leader may have sent a log start that lies beyond this replica's committed entries.
     const offset = Math.min(localStartOf(log.manifest), last.offset)
     if (offset > log.start) this.#advances.push({ position: last.position, offset })
     if (!this.#isTrimming) this.#settleDone()
@@ -163,7 +182,7 @@ export class LogTrimmer implements TurnWatcher {
     this.#context.markDirty()
   }
 
-  /** Resolves when the control entry at `position` is committed, and the local log has been trimmed to `offset`. */
+  /** Resolves when the log entry at `position` is committed, and the local records below `offset` are deleted. */
   #wait(position: number, offset: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const settle = (refused: Refused | null): void => (refused ? reject(refused) : resolve())
@@ -171,7 +190,10 @@ export class LogTrimmer implements TurnWatcher {
     })
   }
 
-  /** Returns the position of a `logStart` entry at or after `from` that asks for at least `offset`, if there is one. */
+  /**
+   * Returns the position of a log entry that advances the log start to at least `offset`, if there is one. The search
+   * begins at position `from`.
+   */
   #proposed(offset: number, from: number): number | undefined {
     const { log } = this.#context
     return log
@@ -196,8 +218,8 @@ export class LogTrimmer implements TurnWatcher {
     assert(offset <= this.#driver.highWatermark, 'only committed records are deleted')
     this.#isTrimming = true
     try {
-      // Store the high watermark first. Trimming makes the committed control entries permanent, so they must not be
-      // truncated after a restart.
+      // Store the high watermark first. Deleting records cannot be undone, so after a restart this replica must still
+      // know that the entries which asked for the deletion are committed.
       this.#driver.storeHighWatermark()
       await log.advanceLogStart(offset)
     } catch (error) {

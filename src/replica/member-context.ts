@@ -1,4 +1,4 @@
-/** The state that the components of one quorum member share. They report occasional events to each other as notices. */
+/** The state that the components of one replica share. They also report events to each other through `notify`. */
 import { Faulted, type Refused } from '../base/errors.ts'
 import { noItems, withItem } from '../base/short-list.ts'
 import { TaskScope } from '../io/task-scope.ts'
@@ -13,7 +13,7 @@ import { isOffline } from './refusals.ts'
 import type { ReplicaEvent } from './replica-event.ts'
 import type { RequiredFiles } from './required-files.ts'
 
-/** An event that the Raft core or another component reports to the quorum member. */
+/** An event that the Raft core or one of a replica's components reports to `QuorumMember`, which routes it. */
 export type MemberNotice =
   | Notice
   | { readonly type: 'statusChanged'; readonly before: Status; readonly status: Status }
@@ -22,7 +22,7 @@ export type MemberNotice =
   | { readonly type: 'deletionAccepted'; readonly start: number }
   | { readonly type: 'failed'; readonly fault: Faulted }
 
-/** A 'closing' member syncs its log and responds to waiting callers, but accepts nothing new. 'failed' is final. */
+/** A 'closing' replica syncs its log and responds to waiting callers, but accepts nothing new. 'failed' is final. */
 export type MemberState = 'running' | 'closing' | 'closed' | 'failed'
 
 /** A component that is called at the end of each event-loop turn, until its work is done. */
@@ -33,7 +33,10 @@ export interface TurnWatcher {
 
 export interface MemberResources {
   readonly name: string
-  /** Whether the log feeds a state machine. A follower that lacks the start of such a log needs the machine's image. */
+  /**
+   * Whether a state machine is built from this log. A follower that needs deleted entries must then be sent a snapshot
+   * of the machine's state.
+   */
   readonly hasMachine: boolean
   readonly host: MemberHost
   readonly log: Log
@@ -48,14 +51,14 @@ export class MemberContext implements MemberResources {
   readonly log: Log
   readonly raft: Raft<LogEntries>
   readonly requiredFiles: RequiredFiles
-  /** This scope is never cancelled: closing the member waits until its tasks have ended. */
+  /** The replica's background tasks. They are never cancelled: closing the replica waits until they have ended. */
   readonly background: TaskScope
   readonly notify: (notice: MemberNotice) => void
   state: MemberState = 'running'
   fault: Faulted | null = null
-  /** Whether this turn has changed something that `Replica.onChange` announces. */
+  /** Whether the listeners of `Replica.onChange` must be called at the end of this event-loop turn. */
   hasChanged = false
-  /** The key by which the host schedules this member. */
+  /** The object that identifies this replica in calls to `ReplicaHost`, which schedules the replica's work. */
   readonly #key: HostedMember
   #watchers: TurnWatcher[] = noItems
 
@@ -75,7 +78,7 @@ export class MemberContext implements MemberResources {
     return this.state === 'running' || this.state === 'closing'
   }
 
-  /** Passes an event to the core, whose `Ready` is processed at the end of this turn. */
+  /** Passes an event to the Raft core. The core's output is processed at the end of this event-loop turn. */
   step(event: Event<LogEntries>): void {
     if (!this.isOpen) return
     this.raft.step(event)
@@ -98,7 +101,10 @@ export class MemberContext implements MemberResources {
     if (this.isOpen) for (const { to, message } of envelopes) this.host.post(this.#key, to, message)
   }
 
-  /** Calls `watcher.endTurn` at the end of each of this member's turns, until it returns false. */
+  /**
+   * Calls `watcher.endTurn` at the end of each event-loop turn that processes this replica, until the call returns
+   * false.
+   */
   watchTurns(watcher: TurnWatcher): void {
     if (!this.#watchers.includes(watcher)) this.#watchers = withItem(this.#watchers, watcher)
   }
@@ -111,7 +117,7 @@ export class MemberContext implements MemberResources {
   }
 
   /**
-   * Takes the member offline after a disk fault. Returns the error with which to reject callers.
+   * Takes the replica offline after a disk fault. Returns the error with which to reject callers.
    * @throws `error` if it is not a disk fault
    */
   fail(error: unknown): Refused {

@@ -32,7 +32,10 @@ export interface MemberHost {
   isConnected(broker: number): boolean
   /** Something has happened to the member: `processReady` is called at the end of this turn. */
   markDirty(member: HostedMember): void
-  /** Schedules `stageProposals` for the end of this turn, after the member has appended a batch in memory. */
+  /**
+   * Called when a leader has appended a batch in memory. The host then calls `member.stageProposals` at the end of this
+   * event-loop turn.
+   */
   markProposed(member: HostedMember): void
   /** Like `markDirty`, but after `delayMs` or a little later. */
   scheduleReady(member: HostedMember, delayMs: number): void
@@ -49,7 +52,10 @@ export interface MemberHost {
   report(event: ReplicaEvent): void
 }
 
-/** The call that a member needs at the end of this turn. `processReady` includes the work of `stageProposals`. */
+/**
+ * The method that the host must call on a replica at the end of this event-loop turn. `processReady` includes the work
+ * of `stageProposals`.
+ */
 export type DueWork = 'nothing' | 'stageProposals' | 'processReady'
 
 /** What a host needs of a member. `QuorumMember` implements it. */
@@ -61,7 +67,9 @@ export interface HostedMember {
   /** When the member needs its next tick, in monotonic ms; Infinity for never. */
   readonly deadlineMs: number
   tick(nowMs: number): void
-  /** Makes a leader's new batches readable. The member marks itself dirty if it also needs `processReady`. */
+  /**
+   * Makes a leader's new batches readable. If more work is needed, the replica asks the host to call `processReady`.
+   */
   stageProposals(): void
   /** Whether a caller waits until its batch is written (`acks=1`). */
   readonly awaitsWrite: boolean
@@ -69,6 +77,8 @@ export interface HostedMember {
   flushLog(): void
   /** Writes, syncs and sends what the consensus core asks for, and notifies the callers that wait for the result. */
   processReady(nowMs: number): void
-  /** Called when the delay of `scheduleSync` has passed: `flush.ms`, or the pause after a full disk. */
+  /**
+   * The host calls this when a scheduled sync is due: after `flush.ms`, or to retry a write that found the disk full.
+   */
   syncDue(): void
 }

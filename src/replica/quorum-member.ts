@@ -1,9 +1,9 @@
 /**
- * One member of one quorum, as its broker and its host see it. This class validates calls, routes notices, and closes
- * the member. These components do the work, and only raft-driver.ts runs in the steady state:
+ * One replica in a Raft group (a *member* of a *quorum*). This class validates calls, routes events between the
+ * components below, and closes the replica. During normal replication only raft-driver.ts runs.
  *
  *     raft-driver.ts     appends, sends and commits       log-trimmer.ts     advances the log start
- *     installer.ts       sends and installs images        voter-changes.ts   changes the voters
+ *     installer.ts       transfers Raft snapshots         voter-changes.ts   changes the voters
  *     restores.ts        handles restored disks           hand-over.ts       moves leadership off a full or slow disk
  */
 import { assert } from '../base/assert.ts'
@@ -65,10 +65,10 @@ export class QuorumMember implements Replica, HostedMember {
   readonly #listeners = new Set<(replica: Replica) => void>()
   readonly #untilReady = new WaitList()
   readonly #untilVerified = new WaitList()
-  /** The callers of `confirmLeadership`, by their read-index id. */
+  /** The callers that wait in `confirmLeadership`, keyed by the id of their request. */
   readonly #untilConfirmed = new Waiters()
   #readIndexId = 0
-  /** The last epoch in which this member became a read-only leader. */
+  /** The last epoch in which this replica led read-only, because too few voters had disk space to commit anything. */
   #readOnlyEpoch = -1
   /** The result of the first `close` or `discard`, which later calls share. */
   #closed: Promise<void> | null = null
@@ -92,7 +92,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.configure(options.settings)
   }
 
-  /** Whether the member has neither failed nor closed. A closing member stays open until it has synced its log. */
+  /** Whether the replica has neither failed nor closed. A closing replica stays open until it has synced its log. */
   get isOpen(): boolean {
     return this.#context.isOpen
   }
@@ -136,7 +136,10 @@ export class QuorumMember implements Replica, HostedMember {
   get areVotersFinal(): boolean {
     return this.isMembershipCommitted && !isJoint(this.membership)
   }
-  /** A new leader becomes ready only at the end of the turn, when `highWatermark` has been updated (R-08). */
+  /**
+   * Whether this leader may accept records. For a new leader this becomes true only at the end of the event-loop turn,
+   * so that callers never see it together with an outdated `highWatermark` (R-08).
+   */
   get isReady(): boolean {
     const { isReady, epoch } = this.#driver.status
     return isReady && epoch === this.#raft.epoch && this.role === 'leader'
@@ -147,7 +150,7 @@ export class QuorumMember implements Replica, HostedMember {
   get isServing(): boolean {
     return this.isReady || this.isReadOnly
   }
-  /** As with `isReady`, a follower counts as in sync only from the end of the turn. */
+  /** A follower counts as in sync only from the end of the event-loop turn, when `highWatermark` is up to date. */
   get followerSync(): Replica['followerSync'] {
     return this.isOpen && this.#driver.status.isInSync ? this.#raft.followerSync : 'out-of-sync'
   }
@@ -301,7 +304,7 @@ export class QuorumMember implements Replica, HostedMember {
     if (!this.#isRunning || !this.#acceptsProposals) throw notLeader()
   }
 
-  // Methods that the host calls
+  // Methods that `ReplicaHost` calls
 
   /** @param from the sending member */
   receive(from: number, message: Message<LogEntries>, nowMs = this.#context.host.nowMs()): void {
@@ -344,7 +347,7 @@ export class QuorumMember implements Replica, HostedMember {
   stepLiveness(event: LivenessEvent): void {
     if (!this.isOpen) return
     if (!('peer' in event)) this.#raft.step(event)
-    // During a repair a leader has two peers on one broker: the lost member and its replacement.
+    // The event names a broker. A leader has two peers on that broker while a lost replica there is being replaced.
     else for (const peer of this.peers) if (brokerOf(peer) === event.peer) this.#raft.step({ ...event, peer })
     this.#context.host.deadlineChanged(this)
   }
@@ -387,7 +390,7 @@ export class QuorumMember implements Replica, HostedMember {
     for (const listener of this.#listeners) listener(this)
   }
 
-  // Notices
+  // Events from the Raft core and the components
 
   #onNotice(notice: MemberNotice): void {
     switch (notice.type) {
@@ -446,7 +449,7 @@ export class QuorumMember implements Replica, HostedMember {
     )
       context.report('debug', 'replica.role', `${role}${isReady ? ', ready' : ''}, epoch ${epoch}`)
     if (before.role === 'leader' && !isSameRole) {
-      // Resolve callers before rejecting the rest: the leader's last turn may have committed their changes.
+      // First resolve the callers whose changes were committed just before leadership was lost. Then reject the rest.
       this.#trimmer.applyCommitted()
       this.#voterChanges.endTurn()
       this.#rejectAll(leadershipLost(), notLeader())

@@ -1,13 +1,13 @@
 /**
- * Drives the Raft core by carrying out each `Ready` in the order that raft/ready.ts states: it appends, sends, and acts
- * on the high watermark. Everything else is passed on as a notice. A replicated write takes three steps:
+ * Does the work that the Raft core asks for in each `Ready` (raft/ready.ts): appends to the log, sends messages, and
+ * acts on the high watermark. Rarer work is passed on to other components. A replicated write takes three steps:
  *
  *     propose        appends to the log in memory, and steps 'proposed'
  *     end of turn    processReady stages the log, requests a sync and sends appends. The sync later steps 'logDurable'
  *     a later turn   Ready has a new high watermark: processReady acknowledges the batches below it
  *
- * No decision spans an await. The result of an await is a new event, and the core checks whether it still applies
- * (R-10, R-11).
+ * No decision spans an await. The result of an await is passed to the core as a new event, and the core checks whether
+ * that result is still relevant (R-10, R-11).
  */
 import { assert } from '../base/assert.ts'
 import { releaseAll } from '../base/buffer-pool.ts'
@@ -33,7 +33,7 @@ import type { WatermarkFile } from './watermark-file.ts'
 export interface DriverOptions {
   readonly hardStateFile: HardStateFile
   readonly watermarkFile: WatermarkFile
-  /** See `OpenOptions`. */
+  /** Returns the id of a broker's disk, which is stored in the log entries that change the voters. */
   readonly diskOf: ((broker: number) => string) | undefined
   readonly settings: ReplicaSettings
 }
@@ -50,7 +50,7 @@ export class RaftDriver {
   readonly #followerReads: FollowerReads
   #highWatermark: number
   #status: Status
-  /** The high watermark and the status that Raft has reported in this turn; -1 and null if unchanged. */
+  /** The high watermark and the status that Raft has reported in this event-loop turn; -1 and null if unchanged. */
   #newHighWatermark = -1
   #newStatus: Status | null = null
 
@@ -65,23 +65,23 @@ export class RaftDriver {
     this.acknowledgements = new Acknowledgements(log, raft)
     this.#followerReads = new FollowerReads(context, space)
     this.#highWatermark = log.offsetAt(raft.highWatermark)
-    // No real epoch equals -1, so the first turn announces a change of role.
+    // Start with an epoch that no real status has, so that the first real status is reported as a change.
     this.#status = { ...raft.status, role: 'follower', epoch: -1, isReady: false }
   }
 
   /**
-   * The high watermark at the end of the last turn, as an offset. It falls only when a majority has lost committed
-   * records in a power failure, which `flush.messages` above 1 allows.
+   * The high watermark at the end of the last event-loop turn, as an offset. It falls only when a majority has lost
+   * committed records in a power failure, which can happen if `flush.messages` is above 1.
    */
   get highWatermark(): number {
     return this.#highWatermark
   }
-  /** The status at the end of the last turn. It is consistent with `highWatermark`. */
+  /** The Raft status at the end of the last event-loop turn, so that it is consistent with `highWatermark`. */
   get status(): Status {
     return this.#status
   }
 
-  /** See `Replica.propose`. The caller has checked that this member may propose the batch. */
+  /** Appends one batch to the leader's log in memory. The caller has checked that this replica accepts proposals. */
   propose(batch: Buffer): Proposed {
     const log = this.#log
     const { epoch } = this.#raft
@@ -99,7 +99,7 @@ export class RaftDriver {
     return { baseOffset, endOffset: log.end, epoch }
   }
 
-  /** Appends a control entry on the leader, and returns its position. @throws Refused */
+  /** Appends a Raft entry that is not a record to the leader's log, and returns its position. @throws Refused */
   proposeControlEntry(controlEntry: ControlEntry): number {
     try {
       this.#maybeStartEpoch()
@@ -111,7 +111,10 @@ export class RaftDriver {
     }
   }
 
-  /** Makes a leader's new batches readable. A single voter then only requests a sync, and skips `processReady`. */
+  /**
+   * Makes a leader's new batches readable. As a fast path, a leader without followers then only requests a sync. Any
+   * other leader schedules `processReady`.
+   */
   stageProposals(): void {
     const { leader } = this.#raft
     if (leader === null || !this.#context.isOpen) return
@@ -127,7 +130,10 @@ export class RaftDriver {
     } else this.#context.markDirty()
   }
 
-  /** Does everything that the core has asked for in this turn. Returns false if the member has failed. */
+  /**
+   * Does all the work that the Raft core has asked for in this event-loop turn. Returns false if the replica has
+   * failed.
+   */
   processReady(nowMs: number): boolean {
     try {
       this.#drainReady()
@@ -138,14 +144,18 @@ export class RaftDriver {
     }
     this.uncommitted.endTurn(this.#log.end)
     if (this.#newHighWatermark >= 0) this.#updateHighWatermark()
-    // Update the status first, because a member that has lost its leadership must acknowledge nothing.
+    // Update the status first, so that a replica that has just lost its leadership acknowledges no batches.
     if (this.#newStatus !== null) this.#updateStatus(this.#newStatus)
     this.acknowledgements.release(this.#highWatermark)
     if (this.#log.writeStall !== null) this.#context.notify({ type: 'writeStalled' })
     return true
   }
 
-  /** Stores the high watermark, except for a single voter or with `flush.messages` above 1. @throws Faulted */
+  /**
+   * Saves the high watermark to its file. A partition with one voter skips this, and so does a partition whose writes
+   * are not synced (`flush.messages` above 1).
+   * @throws Faulted
+   */
   storeHighWatermark(): void {
     const { membership, highWatermark } = this.#raft
     if ((membership.voters.length > 1 || isJoint(membership)) && !this.sync.isWrittenDurable)
@@ -154,18 +164,18 @@ export class RaftDriver {
 
   /** @throws Faulted */
   #drainReady(): void {
-    // Make a leader's new batches readable first, so that this `Ready` can already send and commit them.
+    // Make a leader's new batches readable first, so that they can be sent and committed in this event-loop turn.
     if (this.#raft.role === 'leader') this.#stage()
     this.sync.reportDurable()
     const hasRead = this.#followerReads.start(this.#applyReady())
-    // A read served from memory, or a write that counts as durable, produces another `Ready` at once.
+    // The Raft core has more output at once if a log read was served from memory, or a write counts as durable.
     if (this.sync.reportDurable() || hasRead) {
       do this.#followerReads.postpone(this.#applyReady())
       while (this.sync.reportDurable())
     }
   }
 
-  /** Carries out the next `Ready`, except for its log reads, which are returned to the caller. */
+  /** Does the work in the Raft core's next `Ready`, except for the log reads, which are returned to the caller. */
   #applyReady(): readonly LogRead[] {
     const context = this.#context
     const log = this.#log
@@ -230,7 +240,10 @@ export class RaftDriver {
     }
   }
 
-  /** Appends the epoch start if it is missing: a single voter defers it until its first proposal. */
+  /**
+   * Appends the epoch's first entry (Raft's no-op entry) if it is missing. A leader that is the only voter delays that
+   * entry until its first proposal.
+   */
   #maybeStartEpoch(): void {
     const { leader, id, epoch } = this.#raft
     if (leader?.needsEpochStart !== true) return
@@ -253,7 +266,7 @@ export class RaftDriver {
     const before = this.#highWatermark
     const offset = this.#log.offsetAt(this.#newHighWatermark)
     this.#newHighWatermark = -1
-    // While the log is being replaced, the position belongs to the old log and may give a lower offset.
+    // Do not lower the high watermark while a snapshot is replacing the log: Raft's position refers to the old log.
     if (offset === before || (offset < before && this.#raft.isInstalling)) return
     this.#highWatermark = offset
     this.#context.hasChanged = true

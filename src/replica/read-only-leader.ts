@@ -1,23 +1,26 @@
 /**
- * A new leader is ready when it has committed an entry of its epoch (R-08). If that needs a voter without disk space,
- * the wait can last until an operator acts, so the leader becomes *read-only*:
+ * A new leader is ready when it has committed an entry of its epoch (R-08). If that commit needs a voter whose disk is
+ * full, the wait can last until an operator acts. So the leader becomes *read-only* in the meantime:
  *
  *     elected ──► read-only ──► ready          after an election timeout without a majority that has space
  *        └────────────────────────▲
  *
- * A read-only leader serves the records below its high watermark, and proposes their deletion. Both are safe, because
- * those records are committed. But an earlier leader may have committed more, so the high watermark is the end of the
- * partition only if no record follows it.
+ * A read-only leader serves the records below its high watermark, and may propose to delete them. Both are safe,
+ * because those records are committed. But an earlier leader may have committed more. So this leader knows where the
+ * partition ends only if its log has no records above the high watermark.
  * @source KIP-207
  */
 import type { MemberContext, TurnWatcher } from './member-context.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
-/** Watches one epoch of a leader until it is ready, and calls `onReadOnly` if it has to become read-only first. */
+/**
+ * Watches a new leader until it is ready. Calls `onReadOnly` if too few voters have disk space for it to become ready.
+ */
 export function watchUntilReady(context: MemberContext, space: ReplicaSpace, onReadOnly: () => void): void {
   const { raft, host } = context
   const { epoch } = raft
-  // Wait an election timeout: no follower is in sync at first, so one full disk would look like a lost majority.
+  // Wait an election timeout first. A new leader has no in-sync followers yet, so a single full disk would look as if
+  // no majority could store records.
   const dueMs = host.nowMs() + raft.electionTimeoutMs
   const watcher: TurnWatcher = {
     endTurn: () => {

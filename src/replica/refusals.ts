@@ -22,7 +22,10 @@ export function tooMuchUncommitted(replica: string, bytes: number): Refused {
   )
 }
 
-/** The error for a control entry that cannot commit, because a majority lacks space for the records before it. */
+/**
+ * Returns the error for a change that cannot be committed yet, because a majority of the replicas lacks disk space for
+ * the records that precede the change in the log.
+ */
 export function waitsForSpace(): Refused {
   return new Refused(
     'REQUEST_TIMED_OUT',

@@ -46,10 +46,11 @@ export interface HostSettings {
   readonly tickMs: number
   readonly electionTimeoutMs: number
   readonly heartbeatMs: number
-  /** `RaftSettings` documents `votesAtStart` and `limitsCommitNotifications`. */
+  /** Lets replicas vote right after a start, without waiting an election timeout. Set it if no leader can exist. */
   readonly votesAtStart?: boolean
+  /** Makes leaders tell each follower about new commits at most once per heartbeat interval. */
   readonly limitsCommitNotifications?: boolean
-  /** The most syncs of logs and hard states that may run at the same time. */
+  /** The most disk syncs, of logs and of Raft votes, that may run at the same time. */
   readonly syncsInFlightMax: number
   /** The size of one append to a follower, approximately. Default: 1 MiB. */
   readonly appendBytesMax?: number
@@ -84,16 +85,18 @@ export interface OpenOptions {
   readonly name: string
   /** Default: 0. */
   readonly incarnation?: number
-  /** The directory of the log, which also holds the hard state. */
+  /** The directory of the log. It also holds the file with the replica's Raft epoch and vote. */
   readonly directory: string
   /** The open log. The replica owns it from now on, and closes it. */
   readonly log: Log
   /**
-   * The initial voters, the same on every member. A `voters` control entry in the log overrides them. In a new quorum
-   * the first voter stands for election at once.
+   * The initial voters, which must be the same on every replica. A log entry that changes the voters overrides them. In
+   * a new Raft group, the first voter starts an election at once.
    */
   readonly voters: readonly number[]
-  /** Returns a broker's disk id. Brokers of feature level 3 expect these ids in `voters` entries (log/log.ts). */
+  /**
+   * Returns the id of a broker's disk. Brokers of feature level 3 expect these ids in log entries that change voters.
+   */
   readonly diskOf?: ((broker: number) => string) | undefined
   /**
    * The state of a machine is built from this log, which is trimmed only where an image
@@ -111,12 +114,12 @@ export interface OpenOptions {
   /** See `RestoreGuardOptions` for these two. */
   readonly isRestarted?: boolean
   readonly epochFloor?: number | undefined
-  /** Saves records before they are truncated; see `Raft.possiblyCommittedTail`. */
+  /** Saves a copy of records that may have been committed, before a new leader makes this replica truncate them. */
   readonly keepTail?: KeepTail
   readonly settings: ReplicaSettings
 }
 
-/** Hard states are only written at elections, so a few file descriptors are enough for all quorums. */
+/** The files with Raft votes are written only at elections, so a few file descriptors are enough for all replicas. */
 const hardStateFilesOpenMax = 8
 
 /**
@@ -148,7 +151,7 @@ export class ReplicaHost implements MemberHost {
   /** Members to which something has happened in this turn. */
   #dirty: HostedMember[] = []
   #isProcessing = false
-  /** The receive time that all messages of this turn share; -1 before the first message. */
+  /** The receive time for all messages of this event-loop turn, to save clock reads; -1 before the first message. */
   #receivedMs = -1
   /** The messages of this turn, by peer. */
   readonly #outgoing = new Map<number, PeerMessage[]>()
@@ -288,9 +291,10 @@ export class ReplicaHost implements MemberHost {
       return false
     }
     if (incarnationOf(member.member) !== toIncarnation) return false
-    // Retain the batches until `RaftDriver.#applyOperation` appends and releases them at the end of the turn.
+    // Keep the batches' memory alive until the end of this event-loop turn, when `RaftDriver` appends and releases
+    // them.
     if (message.type === 'appendRequest' && message.entries !== null) retainAll(message.entries.batches)
-    // Read the clock once per turn. If no member is dirty yet, this message is the first of its turn.
+    // Read the clock only for the first message of an event-loop turn, when no replica has pending work yet.
     if (this.#dirty.length === 0 || this.#receivedMs < 0) this.#receivedMs = this.nowMs()
     member.receive(memberOf(from, fromIncarnation), this.#withValidSession(from, message), this.#receivedMs)
     return true
@@ -402,7 +406,8 @@ export class ReplicaHost implements MemberHost {
     const messages = this.#outgoing.get(to)
     if (messages !== undefined) messages.push(sent)
     else {
-      // Messages that waited for a hard state are posted outside `#processDirty`, so their send is scheduled here.
+      // `#processDirty` sends the messages that are posted while it runs. A message that has waited for a vote to reach
+      // the disk is posted at another time, so schedule its send here.
       if (this.#outgoing.size === 0 && !this.#isProcessing) this.clock.soon(this.#sendAll)
       this.#outgoing.set(to, [sent])
       this.#brokerHeartbeats.meet(to)
@@ -488,7 +493,7 @@ function stageProposals(members: readonly HostedMember[]): void {
   for (const member of members) {
     if (member.due !== 'stageProposals') continue
     member.stageProposals()
-    // Keep `due` if the member has marked itself dirty during the call.
+    // Do not reset `due` if the replica has asked for `processReady` during the call.
     if (member.due === 'stageProposals') member.due = 'nothing'
   }
 }

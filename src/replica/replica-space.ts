@@ -1,16 +1,16 @@
 /**
  * Decides how a replica behaves when disk space runs out (R-46). docs/internals/full-disks.md has the reasons.
  *
- *     state       when                                     as a leader               as a follower
+ *     state       when                                 as a leader                        as a follower
  *     available
- *     low         its broker is out of space               hands over                is sent only control entries
- *     stalled     a write of its log has found no space    hands over, or resigns    accepts no more entries
+ *     low         its broker is out of space           transfers leadership               is sent no records
+ *     stalled     a log write failed on a full disk    transfers leadership, or resigns   accepts no more entries
  *
  * A 'low' or 'stalled' replica also lets the others campaign first. The state is not stored, and ends when the disk has
  * space again.
  *
- * A control entry that advances the log start is replicated after the records before it. A replica that cannot write
- * those records is told of the deletion directly instead (`deletionFor`, `accept`).
+ * The log entry that advances the log start is replicated after the records before it. A follower that has no space for
+ * those records would never get that entry, so the leader tells it directly what to delete (`deletionFor`, `accept`).
  */
 import { Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
@@ -49,7 +49,9 @@ export class ReplicaSpace {
     return outOfSpace.size === 0 || !outOfSpace.has(brokerOf(member))
   }
 
-  /** Whether this member is out of disk space, or leads a quorum in which no majority has disk space. */
+  /**
+   * Whether this replica is out of disk space, or is the leader and cannot commit because too few voters have space.
+   */
   get isShort(): boolean {
     return this.state !== 'available' || this.lacksMajority
   }
@@ -110,8 +112,8 @@ export class ReplicaSpace {
   }
 
   /**
-   * The newest committed start of the local log. If no majority has disk space, a proposed start counts too, because
-   * committing the proposal may need the space that the deletion frees.
+   * Returns the offset below which local records may be deleted: the newest committed log start. If no majority has
+   * disk space, an uncommitted log start counts too, because its commit may need the space that the deletion frees.
    */
   #decidedStart(): number {
     const { log, raft } = this.#context
@@ -126,9 +128,9 @@ export class ReplicaSpace {
   }
 
   /**
-   * While no majority has disk space, the log start that a leader applies before its commit; otherwise null. The leader
-   * deletes early if it needs the space itself, if that spares a full voter from storing the deleted records, or if an
-   * earlier leader may have acknowledged the deletion.
+   * The offset below which the leader deletes records without waiting for the deletion to be committed; null if it must
+   * wait. It deletes early only while no majority has disk space, and only if it needs the space itself, if a full
+   * voter then need not store those records, or if an earlier leader may have acknowledged the deletion.
    */
   get leaderEarlyStart(): number | null {
     const { log, raft, hasMachine } = this.#context
@@ -156,8 +158,8 @@ export class ReplicaSpace {
   }
 
   /**
-   * Whether to drop an append request, so that a stalled log does not grow in memory. A request that overlaps the log
-   * is accepted, because it may truncate the entries that could not be written.
+   * Whether to drop an append request because the disk is full, so that unwritten entries do not pile up in memory. A
+   * request that overlaps the log is accepted, because it may truncate the entries that could not be written.
    */
   drops({ from }: AppendRequest<LogEntries>): boolean {
     return this.#context.log.writeStall !== null && from >= this.#context.raft.endPosition

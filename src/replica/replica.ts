@@ -1,6 +1,6 @@
 /**
- * One member of one quorum: the consensus core (src/raft), its log (src/log) and its hard state. A quorum of one
- * takes exactly the same code path.
+ * A replica is one member of a Raft group (a *quorum*). It consists of the consensus core (src/raft), its log
+ * (src/log), and its stored epoch and vote. A group with one replica takes exactly the same code path.
  *
  * All members of a broker share one `ReplicaHost`. `propose`, messages and finished I/O mark a member
  * as dirty, and at the end of the turn the host processes every dirty member: one write per log, one
@@ -33,21 +33,28 @@ export interface Replica {
   /** The newest membership in the log, committed or not. Its ids are members. */
   readonly membership: Membership
   readonly isMembershipCommitted: boolean
-  /** See `RaftOptions.isNonElectable`. */
+  /** Whether this voter may not campaign, because it has lost its log and has not caught up with a leader yet. */
   readonly isNonElectable: boolean
   /** This member leads and commits without any other. That is never so in a joint configuration. */
   readonly isSingleVoter: boolean
   /** Whether `voters` is committed and no longer joint with the former voters. */
   readonly areVotersFinal: boolean
-  /** On a serving leader, the voters that are in sync, including the leader. Empty on any other member. */
+  /**
+   * The in-sync voters, including the leader. The list is empty unless this replica is a leader that serves clients.
+   */
   readonly inSync: readonly number[]
   /** On the leader, the brokers that receive the log without being voters; [] otherwise. */
   readonly observers: readonly number[]
-  /** Whether this member leads and the start of its epoch is committed. Only then may it accept records (R-08). */
+  /**
+   * Whether this replica leads and has committed the first entry of its epoch. Only then may it accept records (R-08).
+   */
   readonly isReady: boolean
-  /** Whether this member leads, but cannot become ready for lack of disk space; see read-only-leader.ts. */
+  /**
+   * Whether this replica leads but cannot accept records, because too few voters have disk space to commit the first
+   * entry of its epoch.
+   */
   readonly isReadOnly: boolean
-  /** Whether this member is a ready or read-only leader. Both serve committed records, and may delete them. */
+  /** Whether this replica is a leader that serves committed records and may delete them: `isReady` or `isReadOnly`. */
   readonly isServing: boolean
   /** Whether this follower is in sync. Unless it is 'out-of-sync', consumers may read below its high watermark. */
   readonly followerSync: FollowerSync
@@ -68,9 +75,9 @@ export interface Replica {
    */
   propose(batch: Buffer): Proposed
   /**
-   * Whether this member leads, but would refuse a batch of this size for the moment: it is not ready yet, is
-   * transferring its leadership, or has too many uncommitted bytes. `onChange` fires when such a wait ends. A leader
-   * that is waiting for disk space is not busy, because that wait may never end.
+   * Whether this replica leads, but would briefly refuse a batch of this size: it is not ready yet, is transferring its
+   * leadership, or has too many uncommitted bytes. `onChange` fires when such a wait ends. A leader that is waiting for
+   * disk space does not count as busy, because that wait may never end.
    */
   isBusy(bytes: number): boolean
   /**
@@ -93,8 +100,9 @@ export interface Replica {
    */
   advanceLogStart(offset: number): Promise<number>
   /**
-   * Proposes a change of `log.manifest`, and resolves when its control entry is committed and applied. The change has
-   * no effect if it does not fit the manifest by then, or if another change was proposed first. Needs feature level 4.
+   * Proposes a change of `log.manifest`, which lists the partition's records in the object store. Resolves when the
+   * change is committed and applied. The change has no effect if it does not fit the manifest by then, or if another
+   * change was proposed first. Needs feature level 4.
    * @throws Refused NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT (leadership lost: the manifest may
    * yet change)
    */
@@ -120,7 +128,8 @@ export interface Replica {
    * Resolves when this member is known to have led after the call, so that its high watermark is not
    * older than the call (a read barrier, R-35): a majority has replied to a heartbeat that was sent since.
    * A single voter knows it at once.
-   * @param state 'serving' also confirms a read-only leader. Its high watermark may lag behind earlier commits.
+   * @param state with 'serving', a read-only leader is confirmed too, although its high watermark may miss commits of
+   *   earlier leaders
    * @throws Refused NOT_LEADER_OR_FOLLOWER, within an election timeout; KAFKA_STORAGE_ERROR
    */
   confirmLeadership(state?: 'ready' | 'serving'): Promise<void>
@@ -145,10 +154,11 @@ export interface Replica {
    */
   whenVerified(): Promise<void>
   /**
-   * The listener is called at most once per turn, when the high watermark, the log start, the role, the epoch, the
-   * leader, the membership, `isReadOnly` or `followerSync` has changed, when all voters of a new leader are in sync,
-   * when a transfer of leadership begins or is abandoned, and when the replica closes or fails. Returns a function that
-   * unsubscribes.
+   * Calls the listener, at most once per event-loop turn, after any of these events. Returns a function to unsubscribe.
+   * - The high watermark, log start, role, epoch, leader, membership, `isReadOnly` or `followerSync` has changed.
+   * - All voters of a new leader are in sync.
+   * - A transfer of leadership has begun or was abandoned.
+   * - The replica has closed or failed.
    */
   onChange(listener: (replica: Replica) => void): () => void
   configure(settings: ReplicaSettings): void

@@ -7,8 +7,9 @@ import { emptyBatch, emptyBatchOffsetsMax } from '../records/empty-batch.ts'
 import type { Replica } from './replica.ts'
 
 /**
- * Installs `manifest` in an empty partition. Call it on the leader; it is safe to retry. Empty batches advance the log
- * to the manifest's end offset, and are deleted when the manifest is installed. Needs feature level 4.
+ * Restores an empty partition from `manifest`, which lists the partition's records in the object store. Call it on the
+ * leader; it is safe to retry. It first appends empty batches to advance the log to the manifest's end offset. Those
+ * batches are deleted when the manifest is installed. Needs feature level 4.
  * @throws Refused INVALID_REQUEST when the partition has records of its own; NOT_LEADER_OR_FOLLOWER, also while the
  *   leader epoch is being raised; otherwise as `Replica.changeManifest`
  */

@@ -1,4 +1,7 @@
-/** Handles the effects of disks that were restored to an older state. raft/restores.ts explains the rules. */
+/**
+ * Limits the damage when other replicas' disks were restored from an older copy, so that a new leader may lack
+ * committed records. raft/restores.ts has the rules.
+ */
 import { formatMember } from '../base/member.ts'
 import type { AppendRequest, InstallRequest } from '../raft/message.ts'
 import { divergedFault } from './diverged.ts'
@@ -26,8 +29,8 @@ export class Restores {
   }
 
   /**
-   * Delays a request that would discard possibly committed records, until those records are saved. Other requests are
-   * dropped meanwhile. Returns false if the Raft core may receive the request now.
+   * Delays a leader's request that would discard possibly committed records, until a copy of those records is saved.
+   * Other such requests are dropped meanwhile. Returns false if the Raft core may receive the request now.
    */
   holdsBack(from: number, message: AppendRequest<LogEntries> | InstallRequest): boolean {
     if (this.isSavingTail) return true
@@ -35,7 +38,7 @@ export class Restores {
     const { log, raft, host } = context
     const keepTail = this.#keepTail
     const position = raft.possiblyCommittedTail(message)
-    // Entries that are not readable yet were never acknowledged by this member, so they need no saving.
+    // This replica has never acknowledged entries beyond `readablePosition`, so they need no saving.
     if (position < 0 || position >= log.readablePosition || keepTail === undefined) return false
     const covered = message.type === 'installRequest' ? coveredEnd(message, log.lastEpoch) : 0
     const offset = Math.max(log.offsetAt(position), log.start, covered)

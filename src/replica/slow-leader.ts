@@ -3,10 +3,10 @@
  * replaces it, while every commit waits for its syncs. The leader compares its disk with those of its voters, and
  * transfers leadership to a far faster voter.
  *
- * A sample measures two times for one log position: until it is durable here, and until the first other voter reports
- * it as durable. The second time includes a round trip. A process that was paused finds both times long, and so does a
- * cluster in which all disks are slow. A leader takes one sample per heartbeat, and samples continuously only after a
- * slow sample.
+ * Each sample times one log position twice: until it is durable on the leader, and until the first other voter reports
+ * it as durable. The second time includes a round trip. If the process was paused, or all disks are slow, both times
+ * are long and the leader stays. A leader takes one sample per heartbeat, and samples continuously only after a slow
+ * sample.
  */
 import type { Raft } from '../raft/raft.ts'
 import type { LogEntries } from './log-entries.ts'
@@ -20,7 +20,7 @@ export interface SlowLeaderSettings {
   readonly windows: number
 }
 
-/** A voter that should lead instead, and a comparison of the sync times for the operator. */
+/** A voter with a faster disk that should lead instead. `times` compares the sync times, as text for a warning. */
 export interface Successor {
   readonly voter: number
   readonly times: string
@@ -57,7 +57,7 @@ export class SlowLeader {
     this.#host = host
   }
 
-  /** Updates the current sample. Called at the end of each turn, until it returns 'fast'. */
+  /** Continues to time the disks. Called at the end of each event-loop turn, until it returns 'fast'. */
   endTurn(): Successor | 'fast' | 'undecided' {
     const raft = this.#raft
     if (!raft.isReady || raft.membership.voters.length === 1) return 'fast'

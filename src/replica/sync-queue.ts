@@ -1,6 +1,6 @@
 /**
- * Runs the syncs of a broker's logs and hard states in request order, with limited concurrency. More concurrent syncs
- * would not make the disk faster, and would fill the thread pool, which reads need too (R-42).
+ * Runs the disk syncs of a broker's logs and Raft votes in request order, with limited concurrency. More concurrent
+ * syncs would not make the disk faster, and would fill the thread pool, which reads need too (R-42).
  */
 import { Deque } from '../base/deque.ts'
 import type { Clock } from '../io/world.ts'

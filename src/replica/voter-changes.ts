@@ -1,4 +1,4 @@
-/** Changes the voters of one quorum. Only one change may be in progress at a time. */
+/** Changes the voters of one Raft group. Only one change may be in progress at a time. */
 import { Refused } from '../base/errors.ts'
 import { brokerOf, formatMember } from '../base/member.ts'
 import { isInForce, isJoint, type Membership } from '../raft/membership.ts'
@@ -28,7 +28,11 @@ export class VoterChanges implements TurnWatcher {
     this.#context = context
   }
 
-  /** See `Replica.changeVoters`. Returns null if nothing has to change. @throws Refused */
+  /**
+   * Starts a change of the voters on the leader. Returns a promise that resolves when the change is complete, or null
+   * if nothing has to change.
+   * @throws Refused
+   */
   begin(voters: readonly number[], revision: number): Promise<void> | null {
     const context = this.#context
     const { name, raft } = context
@@ -48,7 +52,9 @@ export class VoterChanges implements TurnWatcher {
     })
   }
 
-  /** Cancels a change that is not in the log yet. Its caller is rejected at once, so a new change can begin. */
+  /**
+   * Cancels a change of voters that is not in the log yet. Its promise is rejected at once, so a new change can begin.
+   */
   cancel(): void {
     const wasWaiting = this.#context.raft.leader?.voterChange === 'waiting'
     this.#context.step({ type: 'cancelVoterChange' })

@@ -1,12 +1,12 @@
 /**
- * Stores the high watermark of a member in the file `watermark` in its partition's directory: two slots that are
- * written in turn, never synced.
+ * Stores a replica's high watermark in the file `watermark` in the partition's directory. The file has two slots that
+ * are written alternately, and is never synced.
  *
  *     slot: uint32 crc32c of the position, int64 position
  *
- * The file is a hint (R-36). An old position is still valid, because committed entries stay committed. If the file is
- * torn or lost, the member learns the high watermark from the leader. The hard state has a separate file, because its
- * writes must be synced.
+ * The file is only a hint (R-36). An old position is still valid, because committed entries stay committed. If the file
+ * is torn or lost, the replica learns the high watermark from the leader. The Raft epoch and vote have a separate file,
+ * because they must be synced.
  */
 import { int64At, putInt64 } from '../base/big-endian.ts'
 import { crc32c } from '../base/crc32c.ts'
@@ -46,7 +46,7 @@ export class WatermarkFile {
     return this.#stored
   }
 
-  /** Returns true at most once every `everyMs`, when the position should be stored. */
+  /** Returns whether it is time to store the high watermark again. Returns true at most once every `everyMs`. */
   takeDue(nowMs: number): boolean {
     if (nowMs - this.#storedMs < everyMs) return false
     this.#storedMs = nowMs

@@ -39,7 +39,8 @@ interface Reading {
 }
 
 /**
- * A cached upper bound of the current time by the clocks of `voters`, computed when the local clock showed `wallMs`.
+ * A cached estimate of the current time. `latestMs` is the latest that it could be according to the clocks of `voters`,
+ * at the moment when the local clock showed `wallMs`.
  */
 interface ComputedTime {
   readonly voters: readonly number[]
@@ -68,8 +69,8 @@ export class AgreedClock extends BackgroundLoop {
   #offsets: readonly number[] = []
   #reportedJump: Jump | null = null
   /**
-   * Caches `appendTime` until the next clock reading. The key is the sum of the voters' ids, so that partitions with
-   * the same voters share an entry.
+   * Caches the results of `appendTime` until a broker's clock is read again. The key is the sum of the voters' ids, so
+   * that partitions with the same voters share an entry.
    */
   readonly #appendTimes = new Map<number, ComputedTime>()
   #saved = { atMs: -Infinity, offsetMs: 0 }
@@ -107,8 +108,8 @@ export class AgreedClock extends BackgroundLoop {
   }
 
   /**
-   * Returns the append timestamp for a partition with these voters. A cached result is briefly advanced by the local
-   * wall clock instead of being recomputed.
+   * Returns the timestamp for records appended to a partition, based on the clocks of its voters. For a short while,
+   * later calls reuse the result and add the time that has passed on the local clock.
    */
   appendTime(voters: readonly number[]): number {
     const wallMs = this.#options.world.clock.now()

@@ -1,29 +1,34 @@
 /**
- * Chooses the time against which a replica checks delete horizons, the times after which compaction removes tombstones.
- * The replicas' clocks give a range for the current time, from `earliestMs` to `latestMs`. A horizon is set to
- * `latestMs` plus `delete.retention.ms`. Checking it against `earliestMs` is always safe, but keeps a tombstone longer
- * by the difference between the clocks.
+ * Decides when compaction may remove a tombstone although the replicas' clocks disagree. Those clocks put the current
+ * time between `earliestMs` and `latestMs`. A tombstone's expiry time, its *delete horizon*, is set to `latestMs` plus
+ * `delete.retention.ms`. Comparing the horizon with `earliestMs` is always safe, but keeps the tombstone longer by the
+ * difference between the clocks.
  *
- * Checking against `latestMs` is safe once this replica has held the batch for `delete.retention.ms` and `latestMs` has
- * not jumped meanwhile. A horizon that was set before a jump or by another replica has then lasted long enough. Any
- * other horizon was set by the same clock that checks it.
+ * Comparing it with `latestMs` is safe once this replica has held the batch for `delete.retention.ms` without a jump of
+ * `latestMs`. If the horizon was set before a jump or by another replica, the tombstone has by then stayed long enough.
+ * Otherwise the same clock both set the horizon and checks it.
  */
 import type { Sighting } from './segment-ages.ts'
 import { clockToleranceMs } from './steady-clock.ts'
 import type { Present } from './time-range.ts'
 
-/** How often the log end is sampled per `delete.retention.ms`. A tombstone may stay one sampling interval longer. */
+/**
+ * How many times per `delete.retention.ms` the log end offset is sampled, to learn how long batches have been held.
+ * Tombstones may be kept one sampling interval longer than configured.
+ */
 const sightingsPerRetention = 16
 
 export class HorizonClock {
-  /** `latestMs` minus the monotonic time at the last `observe`. A change of this difference reveals a clock jump. */
+  /**
+   * The wall-clock time minus the monotonic time at the last `observe`. If this difference changes, a clock has jumped.
+   */
   #offsetMs = Infinity
   /** Samples of the log end offset since the last clock jump, oldest first. */
   #sightings: Sighting[] = []
 
   /**
-   * Samples the log end and detects clock jumps. Call it before each compaction, so that no delete horizon is set
-   * after an undetected jump.
+   * Samples the log end offset and detects clock jumps. Call it before each compaction, so that a jump is noticed
+   * before compaction sets the expiry time of any tombstone.
    * @param endOffset the end of the committed records
    */
   observe(
@@ -42,7 +47,8 @@ export class HorizonClock {
   }
 
   /**
-   * Returns a function from an offset to the time against which its delete horizon is checked. Call `observe` first.
+   * Returns a function that maps a tombstone's offset to the time that compaction uses as "now" when it checks whether
+   * the tombstone has expired. Call `observe` first.
    */
   expiryTimes({ earliestMs, latestMs, monotonicMs }: Present, deleteRetentionMs: number) {
     const [oldest] = this.#sightings

@@ -14,7 +14,7 @@ export interface Sighting {
   readonly atMs: number
 }
 
-/** The current time according to a partition's replicas, and the ages of the partition's segments at that time. */
+/** The current time according to the clocks of a partition's replicas. `aged` gives a segment's age at that time. */
 export interface PartitionTime extends Present {
   readonly aged: (segment: SegmentSummary) => AgedSegment
 }
@@ -59,7 +59,10 @@ export class SegmentAges {
   }
 }
 
-/** Whether the segment's age by `latestMs` exceeds the age that a majority of the clocks agree on. */
+/**
+ * Whether the clocks disagree about a segment's age: measured at `latestMs`, the latest that the current time can be,
+ * the segment is clearly older than a majority of the clocks says.
+ */
 export function isAgeInDoubt({ lastAppendMs, agreedAgeMs }: AgedSegment, latestMs: number): boolean {
   return latestMs - lastAppendMs - agreedAgeMs > clockToleranceMs
 }

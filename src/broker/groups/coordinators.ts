@@ -100,7 +100,8 @@ export class Coordinators {
 
   /**
    * Returns the start offsets of share groups in `partitions`.
-   * @param groupId null for all share groups that partition `index` of the groups' topic coordinates
+   * @param index the partition of the internal groups topic whose coordinator is asked
+   * @param groupId the share group to report; null for all share groups of that coordinator
    * @throws Refused
    */
   async readGroupStarts(

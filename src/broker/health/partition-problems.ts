@@ -9,10 +9,9 @@ export interface ReplicaCounts {
   /** The expected number of replicas. During a reassignment, it is the smaller of the old and the new number. */
   readonly replicas: number
   readonly minInSync: number
-  /**
-   * The number of replicas on brokers that are out of disk space. `inSyncWithSpace` counts the other in-sync replicas.
-   */
+  /** The number of replicas on brokers that are out of disk space. */
   readonly full: number
+  /** The number of in-sync replicas on brokers that have disk space. */
   readonly inSyncWithSpace: number
 }
 

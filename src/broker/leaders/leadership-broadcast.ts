@@ -102,11 +102,11 @@ export class LeadershipBroadcast implements PartitionListener {
     this.#scheduleSend()
   }
 
-  /** Publishes a gain or loss of leadership. */
+  /** Tells the other brokers if this broker has gained or lost the leadership of `partition`. */
   partitionChanged(partition: Partition): void {
     const { replica } = partition
     if (replica.isServing && partition.publishedEpoch === replica.epoch) return
-    // The name of a replica is the key of its partition.
+    // `#published` is keyed by replica name, which identifies the partition.
     const published = this.#published.get(replica.name)
     if (replica.isServing) {
       if (published?.epoch === replica.epoch) return

@@ -89,7 +89,7 @@ export class Appender {
     }
   }
 
-  /** See `Partition.appendImported`. */
+  /** Appends the validated batches of an ImportRecords request, provided that the log ends at `expectedEnd`. */
   appendImported(batches: readonly Buffer[], expectedEnd: number): void {
     const partition = this.#partition
     const { replica, name } = partition
@@ -106,7 +106,8 @@ export class Appender {
     if (refusal) throw refusal
     for (const bytes of batches) {
       const { baseOffset, epoch } = replica.propose(bytes)
-      // The meter counts one record per offset, so leave out the batch's offsets that have no record.
+      // An imported batch may have gaps in its offsets. The traffic metrics count one record per offset, so report a
+      // range that is only as long as the number of records.
       const endOffset = baseOffset + batch.recordCount(bytes, 0)
       if (endOffset > baseOffset) this.uncommitted?.add({ baseOffset, endOffset, epoch }, bytes.length)
     }

@@ -113,7 +113,10 @@ export class BatchValidator {
     else this.#enqueue({ partition, records, rules, verdict, isLarge: isTried }, onVerdict)
   }
 
-  /** Validates the batches of ImportRecords for one partition. `run` must stay valid until this resolves. */
+  /**
+   * Validates one partition's batches in an ImportRecords request. `run` holds the batches, and the caller must not
+   * reuse its memory until the promise resolves.
+   */
   validateImport(partition: Partition, run: Buffer, allowsDelays: boolean): Promise<Verdict> {
     const rules = produceRules(partition, { version: 0, nowMs: 0, allowsDelays })
     return this.#slots.run(() => this.#validateLarge({ partition, records: run, rules }, true))

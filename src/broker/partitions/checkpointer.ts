@@ -1,6 +1,6 @@
 /**
- * Keeps recovery after a crash short. The checkpointer visits the logs in turn. It writes a producer checkpoint for
- * logs that grow slowly or are never synced, and the clean marker for idle logs.
+ * Keeps recovery after a crash short, by visiting each log periodically. For a log that grows slowly or is never
+ * synced, it saves the producer states. It marks an idle log as clean, so that the log needs no recovery.
  * @see docs/internals/durability.md
  */
 

@@ -37,7 +37,10 @@ export function expandedBytesMaxOf(topic: TopicSettings): number {
   return Math.max(expandedBytesMax, topic.maxMessageBytes)
 }
 
-/** @param key names the partition in the same way on all replicas (partition-table.ts) */
+/**
+ * @param key identifies the partition, and must be the same on all replicas so that they roll segments at the same
+ *   times
+ */
 export function logSettings(
   topic: TopicSettings,
   settings: Settings,

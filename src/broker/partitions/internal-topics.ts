@@ -41,7 +41,7 @@ export function logKindOf(topic: string): LogKind {
 }
 
 /**
- * Returns the `LogKind` of a replica, given the name of its directory.
+ * Returns the kind of data that a replica's log holds, given the name of the replica's directory.
  * @param nameOf returns the name of a topic by its id
  */
 export function logKindOfDirectory(

@@ -46,7 +46,10 @@ export interface LogCleanerOptions {
 const retryMs = 300_000
 /** After a shortage of disk space or descriptors, the delay is this many times `log.cleaner.backoff.ms`. */
 const shortageBackoffs = 4
-/** A smaller active segment is not rolled to free disk space, because the roll itself uses a few disk blocks. */
+/**
+ * On a full disk, the active segment is rolled so that it can be compacted, but only if it has at least this size. The
+ * roll itself uses a few disk blocks.
+ */
 const urgentRollBytesMin = 16_384
 const memoryShare = 1 / 16
 /** The throttle accumulates shorter delays, because a timer for each would cost more than the delay itself. */
@@ -57,7 +60,7 @@ export class LogCleaner extends BackgroundLoop {
   readonly #rounds = new Semaphore(1)
   /**
    * The partitions whose compaction has failed, each with the monotonic time of its retry. The retry happens at once if
-   * the replica runs out of disk space, because compaction may then use the disk reserve.
+   * the replica runs out of disk space, because compaction may then use the space that is reserved for emergencies.
    */
   readonly #failed = new Map<Partition, { readonly retryAtMs: number; readonly space: SpaceState }>()
   /** The partitions that keep expired tombstones or markers, and whether that has been reported. */

@@ -3,7 +3,8 @@
  *
  * An elected leader serves clients only when it is *ready*, that is, when the start of its own epoch is
  * committed (R-08). Until then its high watermark may lie below what consumers have seen, so appends and
- * fetches wait. A *read-only* leader serves what it knows to be committed, but may not know the end (`isEndUnknown`).
+ * fetches wait. If too few voters have disk space for that commit, the leader is *read-only*: it serves the records
+ * that it knows to be committed, but may not know where they end (`isEndUnknown`).
  *
  * Consumers read below the high watermark, or below the last stable offset if they ask for committed
  * transactions only. A fetch between that bound and the log end offset waits, because the record there may soon
@@ -189,8 +190,8 @@ export class Partition {
   }
 
   /**
-   * Whether this leader is read-only and an earlier leader may have committed records above its
-   * high watermark (KIP-207).
+   * Whether this leader cannot tell where the committed records end (KIP-207). Full disks have kept it from committing
+   * anything in its epoch, and an earlier leader may have committed the records above its high watermark.
    */
   get isEndUnknown(): boolean {
     const { replica } = this
@@ -228,9 +229,10 @@ export class Partition {
   }
 
   /**
-   * Appends the validated batches of ImportRecords, without the checks that apply to producers. Resolves when
-   * the batches are committed.
-   * @throws Refused, possibly after some of the batches; OFFSET_OUT_OF_RANGE unless the log ends at `expectedEnd`
+   * Appends the validated batches of an ImportRecords request, without the checks that apply to producers. Resolves
+   * when the batches are committed.
+   * @throws Refused OFFSET_OUT_OF_RANGE if the log does not end at `expectedEnd`. After other errors, some of the
+   *   batches may already be appended.
    */
   async appendImported(batches: readonly Buffer[], expectedEnd: number): Promise<void> {
     this.#appender.appendImported(batches, expectedEnd)

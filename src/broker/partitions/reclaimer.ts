@@ -21,15 +21,18 @@ export interface ReclaimerOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-/** The pause after a pass lasts this many times as long as the pass, so that passes that free nothing cost little. */
+/**
+ * After a pass over the partitions, the reclaimer pauses this many times as long as the pass took. This limits the cost
+ * of passes that free nothing.
+ */
 const pauseFactor = 2
 
 export class Reclaimer {
   readonly #options: ReclaimerOptions
   readonly #scope: TaskScope
   /**
-   * For each partition, the log start offset when its lack of disk space was last reported.
-   * This avoids repeated reports.
+   * For each partition, its log start offset at the last warning that there was too little disk space to rewrite its
+   * files. The warning is not repeated while the log start stays the same.
    */
   readonly #reportedStarts = new WeakMap<Partition, number>()
   #isBusy = false
@@ -46,7 +49,10 @@ export class Reclaimer {
     this.#scope.spawn(() => this.#pass().finally(() => (this.#isBusy = false)))
   }
 
-  /** Resolves when the pass in progress has ended. The pass may end only after the logs are closed. */
+  /**
+   * Cancels the pass over the partitions, and resolves when it has ended. That may not happen until the logs are
+   * closed.
+   */
   stop(): Promise<void> {
     return this.#scope.close()
   }

@@ -53,7 +53,7 @@ export interface LocalReplicasOptions {
   readonly walFiles: WalFiles
   readonly logMemory: BrokerLogMemory
   readonly space: SharedSpace & { readonly segmentLimits: SegmentLimits }
-  /** Returns the append timestamp for a partition with these voters. See `AgreedClock.appendTime`. */
+  /** Returns the timestamp for records appended to a partition, based on the clocks of its voters. */
   readonly appendTime: (voters: readonly number[]) => number
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -391,7 +391,8 @@ export class LocalReplicas {
       space,
       appendTime,
       walFiles: this.#options.walFiles,
-      // The metadata log bypasses the write-ahead log, so that it opens without a replay, which needs disk space.
+      // The metadata log does not use the shared write-ahead log. It must open even on a full disk, and replaying the
+      // write-ahead log needs disk space.
       ...(name !== clusterLogName && { wal: this.#wal }),
       settings: logSettings(settings, this.#options.settings, name, space.segmentLimits),
       onEvent: (event) => onEvent({ partition: name, ...event }),

@@ -67,8 +67,8 @@ export class PartitionRunner {
   /** The last fault of a local step, so that a repeated one is reported once. */
   #obstacle: Faulted | null = null
   /**
-   * Whether a lack of resources was reported since the replica was last open. Failed retries
-   * are then not reported again.
+   * Whether the replica's failure to open for lack of resources, such as disk space, has been reported. Retries that
+   * fail are then not reported again, until the replica has opened.
    */
   #isShortageReported = false
 

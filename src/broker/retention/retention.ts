@@ -161,7 +161,7 @@ export class Retention extends BackgroundLoop {
     for (const watched of this.#watched.values()) this.#changed(watched)
   }
 
-  /** Schedules a retention check. The partition's commits need not be watched until that check has run. */
+  /** Schedules a retention check, and stops listening to the partition's commits until that check has run. */
   #changed(watched: Watched): void {
     if (watched.isChanged || !this.#isStarted) return
     watched.isChanged = true
@@ -258,9 +258,9 @@ export class Retention extends BackgroundLoop {
 }
 
 /**
- * Returns the offset up to which an expired segment can be deleted when a lack of disk space keeps its last records
- * from being committed; 0 if there is no such segment. Waiting for the whole segment would deadlock, because the commit
- * needs the space that the deletion frees.
+ * Handles an expired segment whose last records cannot be committed because disks are full. Returns the offset up to
+ * which records can be deleted anyway; 0 if there is no such segment. Waiting until the whole segment is committed
+ * would deadlock, because the commit needs the space that the deletion frees.
  */
 function startInsideSegment(partition: Partition, { decisions }: RetentionPlan): number {
   const isBlocked =

@@ -53,8 +53,9 @@ export type DecideRetention = (segments: readonly SegmentSummary[]) => Retention
 export type ListedObjects = ReadonlyMap<string, readonly RemoteRange[]>
 
 /**
- * Makes a retention preview exact to one remote object, by downloading the index objects in whose range deletion would
- * stop now or soon. If the object store is unavailable, the preview is exact only to one index object.
+ * Finds out exactly which objects in the object store retention would delete, for a preview. An *index object* lists
+ * many data objects, so this downloads each index object within which deletion would stop, now or soon. If the object
+ * store is unavailable, the preview treats an index object's data objects as one unit.
  */
 export async function listAtBoundary(
   partition: Partition,

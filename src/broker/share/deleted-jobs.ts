@@ -1,7 +1,8 @@
 /**
- * Reports unfinished jobs that were deleted while their share group had no worker. When a partition's log start
- * advances or this broker becomes its leader, the broker asks the coordinators which groups are behind the log start.
- * It then opens the `Delivery` of each such group, which reports and finishes the deleted records as at a fetch.
+ * Reports unfinished jobs (records of a queue) that were deleted while their share group had no consumer. When a
+ * partition's log start advances or this broker becomes its leader, the broker asks the coordinators which groups are
+ * behind the log start. It then opens the `Delivery` of each such group, which reports the deleted records and marks
+ * them as finished, just as it would during a fetch.
  */
 
 import { Alarm } from '../../io/alarm.ts'

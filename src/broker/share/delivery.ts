@@ -206,7 +206,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
     await this.partition.replica.confirmLeadership()
   }
 
-  /** Whether records are delivered before their leases are stored. */
+  /** Whether records are sent to a consumer without waiting until the consumer's leases on them are stored. */
   get storesLazily(): boolean {
     return this.partition.replica.voters.length <= 1
   }

@@ -105,7 +105,7 @@ export class ShareGroups implements DeliveryHost {
     return session
   }
 
-  /** The most partitions that a share session may have, which is as many as the cluster can have. */
+  /** The most partitions that a share session may have. It equals the most partitions that the cluster can have. */
   get sessionPartitionsMax(): number {
     return Math.max(this.#image.topics.partitions, this.#settings.get('lograft.partitions.max'))
   }

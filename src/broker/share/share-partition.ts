@@ -76,8 +76,9 @@ function availableSpan(first: number, end: number, attempts: number, crashes = 0
 }
 
 /**
- * Consumers reject a record after `crashesMax` crashes if it ran alone at the last crash. After this many further
- * crashes the broker fails the record itself, because the record may be crashing consumers before they can isolate it.
+ * Consumers normally reject a record themselves after it has crashed them `crashesMax` times, provided that it was the
+ * only record in progress at the last crash. After this many further crashes the broker fails the record, because the
+ * record may be crashing consumers before they can isolate it.
  */
 export const spareCrashes = 10
 
@@ -295,7 +296,8 @@ export class SharePartition {
       this.#split(span.first + count)
       lock(span, memberId, isLease ? 'lease' : 'plain', deadlineMs)
       acquisition.add(span.first, span.end - 1, rangeOf(span).deliveryCount, span)
-      // The next crash is blamed on these records only if their new consumer also announces that they run alone.
+      // A crash is blamed on a record only if its consumer has announced that it processes nothing else. The new
+      // consumer has not announced that yet.
       span.isAlone = false
     }
     if (first <= this.#endOffset && this.#endOffset < end) this.#acquireNew(end, acquisition)

@@ -39,7 +39,10 @@ interface Observation {
   readonly atMs: number
 }
 
-/** The upload timeout on a full disk. It is short, because a stalled upload holds space that the next upload needs. */
+/**
+ * How soon an unfinished snapshot upload counts as abandoned on a full disk. The time is short, because the upload's
+ * chunks hold space that the next upload needs.
+ */
 const fullDiskTimeoutMs = 10_000
 /** Snapshots are not copied to free less than this share of their size. */
 const freedShareMin = 0.1

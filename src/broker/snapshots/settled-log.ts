@@ -55,8 +55,8 @@ export class SettledLog {
   }
 
   /**
-   * Appends one record and waits for its commit. It bypasses `Partition.append`, which may use
-   * less of the disk reserve.
+   * Appends one record and waits for its commit. It bypasses `Partition.append`, whose stricter limit on disk space
+   * could reject the record on a full disk.
    * @throws Refused
    */
   async append(key: string, value: Buffer, timestamp: number): Promise<void> {

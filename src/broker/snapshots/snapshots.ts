@@ -164,8 +164,8 @@ export class Snapshots extends BackgroundLoop {
   }
 
   /**
-   * Retries the log trims that may now delete more, and removes abandoned uploads from a full disk. Only the periodic
-   * check logs warnings, because these frequent retries would flood the log.
+   * Runs often, between the periodic retention checks. Trims the logs from which more records may be deletable by now,
+   * and removes abandoned snapshot uploads if a disk is full. It logs no warnings, because they would repeat too often.
    */
   async #trimPromptly(): Promise<void> {
     await this.scope.sleep(retrimMs)

@@ -28,11 +28,12 @@ export interface DiskSpaceOptions {
   readonly dataDir: string
   /** How much must stay free, but at most a sixteenth of the disk. 0 switches the check off. */
   readonly freeBytesMin: number
-  /** An additional upper limit on the size of the disk reserve. */
+  /** An additional upper limit on the disk space that the broker reserves for getting out of a full disk. */
   readonly reserveBytesMax?: number
   /**
-   * How many brokers write to this disk; 1 by default. Between two checks a broker cannot see the writes of the others,
-   * so it multiplies its own writes by this number. The brokers divide the maximum reserve size equally.
+   * How many brokers write to this disk; 1 by default. Between two measurements of free space a broker cannot see the
+   * writes of the others, so it multiplies its own writes by this number. Each broker may also reserve only its share
+   * of the emergency space.
    */
   readonly brokers?: number | undefined
   readonly logKinds: LogKinds
@@ -42,7 +43,7 @@ export interface DiskSpaceOptions {
 export interface SpaceListener {
   /** Called at each check that finds enough free disk space. */
   diskHasSpace(): void
-  /** Called at each check that finds the broker out of space. */
+  /** Called after each periodic measurement that finds the broker out of disk space. */
   diskLacksSpace(): void
   /** The size of all records that were accepted and are not on the disk yet. */
   unwrittenBytes(): number
@@ -65,13 +66,16 @@ export const replicaBytes = 16_384
 const largestShare = 1 / 16
 /** To leave the state 'low', free space must exceed the minimum by this fraction. The margin prevents flapping. */
 const recoveryShare = 1 / 8
-/** The reserve grows by this fraction of the logs' size, so that a broker with little data has a small reserve. */
+/**
+ * The reserve (disk space set aside for emergencies) grows by this fraction of the logs' total size, so that a broker
+ * with little data reserves little.
+ */
 const reserveShareOfLogs = 1 / 4
-/** The reserve's target size is a multiple of this size. */
+/** The amount of disk space to reserve is rounded up to a multiple of this size. */
 const reserveUnitBytes = 65_536
 /**
- * The reserve grows by synchronous writes of this size, so that growing never overlaps with releasing space. One
- * write takes less than 1 ms.
+ * The files that reserve disk space grow by this many bytes per write. The writes are synchronous, so that they never
+ * overlap with a release of reserved space. One write takes less than 1 ms.
  */
 const growthStepBytes = 524_288
 const growthPauseMs = 2
@@ -85,15 +89,20 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   /** Records are rejected when fewer bytes than this are free. */
   readonly freeBytesMin: number
   readonly segmentLimits: SegmentLimits
-  /** The target size of the reserve. It grows with the logs, but does not shrink when they do. */
+  /** How much disk space to reserve for emergencies. The amount grows with the logs, but does not shrink with them. */
   #reserveBytes: number
-  /** The free disk space, minus the bytes needed to refill the reserve and to write the records already accepted. */
+  /**
+   * The free disk space, minus the bytes needed to refill the emergency reserve and to write already accepted records.
+   */
   #freeBytes: number
-  /** When `#freeBytes` falls below this threshold, `take` calls `#alerted` without waiting for the next check. */
+  /**
+   * When writes bring `#freeBytes` below this threshold, the broker reacts at once instead of at the next periodic
+   * check.
+   */
   #alertBytes = -Infinity
   /**
    * Set when a write has failed although the file system reports free space, as with a quota. The disk then counts as
-   * full until the reserve has grown to this size, which proves that writes succeed again.
+   * full until the files that reserve disk space have grown to this size, which proves that writes succeed again.
    */
   #probeBytes: number | null = null
   #state: SpaceState = 'available'
@@ -126,7 +135,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     this.#check(listener)
   }
 
-  /** Logs the effective minimum of free space if it is lower than the configured minimum. */
+  /** Logs a message if the broker requires less free disk space than configured, because the disk is small. */
   reportCappedMinimum(): void {
     const { freeBytesMin, dataDir, onEvent } = this.#options
     if (this.freeBytesMin === freeBytesMin) return
@@ -152,7 +161,9 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     return this.#state !== 'available'
   }
 
-  /** The bytes that preallocation may use: the free space beyond twice the minimum, so that it never fills the disk. */
+  /**
+   * The bytes that preallocating files may use. Twice `freeBytesMin` stays free, so preallocation never fills the disk.
+   */
   get spareBytes(): number {
     if (this.freeBytesMin === 0) return this.#state === 'low' ? 0 : Infinity
     return Math.floor(Math.max(0, this.#freeBytes - 2 * this.freeBytesMin) / this.#brokers)
@@ -164,7 +175,10 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     if (this.#freeBytes < this.#alertBytes) this.#alerted()
   }
 
-  /** Whether `bytes` may be written for this purpose, from free space and the purpose's share of the reserve. */
+  /**
+   * Whether a write of `bytes` for this purpose fits in the free space plus the reserved space that the purpose may
+   * use.
+   */
   allows(purpose: WritePurpose, bytes: number): boolean {
     return this.#hasPlenty(bytes) || this.#measureFor(purpose) >= bytes
   }
@@ -177,8 +191,8 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * Returns how many bytes a compaction may write. A broker that still has space must stay above the minimum, because
-   * the compaction may free nothing.
+   * Returns how many bytes a compaction may write. Unless the broker is already out of space, the compaction must leave
+   * `freeBytesMin` free, because it may turn out to free nothing.
    */
   rewriteBytesMax(): number {
     if (this.isOutOfSpace) return this.#measureFor('rewrite')
@@ -186,7 +200,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * Returns the error with which a produced batch of this size is rejected; null if there is disk space for the batch.
+   * Returns the error with which to reject a produced batch of this size; null if there is disk space for the batch.
    */
   refusal(purpose: WritePurpose = 'data', bytes = 0): Refused | null {
     if (this.#state !== 'low') return null
@@ -234,7 +248,8 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   /** Measures the free space, and returns how many bytes may be written for this purpose. */
   #measureFor(purpose: WritePurpose): number {
     const freeBytes = this.#measureFree()
-    // New data must leave half of the minimum free, so that it never takes space that the reserve has released.
+    // New data must leave half of `freeBytesMin` free, so that it never takes reserved space that was released for an
+    // emergency write.
     if (purpose === 'data') return (freeBytes - this.freeBytesMin / 2) / this.#brokers
     return freeBytes / this.#brokers + this.#reserve.bytes - this.#keptBytes(purpose)
   }
@@ -263,7 +278,8 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * Reacts to shrinking free space before the next check, because producers can fill a small disk within one interval.
+   * Reacts to shrinking free space without waiting for the periodic check, because producers can fill a small disk
+   * between two checks.
    */
   #alerted(): void {
     if (this.#freeBytes < this.freeBytesMin) {
@@ -292,7 +308,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     )
   }
 
-  /** Grows the reserve by one step, and schedules the next step. If the write fails, the next check tries again. */
+  /** Reserves a little more disk space, and schedules the next step. If the write fails, the periodic check retries. */
   #growReserve(): void {
     const reserve = this.#reserve
     const owedBytes = this.#owedBytes
@@ -308,8 +324,8 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * The free bytes that are set aside to refill the reserve. In the state 'low', these are all the bytes that the
-   * reserve lacks. Otherwise they are only the bytes that the reserve has released.
+   * The free bytes that are set aside to refill the emergency reserve. While the broker is low on space, that is
+   * everything the reserve lacks of its target size. Otherwise it is only what the reserve has released to writes.
    */
   get #owedBytes(): number {
     const { bytes, releasedBytes } = this.#reserve
@@ -317,8 +333,8 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * Returns how many bytes the reserve may grow by now. To refill or to reach its smallest size, the reserve may use
-   * free space down to half of the minimum. Any further growth may use only `spareBytes`.
+   * Returns how many more bytes of disk space may be reserved now. To replace released space, or to reach its smallest
+   * size, the reserve may grow until only half of `freeBytesMin` is free. Any further growth may use only `spareBytes`.
    */
   #allowedGrowth(): number {
     const { bytes } = this.#reserve
@@ -358,7 +374,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * Updates `#freeBytes`. Keeps the last value if the free space cannot be read; the partitions handle a failed disk.
+   * Updates `#freeBytes`, unless the free space cannot be read. A failed disk is handled by the partitions, not here.
    */
   #measure(listener: SpaceListener): void {
     const freeBytes = this.#probeBytes === null ? this.#reportedFree() : 0

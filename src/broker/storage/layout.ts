@@ -1,6 +1,6 @@
 /**
- * Everything that a data directory may hold. docs/reference/data-directory.md is generated from this file, and the simulation
- * fails when a broker creates anything else.
+ * Lists everything that a data directory may hold. docs/reference/data-directory.md is generated from this file, and
+ * the simulation tests fail when a broker creates anything else.
  */
 
 /** Whether an operator may delete it while the broker is stopped. */

@@ -1,7 +1,7 @@
 /**
- * A disk that handles an out-of-space error by releasing space from the reserve (reserve.ts) and retrying the
- * operation. Both steps happen in one turn of the event loop, so other programs have almost no time to take the space.
- * The file pool retries an asynchronous write synchronously.
+ * A disk that handles an out-of-space error by releasing space that the broker has reserved (reserve.ts), and retrying
+ * the operation. Both steps happen in one turn of the event loop, so other programs have almost no time to take the
+ * space. A failed asynchronous write gets here too, because the file pool repeats it synchronously.
  */
 import { sizeOf } from '../../base/bytes.ts'
 import { isDiskFull } from '../../base/errors.ts'
@@ -9,17 +9,20 @@ import { ForwardingDisk } from '../../io/forwarding-disk.ts'
 import type { File } from '../../io/world.ts'
 
 export interface ReserveSource {
-  /** Releases up to `bytes` of the reserve for a write to `path`. Returns false if the write may not use any more. */
+  /** Frees up to `bytes` of reserved disk space for a write to `path`. Returns false if that write may use no more. */
   release(path: string, bytes: number): boolean
-  /** Called when an operation has succeeded only with space from the reserve. */
+  /** Called when an operation has succeeded only after reserved disk space was released for it. */
   reserveUsed(): void
 }
 
-/** The extra bytes that each successive retry releases, because a file system also needs space for its metadata. */
+/**
+ * The extra reserved bytes to release for the first, second and third retry of a write. A file system needs space for
+ * its own metadata too.
+ */
 const overheads = [16_384, 131_072, 1_048_576]
 
 export class ReserveDisk extends ForwardingDisk {
-  /** The source of reserve space; null until the data directory is locked. */
+  /** Releases reserved disk space. It is null until the broker has locked the data directory. */
   source: ReserveSource | null = null
 
   override open(path: string, mode: 'read' | 'write' | 'create'): File {

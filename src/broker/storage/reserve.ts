@@ -15,8 +15,8 @@ interface Piece {
 }
 
 /**
- * A full reserve has about this many files. Their size is capped, because a file system
- * frees a large file with a delay.
+ * The reserved disk space is split into about this many files. Their size is capped, because a file system frees the
+ * space of a large file only after a delay.
  */
 const pieceCount = 32
 const pieceBytesMin = 65_536
@@ -26,7 +26,7 @@ export class Reserve {
   readonly #disk: ReserveFiles
   readonly #directory: string
   readonly #pieceBytes: number
-  /** The files of the reserve, ordered by number. */
+  /** The filler files that hold the reserved disk space, ordered by number. */
   readonly #pieces: Piece[]
   #bytes: number
   #filledBytes: number
@@ -50,12 +50,12 @@ export class Reserve {
     return this.#bytes
   }
 
-  /** The bytes that the reserve has released and not yet allocated again. */
+  /** The bytes of reserved disk space that were released to writes and are not reserved again yet. */
   get releasedBytes(): number {
     return Math.max(0, this.#filledBytes - this.#bytes)
   }
 
-  /** Grows the reserve by `bytes`. Returns false if a write fails. */
+  /** Reserves `bytes` more of disk space. Returns false if a write fails. */
   grow(bytes: number): boolean {
     const end = this.#bytes + bytes
     const isGrown = succeeds(() => {
@@ -66,7 +66,7 @@ export class Reserve {
     return isGrown
   }
 
-  /** Shrinks the reserve to at most `bytes`. Returns whether any space was released. */
+  /** Releases reserved disk space until at most `bytes` remain. Returns whether any space was released. */
   releaseTo(bytes: number): boolean {
     const before = this.#bytes
     succeeds(() => {
@@ -75,7 +75,10 @@ export class Reserve {
     return this.#bytes < before
   }
 
-  /** Like `releaseTo`, but permanent: the space does not count in `releasedBytes`, so it is not refilled. */
+  /**
+   * Shrinks the reserved space to at most `bytes` for good. Unlike after `releaseTo`, the space is not due to be
+   * refilled.
+   */
   shrinkTo(bytes: number): void {
     this.releaseTo(bytes)
     this.#filledBytes = Math.min(this.#filledBytes, bytes)
@@ -108,7 +111,10 @@ export class Reserve {
     this.#bytes -= piece.bytes
   }
 
-  /** Changes a file, and notes its size even after a partial write. @throws Faulted */
+  /**
+   * Applies `change` to a filler file, and records the file's new size even if the change fails halfway. @throws
+   * Faulted
+   */
   #change(piece: Piece, change: (file: File) => void): void {
     const file = this.#disk.open(`${this.#directory}/${piece.number}`, 'create')
     try {
@@ -125,7 +131,10 @@ export class Reserve {
   }
 }
 
-/** Returns false if `action` has an I/O fault. A broker works without a reserve, and its logs report a failed disk. */
+/**
+ * Runs `action`, and returns false on an I/O error. The error can be dropped, because a broker works without reserved
+ * space, and the partitions' logs report a failed disk.
+ */
 function succeeds(action: () => void): boolean {
   try {
     action()

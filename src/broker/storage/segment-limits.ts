@@ -1,6 +1,6 @@
 /**
- * Limits segments by the disk that holds them. Space is freed by deleting or rewriting a whole segment, so a segment
- * that is too large for its disk would keep a full disk full.
+ * Limits the size of segments according to the size of the disk. Space is freed by deleting or rewriting a whole
+ * segment, so a segment that is too large for its disk would keep a full disk full.
  */
 import { keptShares } from './write-purposes.ts'
 
@@ -12,16 +12,19 @@ export interface SegmentLimits {
 
 export const noSegmentLimits: SegmentLimits = { compacted: Infinity, uncompacted: Infinity }
 
-/** A smaller disk is divided into at least this many segments. A larger disk holds that many of the default size. */
+/** On a small disk, the segment size is lowered so that the disk holds this many segments. */
 const segmentsMin = 32
 const largeDiskBytes = segmentsMin * 1_073_741_824
-/** The share of the reserve that is left for a rewrite after the accepted records have been written. */
+/** The fraction of the reserved disk space that compaction can count on for rewriting a segment on a full disk. */
 const rewriteShare = keptShares.accepted - keptShares.rewrite
-/** A small reserve does not reduce segments below this size or this share of the disk, which bounds the number of files. */
+/**
+ * Compacted segments are kept small enough to be rewritten in the reserved disk space. To bound the number of files,
+ * their size limit is at least the smaller of `floorBytes` and `floorShare` of the disk.
+ */
 const floorBytes = 16_777_216
 const floorShare = 1 / 64
 
-/** @param reserveBytesMax the size to which this broker's reserve may grow */
+/** @param reserveBytesMax the most disk space that this broker may reserve for getting out of a full disk */
 export function segmentLimitsOf(diskBytes: number, reserveBytesMax: number): SegmentLimits {
   const uncompacted = diskBytes < largeDiskBytes ? Math.ceil(diskBytes / segmentsMin) : Infinity
   const compacted = Math.max(reserveBytesMax * rewriteShare, Math.min(floorBytes, diskBytes * floorShare))

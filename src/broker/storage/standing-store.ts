@@ -157,9 +157,9 @@ export class StandingStore {
   }
 
   /**
-   * Checks that a replica has its required files. The recovery point file is skipped, because log recovery checks that
-   * file and can sometimes do without it.
-   * @throws Faulted 'bytes' when the replica is outdated, or its directory or its hard state is missing
+   * Checks that none of the files that a replica is known to have written is missing. The recovery point file is
+   * skipped, because log recovery checks that file and can sometimes do without it.
+   * @throws Faulted 'bytes' when the replica's files are an outdated copy, or its directory or its vote file is missing
    */
   check(name: string): void {
     const { kind, required } = this.of(name)

@@ -1,6 +1,6 @@
 /**
- * A write either adds data or helps to free space. Only the second kind may use the reserve (reserve.ts). This file
- * declares which writes those are.
+ * A write either adds data or helps to free space. On a full disk, only the second kind may use the disk space that the
+ * broker has reserved (reserve.ts). The table lists those writes, each under its purpose (a key of `keptShares`).
  *
  *     way to free space             what it writes, on the leader and on followers
  *     retention, DeleteRecords      control: the new log start, and the producer states there
@@ -21,8 +21,8 @@
 import { cleanedSuffix, imageSuffix, segmentSuffixes, temporarySuffix } from '../../log/files/names.ts'
 
 /**
- * The fraction of the disk reserve that writes of each purpose must leave unused. Clients can repeat the writes at the
- * top of this list without freeing anything, so each purpose leaves some space for the purposes below it.
+ * The fraction of the reserved disk space that writes of each purpose must leave unused. Clients can repeat the writes
+ * at the top of this list without freeing anything, so each purpose leaves some space for the purposes below it.
  */
 export const keptShares = {
   /** New records and replicas, and files that a broker can do without, such as the write-ahead log. */
@@ -30,21 +30,24 @@ export const keptShares = {
   /** Records that a leader has already accepted. They must be written before any later entry can be committed. */
   accepted: 1 / 2,
   /**
-   * The state of a new group or transactional id. Such state stays for days, although a queue's
-   * new group may free space.
+   * The first state of a new group or transactional id. It gets less space than other coordinator writes because it
+   * stays for days. It gets some because a new group may free space by finishing a queue's jobs.
    */
   registration: 7 / 16,
-  /** The chunks and the description of a snapshot, when a client sends them. */
+  /** The records of a snapshot that a client uploads: the chunks, and the final record that describes the snapshot. */
   upload: 3 / 8,
   /** Snapshot records that a leader has already accepted, and the copies of snapshots that the broker writes itself. */
   snapshot: 1 / 4,
   /** The state changes of the group and transaction coordinators. */
   coordinator: 3 / 16,
-  /** A file that replaces larger files: a compacted segment, or the image of a state machine. */
+  /** A file that replaces larger files: a compacted segment, or the Raft snapshot of a state machine. */
   rewrite: 1 / 8,
   /** The controller's changes to the cluster metadata. */
   metadata: 1 / 16,
-  /** The small files of a replica and of the broker: control logs, hard states, producer states, the inventory. */
+  /**
+   * Small bookkeeping files: Raft votes, Raft entries that are not records, producer states, and the broker's list of
+   * its replicas.
+   */
   control: 0,
 } as const
 
@@ -65,13 +68,14 @@ export const purposesOfLogs: Readonly<
 > = {
   records: { create: 'data', produce: 'data', append: 'accepted' },
   snapshots: { create: 'data', produce: 'upload', append: 'snapshot' },
-  // Creating a coordinator replica may use the reserve, because a cluster's first consumer needs such replicas.
+  // Replicas of a coordinator's topic may be created in reserved disk space, because a cluster's first consumer needs
+  // them.
   coordinator: { create: 'coordinator', produce: 'data', append: 'coordinator' },
   metadata: { create: 'metadata', produce: 'data', append: 'metadata' },
 }
 
 /**
- * Returns the `WritePurpose` of creating or writing a file or directory.
+ * Returns the purpose of a write to `path`, which decides how much reserved disk space the write may use.
  * @param path relative to the data directory
  */
 export function purposeOfPath(path: string, logKinds: LogKinds): WritePurpose {
