@@ -38,7 +38,7 @@ t.test('registry.md: a schema is registered, used and changed', async (t) => {
   const url = cluster.brokers[0]?.http ?? ''
   const page = read('registry.md')
     .replaceAll('http://127.0.0.1:8081', url)
-    .replace(/lograft (schema \w+|consume)/g, `$& --registry ${url}`)
+    .replace(/lograft (schema \w+|produce|consume)/g, `$& --registry ${url}`)
     .replace(/lograft (produce|consume)/g, `$& --bootstrap ${cluster.bootstrap.join()}`)
   t.equal(await runPage(t, page, { lograft: lograftCommand }, patienceMs), 2)
 })
