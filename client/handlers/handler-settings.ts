@@ -17,7 +17,7 @@ export interface DeadLetterOptions {
   readonly topic: string
   /**
    * The delivery after which a record that still fails goes to `topic`, by default 5. In a share group it
-   * counts failed attempts, and is the group's share.delivery.count.limit by default and at most. Without leases, as on
+   * counts failed attempts, and is the group's share.delivery.count.limit by default and at most. On
    * Apache Kafka, it counts all deliveries and must be below that limit, by default by one.
    */
   readonly deliveriesMax?: number
@@ -29,10 +29,10 @@ export interface HandlerOptions {
   readonly concurrency?: number
   /**
    * How long a record waits for its next delivery after its handler has failed. The record occupies no handler
-   * meanwhile. By default 500 ms, doubling up to 30 s. A function gets the number of failed attempts. In a share group
-   * the record waits at the broker. There is no delay after the group's last attempt, and by default none if the group
-   * has a backoff. Without leases, as on Apache Kafka, these two exceptions need DescribeConfigs on the group, the
-   * record stays locked during the delay, and a shutdown or crash ends the delay early.
+   * meanwhile. The default is 500 ms, doubling up to 30 s. A function gets the number of failed attempts.
+   * In a share group, the record waits at the broker. It does not wait after the group's last attempt. If the group has
+   * its own backoff, the default is no further delay. On Apache Kafka, the client needs DescribeConfigs on the group to
+   * apply these two rules, the record stays locked during the delay, and a shutdown or crash ends the delay early.
    */
   readonly retryDelayMs?: number | ((deliveryCount: number) => number)
   /**

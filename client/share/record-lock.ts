@@ -15,18 +15,18 @@ export type ShareHandler<R = ShareRecord> = Handler<R>
 export interface JobContext extends HandlerContext {
   /**
    * The attempt number: 1 at first, and one more after each failure. Crashes, shutdowns and postponements do not count.
-   * Without leases, as on Apache Kafka, it is the record's `deliveryCount`.
+   * On Apache Kafka, it is the record's `deliveryCount`.
    */
   readonly attempt: number
   /**
-   * Whether a failure of this attempt is final. Without leases, the consumer knows the attempt limit only with
+   * Whether a failure of this attempt is final. On Apache Kafka, the consumer knows the attempt limit only with
    * DescribeConfigs on the group or with the option `deadLetter`; otherwise it assumes 5.
    */
   readonly isLastAttempt: boolean
   /**
    * Aborted when the consumer begins to close. The handler's result still counts afterwards, unlike after an abort of
    * `signal`. If the handler throws this signal's reason, or an error with the reason as its `cause`, a different
-   * worker gets the job. With leases, such a handover does not use up an attempt.
+   * worker gets the job. On lograft, such a handover does not use up an attempt.
    */
   readonly shutdownSignal: AbortSignal
 }

@@ -26,7 +26,7 @@ export interface ShareConsumerOptions extends HandlerOptions {
   /**
    * The most records that wait for a handler. A consumer acquires one record for each free handler and, when handlers
    * take less than 50 ms, as many more as they finish in that time. It releases those that no handler has started after
-   * 5 s or at shutdown. Without leases, as on Apache Kafka, that counts as a delivery; 0 avoids it.
+   * 5 s or at shutdown. On Apache Kafka, that counts as a delivery; 0 avoids it.
    */
   readonly prefetchMax?: number
   /**
