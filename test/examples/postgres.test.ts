@@ -185,8 +185,9 @@ t.test('startup options that would change results are refused', { skip }, async 
 })
 
 /**
- * Creates a database for each entry of `calls`, and inserts one row through each address. Returns the row counts that
- * the addresses see, followed by the row counts of the created databases.
+ * Creates databases, and inserts one row through a connection to each of `addresses`. Returns the row count seen
+ * through each address, followed by the row count of each created database.
+ * @param calls the options for `createDatabase`, one object for each database to create
  */
 async function rowCountsAt(addresses: readonly string[], calls: readonly object[] = [{}]): Promise<number[]> {
   const scenario = async (): Promise<number[]> => {

@@ -1,4 +1,6 @@
-/** A broker checks the number of entries in a request before it does the work for them. */
+/**
+ * Tests that a broker checks how many items (such as partitions or groups) a request lists before processing any item.
+ */
 import t from 'tap'
 import { DescribeConfigs } from '../../src/protocol/apis/describe-configs.ts'
 import { DescribeGroups } from '../../src/protocol/apis/describe-groups.ts'

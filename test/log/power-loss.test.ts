@@ -357,7 +357,8 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
       s.model.durable = s.model.units.length
       if (round > 0) s.bench.losePower()
       s.log = await s.bench.open()
-      // Replace all but one batch. The file of Raft entries that are not records does not grow until it is synced.
+      // Replace all but one batch. The new epoch's first entry is stored in a separate file, the control log. That file
+      // does not grow until it is synced.
       s.truncate(4)
       s.epoch()
       for (let i = 0; i < 4; i++) s.append(2, 70)

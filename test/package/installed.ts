@@ -55,7 +55,8 @@ export class Installation {
   /** @param versions of the dependencies: what a user gets today, or those of the checkout's lock file */
   async install(versions: 'newest' | 'locked' = 'newest'): Promise<void> {
     await this.#pack()
-    // On Node 20, --engine-strict needs this override (docs/internals/packaging.md).
+    // Newer versions of light-my-request, a dependency of fastify, need a package that requires Node 22. Without this
+    // override, `npm install --engine-strict` would fail on Node 20.
     const manifest = { overrides: { 'light-my-request': '6.6' } }
     writeFiles(this.#application, { 'package.json': JSON.stringify(manifest) })
     // npm keeps the entries that the tarball needs, and prunes the rest.

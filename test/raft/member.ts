@@ -78,7 +78,7 @@ export class Member {
   #announced: Pick<Ready<unknown>, 'status' | 'highWatermark'>
   /** The image that is being received. */
   #image = { position: -1, received: 0 }
-  /** The request with the last chunk of a Raft snapshot that is fully received but not installed yet. */
+  /** The request that delivered the last chunk of a Raft snapshot. It is kept until the snapshot is installed. */
   #install: InstallRequest | null = null
   readonly #options: MemberOptions
   #sync: Sync | null = null

@@ -36,7 +36,10 @@ t.test('no candidacy and no vote leaves before its hard state is on disk (R-07)'
   t.ok((await cluster.leader()).epoch > 0)
 })
 
-/** Makes every store of a hard state fail with the code that `codeOf` returns, if any. */
+/**
+ * Two ways to make a broker fail to save its Raft hard state: when it writes the file, or when it adds the file to its
+ * list of required files. `codeOf` returns the error code to fail with, or null for no failure.
+ */
 const failures: Record<string, (broker: Broker, codeOf: () => string | null) => void> = {
   written(broker, codeOf) {
     broker.fault = ({ kind, path }) => {

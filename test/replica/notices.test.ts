@@ -1,6 +1,4 @@
-/**
- * Tests that notifications wake the parts of a replica that wait for them, even if the Raft group is otherwise idle.
- */
+/** Tests that a replica resumes pending work, such as advancing its log start, even if its Raft group is idle. */
 import t from 'tap'
 import { Cluster } from './cluster.ts'
 import { type Broker, type Fate, propose, valuesOf } from './fixture.ts'

@@ -54,8 +54,8 @@ t.test('a disk that is 500 ms late moves the leadership within three windows, on
     await load(cluster, 2000)
     slow(cluster, id, lateMs)
     const other = 1 + (id % 3)
-    // Slow down a second voter too, to check that it is not chosen as the new leader. Omit this for the longest delay,
-    // with which no election would finish in time.
+    // Slow down a second voter too, to check that a slow voter is not chosen as the new leader. Skip this at delays of
+    // a second or more: with two voters that slow, no election would finish in time.
     if (lateMs < 1000) slow(cluster, other, lateMs)
     let movedMs = 0
     for (; leader.role === 'leader' && movedMs < 10_000; movedMs += 100) await load(cluster, 100)

@@ -75,8 +75,8 @@ export interface Plan extends Features {
   /** Follows the faults, instead of the usual phases. */
   readonly disaster?: DisasterPlan | null
   /**
-   * A phase with a majority of full disks, which runs after the faults while the clients still
-   * work (full-disks/plan.ts).
+   * If set, the simulation fills the disks until no majority of the replicas can write. This phase runs after the
+   * random faults, while the clients are still working.
    */
   readonly fullMajority?: FullMajorityPlan
   /** Follows the convergence. */
@@ -170,7 +170,10 @@ function walSettings(seed: number): Plan['settings'] {
   }
 }
 
-/** Chooses settings with which most runs checkpoint the producer state within a segment, and checkpoint idle logs. */
+/**
+ * Chooses how often logs write checkpoints, which shorten recovery. Most seeds get values far below the defaults. Even
+ * a short simulation then saves the producer state in the middle of a segment, and writes checkpoints for idle logs.
+ */
 function checkpointSettings(seed: number): Plan['settings'] {
   return {
     recoveryPointBytes: [600, 4000, 8_388_608][(seed % 11) % 3] ?? 0,

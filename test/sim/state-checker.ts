@@ -378,7 +378,8 @@ export class StateChecker {
     if (quorum.isUnsynced) return
     // A leader of a later epoch may have committed more already; then this one is a stale leader.
     const commit = quorum.commits.findLast((other) => other.epoch < epoch)
-    // Do not count the entry that the new leader has appended to begin its epoch. A single voter appends it only later.
+    // A new leader appends one entry to begin its epoch. Do not count that entry. If `needsEpochStart` is set, the
+    // leader is the only voter and has not appended the entry yet.
     const held = member.log.endPosition - (raft.leader?.needsEpochStart ? 0 : 1)
     if (commit === undefined || held >= commit.position) return
     violate(`leads epoch ${epoch} with ${held}, where ${commit.position} were committed`)

@@ -4,8 +4,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 const fixtures = new URL('../../../test/fixtures/', import.meta.url)
 
 /**
- * Returns the text of the file. While recording, `actual` replaces that text first.
- * @throws Error for a file in test/fixtures, which holds what releases and Apache Kafka have written
+ * Returns the expected output that is stored in `file`. With `LOGRAFT_RECORD=1`, first writes `actual` to the file.
+ * @throws Error if the file is in test/fixtures. Those files were written by earlier releases or by Apache Kafka, and
+ *   must never be overwritten.
  */
 export function expectedOutput(file: URL, actual: string, environment = process.env): string {
   if (file.href.startsWith(fixtures.href)) throw new Error(`a fixture is never recorded again: ${file.href}`)

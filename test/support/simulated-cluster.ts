@@ -163,7 +163,7 @@ export class SimulatedCluster extends Machines<VirtualClock> {
     }
   }
 
-  /** Runs `work` with a client that has `clientOptions`. */
+  /** Runs `work` with a new client that bootstraps from the running brokers in `ids`. Then closes the client. */
   async withClient<T>(work: (client: Client) => Promise<T>, ids = this.ids, host = 'client'): Promise<T> {
     const client = new Client(this.clientOptions(ids, host))
     try {

@@ -1,4 +1,7 @@
-/** Tests how jobs that crash their worker are isolated. leases.test.ts tests the dead letter of such a job. */
+/**
+ * Tests that a job which crashes its worker is separated from the other jobs. leases.test.ts tests that such a job ends
+ * up in the dead-letter topic.
+ */
 import t from 'tap'
 import type { JobHandler } from '../../../client/client.ts'
 import { type Stage, simulated } from '../simulated.ts'

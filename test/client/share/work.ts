@@ -18,7 +18,8 @@ export function work(client: Client, handler: JobHandler, options: Partial<Share
 }
 
 /**
- * A client whose connections the test can reset, and whose crash the test can simulate without notifying the brokers.
+ * Returns a client, its transport and two functions. `reset` destroys the client's connections. `crash` simulates a
+ * crash of the client, without notifying the brokers.
  */
 export function fragile({ connect }: Stage) {
   const base = defaultTransport()

@@ -34,7 +34,10 @@ const uploaded = (from: number, to: number, epoch = 1): ManifestChange => ({
 })
 const index: RemoteRange = { ...range(10, 30), kind: 'index', depth: 1 }
 
-/** Builds one Raft log entry for each step: a manifest change, or for a number, a new log start offset. */
+/**
+ * Builds one Raft log entry for each step. A number sets the log start offset. Any other step changes the manifest,
+ * which lists the partition's data in remote storage.
+ */
 function controlEntriesOf(steps: readonly (ManifestChange | number)[]): ControlEntry[] {
   let revision = 0
   return steps.map((step) =>

@@ -45,7 +45,10 @@ const needsFlush = (facts: Case) =>
 const isFlushDue = (facts: Case) =>
   facts.isFlushRequested || (facts.hasChunk && !facts.isStalled) || needsFlush(facts)
 
-/** The precondition of each step: an action must be safe, and a wait must have an event that ends it. */
+/**
+ * For each step, the condition under which `nextTailStep` may choose that step. An action must be safe to perform. A
+ * wait is allowed only if some later event will end the wait.
+ */
 const preconditions: Record<Step, (facts: Case) => boolean> = {
   writeControlLog: (facts) => mayChangeFiles(facts) && facts.hasUnstagedControlEntries,
   roll: (facts) => mayTakeWrite(facts) && facts.beginsSegment && facts.flushStatus === 'done',

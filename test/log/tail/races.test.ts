@@ -23,7 +23,10 @@ async function opened(seed: number) {
     held.splice(below(held.length), 1)[0]?.()
     await bench.clock.advance(20)
   }
-  /** Runs the disk until `work` ends, and frees its space after ten steps. Returns false if `work` hangs. */
+  /**
+   * Completes pending disk operations, one per step, until `work` resolves. After ten steps the disk stops being full.
+   * Returns false if `work` hangs.
+   */
   const finish = async (work: Promise<unknown>): Promise<boolean> => {
     let hasEnded = false
     void work.then(() => {

@@ -87,7 +87,7 @@ class Run {
     partition.epoch()
   }
 
-  /** Deletes all records that were appended before the last durable change of the log start offset. */
+  /** Finds the last durable Raft entry that set the log start offset, and deletes the records before that entry. */
   #trim(partition: Partition): void {
     const { log, model } = partition
     const last = log

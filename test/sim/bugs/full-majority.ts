@@ -3,7 +3,10 @@ import { type FullDisksCluster, type FullMajorityPlan, withFullMajority } from '
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 
-/** Adds a full-disk phase to a simulation. By default broker 3 has a full disk and lags when the leader dies. */
+/**
+ * Adds a phase with full disks to a simulation plan. By default, the disk of broker 3 fills up, so that broker 3 falls
+ * behind. Then the leader, broker 1, is killed.
+ */
 const fullMajority =
   (changes: Partial<FullMajorityPlan> = {}, cluster: Partial<FullDisksCluster> = {}) =>
   (plan: Plan): Plan =>

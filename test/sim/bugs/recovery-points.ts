@@ -1,4 +1,7 @@
-/** Planted bugs in the features that shorten recovery: producer checkpoints, and the checkpoints of idle logs. */
+/**
+ * Deliberate bugs that the simulation must detect. They break the checkpoints that shorten recovery after a crash:
+ * checkpoints of the producer state, and checkpoints of idle logs.
+ */
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import { clusterWith, every, withSettings } from './scenarios.ts'
@@ -7,7 +10,9 @@ import * as violations from './violations.ts'
 
 const powerLosses = every(300, (atMs) => ({ kind: 'losePowerOfAll', atMs, downMs: 20 }))
 
-/** One broker that loses power, with many producer checkpoints in each segment. */
+/**
+ * Changes the plan to a single broker that loses power repeatedly, and saves its producer state many times per segment.
+ */
 function longSegments(seeded: Plan): Plan {
   const plan = clusterWith(1, powerLosses)(seeded)
   const configs = { 'segment.bytes': '1048576', 'index.interval.bytes': '200' }

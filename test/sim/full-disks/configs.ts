@@ -11,18 +11,22 @@ import { withTiering } from '../tiering/configs.ts'
 export interface FullMajorityPlan {
   /** The brokers whose disks fill up. */
   readonly full: readonly number[]
-  /** How the disks fill. With 'records' producers fill them; with any other value another program does. */
+  /**
+   * How the disks fill up. With 'records', the producers' records use up the space. Any other value simulates another
+   * program that takes the space.
+   */
   readonly fullness: Exclude<Fullness, 'refusing'> | 'records'
   /**
-   * Whether the first record after the disks fill is too large for the space that brokers set aside for a full disk.
+   * Whether to produce one very large record right after the disks fill up. Brokers keep some emergency space for a
+   * full disk, but this record does not fit into that space.
    */
   readonly hasLargeRecord: boolean
   /**
-   * The brokers that lead until the full brokers have fallen behind, and then die. Any majority
-   * then needs a full broker.
+   * The brokers that the test kills. One of them leads until the brokers with full disks have fallen behind. After the
+   * kill, every possible majority includes a broker with a full disk.
    */
   readonly dead: readonly number[]
-  /** How the first of the full brokers is restarted while its disk is full, if at all. */
+  /** How broker `full[0]` is shut down for a restart while its disk is full. Null means no restart. */
   readonly shutdown: Shutdown | null
   /** How the operator allows the deletion of records. */
   readonly remedy: 'retention.ms' | 'retention.bytes' | 'DeleteRecords'
@@ -63,7 +67,8 @@ export function withFullMajority(
       'lograft.election.timeout.ms': 320,
       'lograft.heartbeat.ms': 80,
       'log.retention.check.interval.ms': 300,
-      // The write-ahead log grows by whole files. They must be small compared with the space set aside for a full disk.
+      // The write-ahead log grows by one whole file at a time. So a file must be much smaller than the emergency space
+      // that a broker keeps for a full disk.
       walFileBytes: 12_288,
       tickMs: 40,
       peerConnectTimeoutMs: 640,

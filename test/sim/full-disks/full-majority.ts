@@ -51,11 +51,12 @@ export class FullMajority {
   async run(): Promise<void> {
     const { cluster, injector, phases } = this.#parts
     const { full, dead, shutdown } = this.#plan
-    // Produce well above the brokers' minimum of free space, so that deleting these records later frees enough.
+    // Brokers require `minBytes` of free disk space. Produce three times as much, so that deleting these records later
+    // frees more than the brokers require.
     await this.#produce(3 * minBytes)
     this.#transferLeadership(dead[0])
     await this.#fill()
-    // Followers learn of a commit with the next heartbeat at the latest.
+    // Note the acknowledged end offsets. Then wait, so that a heartbeat tells the followers that these are committed.
     const ends = this.#context.partitions.map((tp) => this.#acknowledgedEnd(tp))
     await sleep(this.#context, this.#context.plan.electionTimeoutMs)
     await this.#killLeaders()
@@ -83,12 +84,16 @@ export class FullMajority {
     }
   }
 
-  /** Fills the disks, and keeps producing. If the other brokers are a majority, the full brokers fall far behind. */
+  /**
+   * Fills the disks of the brokers in `plan.full`, and keeps producing. If the remaining brokers form a majority, they
+   * continue to commit, and the brokers with full disks fall far behind.
+   */
   async #fill(): Promise<void> {
     const { full, fullness, hasLargeRecord } = this.#plan
     for (const id of full)
       this.#parts.cluster.machine(id).fillDisk(fullness === 'records' ? 1.25 * minBytes : fullness)
-    // A record that the full brokers cannot write also blocks every later log entry, including deletions.
+    // A broker with a full disk cannot write this large record. Log entries are written in order, so the record also
+    // blocks all later entries, including those that delete records.
     const [first] = this.#context.partitions
     if (hasLargeRecord && first !== undefined) await probe(this.#context, this.#client, first, 0.6 * minBytes)
     await this.#produce(5 * minBytes)
@@ -101,7 +106,8 @@ export class FullMajority {
   }
 
   /**
-   * Isolates the leaders right at a commit, so that their successor does not learn of the commit, and then kills them.
+   * Kills the brokers in `plan.dead`. First cuts their network links at the moment when the leader commits a record, so
+   * that the next leader does not know about that commit.
    */
   async #killLeaders(): Promise<void> {
     const { cluster, injector } = this.#parts
@@ -181,7 +187,8 @@ export class FullMajority {
   }
 
   /**
-   * Deletes all committed records. The result is ignored, because the next probe shows whether the deletion has helped.
+   * Asks the leader to delete all committed records. Ignores the response, because the caller's next attempt to produce
+   * shows whether the deletion has freed space.
    */
   async #deleteRecords(tp: TopicPartition): Promise<void> {
     const leader = await this.#client.leader(tp)

@@ -29,8 +29,9 @@ export function fullDisksPlanFor(seed: number): Plan {
 }
 
 /**
- * Chooses the full and the dead brokers: either a full majority, or a full minority plus the
- * largest minority that can die.
+ * Chooses which brokers get a full disk and which are killed. There are two cases:
+ * - A majority of the brokers get a full disk, and no broker is killed.
+ * - A minority get a full disk. Of the others, as many are killed as the cluster can lose without losing its quorum.
  */
 function victimsOf(count: number, random: SeededRandom): Pick<FullMajorityPlan, 'full' | 'dead'> {
   const order = shuffled(

@@ -42,8 +42,8 @@ export function* offsetsOf({ firstOffset, lastOffset }: { firstOffset: number; l
 const crashesByAcquisition = new WeakMap<Acquisition, Map<number, number>>()
 
 /**
- * Returns how many of a record's earlier deliveries ended in a worker crash. `watchLeaders` reads the number from the
- * leader, because not every client receives it.
+ * Returns how many earlier deliveries of the record at `offset` ended in a worker crash. The count is taken from the
+ * leader's own state, because brokers do not send it to every kind of client.
  */
 export const crashesOf = (acquisition: Acquisition, offset: number): number =>
   crashesByAcquisition.get(acquisition)?.get(offset) ?? 0

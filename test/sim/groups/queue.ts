@@ -286,7 +286,8 @@ export class QueueWorkload implements Workload {
       const jobs = this.#indexes.map((partition) => ({ topic, partition, key: 'last', value: 'last' }))
       if (!this.#areAllDue) this.#jobs?.makeAllDue()
       this.#areAllDue = true
-      // A queue from `createQueue` may be full and reject these jobs. The next call then sends them again.
+      // A queue created by `admin.createQueue` rejects new jobs while it is full. For such a queue, set the flag only
+      // after the send succeeds, so that the next call of this method sends the jobs again.
       this.#hasSentLastJobs = !this.#isDeclared
       await client.producer({ deliveryTimeoutMs: 8000 }).sendAll(jobs)
       this.#hasSentLastJobs = true

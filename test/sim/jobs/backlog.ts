@@ -1,11 +1,11 @@
 /**
- * Workers drain a queue on a healthy cluster, which has one partition and one leader for each worker. Each worker uses
- * lograft's client or imitates one of Kafka's consumers. The jobs are in all partitions or in only one. A run fails
- * with:
+ * Simulates workers that drain a queue on a healthy cluster. The queue has as many partitions as workers, and each
+ * partition has a different leader. A worker uses lograft's client or imitates one of Kafka's consumers. Either all
+ * partitions have jobs, or only one does. A run can fail in two ways:
  *
- * - job-repeated: a job runs twice. The jobs of one poll take two thirds of the lock duration, so locks expire if a
- *   worker gets two responses at once
- * - backlog-slow: the jobs take more than twice as long as one worker needs for a partition
+ * - job-repeated: a job runs twice. Running the jobs of one fetch response takes two thirds of the lock duration. So if
+ *   a worker holds two responses at once, some locks expire and those jobs are delivered again.
+ * - backlog-slow: draining the queue takes more than twice the time that one worker needs to drain one partition.
  */
 import type { Client } from '../../../client/client.ts'
 import { sleep } from '../context.ts'

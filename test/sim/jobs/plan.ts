@@ -38,7 +38,7 @@ export interface JobsPlan {
   readonly isDeclared?: boolean
   /** Each worker process picks one of these libraries at random. By default all use lograft's client. */
   readonly libraries?: readonly Library[]
-  /** Follows the faults, instead of the usual phases. See restore.ts. */
+  /** If set, the simulation restores the queue from a backup or from disk snapshots after the faults (restore.ts). */
   readonly restore?: RestorePlan | undefined
 }
 

@@ -109,8 +109,8 @@ async function readOnce(
     endedMs,
     isFinal: limits.isFinal,
   } as const
-  // A leader that cannot commit may report an outdated high watermark. Allow that only in a response with records,
-  // because a client takes an empty response for the end of the log.
+  // A leader that cannot commit may report an outdated high watermark. Tolerate this only if the response has records.
+  // An empty response would make a client believe that it has reached the end of the log.
   const isReadOnly = recorder.readOnlyEpochs.has(`${context.quorumNames.get(key)} ${leader.epoch}`)
   begun.end('ok', isReadOnly && records.length > 0 ? { ...poll, mayBeBehind: true } : poll)
   // A response is also empty if its segment was evicted during the read, which is not the end of the log.

@@ -10,7 +10,10 @@ import { project } from './project.ts'
 interface Case {
   readonly source: string
   readonly options?: ProgramOptions
-  /** The error expected when the run fails. Defaults to the simulation's message that names the difference. */
+  /**
+   * The error message that the failed run must have. By default, the test expects the simulation's own message, which
+   * says how this case differs from Node.
+   */
   readonly error?: RegExp
   readonly alwaysFails?: true
 }

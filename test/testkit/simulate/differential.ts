@@ -20,8 +20,8 @@ export const shapeSource = `const shape = (value) => ({
 
 /**
  * Runs a program under Node and under the simulation, and returns both results.
- * @param entry the program, which passes its result to the global function `report`
- * @param strict whether the simulation refuses what Node refuses
+ * @param entry the path of the program. The program must pass its result to the global function `report`.
+ * @param strict if true, the simulation fails, rather than warns, where it would behave differently from Node
  */
 export async function resultsOf(
   entry: string,

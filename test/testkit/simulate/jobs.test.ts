@@ -1,4 +1,4 @@
-/** A job, such as a migration, runs once, and `start` waits for it. */
+/** Tests simulated programs that do one task and end, such as a database migration. `start` must wait for that end. */
 import t from 'tap'
 import { type ProgramOptions, simulate } from '../../../src/testkit/simulate/testing.ts'
 import { failureOf, quiet } from './failures.ts'

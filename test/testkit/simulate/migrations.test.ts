@@ -1,5 +1,8 @@
 // @integration needs Knex, Sequelize, express and PGlite
-/** Runs the guide's scenario against three services, each with a database and a migration tool. */
+/**
+ * Runs the example in the section "Migrations" of docs/simulate.md against three services. Each service has a database
+ * and a tool for schema migrations.
+ */
 import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'

@@ -242,7 +242,7 @@ t.test('every later run finds a missed tombstone that the copy has passed', asyn
   await sides.from.clock.advance('3h')
   await sides.source.send(['d=1'])
   await sides.from.clock.advance('2m')
-  // Put the target into the state of a copy that was killed just after it passed the tombstone's offset.
+  // Move the target's end offset just past the source's tombstone, as if an earlier migration had been killed there.
   await sides.target.import([], 3)
   t.match(await migrate(sides), /problem: partition orders-0: .*removed the tombstone/)
   const { output } = follow(t, sides)

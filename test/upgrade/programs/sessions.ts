@@ -95,8 +95,8 @@ function pageSession(page: Page, pages: readonly Page[]): Session {
 }
 
 /**
- * Returns the shell commands to run before a page's examples. A page with `lograft dev` gets three brokers from the
- * start, because its earlier examples may already need three replicas.
+ * Returns the shell commands to run before the examples of a documentation page. If any example runs `lograft dev`, the
+ * setup starts three brokers instead of one, because the examples before that command may need three replicas.
  */
 function setupOf({ path, blocks }: Page): string {
   const setup = setups[path] ?? ''

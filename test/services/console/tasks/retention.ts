@@ -52,7 +52,7 @@ export function retentionTasks(t: Test, context: TaskContext): void {
         .createTopics([{ name: 'clicks', partitions: 2, configs: { 'segment.ms': '25min' } }])
       const producer = client.producer()
       const transactional = client.producer({ transactionalId: 'slow', transactionTimeoutMs: 900_000 })
-      // The first of three segments has most of the offsets, but each segment spans the same 20 minutes.
+      // Write three segments that span 20 minutes each. The first has 200 records, and the others have two each.
       for (const length of [100, 1, 1]) {
         for (const pause of ['20min', '10min']) {
           await producer.sendAll(

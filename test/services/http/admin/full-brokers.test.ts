@@ -1,4 +1,7 @@
-/** Tests what the HTTP API reports about a full broker. cluster-status-space.test.ts runs the advised commands. */
+/**
+ * Tests what the HTTP API reports about a broker whose disk is full. The report suggests commands that free space;
+ * cluster-status-space.test.ts tests those commands.
+ */
 import t from 'tap'
 import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
 import {

@@ -1,5 +1,8 @@
 // @integration runs a dozen commands, each in a shell
-/** The commands that `cluster status` advises for a full broker can be run as printed, and they free disk space. */
+/**
+ * `cluster status` suggests commands when a broker's disk is full. Tests that these commands run exactly as printed,
+ * and that they free disk space.
+ */
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
@@ -114,7 +117,7 @@ t.test('queues and topics with snapshots', async (t) => {
       'lograft topic alter pinned --config lograft.snapshot.keep=1 --config lograft.snapshot.pin.groups=',
     '__snapshots.pinned': 'lograft topic alter pinned --config lograft.snapshot.keep=1',
   })
-  // Undo the fault first: it rejects every Produce request, including the upload of a snapshot.
+  // The injected fault rejects every Produce request. Undo the fault now, because saving a snapshot also uses Produce.
   fault.undo()
   await writeFile(`${cwd}/ledger-0.snapshot`, 'state')
   for (const topic of topics) await follow(topic)

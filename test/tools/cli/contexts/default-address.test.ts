@@ -9,8 +9,8 @@ const isolated = (line: string) => ['-rn', 'sh', '-c', `ip link set lo up && ${l
 const skip = spawnSync('unshare', isolated('true')).status !== 0 && 'platform: no network namespaces'
 
 /**
- * Runs a script beside one cluster for each of `clusters`, and returns the lines of its output.
- * @param clusters the flags of `lograft run`
+ * Runs a shell script while some clusters are running, and returns the lines that the script prints.
+ * @param clusters one string for each cluster, with the flags of the `lograft run` command that starts the cluster
  */
 async function outputOf(t: Test, clusters: readonly string[], script: string): Promise<string[]> {
   const cwd = t.testdir({

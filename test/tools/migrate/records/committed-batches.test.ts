@@ -8,7 +8,7 @@ import { committedBatches } from '../../../../src/tools/migrate/records/committe
 
 const rules = { expandedBytesMax: 1024, allowsDelays: true }
 
-/** The records as the target stores them. */
+/** Validates the batches as a migration's target broker would. Returns one line of text for each record. */
 function imported(batches: readonly Buffer[]): string[] {
   return batches.flatMap((bytes) => {
     const verdict = validateImport(bytes, rules)

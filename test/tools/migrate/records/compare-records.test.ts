@@ -74,8 +74,8 @@ t.test('a tombstone that the source removes during the copy is found at the end'
   await until('the first comparison has passed', () => copier.progress()[0]?.state === 'retrying')
   await source.send(['e=1'])
   await from.clock.advance('2m')
-  // A copy attempt that began before the compaction may have fetched the tombstone. Keep the disk full until that
-  // attempt has failed too.
+  // The copier retries while the target's disk is full. An attempt that began before the source was compacted may have
+  // fetched the tombstone. Keep the disk full until a later attempt has begun, so that the tombstone is never copied.
   await source.send(['f=1'])
   await until('an attempt has begun after the compaction', () => copier.progress()[0]?.sourceEnd === 8)
   sides.to.faults.clear()
@@ -107,7 +107,8 @@ t.test('only the comparison of contents finds a difference before the last batch
       stampOrigin(bytes, topicHashOf(topicId))
       await empty.restore()
       await sides.target.import(record === null ? [] : [bytes], 1)
-      // The copier would refuse this target, so import the last batch directly.
+      // The copier would refuse to continue, because the target now differs from the source. So copy the last batch
+      // here.
       const log = await sides.source.open()
       const { batches } = await log.client.fetch(log, 1, 1000)
       for (const one of batches) stampOrigin(one, topicHashOf(topicId))

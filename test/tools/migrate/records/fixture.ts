@@ -87,7 +87,7 @@ export class Side {
     return this.cluster.retry('open', () => client.open(first))
   }
 
-  /** Appends to partition 0 with ImportRecords. */
+  /** Appends batches to partition 0 with ImportRecords, lograft's API for writing records at their original offsets. */
   async import(records: Buffer[], endOffset: number, logStartOffset = 0): Promise<void> {
     const log = await this.open()
     await new Importer(this.cluster).import(log, { expectedEnd: log.end, endOffset, logStartOffset, records })
