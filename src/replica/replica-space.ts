@@ -73,8 +73,8 @@ export class ReplicaSpace {
   }
 
   /**
-   * Returns the error for new records if a lack of disk space would prevent their commit; otherwise null.
-   * @param mayUseReserve whether voters with a full disk may store these records in their reserved space
+   * Returns the error with which to reject new records when full disks prevent committing them; otherwise null.
+   * @param mayUseReserve whether a voter with a full disk may store the records in the space kept for emergencies
    */
   refusal(partition: string, mayUseReserve = false): Refused | null {
     const { writeStall } = this.#context.log
@@ -128,9 +128,13 @@ export class ReplicaSpace {
   }
 
   /**
-   * The offset below which the leader deletes records without waiting for the deletion to be committed; null if it must
-   * wait. It deletes early only while no majority has disk space, and only if it needs the space itself, if a full
-   * voter then need not store those records, or if an earlier leader may have acknowledged the deletion.
+   * Normally the leader deletes records only after the deletion is committed. Full disks can prevent that commit. In
+   * that case, this getter returns the offset below which the leader may delete at once; otherwise null.
+   *
+   * Such an early deletion also needs one of these reasons:
+   * - The leader's own disk is full.
+   * - A voter with a full disk would otherwise have to copy the deleted records.
+   * - The leader is newly elected, and the previous leader may have acknowledged the deletion.
    */
   get leaderEarlyStart(): number | null {
     const { log, raft, hasMachine } = this.#context

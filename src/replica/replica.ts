@@ -33,9 +33,9 @@ export interface Replica {
   /** The newest membership in the log, committed or not. Its ids are members. */
   readonly membership: Membership
   readonly isMembershipCommitted: boolean
-  /** Whether this voter may not campaign, because it has lost its log and has not caught up with a leader yet. */
+  /** Whether this voter is barred from becoming leader. A voter that has lost its log is barred until it catches up. */
   readonly isNonElectable: boolean
-  /** This member leads and commits without any other. That is never so in a joint configuration. */
+  /** Whether this replica is the leader and the only voter. Always false during Raft's joint consensus. */
   readonly isSingleVoter: boolean
   /** Whether `voters` is committed and no longer joint with the former voters. */
   readonly areVotersFinal: boolean
@@ -56,7 +56,10 @@ export interface Replica {
   readonly isReadOnly: boolean
   /** Whether this replica is a leader that serves committed records and may delete them: `isReady` or `isReadOnly`. */
   readonly isServing: boolean
-  /** Whether this follower is in sync. Unless it is 'out-of-sync', consumers may read below its high watermark. */
+  /**
+   * How well this follower keeps up with its leader. In every state except 'out-of-sync', consumers may fetch committed
+   * records from this follower.
+   */
   readonly followerSync: FollowerSync
   /** The end offset of what is committed. It goes back only after a loss that flush.messages above 1 allows. */
   readonly highWatermark: number

@@ -1,6 +1,7 @@
 /**
- * Limits the damage when other replicas' disks were restored from an older copy, so that a new leader may lack
- * committed records. raft/restores.ts has the rules.
+ * If the disks of other replicas are restored from an old backup, a new leader may lack committed records. This file
+ * saves a copy of such records before that leader makes this replica truncate them. The election rules after a restore
+ * are in raft/restores.ts.
  */
 import { formatMember } from '../base/member.ts'
 import type { AppendRequest, InstallRequest } from '../raft/message.ts'
@@ -29,8 +30,9 @@ export class Restores {
   }
 
   /**
-   * Delays a leader's request that would discard possibly committed records, until a copy of those records is saved.
-   * Other such requests are dropped meanwhile. Returns false if the Raft core may receive the request now.
+   * Checks whether a leader's request would truncate records that may be committed. If so, saves a copy of those
+   * records first, and passes the request to Raft afterwards. Requests that arrive during the copy are dropped. Returns
+   * false if the caller should pass the request to Raft now.
    */
   holdsBack(from: number, message: AppendRequest<LogEntries> | InstallRequest): boolean {
     if (this.isSavingTail) return true
@@ -38,7 +40,7 @@ export class Restores {
     const { log, raft, host } = context
     const keepTail = this.#keepTail
     const position = raft.possiblyCommittedTail(message)
-    // This replica has never acknowledged entries beyond `readablePosition`, so they need no saving.
+    // Save only the entries that the log can already read. This replica has never acknowledged the later entries.
     if (position < 0 || position >= log.readablePosition || keepTail === undefined) return false
     const covered = message.type === 'installRequest' ? coveredEnd(message, log.lastEpoch) : 0
     const offset = Math.max(log.offsetAt(position), log.start, covered)

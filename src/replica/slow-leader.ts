@@ -20,7 +20,10 @@ export interface SlowLeaderSettings {
   readonly windows: number
 }
 
-/** A voter with a faster disk that should lead instead. `times` compares the sync times, as text for a warning. */
+/**
+ * A voter that should become the leader, because its disk is faster than the current leader's. `times` is text for a
+ * warning. It says how long each of the two disks takes to sync.
+ */
 export interface Successor {
   readonly voter: number
   readonly times: string
@@ -57,7 +60,13 @@ export class SlowLeader {
     this.#host = host
   }
 
-  /** Continues to time the disks. Called at the end of each event-loop turn, until it returns 'fast'. */
+  /**
+   * Compares the sync time of the leader's disk with that of the other voters. Call it at the end of each event-loop
+   * turn. Returns one of:
+   * - a `Successor`, if that voter should take over because the leader's disk is too slow;
+   * - 'undecided', if more measurements are needed;
+   * - 'fast', if there is no reason to keep measuring.
+   */
   endTurn(): Successor | 'fast' | 'undecided' {
     const raft = this.#raft
     if (!raft.isReady || raft.membership.voters.length === 1) return 'fast'

@@ -53,7 +53,8 @@ export class VoterChanges implements TurnWatcher {
   }
 
   /**
-   * Cancels a change of voters that is not in the log yet. Its promise is rejected at once, so a new change can begin.
+   * Cancels the requested change of voters, unless the change is already in the log. The promise of the cancelled
+   * change is rejected at once, so that a new change can begin.
    */
   cancel(): void {
     const wasWaiting = this.#context.raft.leader?.voterChange === 'waiting'

@@ -47,7 +47,10 @@ function unwrapped(json: Written): Written {
 /** The most headers that a record may have. `objectOf` applies the same limit to the properties of any JSON object. */
 export const headersMax = 100_000
 
-/** Returns a JSON value as an object; null if it is not one. @throws InvalidRecord above `headersMax` properties */
+/**
+ * Returns a JSON value as a plain object; null if the value has another type.
+ * @throws InvalidRecord if the JSON text of the object has more than `headersMax` properties
+ */
 export function objectOf(json: Written | undefined, path?: string): WrittenObject | null {
   if (!(json instanceof JsonSpan))
     return typeof json === 'object' && !Array.isArray(json) ? (json as WrittenObject | null) : null

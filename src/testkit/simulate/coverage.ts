@@ -34,7 +34,8 @@ export class CoverageCounter {
   }
 
   /**
-   * Returns the callback that counts the records of a Kafka request; null if the request neither produces nor fetches.
+   * Returns a callback for the response to a Kafka request. The callback counts the produced or fetched records.
+   * Returns null for other kinds of request.
    * @param frame the request, including its size prefix
    */
   countRecords(apiKey: number, version: number, frame: readonly Buffer[]): ResponseCounter | null {

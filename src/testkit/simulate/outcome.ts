@@ -21,7 +21,10 @@ export interface RequestCount {
   readonly succeeded: number
 }
 
-/** Counts of the traffic of the scenario and its instances. Retries and redeliveries are counted again. */
+/**
+ * How many requests and records the test and its simulated programs have exchanged. Each retry or redelivery adds to
+ * the counts.
+ */
 export interface Coverage {
   readonly requests: readonly RequestCount[]
   /** The number of records that a broker has acknowledged to a Kafka client. */
@@ -44,7 +47,7 @@ export interface SeedResult<T> extends SeedReport {
   readonly value: T
 }
 
-/** The result of a seed that has passed, with what the seed covered. */
+/** The result of a simulation run that has passed, with counts of the requests and records in that run. */
 export interface PassedSeed<T> extends SeedResult<T> {
   readonly coverage: Coverage
   /** Warnings about things that the programs did and that the simulation handles differently from Node. */

@@ -8,7 +8,7 @@ import { Notice } from '../ui/states.tsx'
 import { Table } from '../ui/table.tsx'
 import { NameLink, Size, Text } from '../ui/text.tsx'
 
-/** The most characters shown of a text. It is high enough that no suggested command is truncated. */
+/** Longer texts are truncated on the page. The limit is high, so that a suggested command is always shown whole. */
 const lengthMax = 2000
 
 export function FullBrokers() {

@@ -1,4 +1,7 @@
-/** Finds the largest topics on the brokers that are out of disk space, using the permissions of the client's user. */
+/**
+ * Finds the largest topics on the brokers that are out of disk space. The result contains only the topics that the
+ * requesting user is allowed to describe.
+ */
 import {
   type Admin,
   type Client,
@@ -16,20 +19,21 @@ export interface FullBroker {
   readonly nodeId: number
   /** The bytes on the disk that are not replicas, such as the write-ahead log and the files of other programs. */
   readonly otherBytes: number | null
-  /** The size of all replicas. This and `otherBytes` are null if the broker has not described its disk. */
+  /** The total size of the broker's replicas. `logBytes` and `otherBytes` are null if DescribeLogDirs has failed. */
   readonly logBytes: number | null
   /** Advice to try before the commands in `topics`; null if there is none. */
   readonly firstStep: string | null
-  /** The largest of the topics that the user may describe, in descending order of their size on this broker. */
+  /** The topics that take the most space on this broker, largest first. Topics hidden from the user are omitted. */
   readonly topics: ({ readonly name: string; readonly bytes: number } & SpaceAdvice)[]
 }
 
 const topicsMax = 5
-/** The timeout is short, because the advice is useful even if a stalled broker does not respond. */
+/** The timeout of each admin request. It is short, so that one unresponsive broker does not delay all the advice. */
 const timeoutMs = 3000
 
 /**
- * Returns the largest topics of each full broker, with commands that would free their space.
+ * Returns the largest topics of each broker in `nodeIds`, with commands that would free the topics' disk space.
+ * @param nodeIds the brokers that are out of disk space
  * @param clusterFlags the connection flags to add to each command, such as `--bootstrap`
  */
 export async function describeFullBrokers(

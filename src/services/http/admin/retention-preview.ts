@@ -1,6 +1,6 @@
 /**
- * Computes which records a topic's configs delete now and soon, including the deletions that snapshots allow. The HTTP
- * API and the command line share this code.
+ * Predicts which records a topic will lose under given configs. Records are deleted when their retention ends, or when
+ * a snapshot of the application's state replaces them. The HTTP API and the command line share this code.
  */
 import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../../client/client.ts'
 import { forecastOf, type RetentionForecast } from '../../../../client/internal.ts'
@@ -83,7 +83,7 @@ export function previewOf(
   return forecastOf(retention, Math.max(byTiering, logStartBySnapshots(snapshots, configs, pins)))
 }
 
-/** Returns why the previewed change would be rejected; null if no leader reports a reason. */
+/** Returns why the brokers would reject the proposed topic configs; null if no partition leader objects. */
 export function settingsRefusalOf(described: readonly PartitionRetention[]): string | null {
   return described.find(({ settingsRefusal }) => settingsRefusal !== undefined)?.settingsRefusal ?? null
 }

@@ -10,9 +10,15 @@ export interface TopicOnDisk {
   readonly isInternal: boolean
   /** If this topic stores the snapshots of another topic, the name of that topic; otherwise null. */
   readonly snapshotsOf: string | null
-  /** The configs of the topic, or of `snapshotsOf`; null if they could not be read. */
+  /**
+   * The topic's configs; null if they could not be read. If this topic stores the snapshots of another topic, these are
+   * the configs of that other topic.
+   */
   readonly configs: TopicConfigs | null
-  /** The retention state of the topic's largest partition on the broker; null if no leader has described it. */
+  /**
+   * The segments and retention status of the topic's largest partition on the broker. The value is null if the
+   * partition's leader has not reported them.
+   */
   readonly largest: PartitionRetention | null
   /** The offset of the newest snapshot of the `largest` partition; null if none is known. */
   readonly snapshotOffset: number | null
@@ -25,7 +31,7 @@ export interface SpaceAdvice {
   readonly explanation: string
 }
 
-/** A command without the flags that select the cluster. */
+/** A suggested command that frees disk space. Connection flags such as `--bootstrap` are added to `words` later. */
 interface Remedy {
   readonly words: readonly string[] | null
   readonly topic?: string
@@ -54,7 +60,10 @@ export interface DiskContents {
  */
 const ampleFreeShare = 1 / 8
 
-/** Returns what to try before deleting records; null if the broker's own records have filled the disk. */
+/**
+ * Returns advice for a disk that is full for a reason other than Kafka records, such as a quota or other programs'
+ * files. Returns null if the records are the main cause.
+ */
 export function adviseOnDisk({ totalBytes, freeBytes, logBytes, otherBytes }: DiskContents): string | null {
   if (freeBytes > totalBytes * ampleFreeShare)
     return 'The file system refuses writes although it has free space. Check its quota and its inodes first.'

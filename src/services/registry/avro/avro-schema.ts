@@ -32,7 +32,8 @@ export interface AvroSchema extends ParsedSchema {
  * @throws RegistryError 42201
  */
 export function parseAvro(text: string, references: readonly AvroSchema[] = [], isNew = true): AvroSchema {
-  // An import stores this text. It has no comments, because only Java's clients could read them.
+  // Importing a schema into the registry stores `source`. Remove the comments from the schema text, because only Java
+  // clients can parse a schema with comments.
   const source = blankComments(text)
   // A bare name such as `string` is a schema, too.
   const jsonText = /^[\w.]+$/.test(source.trim()) ? JSON.stringify(source.trim()) : source

@@ -43,9 +43,11 @@ export function isolateFromBrokers(
 }
 
 /**
- * Makes a broker's disk full until the fault is undone. Deleting files frees nothing, so the broker cannot use the
- * space that it has set aside for a full disk. To make up for that, the metadata log may still grow.
- * @param freeBytes by default just less than the minimum below which the broker rejects records
+ * Simulates a full disk on a broker until the fault is undone.
+ *
+ * A real broker frees emergency space by deleting placeholder files. Under this fault, deleting those files frees
+ * nothing. The cluster's metadata log depends on the emergency space, so that log is exempt from the limit.
+ * @param freeBytes the free space to simulate. The default is just low enough that the broker rejects records.
  */
 export function limitSpace(
   { requestFaults }: KitContext,

@@ -20,8 +20,8 @@ const transfers: Readonly<Record<string, string>> = {
 }
 
 /**
- * How many leading arguments of each function are paths; one if the function is not listed. The target of a symlink is
- * left unchanged, because it is relative to the link.
+ * For each `fs` function, how many of its first arguments are paths. The default is one. The first argument of
+ * `symlink` is never made absolute, because that path is relative to the link, not to the working directory.
  */
 const pathCounts: Readonly<Record<string, number>> = {
   copyFile: 2,

@@ -116,7 +116,7 @@ export class BuiltIns {
   readonly #options: BuiltInsOptions
   readonly #life: SimulatedProcess
   readonly #loaded = new Map<string, object>()
-  /** The named exports of each module. As in Node, a later patch of the module does not change them. */
+  /** A copy of each built-in module's named exports. As in Node, patching the module does not change the copy. */
   readonly #exports = new Map<string, object>()
 
   constructor(options: BuiltInsOptions) {

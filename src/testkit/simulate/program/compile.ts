@@ -85,12 +85,15 @@ export function compileFile(file: string, outside: <T>(work: () => T) => T): Com
   return compiled
 }
 
-/** Compiles the text of a `data:` URL. @throws SyntaxError */
+/** Compiles the text of a `data:` URL as an ES module. @throws SyntaxError if the text is not a valid module */
 export function compileText(source: string, url: string): CompiledModule {
   return compileModule(source, url, false)
 }
 
-/** As in Node, a file that is not declared to be an ES module is CommonJS, unless it is valid only as an ES module. */
+/**
+ * Compiles a file in the module format that Node would choose. The extension or package.json may declare an ES module.
+ * Otherwise CommonJS is tried first. After a syntax error, the file may be retried as an ES module.
+ */
 function compileSource(source: string, file: string): Compiled {
   const isModule =
     /\.m[jt]s$/.test(file) || (!/\.c[jt]s$/.test(file) && packageAround(file)?.type === 'module')

@@ -34,7 +34,8 @@ export class EsModule implements Importable {
   /** The getters of the exported variables, keyed by local name. */
   #getters: Readonly<Record<string, Getter>> = {}
   /**
-   * Named imports from CommonJS that static analysis did not find. They are checked after the dependencies have run.
+   * The names imported from CommonJS modules that a scan of those modules' source did not find. Whether each name
+   * exists is checked later, after the imported modules have run.
    */
   readonly #undetected: ImportedName[] = []
   readonly #body: ModuleBody
@@ -123,7 +124,7 @@ export class EsModule implements Importable {
       const waits = [...this.#dependencies.values()].flatMap((dependency) => this.#visit(dependency) ?? [])
       const pending = waits.length === 0 ? this.#run() : Promise.all(waits).then(() => this.#run())
       this.#state = { phase: 'started', pending }
-      // Only success is recorded. If `pending` rejects, the importing modules report the error.
+      // Clear `pending` only on success. A rejected promise is kept, so that importing modules receive its error.
       const markDone = (): void => {
         this.#state = { phase: 'started', pending: undefined }
       }
@@ -223,7 +224,10 @@ export class EsModule implements Importable {
       : owner.resolve(name, asked)
   }
 
-  /** Resolves a re-export of a CommonJS name that static analysis did not find. It is checked when this module runs. */
+  /**
+   * Resolves `export { name } from` a CommonJS module whose source scan did not find the name. Whether the name exists
+   * is checked later, when the re-exporting module runs.
+   */
   #undetectedExport(name: string, origin: ImportedName): Resolution {
     return this.#providersOf(origin).length === 0
       ? null

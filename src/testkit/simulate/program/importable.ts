@@ -11,7 +11,7 @@ export interface ExportBinding {
 /** The result of looking up an export. It is 'ambiguous' if two `export *` provide different variables for the name. */
 export type Resolution = ExportBinding | 'ambiguous' | null
 
-/** The names that a lookup has already requested from each module, for detecting cycles of re-exports. */
+/** For each module, the export names that the current lookup has visited. A repeat means a cycle of re-exports. */
 export type Asked = Map<Importable, Set<string>>
 
 export interface Importable {
@@ -23,14 +23,17 @@ export interface Importable {
    */
   names(visited: Set<Importable>): readonly string[]
   resolve(name: string, asked: Asked): Resolution
-  /** The modules that may have a property with this name at run time, although Node finds no such export. */
+  /**
+   * Returns the CommonJS-like modules on which to look for `name` at run time. This is the fallback for an export that
+   * Node's scan of the source text does not detect.
+   */
   providersOf(name: string, visited: Set<Importable>): ValueModule[]
 }
 
 export interface ValueSource {
   /** Runs the module. */
   load(): unknown
-  /** The exports besides `default`. They are known before a CommonJS module runs. */
+  /** Returns the export names other than `default`. For CommonJS, this works before the module has run. */
   names(): readonly string[]
   /** Called once, after `load`. Returns the function that reads an export. */
   exportsOf(value: unknown): (name: string) => unknown

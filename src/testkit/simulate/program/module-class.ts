@@ -23,7 +23,10 @@ export interface ModuleClassOptions {
   onHook(this: void, detail: string): void
 }
 
-/** Packages that compile TypeScript or map stack traces. Their hooks are not needed, because `simulate` does both. */
+/**
+ * Packages that hook into Node's module loader to compile TypeScript or to map stack traces. `simulate` does both jobs
+ * itself, so these packages cause no warning.
+ */
 const compilers = /^(tsx|ts-node|tsconfig-paths|esbuild-register|(@cspotcode\/)?source-map-support)$/
 
 export function createModuleClass(RealModule: new () => object, options: ModuleClassOptions): ModuleClass {
@@ -33,7 +36,7 @@ export function createModuleClass(RealModule: new () => object, options: ModuleC
     if (!compilers.test(caller))
       onHook(`${caller} uses ${name}, which does not affect the modules of a program.`)
   }
-  /** Reports each assignment to one of these properties. The assignment still takes effect. */
+  /** Reports a loader hook whenever a program assigns to one of the `keys` of `owner`. The assignment still works. */
   const watch = (owner: object, label: string, keys: readonly string[]): void => {
     for (const key of keys) {
       let value: unknown = Reflect.get(owner, key)

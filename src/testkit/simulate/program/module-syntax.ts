@@ -163,7 +163,10 @@ class Rewriter {
     }
   }
 
-  /** Notes a call. If it is an `eval` whose code may contain `import()`, arranges to rewrite that code at run time. */
+  /**
+   * Records the name of the called function. If the call is an `eval` whose code may contain `import()`, also wraps the
+   * argument, so that the evaluated code is rewritten at run time.
+   */
   #noteCall({ callee, arguments: [code] }: CallExpression): void {
     this.#noteCallee(callee)
     if (callee.type !== 'Identifier' || callee.name !== 'eval' || code === undefined) return

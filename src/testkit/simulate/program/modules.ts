@@ -51,7 +51,8 @@ interface ScriptModule {
 interface NamedExports {
   readonly names: readonly string[]
   /**
-   * If true, importing a name outside `names` is not an error, because the module re-exports one that was not scanned.
+   * Whether `names` may be incomplete, because the module re-exports another module whose source was not scanned. If
+   * so, importing an unlisted name is not an error.
    */
   readonly isPartial: boolean
 }
@@ -108,7 +109,8 @@ export class Modules {
     const module = this.#importable(fileTarget(entry))
     this.#entry = module
     if (module instanceof EsModule) return await this.#evaluate(module)
-    // Start in `nextTick`, not in a microtask, so that CommonJS code sees ticks run before promises, as in Node.
+    // Node runs a CommonJS file's `nextTick` callbacks before its promise callbacks. Evaluating the file inside a
+    // microtask would reverse that order, so evaluate it inside a `nextTick` callback.
     await new Promise<void>((resolve, reject) =>
       process.nextTick(() => {
         try {
@@ -147,7 +149,10 @@ export class Modules {
     })
   }
 
-  /** Whether a module that NODE_OPTIONS preloads can be found. It may be installed only in production. */
+  /**
+   * Whether a module that NODE_OPTIONS preloads can be found. A missing module causes only a warning, because the
+   * module may be installed only in production. With the `strict` option, a missing module throws.
+   */
   #hasPreload(specifier: string, importer: string, kind: ImportKind): boolean {
     try {
       this.#targets.find(specifier, importer, kind)
@@ -245,8 +250,9 @@ export class Modules {
   }
 
   /**
-   * Links a module, and evaluates it one microtask later. The pause lets the caller of a dynamic import finish first.
-   * Without the pause, a module with a top-level await would also start after the modules that follow it.
+   * Checks a module's imports, waits one microtask, and then runs the module. The wait has two purposes:
+   * - The code that called `import()` finishes before the imported module runs.
+   * - Modules start in the order in which they were imported, even if one has a top-level await.
    */
   async #evaluate(module: Importable): Promise<void> {
     if (module instanceof EsModule) module.link()
@@ -343,8 +349,9 @@ export class Modules {
   }
 
   /**
-   * Finds the named exports of a CommonJS file by scanning its source. If the file re-exports a mock, or a module that
-   * Node's own loader loads, that module is loaded and its property names are added.
+   * Finds the named exports of a CommonJS file by scanning its source. The file may re-export a module that is not
+   * scanned: a test's mock, or a package that all simulated programs share. Such a module is loaded instead, and its
+   * property names count as exports.
    */
   #namedExportsOf(file: string): NamedExports {
     const loads: (() => unknown)[] = []
@@ -456,7 +463,10 @@ function gettersOf(module: Importable): Map<string, Getter> {
   return getters
 }
 
-/** Node copies the named exports of CommonJS once, when the module has run, and ignores getters that throw. */
+/**
+ * Copies the named exports of a CommonJS module that has just run, and returns a function that reads the copies. As in
+ * Node, a getter that throws is ignored.
+ */
 function snapshotOf(value: unknown, names: readonly string[]): (name: string) => unknown {
   const values = new Map<string, unknown>()
   for (const name of names) {

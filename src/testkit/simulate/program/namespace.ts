@@ -38,8 +38,8 @@ export function createNamespace(
 }
 
 /**
- * Reads an export for the proxy's target, which `util.inspect` shows directly. Returns undefined for an export that is
- * not initialized yet, as in an import cycle.
+ * Reads an export without throwing, so that `util.inspect` can show its value. Returns undefined if the export is not
+ * initialized yet, which can happen in an import cycle.
  */
 function peek(getter: Getter | undefined): unknown {
   try {

@@ -32,7 +32,10 @@ const withoutEffect = new RegExp(
     '|^--(unhandled-rejections=(throw|strict)|experimental-(require|detect)-module|experimental-(json-)?modules)',
 )
 
-/** @param inherited the test's own NODE_OPTIONS. These flags are skipped, because Node has already applied them */
+/**
+ * Parses the NODE_OPTIONS of a simulated program.
+ * @param inherited the NODE_OPTIONS of the test process. Node has already applied those flags, so they are skipped.
+ */
 export function parseNodeOptions(text = '', inherited = ''): NodeOptions {
   const ownFlags = new Set(flagsOf([...wordsOf(inherited), ...nodeProcess.execArgv]).map(spell))
   const all = flagsOf(wordsOf(text))

@@ -13,7 +13,8 @@ export function isFile(path: string): boolean {
 }
 
 /**
- * Memoizes a function of a path, because every restart looks up the same files. The project's size bounds the cache.
+ * Memoizes a function that takes a path, because a simulated program looks up the same files after every restart. The
+ * cache needs no eviction, because a project has a limited number of files.
  */
 export function byPath<T>(compute: (path: string) => T): (path: string) => T {
   const known = new Map<string, T>()

@@ -1,22 +1,23 @@
 /**
- * Decides how long starting a simulated program waits for background work in its npm packages. Such work may end, like
- * a database migration, or go on forever, like a polling loop.
+ * A simulated program may start background work in its npm packages. The simulation waits for that work before it
+ * treats the program as ready. This file limits the wait, because some work never ends, such as a polling loop.
  */
 
 /**
- * The longest wait, as a fraction of the run's time limit. The wait is longer if the entry file is a package's
- * command-line tool, because such a tool is less likely to loop forever.
+ * The longest wait for a program's background work, as a fraction of the simulation's time limit. `ofTool` applies if
+ * the program is a command-line tool from node_modules, which is unlikely to loop forever. `ofOwnFile` applies
+ * otherwise.
  */
 const shares = { ofTool: 1 / 4, ofOwnFile: 1 / 20 }
 /**
- * The waits that time out may together use this fraction of the run's time limit. They must leave time for faults,
- * which are injected only in the first half of the run.
+ * The fraction of the simulation's time limit that may be spent on waiting for background work that never ends. The
+ * fraction is below one half, because faults are injected only in the first half of the simulation.
  */
 const wastedShareMax = 1 / 3
 
 export class Patience {
   readonly #timeLimitMs: number
-  /** The instances for which a wait has timed out. They are assumed to loop forever, and are not waited for again. */
+  /** The names of the programs whose background work did not end in time. After a restart, their wait is skipped. */
   readonly #loops = new Set<string>()
   #wastedMs = 0
 

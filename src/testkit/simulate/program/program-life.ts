@@ -31,7 +31,7 @@ export interface Program {
   /** The directories of NODE_PATH. */
   readonly globalPaths: readonly string[]
   readonly ready: ProgramOptions['ready']
-  /** By the name of a package or the path of a file. */
+  /** The test's mocks for modules, keyed by package name or file path. */
   readonly replacements: ReadonlyMap<string, unknown>
 }
 
@@ -186,8 +186,8 @@ export class ProgramLife {
   }
 
   /**
-   * Whether real Node would have exited, because no timer, socket or server is left. False if the test may still call
-   * into the program, for example through a callback that a mocked module holds.
+   * Whether a real Node process would have exited by now, because no timer, socket or server is left. The result is
+   * always false if the test may still call into the program, for example through a callback given to a mock.
    */
   get #wouldHaveExited(): boolean {
     const { replacements, ready } = this.#program
@@ -196,7 +196,10 @@ export class ProgramLife {
     return !isHeld && this.#isEvaluated && this.#life.handles.isIdle
   }
 
-  /** Whether the program has finished and should exit. A program whose exports the test may call usually stays up. */
+  /**
+   * Whether the program has no work left and should exit. A program with exports usually keeps running, so that the
+   * test can call those exports.
+   */
   #hasEnded(): boolean {
     const { ready, file, replacements } = this.#program
     if (ready === 'exit') return this.#isEvaluated && this.#life.handles.isIdle
@@ -299,8 +302,8 @@ export class ProgramLife {
     if (place !== undefined) exit.message += ` ${place}`
     const { scenario, isAlive } = this.#life
     this.#exitWith(code, exit)
-    // The simulated `process.exit` throws. Report a program that catches the exception: although its timers and I/O are
-    // dead, it could still call a mocked module.
+    // The simulated `process.exit` works by throwing an exception. Report a program that catches the exception and
+    // keeps running. The program's timers and I/O have stopped, but its code could still call a mocked module.
     if (isAlive && place !== undefined && this.#program.replacements.size > 0) {
       scenario.clock.setTimer(1, () => {
         if (!exit.isUncaught)
@@ -326,7 +329,8 @@ export class ProgramLife {
     this.#status = status
     if (this.#handledError !== null) exit.message += `, after the error: ${this.#handledError}`
     const isStopping = this.#phase === 'stopping'
-    // A job, such as a migration, is done when it exits with 0. A service is restarted whatever its status.
+    // A one-off job, such as a migration, is finished when it exits with code 0. A long-running service is restarted
+    // regardless of its exit code.
     const isFinished = !isStopping && status.code === 0 && this.#handledError === null && this.#isJob()
     if (isFinished) this.#instance.remains = { process: this.#life, app: this.#modules.exports }
     this.#life.terminate(exit, isFinished || isStopping)
@@ -350,8 +354,9 @@ export class ProgramLife {
   }
 
   /**
-   * Polls until the program is idle, then exits it. Gives up if the program may still get work, unless it is being
-   * stopped or has set a nonzero exit code.
+   * Polls until the program has no timers or I/O left, and then ends its process. Normally the polling stops early if
+   * the program may still get work. The polling continues if the program is being stopped or has set a nonzero exit
+   * code.
    */
   #exitWhenIdle(): void {
     if (this.#isAwaitingIdle) return

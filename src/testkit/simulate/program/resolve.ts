@@ -31,7 +31,7 @@ export interface Lookup {
   readonly conditions: readonly string[]
   /** Whether the lookup follows Node's rules exactly, without the additions of TypeScript loaders. */
   readonly isExact: boolean
-  /** Whether a path in a package may be a directory or not exist, as for `import.meta.resolve`. */
+  /** Whether `pkg/path` resolves even if the path is missing or is a directory. `import.meta.resolve` needs this. */
   readonly acceptsAnyPath?: boolean
 }
 

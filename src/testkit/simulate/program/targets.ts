@@ -6,7 +6,7 @@ import { type Leniency, nodeError } from './differences.ts'
 import { byPath, isTypeScript } from './paths.ts'
 import { type ImportKind, packageAround, resolveSpecifier } from './resolve.ts'
 
-/** Imports with the same `id` get the same module. */
+/** What an import specifier refers to. Two targets with the same `id` share one module instance. */
 export type ImportTarget =
   /** A file that is loaded anew after each restart. Its id is its URL, including the query and the fragment. */
   | { readonly kind: 'file'; readonly id: string; readonly file: string }
@@ -40,7 +40,7 @@ const isShared = byPath((file) => {
 
 const urlOf = byPath((file) => pathToFileURL(file).href)
 
-/** Returns the query and the fragment. */
+/** Returns the `?query#fragment` part of an import specifier, or '' if there is none. */
 const suffixOf = (specifier: string): string => /(?<=.)[?#].*/s.exec(specifier)?.[0] ?? ''
 
 export const fileTarget = (file: string, suffix = ''): ImportTarget => ({
@@ -76,7 +76,10 @@ export class ImportTargets {
     return this.#replacement(file) ?? { kind: 'value', id: pathToFileURL(file).href, load }
   }
 
-  /** Returns a path, or the name of a built-in module. @throws Error with Node's code */
+  /**
+   * Resolves an import specifier to a file path, or to the name of a built-in module.
+   * @throws Error if the specifier cannot be resolved. The error has the `code` that Node would use.
+   */
   resolve(specifier: string, importer: string, kind: ImportKind): string {
     const { conditions, globalPaths, tolerate } = this.#options
     const search = (isExact: boolean, wanted = specifier): string | null =>
@@ -96,8 +99,9 @@ export class ImportTargets {
   }
 
   /**
-   * Returns the URL of a bare specifier for `import.meta.resolve`, which needs the package but not the file.
-   * @throws Error with Node's code
+   * Implements `import.meta.resolve` for a specifier such as `pkg/file.js`, and returns a URL. The package must exist,
+   * but the file in the package may be missing.
+   * @throws Error if the specifier cannot be resolved. The error has the `code` that Node would use.
    */
   locate(specifier: string, importer: string, isExact: boolean): string {
     const suffix = suffixOf(specifier)

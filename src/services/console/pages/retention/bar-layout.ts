@@ -64,8 +64,8 @@ function stateOf(segment: Segment, timeline: PartitionTimeline): SegmentState {
 }
 
 /**
- * Returns the offset below which segments are drawn as held: kept because the whole partition waits for something, such
- * as a snapshot. Returns 0 if there is no such wait.
+ * Segments are "held" when their deletion waits for an event, such as a new snapshot or an upload. Returns the offset
+ * at which the held segments end, or 0 if the partition waits for nothing.
  */
 function endOfHold({ outlook, segments, snapshots, highWatermark }: PartitionTimeline): number {
   switch (outlook?.heldBy) {
