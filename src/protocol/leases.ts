@@ -12,8 +12,9 @@ export const leaseTag = 30_000
 export const leasesLevel = 6
 
 /**
- * A consumer rejects a record after this many process crashes during its deliveries, provided that no other record was
- * being processed at the last crash. This limit is independent of the delivery limit.
+ * A consumer rejects a record once this many consumer processes have crashed while handling it. The record must have
+ * been the only one in progress at the last crash, so that it is the likely cause. This limit is separate from the
+ * limit on delivery attempts.
  */
 export const crashesMax = 5
 

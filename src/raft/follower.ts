@@ -21,11 +21,14 @@ export class Follower<Entries> implements Role<Entries> {
   #acknowledged: number
   #isReplyDue = false
   /**
-   * Whether the current leader has sent a chunk of a Raft snapshot. Only then is a snapshot that finishes installing
-   * known to match this leader's log.
+   * Whether the current leader has sent a chunk of a Raft snapshot. If not, a snapshot that is being installed came
+   * from an earlier leader, and may not match the current leader's log.
    */
   #hasChunk = false
-  /** Below this position the leader may have removed tombstones. It tells only a follower that is so far behind. */
+  /**
+   * The leader's compaction may have removed tombstones below this log position. The leader sends the position only to
+   * a follower whose log ends below it.
+   */
   #removalPosition = 0
   #leaderHighWatermark = 0
   /**
@@ -268,8 +271,9 @@ export class Follower<Entries> implements Role<Entries> {
   }
 
   /**
-   * Whether this voter needs entries from `position` on, from which the leader may have compacted away tombstones. The
-   * voter would then keep deleted keys forever. New replicas and replicas that are being rebuilt are exempt.
+   * Whether this voter may have missed tombstones, and would therefore keep deleted keys forever. The voter needs the
+   * entries from `position` on, but the leader's compaction may have removed tombstones from those entries. Always
+   * false for a new replica, and for a replica that is being rebuilt.
    */
   #hasMissedRemoval(position: number): boolean {
     const { log, membership, id, isNonElectable } = this.#state

@@ -66,7 +66,10 @@ export class Leader<Entries> implements Role<Entries> {
   readonly #transfer: LeadershipTransfer<Entries>
   /** The log position of this epoch's first entry (Raft's no-op entry); Infinity until that entry is appended. */
   #epochStart = Infinity
-  /** True if elected as a single voter with a durable log: all earlier entries then count as committed at once. */
+  /**
+   * Whether this node was the only voter when elected, and its whole log was on disk. If so, all existing entries count
+   * as committed immediately.
+   */
   readonly #isCommittedFromStart: boolean
   #observers: readonly number[] = []
   #catchUp: CatchUp | null = null
@@ -85,8 +88,8 @@ export class Leader<Entries> implements Role<Entries> {
     this.#heartbeats = new Heartbeats(state, this.#replication, nowMs)
     this.#transfer = new LeadershipTransfer(state, this.#replication)
     this.#nowMs = nowMs
-    // Add the followers before appending the epoch's first entry. The leader then starts looking for a match with their
-    // logs at its old log end, which they may already have.
+    // Add the followers before appending the epoch's first entry. Replication to each follower then starts at the old
+    // end of the leader's log, where the follower's log probably ends too.
     this.#replication.add(members(state.membership), nowMs)
     this.#heartbeats.tick(nowMs)
     this.#isCommittedFromStart = state.isSingleVoter && state.log.durable === state.log.end
@@ -350,8 +353,8 @@ export class Leader<Entries> implements Role<Entries> {
 
   #conflict(from: number, reply: Conflict, nowMs: number): void {
     if (!this.#replication.conflict(from, reply, nowMs)) return
-    // The follower has lost entries that it had reported as durable. Exclude a voter from majorities until it has
-    // caught up (R-32), unless the settings allow such a loss. An observer never counts for a majority anyway.
+    // The follower has lost entries that it had reported as durable. If the follower is a voter, it does not count
+    // towards a majority until it has caught up (R-32). The exception is `mayLoseCommitted`, which tolerates the loss.
     const { membership, catchingUp, output, log, mayLoseCommitted } = this.#state
     if (isVoter(membership, from)) {
       if (!catchingUp.has(from)) output.notify({ type: 'voterLostEntries', peer: from })
@@ -378,7 +381,10 @@ export class Leader<Entries> implements Role<Entries> {
     return position < this.#state.highWatermark
   }
 
-  /** Appends the next log entry of a change of voters, if that entry is due. Returns whether this node still leads. */
+  /**
+   * A change of voters takes up to two log entries (Raft's joint consensus). Appends the next of these entries, if it
+   * is due. Returns whether this node is still the leader.
+   */
   #maybeChangeVoters(): boolean {
     const state = this.#state
     const { membership } = state

@@ -37,7 +37,8 @@ export interface RaftOptions<Entries> {
    */
   readonly divergedEpoch?: number
   /**
-   * Lets a voter campaign with an empty log despite `isNonElectable`, because the operator has accepted the data loss.
+   * Lets a voter that has lost its log start an election anyway, which overrides `isNonElectable`. Set this option only
+   * if the operator has accepted the data loss.
    */
   readonly mayStartOver?: boolean
   /**
@@ -82,7 +83,7 @@ export interface RaftSettings {
   readonly votesAtStart?: boolean
   /**
    * Makes the leader tell each follower about new commits at most once per heartbeat interval, instead of after every
-   * commit. Set it if consumers do not read from followers. `announcesEachCommit` overrides it.
+   * commit. Use this option if consumers do not read from followers. It is ignored if `announcesEachCommit` is set.
    */
   readonly limitsCommitNotifications?: boolean
   /** The approximate size of one append. */

@@ -38,7 +38,10 @@ export class Progress {
   #durableBefore = 0
   /** How much the follower has of the image that it is sent. `position` -1: it has not replied yet. */
   #install = { position: -1, received: 0, isDue: false, sentMs: -Infinity }
-  /** Whether the follower has claimed more entries than the leader's log holds, so that its replies are not trusted. */
+  /**
+   * Whether the follower has reported more entries than the leader's log holds. If so, the leader does not trust the
+   * follower's replies.
+   */
   isAhead = false
   /** The driver is reading the log for this follower. */
   isReading = false

@@ -61,7 +61,7 @@ export interface Status {
   readonly divergence: Divergence | null
 }
 
-/** An occasional event that the core reports to the driver. Steady replication produces no notices. */
+/** A rare event that the Raft core reports to its caller. Steady replication produces no notices. */
 export type Notice =
   /** Asks the caller to send the next chunk of a Raft snapshot to a follower, as an InstallRequest. */
   | ({ readonly type: 'chunkDue' } & ChunkRequest)
@@ -74,8 +74,9 @@ export type Notice =
   /** A majority has confirmed the `confirmLeadership` request with this id, and all earlier requests. */
   | { readonly type: 'leadershipConfirmed'; readonly readIndexId: number }
   /**
-   * An idle Raft group skips heartbeats while its nodes promise to keep their roles for their broker's current session.
-   * This node can no longer keep that promise, so the caller must end the session.
+   * An idle Raft group can skip heartbeats, because each node promises to keep its role (leader or follower). This
+   * notice says that this node can no longer keep its promise. The caller must then end the broker's heartbeat session,
+   * which cancels all promises that the broker's nodes have made.
    */
   | { readonly type: 'promiseBroken' }
   /**
@@ -84,7 +85,8 @@ export type Notice =
    */
   | { readonly type: 'voterLostEntries'; readonly peer: number }
   /**
-   * A follower claims entries that the leader lacks. The leader leaves it out of majorities until its log is emptied.
+   * A follower reports entries that the leader does not have. The leader does not count that follower towards a
+   * majority until the follower's log has been emptied.
    */
   | { readonly type: 'followerAhead'; readonly peer: number }
 
@@ -141,6 +143,9 @@ export interface Divergence {
   readonly leaderId: number
   /** The position at which this log differs from the leader's; the log's start if the exact position is unknown. */
   readonly position: number
-  /** True if entries conflict. False if the member only lacks tombstones that the leader has compacted away. */
+  /**
+   * True if this log and the leader's have different entries at the same position. False if this node has only missed
+   * tombstones, which the leader has since removed by compaction.
+   */
   readonly isConflict: boolean
 }

@@ -36,7 +36,10 @@ export class State<Entries> {
   readonly announcesEachCommit: boolean
   /** Whether this voter may not campaign, because it has lost its log and has not caught up with a leader yet. */
   isNonElectable: boolean
-  /** See `RaftOptions.divergedEpoch`; 0 for none. */
+  /**
+   * If this voter has discarded its log because of a conflict with a leader's log, the epoch of that leader. Otherwise
+   * 0.
+   */
   readonly divergedEpoch: number
   readonly #mayStartOver: boolean
   readonly #shouldPutOffElection: () => boolean
@@ -62,9 +65,9 @@ export class State<Entries> {
     this.divergedEpoch = options.divergedEpoch ?? 0
     this.#mayStartOver = options.mayStartOver ?? false
     this.#shouldPutOffElection = options.shouldPutOffElection ?? (() => false)
-    // The log can have a newer epoch than the stored hard state: if this node was the only voter, or crashed just after
-    // receiving entries from a new leader. That epoch already has a leader, so this node must not vote in it.
-    // `divergedEpoch` also has a leader: the one whose log conflicted with this node's.
+    // This node must not vote in an epoch that already has a leader. Two such epochs can be newer than the stored one:
+    // - The log's last epoch, if this node was the only voter, or crashed just after receiving a new leader's entries.
+    // - `divergedEpoch`, the epoch of a leader whose log conflicted with this node's log.
     const ledEpoch = Math.max(log.lastEpoch, this.divergedEpoch)
     const isHardStateOld = ledEpoch > hardState.epoch
     this.#epoch = isHardStateOld ? ledEpoch : hardState.epoch
@@ -166,7 +169,7 @@ export class State<Entries> {
   maybeCommit(position: number): boolean {
     if (position <= this.#highWatermark) return false
     assert(position <= this.log.end, 'only what the log holds is committed')
-    // A commit can change the status only if it includes the epoch's first entry or a change of voters.
+    // A commit affects this node's `Status` only if it commits the epoch's first entry or a change of voters.
     if (this.#highWatermark <= Math.max(this.log.lastEpochStart, this.membership.position))
       this.output.statusMayChange = true
     this.#setHighWatermark(position)

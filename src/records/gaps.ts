@@ -6,9 +6,11 @@ import { BatchBuilder } from './records.ts'
 import { batchPositions } from './scan.ts'
 
 /**
- * Returns the batches of `run`, with empty batches between them, so that they cover [from, end) exactly. If there is a
- * gap at the end, its last offset gets a commit marker, because clients mishandle a log that ends with an empty batch:
- * kafkajs would fetch that batch forever, and kafka-go would go back to offset 1.
+ * Returns the batches in the buffer `run`, plus empty batches that fill the offset gaps. Together they cover [from,
+ * end) exactly.
+ *
+ * If the range ends with a gap, the last offset gets a transaction commit marker. The reason is that clients mishandle
+ * a log that ends with an empty batch: kafkajs fetches the batch forever, and kafka-go goes back to offset 1.
  * @throws Refused INVALID_RECORD if the batches overlap or lie outside the range
  */
 export function fillGaps(run: Buffer, from: number, end: number): Buffer[] {

@@ -1,6 +1,7 @@
 /**
- * Validates the batches of ImportRecords. The source cluster has already accepted and perhaps compacted them, so the
- * topic's rules for producers do not apply. A batch only has to be readable by every client.
+ * Validates the batches in an ImportRecords request, which copies records from another cluster. That cluster has
+ * already accepted the batches, and may have compacted them. So the topic's rules for producers do not apply: a batch
+ * only has to be readable by every client.
  */
 import { Refused } from '../base/errors.ts'
 import * as batch from './batch.ts'
@@ -38,7 +39,10 @@ export function validateImport(run: Buffer, rules: ImportRules): Verdict {
   return { records, schemaIds: null }
 }
 
-/** Returns a repaired copy, or null if the batch needs no repair. @throws Refused */
+/**
+ * Validates one batch. Returns a repaired copy, or null if the batch needs no repair. Throws if the batch is invalid
+ * and cannot be repaired.
+ */
 function validateBatch(bytes: Buffer, { expandedBytesMax, allowsDelays }: ImportRules): Buffer | null {
   if (batch.producerId(bytes, 0) !== -1 || batch.isTransactional(bytes, 0) || batch.isControl(bytes, 0))
     throw new MalformedRecords('it belongs to a producer or a transaction')

@@ -8,7 +8,7 @@ import { type ValidBatch, validateRecords, validateRecordsIfSmall } from './vali
 export interface ValidationTask {
   readonly records: Uint8Array
   readonly rules: ProduceRules
-  /** Whether `records` are the batches of ImportRecords. */
+  /** Whether `records` come from an ImportRecords request, which copies batches from another cluster. */
   readonly isImport?: boolean
 }
 

@@ -224,8 +224,8 @@ export class RemoteTier {
   }
 
   /**
-   * Cancels the calls to the object store. Resolves once each pending Raft entry of tiered storage has been committed,
-   * or its replica has closed.
+   * Cancels the calls to the object store. Tasks may still be waiting for the commit of a Raft entry that they
+   * proposed. Resolves once each such entry is committed, or its replica has closed.
    */
   async close(): Promise<void> {
     this.#scope.cancel()

@@ -106,9 +106,9 @@ export class FollowerReads {
   }
 
   /**
-   * Returns the position up to which entries may be sent to a follower. A follower that is out of disk space may get no
-   * records, but it still gets the other Raft entries before its next record. It then stays in sync on an idle
-   * partition.
+   * Returns the log position up to which entries may be sent to a follower. The leader can pause the records for a
+   * follower whose disk is full. Raft entries that hold no records are still sent, up to the next record. This keeps
+   * the follower in sync while the partition is idle.
    */
   #boundFor({ to, from }: LogRead): number {
     const { log } = this.#context

@@ -13,8 +13,8 @@ import type { SyncTask } from './sync-queue.ts'
 /** The delay before a hard state is stored again after the disk was full. */
 const shortageRetryMs = 500
 /**
- * The most messages that may wait for the hard state to be stored, as on a full disk. Beyond that the oldest are
- * dropped, which is safe because Raft tolerates lost messages.
+ * Outgoing messages wait until the epoch and vote are on disk, which can take long if the disk is full. At most this
+ * many messages wait. Older ones are dropped, which is safe because Raft tolerates lost messages.
  */
 const waitingMessagesMax = 256
 
@@ -87,8 +87,8 @@ export class HardStateWriter implements SyncTask {
   }
 
   /**
-   * Records that the file `vote` exists, so that a restart notices if the file is lost (R-50). This runs outside the
-   * sync queue, so that many replicas can record their files with one sync.
+   * Adds the file `vote` to the list of files that must exist, so that a restart notices if the file is lost (R-50).
+   * This step bypasses the broker's queue of disk syncs, so that many replicas can update the list with one sync.
    */
   async #require(hardState: HardState): Promise<void> {
     try {

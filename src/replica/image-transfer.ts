@@ -88,8 +88,9 @@ export class ImageSender {
 }
 
 /**
- * Returns the log position of `offset`, before any Raft entries without records that lie at that offset. A snapshot
- * must not cover those entries, because they may not be committed yet.
+ * Converts a record offset to a position in the Raft log. Raft entries that hold no records have a position but use no
+ * offset, so several positions can map to one offset. Returns the lowest of these positions, because a snapshot must
+ * not cover entries that may be uncommitted.
  */
 function positionBefore(log: Log, offset: number): number {
   const record = log.positionOf(offset)

@@ -33,7 +33,10 @@ export class Installer {
     this.#receiver = new ImageReceiver(limits.bytesMax)
   }
 
-  /** @throws Faulted */
+  /**
+   * Sends the next chunk of a Raft snapshot to a follower.
+   * @throws Faulted if the snapshot cannot be read from disk
+   */
   sendChunk(request: ChunkRequest): void {
     const { to } = request
     const message = this.#sender.chunk(request, this.#chunkBytes, this.#context.hasMachine)
@@ -68,7 +71,7 @@ export class Installer {
       const voters = { kind: 'voters', ...members } as const
       const manifest = request.manifest && decodeManifestState(new Reader(request.manifest))
       if (this.#space.state !== 'available' && !hasMachine) {
-        // Delete the old records first, because the new log needs some disk space.
+        // The disk is short of space. Delete the old records first, so that the new log can be created.
         if (manifest !== undefined) log.adoptManifest(manifest)
         await log.advanceLogStart(Math.min(offset, log.offsetAt(deletablePosition(context))))
       }

@@ -56,8 +56,9 @@ export function logStateOf(log: Log): LogStateAtOpen {
 }
 
 /**
- * Returns the log position below which compaction may have removed tombstones; 0 if that is not after the log start.
- * @throws Faulted
+ * Returns the log position below which compaction may have removed tombstones. Returns 0 if all such removals lie
+ * before the log start.
+ * @throws Faulted if the log cannot be read
  */
 export function removalPositionOf(log: Log): number {
   const offset = Math.min(log.removalOffset, log.end)

@@ -1,8 +1,9 @@
 /**
- * Proposes and applies the Raft entries that advance the log start or change the manifest (the list of a partition's
- * records in the object store). The manifest changes as soon as such an entry is committed. Files are deleted once the
- * entry is also durable on this replica. After a restart the entries are applied again, which completes any interrupted
- * deletion.
+ * Proposes and applies two kinds of Raft entries. One kind advances the log start offset. The other changes the
+ * manifest, which lists the partition's records in the object store.
+ *
+ * The manifest changes as soon as the entry is committed. Files are deleted later, once the entry is also durable on
+ * this replica. A restart applies the entries again, which completes any interrupted deletion.
  */
 import { assert } from '../base/assert.ts'
 import { Refused } from '../base/errors.ts'
@@ -28,8 +29,8 @@ interface Waiter extends Advance {
 type Driver = Pick<RaftDriver, 'highWatermark' | 'proposeControlEntry' | 'storeHighWatermark'>
 
 /**
- * How long a request to trim the log waits for its commit while no majority of the voters has disk space. After the
- * timeout, the caller can go on to free space in other logs.
+ * The timeout of a request to delete old records. It applies only while too few voters have disk space to commit the
+ * request. After the timeout, the caller can go on to free space in other logs.
  */
 const spaceTimeoutMs = 3000
 
@@ -42,7 +43,7 @@ export class LogTrimmer implements TurnWatcher {
   readonly #context: MemberContext
   readonly #driver: Driver
   readonly #space: ReplicaSpace
-  /** The committed advances of the log start that are not applied yet, in log order. */
+  /** The committed requests to advance the log start whose records are not deleted yet, in log order. */
   #advances: Advance[] = []
   #waiters: Waiter[] = []
   /** The position of the newest committed log entry that is not a record. */
@@ -51,8 +52,8 @@ export class LogTrimmer implements TurnWatcher {
   /** The first offset that this replica must keep, because its state machine's newest snapshot ends there. */
   #retainedFrom: number
   /**
-   * The offset below which the leader has told this follower to delete records now, without waiting for the log entry
-   * that advances the log start; 0 for none. It is reset after each event-loop turn.
+   * The leader can tell a follower to delete records at once, before the log entry for the deletion arrives. The
+   * follower then deletes the records below this offset. The value is reset to 0 after each event-loop turn.
    */
   #earlyStart = 0
   /** The last log start offset that was reported to listeners. */
@@ -75,8 +76,8 @@ export class LogTrimmer implements TurnWatcher {
     const { highWatermark } = this.#driver
     if (offset > highWatermark)
       throw new Refused('OFFSET_OUT_OF_RANGE', `${offset} is above the high watermark ${highWatermark}`)
-    // On a full disk the log start may advance before the entry that asks for it is committed. The caller must still
-    // wait for that commit, so look for such an entry.
+    // A replica with a full disk may delete records before the log entry that requests the deletion is committed. The
+    // caller must still wait for the commit, so look for such an uncommitted entry.
     const proposed = this.#proposed(offset, raft.highWatermark)
     if (offset <= logStartOf(log) && proposed === undefined) return logStartOf(log)
     if (offset > this.#retainedFrom) {
@@ -107,8 +108,8 @@ export class LogTrimmer implements TurnWatcher {
   }
 
   /**
-   * Called on a new leader. If this replica has deleted records but the log entry that asked for it was lost, proposes
-   * that entry again, so that the followers delete the records too.
+   * Called when this replica becomes leader. The replica may have deleted records early, and then lost the log entry
+   * that requested the deletion. If so, this method proposes the entry again, so that the followers also delete them.
    */
   elected(): void {
     const { log, raft, hasMachine } = this.#context
@@ -127,8 +128,8 @@ export class LogTrimmer implements TurnWatcher {
   }
 
   /**
-   * Called when the log was truncated at `position`. Cancels the trims whose entries were removed, and rejects the
-   * callers that wait for those entries.
+   * Called when the log entries from `position` on were removed. Some of those entries may have requested a deletion of
+   * old records. Cancels those deletions, and rejects the callers that wait for a removed entry.
    */
   truncated(position: number): void {
     this.#settle((waiter) => waiter.position >= position, leadershipLost())
@@ -136,7 +137,7 @@ export class LogTrimmer implements TurnWatcher {
     this.#committed = Math.min(this.#committed, position - 1)
   }
 
-  /** Cancels all pending trims after a Raft snapshot has replaced the log, because the new log starts after them. */
+  /** Called after a Raft snapshot has replaced the log. Cancels the pending deletions, whose records are now gone. */
   logReplaced(): void {
     this.#advances = []
     this.#wake()
@@ -147,7 +148,10 @@ export class LogTrimmer implements TurnWatcher {
     this.#settle(() => true, refused)
   }
 
-  /** Applies the newly committed entries that are not records, and queues a trim if they advance the log start. */
+  /**
+   * Applies the newly committed Raft entries that hold no records. If they advance the log start, queues the deletion
+   * of the old records.
+   */
   applyCommitted(): void {
     const { log, raft } = this.#context
     const last = raft.isInstalling ? undefined : log.commitControlEntries(raft.highWatermark)

@@ -68,7 +68,8 @@ export interface HostedMember {
   readonly deadlineMs: number
   tick(nowMs: number): void
   /**
-   * Makes a leader's new batches readable. If more work is needed, the replica asks the host to call `processReady`.
+   * Makes the batches that a leader has appended in memory visible to readers of the log. If more work is needed, the
+   * replica asks the host to call `processReady`.
    */
   stageProposals(): void
   /** Whether a caller waits until its batch is written (`acks=1`). */

@@ -150,7 +150,10 @@ export class QuorumMember implements Replica, HostedMember {
   get isServing(): boolean {
     return this.isReady || this.isReadOnly
   }
-  /** A follower counts as in sync only from the end of the event-loop turn, when `highWatermark` is up to date. */
+  /**
+   * Tells whether this follower keeps up with its leader. A follower that has just caught up is reported as in sync
+   * only at the end of the event-loop turn, because `highWatermark` is not updated before then.
+   */
   get followerSync(): Replica['followerSync'] {
     return this.isOpen && this.#driver.status.isInSync ? this.#raft.followerSync : 'out-of-sync'
   }
@@ -293,12 +296,12 @@ export class QuorumMember implements Replica, HostedMember {
     return this.isReady && this.#raft.leader?.acceptsProposals === true
   }
 
-  /** @throws Refused */
+  /** @throws Refused if a disk fault has taken this replica offline */
   #checkDisk(): void {
     if (this.fault !== null) throw isOffline(this.name, this.fault)
   }
 
-  /** @throws Refused */
+  /** @throws Refused unless this replica is a running leader that accepts proposals */
   #checkLeads(): void {
     this.#checkDisk()
     if (!this.#isRunning || !this.#acceptsProposals) throw notLeader()
@@ -347,7 +350,8 @@ export class QuorumMember implements Replica, HostedMember {
   stepLiveness(event: LivenessEvent): void {
     if (!this.isOpen) return
     if (!('peer' in event)) this.#raft.step(event)
-    // The event names a broker. A leader has two peers on that broker while a lost replica there is being replaced.
+    // `event.peer` is a broker id, so pass the event on once for each peer replica on that broker. There can be two
+    // such peers: a lost replica and its replacement.
     else for (const peer of this.peers) if (brokerOf(peer) === event.peer) this.#raft.step({ ...event, peer })
     this.#context.host.deadlineChanged(this)
   }

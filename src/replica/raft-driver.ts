@@ -2,12 +2,13 @@
  * Does the work that the Raft core asks for in each `Ready` (raft/ready.ts): appends to the log, sends messages, and
  * acts on the high watermark. Rarer work is passed on to other components. A replicated write takes three steps:
  *
- *     propose        appends to the log in memory, and steps 'proposed'
- *     end of turn    processReady stages the log, requests a sync and sends appends. The sync later steps 'logDurable'
- *     a later turn   Ready has a new high watermark: processReady acknowledges the batches below it
+ * 1. `propose` appends the batch to the log in memory, and tells the core.
+ * 2. At the end of the event-loop turn, `processReady` makes the batch readable, requests a disk sync, and sends the
+ *    batch to the followers. The core is told when the sync completes.
+ * 3. In a later turn, the core reports a new high watermark. `processReady` acknowledges the batches below it.
  *
- * No decision spans an await. The result of an await is passed to the core as a new event, and the core checks whether
- * that result is still relevant (R-10, R-11).
+ * No decision is made before an await and acted on after it. The result of an await is passed to the core as a new
+ * event, and the core checks whether that result is still relevant (R-10, R-11).
  */
 import { assert } from '../base/assert.ts'
 import { releaseAll } from '../base/buffer-pool.ts'
@@ -99,7 +100,10 @@ export class RaftDriver {
     return { baseOffset, endOffset: log.end, epoch }
   }
 
-  /** Appends a Raft entry that is not a record to the leader's log, and returns its position. @throws Refused */
+  /**
+   * Appends a Raft entry that is not a record to the leader's log, and returns the entry's position.
+   * @throws Refused if a disk fault prevents the append
+   */
   proposeControlEntry(controlEntry: ControlEntry): number {
     try {
       this.#maybeStartEpoch()
@@ -112,8 +116,8 @@ export class RaftDriver {
   }
 
   /**
-   * Makes a leader's new batches readable. As a fast path, a leader without followers then only requests a sync. Any
-   * other leader schedules `processReady`.
+   * Makes the batches that a leader has appended in memory visible to readers of the log. Then schedules
+   * `processReady`. A leader without followers can usually skip `processReady`, and only requests a disk sync.
    */
   stageProposals(): void {
     const { leader } = this.#raft
@@ -154,7 +158,7 @@ export class RaftDriver {
   /**
    * Saves the high watermark to its file. A partition with one voter skips this, and so does a partition whose writes
    * are not synced (`flush.messages` above 1).
-   * @throws Faulted
+   * @throws Faulted if the file cannot be written
    */
   storeHighWatermark(): void {
     const { membership, highWatermark } = this.#raft
@@ -162,20 +166,27 @@ export class RaftDriver {
       this.#options.watermarkFile.store(highWatermark)
   }
 
-  /** @throws Faulted */
+  /**
+   * Does the work that the Raft core asks for, including any further work that results at once.
+   * @throws Faulted if the disk fails, or if this log conflicts with the leader's
+   */
   #drainReady(): void {
     // Make a leader's new batches readable first, so that they can be sent and committed in this event-loop turn.
     if (this.#raft.role === 'leader') this.#stage()
     this.sync.reportDurable()
     const hasRead = this.#followerReads.start(this.#applyReady())
-    // The Raft core has more output at once if a log read was served from memory, or a write counts as durable.
+    // Two things can give the Raft core new work immediately: a log read that was served from memory, and a write that
+    // counts as durable without a sync.
     if (this.sync.reportDurable() || hasRead) {
       do this.#followerReads.postpone(this.#applyReady())
       while (this.sync.reportDurable())
     }
   }
 
-  /** Does the work in the Raft core's next `Ready`, except for the log reads, which are returned to the caller. */
+  /**
+   * Takes the next `Ready` (the Raft core's list of pending work) and does that work. The log reads in the list are not
+   * started here, but returned to the caller.
+   */
   #applyReady(): readonly LogRead[] {
     const context = this.#context
     const log = this.#log
@@ -201,7 +212,10 @@ export class RaftDriver {
     return ready.reads
   }
 
-  /** @throws Faulted */
+  /**
+   * Makes the appended entries visible to readers of the log, and schedules their write to disk.
+   * @throws Faulted if the log has a disk fault
+   */
   #stage(): void {
     if (this.#log.readablePosition < this.#log.endPosition) this.#log.stage()
   }
@@ -266,7 +280,8 @@ export class RaftDriver {
     const before = this.#highWatermark
     const offset = this.#log.offsetAt(this.#newHighWatermark)
     this.#newHighWatermark = -1
-    // Do not lower the high watermark while a snapshot is replacing the log: Raft's position refers to the old log.
+    // While a snapshot is replacing the log, the Raft core still reports positions in the old log. Such a position must
+    // not lower the high watermark.
     if (offset === before || (offset < before && this.#raft.isInstalling)) return
     this.#highWatermark = offset
     this.#context.hasChanged = true

@@ -14,13 +14,14 @@ import type { MemberContext, TurnWatcher } from './member-context.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
 /**
- * Watches a new leader until it is ready. Calls `onReadOnly` if too few voters have disk space for it to become ready.
+ * Watches a new leader until it has committed an entry of its own epoch. Calls `onReadOnly` if too few voters have disk
+ * space for that commit.
  */
 export function watchUntilReady(context: MemberContext, space: ReplicaSpace, onReadOnly: () => void): void {
   const { raft, host } = context
   const { epoch } = raft
-  // Wait an election timeout first. A new leader has no in-sync followers yet, so a single full disk would look as if
-  // no majority could store records.
+  // Wait for one election timeout before checking disk space. A new leader has no in-sync followers yet, so a single
+  // full disk would make it seem that no majority can store records.
   const dueMs = host.nowMs() + raft.electionTimeoutMs
   const watcher: TurnWatcher = {
     endTurn: () => {

@@ -95,7 +95,8 @@ export interface OpenOptions {
    */
   readonly voters: readonly number[]
   /**
-   * Returns the id of a broker's disk. Brokers of feature level 3 expect these ids in log entries that change voters.
+   * Returns the id of a broker's disk. The id is stored in the log entries that change the voters, because brokers of
+   * an older release (feature level 3) expect it there.
    */
   readonly diskOf?: ((broker: number) => string) | undefined
   /**
@@ -291,10 +292,11 @@ export class ReplicaHost implements MemberHost {
       return false
     }
     if (incarnationOf(member.member) !== toIncarnation) return false
-    // Keep the batches' memory alive until the end of this event-loop turn, when `RaftDriver` appends and releases
-    // them.
+    // The batches are in pooled buffers, which must not be reused yet. `RaftDriver` appends the batches at the end of
+    // this event-loop turn, and then releases the buffers.
     if (message.type === 'appendRequest' && message.entries !== null) retainAll(message.entries.batches)
-    // Read the clock only for the first message of an event-loop turn, when no replica has pending work yet.
+    // All messages of one event-loop turn share one clock read. If no replica has pending work (`#dirty` is empty),
+    // this message is the first of its turn.
     if (this.#dirty.length === 0 || this.#receivedMs < 0) this.#receivedMs = this.nowMs()
     member.receive(memberOf(from, fromIncarnation), this.#withValidSession(from, message), this.#receivedMs)
     return true
@@ -406,8 +408,8 @@ export class ReplicaHost implements MemberHost {
     const messages = this.#outgoing.get(to)
     if (messages !== undefined) messages.push(sent)
     else {
-      // `#processDirty` sends the messages that are posted while it runs. A message that has waited for a vote to reach
-      // the disk is posted at another time, so schedule its send here.
+      // Most messages are posted during `#processDirty`, which sends them before it returns. Other messages need a
+      // scheduled send, such as a message that had to wait until a vote was on disk.
       if (this.#outgoing.size === 0 && !this.#isProcessing) this.clock.soon(this.#sendAll)
       this.#outgoing.set(to, [sent])
       this.#brokerHeartbeats.meet(to)

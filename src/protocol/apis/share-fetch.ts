@@ -63,7 +63,10 @@ export const ShareFetch = api({
     nodeEndpoints,
     /** null unless the member's locks are leases. */
     leaseTerms: leaseTerms.nullable.or(null).tag(leaseTag),
-    /** The topics in `responses` that are job queues of other share groups. Empty unless the session uses leases. */
+    /**
+     * The topics in `responses` that are job queues and belong to a different share group. Empty unless the consumer
+     * uses leases, a lograft extension in which record locks stay valid while the consumer renews them.
+     */
     otherQueues: array(string)
       .or([])
       .tag(leaseTag + 1),

@@ -20,8 +20,8 @@ export const ShareGroupHeartbeat = api({
     /** lograft's own field in a join: 'earliest' or 'latest' replaces share.auto.offset.reset for these topics. */
     offsetReset: string.or('').tag(10_000),
     /**
-     * A lograft extension: the member wants all partitions of its topics. Every heartbeat repeats the field, because
-     * the member may have joined at a coordinator of release 0.6, which does not store it.
+     * A lograft extension: the member asks to be assigned all partitions of its topics. The member repeats this field
+     * in every heartbeat, because a group coordinator that runs lograft 0.6 does not store the field.
      */
     wantsEveryPartition: bool.or(false).tag(10_001),
   },

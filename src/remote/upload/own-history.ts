@@ -285,8 +285,9 @@ export class OwnHistory {
   async #put(): Promise<Claim> {
     const { store, world } = this.#context
     const leadership = this.#leadership
-    // Commit a no-op to raise the manifest's revision. If this log was cloned, the clone can then tell that it did not
-    // write the manifest copy that is uploaded below.
+    // The manifest lists this log's uploaded objects, and its revision counts the changes to that list. Commit a change
+    // without effect, only to raise the revision. A clone of this log still has the old revision, so the clone can tell
+    // that it did not write the manifest copy that is uploaded below.
     if (leadership.manifest.revision === this.#inherited.revision)
       await leadership.commit({ type: 'localStart', offset: 0 })
     const { manifest } = leadership

@@ -78,7 +78,8 @@ export class PartitionUploader {
     await this.#expandFirst().catch(note)
     // The copy comes first as well: it claims the history, and in a full store it needs the free space most.
     await this.history.writeCopy().catch(note)
-    // If full disks are blocking commits, delete local copies of uploaded segments first: an upload needs a commit.
+    // An upload ends with a Raft commit, which full disks can block. In that case, free disk space first by deleting
+    // the local copies of segments that are already uploaded.
     if (this.partition.replica.space.lacksMajority) await this.#maybeEvict().catch(note)
     const hasBacklog = this.history.isClaimed && (await this.#uploadSome().catch(note))
     if (this.history.isClaimed) await this.history.writeCopy().catch(note)
