@@ -104,7 +104,10 @@ export function productsOf(options: Options): Product[] {
 /** The type that statfs(2) reports for a file system in memory. */
 const tmpfsMagic = 0x01021994
 
-/** Returns a new directory in memory, which is removed when the process ends. @throws without a tmpfs on /dev/shm */
+/**
+ * Creates a directory in the in-memory file system /dev/shm. The directory is removed when the process exits.
+ * @throws if /dev/shm is not a tmpfs
+ */
 export function memoryDirectory(): string {
   if (statfsSync('/dev/shm').type !== tmpfsMagic) throw new Error('/dev/shm is not a tmpfs')
   const directory = mkdtempSync('/dev/shm/lograft-bench-')

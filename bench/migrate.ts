@@ -24,7 +24,8 @@ interface Backlog extends Scenario {
 
 interface Copier extends Contestant {
   /**
-   * Returns the command line of the copy tool. The tool must outlive the copy, so that its resource usage can be read.
+   * Returns the command line of the copy tool. The tool must keep running after it has copied all records, because the
+   * benchmark then reads the resource usage of the tool's process.
    */
   command(source: string, target: ProcessCluster, backlog: Backlog, options: Options): [string, ...string[]]
 }

@@ -8,7 +8,11 @@ import { runsOf, saved } from './saved-rows.ts'
 import { costTable, markdownTable, type Row, ratioTable } from './tables.ts'
 import { caveats, caveatsOf } from './verdicts.ts'
 
-/** A table, followed by the commands and the origin of its rows. @throws when the rows mix machines or releases */
+/**
+ * Appends a line to `table` that says how it was measured: the commands, the lograft release, the machine and the Node
+ * version.
+ * @throws if the rows were measured on different machines or with different releases
+ */
 function withSource(table: string, commands: readonly string[], rows: readonly Row[]): string {
   const runs = runsOf(rows)
   const nodes = [...new Set(runs.map(({ node }) => node))].join(' and ')

@@ -83,7 +83,10 @@ export function fullTable(scenarios: readonly Scenario[], results: Results, save
   return table.toString()
 }
 
-/** Selects the result columns for the manual. Omits a second lograft build, the raw disk, and Kafka with fsync. */
+/**
+ * Returns the measured setups that get a column in the documentation's tables. Omits the setups that serve only as a
+ * reference: a second lograft build, plain disk writes without a broker, and Kafka with fsync.
+ */
 const publishedIn = (rows: readonly Row[]) =>
   contestantsOf(rows).filter((name) => ![otherBuild, bareDisk, syncingKafka].includes(name))
 
@@ -103,8 +106,9 @@ export function ratioTable(rows: readonly Row[]): string {
 }
 
 /**
- * Builds a Markdown table that compares lograft with `peer`. For each workload it shows both medians of the main
- * metric, their ratio, and both medians of each metric in `costs`.
+ * Builds a Markdown table that compares lograft with the product `peer`, with one row per workload. A row shows each
+ * product's median for the workload's main metric, and the ratio between the products.
+ * @param costs the names of further metrics. Each gets a column with the two products' medians
  */
 export function costTable(rows: readonly Row[], peer: string, costs: readonly string[]): string {
   const pairOf = ({ runs }: Row, metric: string) =>

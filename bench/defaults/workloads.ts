@@ -23,8 +23,8 @@ export interface Workload extends Scenario, ClientLoad {
   readonly clientOfKafka?: Program
   readonly topicConfigs?: Readonly<Record<string, string>>
   /**
-   * Whether each round also measures Kafka with an fsync before every acknowledgement, as lograft does. This is not a
-   * separate workload, so that both Kafka setups are compared with the same measurement of lograft.
+   * Whether to also measure Kafka configured to fsync before every acknowledgement, which lograft always does. Both
+   * Kafka setups run within one workload, so that they are compared with the same lograft measurement.
    */
   readonly hasSyncingKafka?: boolean
   /** A reader of the backlog that runs during each turn. */

@@ -27,13 +27,14 @@ const brokers = 3
 const jobMs = 40
 const jobsPerPartition = 150
 /**
- * Running the jobs of one full poll takes two thirds of the lock duration, as with Kafka's defaults (500 jobs, 30 s).
+ * `fullPoll` is the number of jobs in a full poll, and `lockMs` is how long the broker locks those jobs. Running them
+ * takes two thirds of `lockMs`. Kafka's defaults (500 jobs, 30 s) give the same ratio.
  */
 const [fullPoll, lockMs] = [50, 3000]
 const heartbeatMs = 500
 /** A measurement ends after this time at the latest, and counts only the jobs that have run by then. */
 const turnMsMax = 30_000
-/** Repeated deliveries are counted until no job has run for this long. */
+/** A job may be delivered twice. To count late duplicates, the benchmark waits until no job has run for this long. */
 const quietMs = 1000
 const progressEveryMs = 25
 const joinWithinMs = 120_000
@@ -81,7 +82,7 @@ async function startGroup(
     return members.filter(({ assignment }) => assignment.length > 0).length === brokers
   }
   await until(`all workers of ${name} have partitions`, isAssigned, joinWithinMs)
-  // The members that joined first learn of the last assignment with their next heartbeat.
+  // The coordinator has assigned the partitions, but a worker learns its assignment only with its next heartbeat.
   await sleep(4 * heartbeatMs)
 }
 

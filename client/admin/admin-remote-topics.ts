@@ -60,9 +60,9 @@ export interface RestoreTopicOptions {
   /** Leaves partitions with a damaged manifest empty. Otherwise the topic is not restored. */
   readonly skipDamaged?: boolean | undefined
   /**
-   * Called before the topic opens if retention will delete restored records within an hour, which can happen because
-   * records keep their original age. If the callback throws, the restore stays unfinished and no record is deleted.
-   * Defaults to logging a warning.
+   * Called just before the restore finishes, if retention will delete restored records within an hour. Restored records
+   * keep their original age, so they may already be close to expiry. If the callback throws, the restore stays
+   * unfinished and no record is deleted. Defaults to logging a warning.
    */
   readonly onExpiry?: ((expiry: RestoreExpiry) => void) | undefined
 }

@@ -122,17 +122,18 @@ export class Admin {
 
   /**
    * Returns a queue's options, the number of its workers, and the counts of its jobs.
-   * @throws KafkaError UNKNOWN_TOPIC_OR_PARTITION, also for a topic that is not a queue
+   * @throws KafkaError UNKNOWN_TOPIC_OR_PARTITION if no queue has this name, even if an ordinary topic does
    */
   describeQueue(name: string): Promise<QueueDescription> {
     return this.#run('describeQueue', (cluster) => describeQueue(cluster, name))
   }
 
   /**
-   * Deletes a queue that has no workers: its jobs, its group, the group's configs, and the topic `dlq.NAME`.
-   * `dlq.NAME` is kept if `keepDeadLetters` is set or a different group uses it. Calling the method again
-   * completes an interrupted deletion.
-   * @throws KafkaError NON_EMPTY_GROUP; UNKNOWN_TOPIC_OR_PARTITION, also for a topic that is not a queue
+   * Deletes a queue: its jobs, its share group, the group's configs, and its dead-letter topic `dlq.NAME`. `dlq.NAME`
+   * is kept if `keepDeadLetters` is set or a different group uses that topic. Calling the method again completes an
+   * interrupted deletion.
+   * @throws KafkaError NON_EMPTY_GROUP if the queue has workers, or its group has offsets in a different topic
+   * @throws KafkaError UNKNOWN_TOPIC_OR_PARTITION if no queue has this name, even if an ordinary topic does
    */
   deleteQueue(name: string, options: DeleteQueueOptions = {}): Promise<DeletedQueue> {
     return this.#run('deleteQueue', (cluster) => deleteQueue(cluster, name, options))

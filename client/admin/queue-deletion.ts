@@ -85,7 +85,10 @@ function isOfQueue(groupConfigs: Configs): boolean {
   )
 }
 
-/** Returns whether the share group exists. @throws KafkaError NON_EMPTY_GROUP */
+/**
+ * Checks that the share group may be deleted. Returns whether the group exists.
+ * @throws KafkaError NON_EMPTY_GROUP if the group has members, or has offsets in a topic other than the queue's
+ */
 async function checkGroupIsUnused(cluster: Cluster, name: string): Promise<boolean> {
   const group = await unless('GROUP_ID_NOT_FOUND', describeGroup(cluster, name))
   if (group?.type !== 'share') return false
@@ -122,7 +125,8 @@ async function fateOfDeadLetters(
   const configs = await topicConfigs(cluster, letters)
   if (configs === null) return 'missing'
   if (configs[queueConfig] === 'true') return 'kept'
-  // Check queues as well as groups: a queue whose group was deleted still has a dead-letter topic in its configs.
+  // Keep the dead-letter topic if a different group's configs name it. A queue's group may have been deleted while the
+  // group's configs remain. Such a group is not listed, so check the names of all queues too.
   const [groups, queues] = await Promise.all([listGroups(cluster, { types: ['share'] }), listQueues(cluster)])
   const names = new Set([...groups.map(({ groupId }) => groupId), ...queues.map(({ name }) => name)])
   const others = [...names].filter((name) => name !== queue)

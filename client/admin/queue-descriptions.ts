@@ -25,8 +25,8 @@ export interface QueueDescription extends QueueListing {
   /** The number of members in the queue's group. */
   readonly workers: number
   /**
-   * The job counts; null if the group has no state for the topic, as after the group was
-   * deleted. All jobs then run again.
+   * The number of jobs in each state. It is null if the queue's group has no stored progress, for example because the
+   * group was deleted. In that case all jobs in the topic will run again.
    */
   readonly jobs: QueueJobs | null
 }

@@ -25,7 +25,7 @@ export const queueGroupConfigs: Configs = {
 
 export const defaultDeadLetterTopic = (queue: string): string => `dlq.${queue}`
 
-/** @throws InvalidArgument */
+/** @throws InvalidArgument if `name` is not a valid topic name */
 export function checkQueueName(call: string, name: string): void {
   if (typeof name !== 'string')
     throw new InvalidArgument(`${call} needs the name of a queue, not ${describeValue(name)}`)

@@ -21,8 +21,10 @@ interface RestoredRange {
 const limitNames = ['retention.ms', 'retention.bytes']
 
 /**
- * Returns how many restored records retention deletes soon, and when; null if it deletes none. The count includes the
- * records that retention had already deleted when `described` was read.
+ * Returns how many restored records retention will delete soon, and when. Restored records that retention has already
+ * deleted count too. Returns null if the count is 0.
+ * @param restored the offset range that was restored in each partition
+ * @param described each partition's segments and their expiry times, as reported by the partition's leader
  */
 export function expiryOf(
   restored: readonly RestoredRange[],
@@ -34,7 +36,8 @@ export function expiryOf(
     const expiredEnd = Math.min(endOffset, forecastOf(retention).held.logStart)
     if (expiredEnd <= logStart) return []
     const records = expiredEnd - logStart
-    // Some segments are already deleted, and it is unknown which limit they exceeded, so name both limits.
+    // Retention has already deleted some segments. The cause may have been their age or the partition's size, so report
+    // both retention.ms and retention.bytes.
     if (retention.logStart > logStart) return [{ records, inMs: 0, configs: limitNames }]
     const due = retention.segments.filter(({ baseOffset }) => baseOffset < expiredEnd)
     const isTooLarge = due.some(({ bytesLeft }) => bytesLeft === 0)

@@ -21,7 +21,10 @@ export interface RetentionForecast {
   readonly now: Deletion
   /** The records that expire within `soonMs` if nothing is appended. The last of them expires after `inMs`. */
   readonly soon: Deletion & { readonly inMs: number }
-  /** The records that also exceed a limit within `soonMs`, but whose deletion is delayed by `heldBy`. */
+  /**
+   * The records that are due for deletion within `soonMs`, but must be kept for now. `heldBy` gives the reason, such as
+   * 'unfinished jobs'.
+   */
   readonly held: Deletion & { readonly heldBy: string | null }
 }
 
@@ -62,7 +65,10 @@ function isDueSoon({ rule, expiresInMs }: SegmentRetention): boolean {
   return rule !== null || (expiresInMs ?? Infinity) <= soonMs
 }
 
-/** Returns what delays this segment's deletion; null if nothing does, or if it only waits for an earlier segment. */
+/**
+ * Returns the reason why the segment must be kept past its retention limit, such as 'unfinished jobs'. Returns null if
+ * there is none. Waiting for the deletion of an earlier segment does not count as a reason.
+ */
 function holdOf({ heldBy, holdAtExpiry }: SegmentRetention): string | null {
   return heldBy === null || heldBy === 'earlier segment' ? (holdAtExpiry ?? null) : heldBy
 }

@@ -105,8 +105,9 @@ function typeOf(schema: unknown, references: readonly AvroReference[]): AvroType
 const bigintMark = 'lograft:bigint:'
 
 /**
- * Like JSON.stringify, but a default may be a bigint. A string is the name of a type unless it is JSON text. Comments
- * are left out, because not every registry accepts them.
+ * Returns an Avro schema as JSON text. `schema` may be an object, JSON text, or the name of a type. Unlike
+ * JSON.stringify, this function accepts a bigint, which can occur as a field's default value. Comments in JSON text are
+ * removed, because some schema registries reject comments.
  */
 function textOf(schema: unknown): string {
   const given = schemaTextOf(schema)

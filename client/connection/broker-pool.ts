@@ -169,9 +169,12 @@ export class BrokerPool {
   }
 
   /**
-   * Closes the connections to brokers that are not in `alive`. The client cannot tell which broker is behind a
-   * bootstrap address. It therefore closes a bootstrap connection only if the connection is unresponsive, and the
-   * cluster may have lost a broker since the connection was opened.
+   * Closes the connections to brokers that are not in `alive`.
+   *
+   * A connection to a bootstrap address is a special case, because the client cannot tell which broker is behind that
+   * address. Such a connection is closed only if both conditions hold:
+   * - The connection is unresponsive.
+   * - A broker may have left the cluster since the connection was opened.
    */
   #dropDead(alive: readonly (Address & { readonly nodeId: number })[]): void {
     const { localBroker, clock } = this.#settings.transport

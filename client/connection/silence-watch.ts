@@ -52,7 +52,8 @@ export class SilenceWatch {
   async #ask(): Promise<void> {
     const witness = await this.#connections.witness(this.#turn)
     if (witness === null) return
-    // Ask without topics, because a response with topics still lists a broker that has just failed.
+    // Request no topics. If topics are requested, the response's list of brokers still includes a broker that has just
+    // failed.
     const response = await witness.request(Metadata, { topics: [] }, this.#settings.requestTimeoutMs)
     // A broker that knows no controller may itself be cut off from the cluster, so ask a different broker next.
     if (response.errorCode !== 0 || response.controllerId < 0) this.#turn++

@@ -436,8 +436,9 @@ export class RecordAccumulator implements SenderListener {
   }
 
   /**
-   * Returns the partition that the record must go to; undefined if it may go to any partition.
-   * @throws InvalidArgument, or what the application's partitioner throws
+   * Returns the partition that the record must go to; undefined if it may go to any partition. An error thrown by the
+   * application's partitioner propagates to the caller.
+   * @throws InvalidArgument if the partitioner returns a partition that does not exist
    */
   #requiredPartition(topic: TopicQueue, content: RecordContent): number | undefined {
     const partitions = topic.metadata?.partitions ?? []
@@ -505,7 +506,10 @@ function fail(waiter: Waiter<PendingRecord>, error: KafkaError): void {
   callback(error, null, index)
 }
 
-/** Fails the waiting records. Records that a failure callback enqueues are not failed. */
+/**
+ * Fails the records that are now waiting in `line`. A record's error callback may add new records to `line`, and those
+ * new records keep waiting.
+ */
 function failLine(line: Line<PendingRecord>, error: KafkaError): void {
   for (let left = line.size; left > 0 && line.first !== undefined; left--) fail(line.first, error)
 }

@@ -20,7 +20,10 @@ export function causesCrashes({ crashes, hasCrashedAlone }: Lease): boolean {
 /** One share consumer, as `JobIsolation` sees it. */
 export interface IsolationMember {
   hasRunningHandlers(): boolean
-  /** Called when a record begins or stops running alone, and when any handler ends while a record is isolated. */
+  /**
+   * Called when a record is chosen to run alone in the process, and when that record has ended. In between, it is also
+   * called whenever any other record ends, because the chosen record may then be able to start.
+   */
   isolationChanged(): void
 }
 
@@ -48,7 +51,10 @@ export class JobIsolation {
     this.#notify()
   }
 
-  /** Isolates the record of `lock`. The caller must check that `isActive` is false. */
+  /**
+   * Reserves the process for the record of `lock`, so that no consumer starts a handler for any other record. The
+   * caller must first check that `isActive` is false.
+   */
   begin(member: IsolationMember, lock: object): void {
     this.#holder = { member, lock }
     this.#notify()
@@ -70,7 +76,8 @@ export class JobIsolation {
 }
 
 /**
- * The table is global, because a process may load several copies of the client, which must share one `JobIsolation`.
+ * The property of `globalThis` under which `JobIsolation` instances are stored. A module variable would not work: a
+ * process may load several copies of the client package, and all copies must share one instance.
  */
 const key = Symbol.for('lograft.isolations')
 const holder = globalThis as { [key]?: WeakMap<object, JobIsolation> }

@@ -19,14 +19,17 @@ export interface JobContext extends HandlerContext {
    */
   readonly attempt: number
   /**
-   * Whether a failure of this attempt is final. On Apache Kafka, the consumer knows the attempt limit only with
-   * DescribeConfigs on the group or with the option `deadLetter`; otherwise it assumes 5.
+   * Whether this is the job's last attempt, so that a failure is not retried.
+   *
+   * On Apache Kafka, the consumer takes the attempt limit from the option `deadLetter` or from the group's configs.
+   * Reading those configs needs the DescribeConfigs permission. With neither source, the consumer assumes a limit of 5.
    */
   readonly isLastAttempt: boolean
   /**
-   * Aborted when the consumer begins to close. The handler's result still counts afterwards, unlike after an abort of
-   * `signal`. If the handler throws this signal's reason, or an error with the reason as its `cause`, a different
-   * worker gets the job. On lograft, such a handover does not use up an attempt.
+   * Aborted when the consumer begins to close. The handler then has two choices:
+   * - Finish the job. The result is acknowledged as usual.
+   * - Throw `shutdownSignal.reason`, or an error with that reason as its `cause`. A different worker then gets the job.
+   *   On a lograft broker, this does not count as a failed attempt.
    */
   readonly shutdownSignal: AbortSignal
 }
@@ -134,8 +137,8 @@ export class RecordLock extends Delivery implements JobContext {
   }
 
   /**
-   * Tells the broker that this record is about to run alone in its process. Resolves with true once the broker has
-   * stored the announcement, and with false if it has not.
+   * Tells the broker that this record is about to be the only one running in this process. If the process then crashes,
+   * the broker can blame this record. Resolves with whether the broker has confirmed the announcement.
    */
   announceAlone(): Promise<boolean> {
     return new Promise((resolve) => {

@@ -75,7 +75,8 @@ export class ShareConsumer {
         demand: () => this.#workers?.demand ?? 0,
         acquired: (locks) => {
           this.#isQueue ||= locks[0]?.lease?.isQueue === true
-          // A consumer that has failed starts no handlers, although `close` has not stopped its workers yet.
+          // After a failure, records may arrive before `close` has stopped the workers. Stop the workers now, so that
+          // no handler starts for these records.
           if (this.#failure !== null) this.#workers?.stop()
           this.#workers?.add(locks)
         },
@@ -194,9 +195,11 @@ export class ShareConsumer {
   }
 
   /**
-   * Reports that this consumer reads a queue that belongs to a different group. Only that group's acknowledgements
-   * finish the queue's jobs. A consumer in an ordinary share group logs a warning, because it may want a copy of each
-   * job. A consumer in another queue's group fails, because the application evidently meant to work on both queues.
+   * Called when this consumer reads a queue's topic, but is not in that queue's share group. Its acknowledgements then
+   * do not finish the queue's jobs.
+   * - If the consumer is in an ordinary share group, logs a warning. The application may want a copy of each job.
+   * - If the consumer is in the group of a different queue, fails the consumer. The application evidently tried to work
+   *   on two queues with one consumer.
    */
   #checkQueue(topic: string, isInQueueGroup: boolean): void {
     const { groupId } = this.#settings

@@ -54,8 +54,8 @@ export class ShareDeadLetters {
   }
 
   /**
-   * Whether the record's next attempt is the last one under the default attempt limit. With leases (locks that survive
-   * a lost connection or leader) that limit is one higher, so this attempt is an extra one.
+   * Whether the application has set no attempt limit, and the record has exactly one attempt left. By default, current
+   * lograft brokers allow one more attempt than other brokers, so the application may not expect this last retry.
    */
   isExtraRetry(lock: RecordLock): boolean {
     return this.#options.deliveriesMax === undefined && lock.attempt === this.attemptsMaxOf(lock) - 1

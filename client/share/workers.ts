@@ -174,7 +174,10 @@ export class Workers implements IsolationMember {
     lock.acknowledge('released', undefined, unstarted)
   }
 
-  /** Runs a record alone. If another record is already isolated in this process, releases the record to the broker. */
+  /**
+   * Runs the handler of a record that is suspected of crashing the process, with no other handler running. Returns the
+   * record to the broker instead if the workers have stopped, or if a different suspect is already being tested.
+   */
   #isolate(lock: RecordLock): void {
     if (this.#isStopped || this.#isolation.isActive) {
       this.#giveBack(lock)
@@ -190,8 +193,9 @@ export class Workers implements IsolationMember {
     this.#startSuspect()
     for (const lock of this.#waiting.keys()) {
       if (this.#isolation.isActive) {
-        // Return waiting records to the broker. If the isolated record crashed the process, the broker would otherwise
-        // count the crash against them too. It counts crashes only for locks that are leases.
+        // A record that is suspected of crashing the process has to run alone, so start no other record. After a crash,
+        // the broker blames every record that this process held with a lease (lograft's kind of record lock). Return
+        // those records now, so that they are not blamed.
         if (lock.lease !== null) this.#giveBack(lock)
         continue
       }
@@ -239,8 +243,9 @@ export class Workers implements IsolationMember {
       this.#isolation.recordEnded(lock)
       return this.#giveBack(lock)
     }
-    // Fetch the group's delivery limit only from the second attempt on: the limit is at least 2, so the first attempt
-    // is never the last. A lease already carries the limit.
+    // `isLastAttempt` depends on the delivery limit in the group's configs. Skip fetching the configs on the first
+    // attempt, which is never the last because the limit is at least 2. Also skip it if the limit is already known from
+    // a lease (lograft's kind of record lock) or from the option `deadLetter`.
     const configs =
       lock.lease === null && lock.attempt > 1 && this.#deadLetters === null
         ? await this.#configs.recent()
@@ -396,9 +401,9 @@ export class Workers implements IsolationMember {
   }
 
   /**
-   * Returns the previous attempt's delay when the application's `retryDelayMs` has none for this attempt. Brokers with
-   * leases allow one more attempt by default, so a list of delays that was written for other brokers is one entry
-   * short.
+   * Logs a warning and returns the previous attempt's retry delay. Used when the application's `retryDelayMs` gives no
+   * delay before the last attempt. By default, current lograft brokers allow one more attempt than other brokers. A
+   * list of delays that was written for other brokers is therefore one entry short.
    */
   #previousRetryDelayMs({ attempt: failures }: RecordLock): number {
     this.#cluster.delays.warn(

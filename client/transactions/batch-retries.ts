@@ -50,7 +50,10 @@ export class BatchRetries {
     return this.#recordsMax
   }
 
-  /** The number of consecutive failures that the batch itself may have caused. */
+  /**
+   * How often processing has failed since the last success, counting only errors that the batch's records may have
+   * caused. Temporary errors of the cluster do not count.
+   */
   get repeats(): number {
     return this.#repeats
   }

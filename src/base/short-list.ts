@@ -5,8 +5,9 @@
 export const noItems = [{}].slice(1) as never[]
 
 /**
- * Appends `item` and returns the list to use from now on. Short lists are copied, because `push` would make V8 reserve
- * memory for 17 items. An empty list is never changed, so it may be `noItems`.
+ * Appends `item`. The caller must replace `list` with the returned array. A list of fewer than two items is copied,
+ * because `push` would make V8 allocate memory for 17 items. An empty list is never modified, so the caller may pass
+ * the shared empty array `noItems`.
  */
 export function withItem<Item>(list: Item[], item: Item): Item[] {
   if (list.length === 0) return [item]

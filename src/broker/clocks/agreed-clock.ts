@@ -39,8 +39,10 @@ interface Reading {
 }
 
 /**
- * A cached estimate of the current time. `latestMs` is the latest that it could be according to the clocks of `voters`,
- * at the moment when the local clock showed `wallMs`.
+ * A cached estimate of the current time, computed from the clocks of several brokers.
+ * - `voters` identifies those brokers.
+ * - `wallMs` is what the local clock showed when the estimate was computed.
+ * - `latestMs` is the estimate: an upper bound for the true time at that moment.
  */
 interface ComputedTime {
   readonly voters: readonly number[]
@@ -69,8 +71,8 @@ export class AgreedClock extends BackgroundLoop {
   #offsets: readonly number[] = []
   #reportedJump: Jump | null = null
   /**
-   * Caches the results of `appendTime` until a broker's clock is read again. The key is the sum of the voters' ids, so
-   * that partitions with the same voters share an entry.
+   * Caches the time estimates that `appendTime` computes. The cache is cleared when a broker's clock is read again. An
+   * estimate depends only on a partition's Raft voters, so the key is the sum of the voters' ids.
    */
   readonly #appendTimes = new Map<number, ComputedTime>()
   #saved = { atMs: -Infinity, offsetMs: 0 }

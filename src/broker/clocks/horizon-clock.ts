@@ -1,12 +1,15 @@
 /**
- * Decides when compaction may remove a tombstone although the replicas' clocks disagree. Those clocks put the current
- * time between `earliestMs` and `latestMs`. A tombstone's expiry time, its *delete horizon*, is set to `latestMs` plus
- * `delete.retention.ms`. Comparing the horizon with `earliestMs` is always safe, but keeps the tombstone longer by the
- * difference between the clocks.
+ * Decides when compaction may remove a tombstone. The replicas' clocks may disagree, so the current time is known only
+ * as a range from `earliestMs` to `latestMs`. A tombstone's expiry time (Kafka's *delete horizon*) is set to `latestMs`
+ * plus `delete.retention.ms`.
  *
- * Comparing it with `latestMs` is safe once this replica has held the batch for `delete.retention.ms` without a jump of
- * `latestMs`. If the horizon was set before a jump or by another replica, the tombstone has by then stayed long enough.
- * Otherwise the same clock both set the horizon and checks it.
+ * To check whether a tombstone has expired, compaction needs one value for "now":
+ * - `earliestMs` is always safe. But the tombstone is then kept longer, by the difference between the clocks.
+ * - `latestMs` is safe once this replica has stored the tombstone for `delete.retention.ms` with no clock jump.
+ *
+ * The second rule holds in both possible cases. If the expiry time was set by a different replica or before a clock
+ * jump, the tombstone has since been stored for the full retention time. If this replica set the expiry time after the
+ * last jump, the same clock both sets and checks the expiry time.
  */
 import type { Sighting } from './segment-ages.ts'
 import { clockToleranceMs } from './steady-clock.ts'
@@ -47,8 +50,9 @@ export class HorizonClock {
   }
 
   /**
-   * Returns a function that maps a tombstone's offset to the time that compaction uses as "now" when it checks whether
-   * the tombstone has expired. Call `observe` first.
+   * Returns a function that tells compaction which time to use as "now" for the tombstone at a given offset. That time
+   * is `latestMs` if this replica has stored the tombstone for `deleteRetentionMs` with no clock jump. Otherwise it is
+   * the more cautious `earliestMs`. Call `observe` first.
    */
   expiryTimes({ earliestMs, latestMs, monotonicMs }: Present, deleteRetentionMs: number) {
     const [oldest] = this.#sightings

@@ -60,8 +60,9 @@ export class SegmentAges {
 }
 
 /**
- * Whether the clocks disagree about a segment's age: measured at `latestMs`, the latest that the current time can be,
- * the segment is clearly older than a majority of the clocks says.
+ * Whether the replicas' clocks disagree about a segment's age by more than `clockToleranceMs`. Compares the age at
+ * `latestMs` with `agreedAgeMs`, the age that a majority of the clocks confirms.
+ * @param latestMs an upper bound for the current time
  */
 export function isAgeInDoubt({ lastAppendMs, agreedAgeMs }: AgedSegment, latestMs: number): boolean {
   return latestMs - lastAppendMs - agreedAgeMs > clockToleranceMs

@@ -20,7 +20,8 @@ export function majorityRange(known: readonly TimeRange[], count: number): TimeR
   if (known.length < majority) return null
   let earliestMs = -Infinity
   let latestMs = Infinity
-  // Count instead of sorting: there are few clocks, and counting allocates nothing.
+  // Find the tightest bounds that a majority of the clocks supports. Nested loops are used instead of a sort, because
+  // there are few clocks and the loops allocate no memory.
   for (const candidate of known) {
     let reached = 0
     let notPassed = 0

@@ -99,10 +99,10 @@ export class Coordinators {
   }
 
   /**
-   * Returns the start offsets of share groups in `partitions`.
-   * @param index the partition of the internal groups topic whose coordinator is asked
+   * Returns the offset at which each share group's unfinished records begin, for each of `partitions`.
+   * @param index selects the group coordinator: the number of its partition in the internal topic that stores groups
    * @param groupId the share group to report; null for all share groups of that coordinator
-   * @throws Refused
+   * @throws Refused if this broker is not that coordinator, or cannot confirm that it still is
    */
   async readGroupStarts(
     index: number,

@@ -59,8 +59,9 @@ export class LogCleaner extends BackgroundLoop {
   readonly #options: LogCleanerOptions
   readonly #rounds = new Semaphore(1)
   /**
-   * The partitions whose compaction has failed, each with the monotonic time of its retry. The retry happens at once if
-   * the replica runs out of disk space, because compaction may then use the space that is reserved for emergencies.
+   * The partitions whose compaction has failed, each with the monotonic time of the next attempt. If the disk fills up
+   * before that time, compaction is retried at once. The retry may succeed because, on a full disk, compaction may use
+   * the space that the broker has set aside for emergencies.
    */
   readonly #failed = new Map<Partition, { readonly retryAtMs: number; readonly space: SpaceState }>()
   /** The partitions that keep expired tombstones or markers, and whether that has been reported. */

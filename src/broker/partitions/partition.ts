@@ -190,8 +190,9 @@ export class Partition {
   }
 
   /**
-   * Whether this leader cannot tell where the committed records end (KIP-207). Full disks have kept it from committing
-   * anything in its epoch, and an earlier leader may have committed the records above its high watermark.
+   * Whether this leader cannot tell where the committed records end (KIP-207). A new leader learns that offset by
+   * committing an entry of its own epoch, which full disks can prevent. Until then its high watermark may be too low,
+   * because an earlier leader may have committed more records.
    */
   get isEndUnknown(): boolean {
     const { replica } = this

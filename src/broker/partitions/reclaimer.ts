@@ -1,6 +1,9 @@
 /**
- * Frees disk space on a full broker without losing live records. It removes the superseded values of compacted topics,
- * and the deleted records that share a segment with live records. Every replica does this for its own files.
+ * Frees space when a broker's disk is full, without losing any record that is still needed. Two things are removed:
+ * - In compacted topics, records whose key has a newer value.
+ * - Deleted records that are still on disk because their segment also holds records that are not deleted.
+ *
+ * Every replica does this for its own files.
  */
 import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -50,8 +53,8 @@ export class Reclaimer {
   }
 
   /**
-   * Cancels the pass over the partitions, and resolves when it has ended. That may not happen until the logs are
-   * closed.
+   * Cancels the background task that frees disk space, and resolves when the task has ended. The task may be unable to
+   * end until the partitions' logs are closed.
    */
   stop(): Promise<void> {
     return this.#scope.close()
