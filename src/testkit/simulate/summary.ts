@@ -9,7 +9,10 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) 
 const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 const succeededIn = ({ requests }: Coverage): number => sum(requests.map(({ succeeded }) => succeeded))
 
-/** @param hasFaults whether the options ask for faults */
+/**
+ * Returns the printed summary of the passing seeds: how many faults, requests and records they had.
+ * @param hasFaults whether the user has asked the simulation to inject faults
+ */
 export function describeCoverage(reports: readonly PassedSeed<unknown>[], hasFaults: boolean): string {
   const total = (countOf: (coverage: Coverage) => number): number =>
     sum(reports.map(({ coverage }) => countOf(coverage)))

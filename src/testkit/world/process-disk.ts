@@ -15,7 +15,10 @@ export interface SpaceLimit {
   freeBytes: number
   /** Whether the file at `path` grows regardless of this limit. */
   exempts(path: string): boolean
-  /** Whether shrinking the file at `path` fails with ENOSPC. Under this limit, shrinking would free no space anyway. */
+  /**
+   * Whether an attempt to shrink the file at `path` fails with ENOSPC. A test uses this to keep a broker from shrinking
+   * the files that the broker has preallocated for a full disk.
+   */
   freezes(path: string): boolean
   /** Called for each write that fails with ENOSPC. */
   exceeded(): void

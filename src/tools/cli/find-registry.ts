@@ -26,9 +26,10 @@ export interface RegistrySearch {
 }
 
 /**
- * Returns the registry that the user has named. Without a name, the cluster at the default address gets the registry at
- * the default address, which receives no credentials.
- * @throws UsageError, KafkaError
+ * Returns the schema registry whose URL the user has given. If there is no URL and the cluster is at the default
+ * address, returns the registry at the default URL. No credentials are sent to that default registry.
+ * @throws UsageError if the registry settings are invalid, or no registry is found
+ * @throws KafkaError if the cluster's id cannot be read
  */
 export async function findRegistry(search: RegistrySearch): Promise<FoundRegistry> {
   const { url, settings, choice, options, usesCluster } = search
@@ -41,9 +42,9 @@ export async function findRegistry(search: RegistrySearch): Promise<FoundRegistr
 }
 
 /**
- * Returns null if neither `url` nor the settings have an address.
- * @param configFlag the flag that an error in the settings is attributed to
- * @throws UsageError
+ * Creates a client for the schema registry at `url`, or else at the URL in `settings`. Returns null without any URL.
+ * @param configFlag the command-line flag that supplied `settings`, for use in the error message
+ * @throws UsageError if the settings are invalid
  */
 export function namedRegistry(
   url: string | undefined,
@@ -61,8 +62,9 @@ export function namedRegistry(
 }
 
 /**
- * The two default ports may belong to different clusters: a second broker may have opened the HTTP port first, or the
- * Kafka port may be a tunnel. The ids of a different registry would select the wrong schemas.
+ * Checks that the registry at the default HTTP port belongs to the cluster at the default Kafka port. It may not: a
+ * broker of another cluster may have taken the HTTP port, or the Kafka port may be a tunnel to a remote cluster.
+ * Another cluster's registry would map the schema ids in the records to the wrong schemas.
  */
 async function checkSameCluster(registry: SchemaRegistry, options: ClientOptions): Promise<void> {
   const clusterId = await clusterIdOf(options)

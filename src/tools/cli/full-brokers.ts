@@ -1,11 +1,14 @@
-/** The part of `cluster status` that says how to free the disks of full brokers. */
+/** The part of `cluster status` that tells the user how to free space on brokers whose disks are full. */
 import { Client, type ClientOptions } from '../../../client/client.ts'
 import { describeFullBrokers, type FullBroker } from '../../services/http/admin/full-brokers.ts'
 import type { ClusterFlags } from './contexts/cluster-choice.ts'
 import { byteSize } from './format.ts'
 import { print } from './terminal.ts'
 
-/** Describes the full brokers. The advised commands include the flags with which the user selected the cluster. */
+/**
+ * Reports what uses the disk space of the brokers in `nodeIds`, whose disks are full. The report suggests commands that
+ * free space. Those commands repeat the user's connection flags, so that they reach the same cluster.
+ */
 export async function findFullBrokers(
   options: ClientOptions,
   nodeIds: readonly number[],

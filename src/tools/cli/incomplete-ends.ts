@@ -1,7 +1,7 @@
 /**
- * Finds the partitions whose leader is read-only and does not know how far the log is committed. `topic trim` and
- * `topic empty` must not wait for the end offset of such a partition: the leader may recover only after they have freed
- * disk space.
+ * Finds the partitions whose leader cannot report an end offset. That happens when the leader cannot write, for example
+ * because its disk is full, and so cannot learn how far the log is committed. The commands `topic trim` and `topic
+ * empty` must not wait for such a leader, because the leader may need these very commands to free disk space.
  */
 import { KafkaError, type TopicPartition } from '../../../client/client.ts'
 import type { Cluster } from '../../../client/internal.ts'
@@ -19,7 +19,10 @@ export interface KnownEnds {
 
 const latest = -1
 
-/** Returns the `KnownEnds` of each partition whose leader does not know its end. All partitions belong to one topic. */
+/**
+ * Finds the partitions whose leader cannot report an end offset, and returns the offsets that the leader does know. All
+ * `partitions` must belong to one topic, because both maps are keyed by partition index.
+ */
 export async function findIncompleteEnds(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -35,7 +38,8 @@ export async function findIncompleteEnds(
 }
 
 /**
- * Returns null if the leader knows the end offset. Also returns null on other errors, which the normal lookup reports.
+ * Returns the offsets that the leader knows, if the leader answers ListOffsets with OFFSET_NOT_AVAILABLE. Returns null
+ * if ListOffsets succeeds. Also returns null on any other error, which the caller's own offset lookup will report.
  */
 async function incompleteEndsOf(
   cluster: Cluster,

@@ -11,7 +11,8 @@ const consequences = {
 }
 
 /**
- * Warns if any of `names` belongs to a queue. Errors are ignored, because the user may lack the permission to check.
+ * Prints a warning for each topic or group in `names` that is part of a job queue. If the check fails, nothing is
+ * printed, because the user may lack the permission to read topic configs.
  */
 export async function warnOfQueues(
   admin: Admin,

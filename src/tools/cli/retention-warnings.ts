@@ -25,14 +25,15 @@ export interface RetentionPreview {
   readonly snapshots: readonly Snapshot[]
 }
 
-/** The forecasts, keyed by partition index. */
+/** What the proposed retention settings would delete from each partition, keyed by partition index. */
 type Forecasts = ReadonlyMap<number, RetentionForecast>
 
 const concurrentGroups = 16
 
 /**
- * Returns the warnings for a preview. Deletions are reported even if the groups cannot be read, because reading groups
- * needs more permissions and all brokers.
+ * Returns warnings about a proposed retention change: which records would be deleted, and which groups have not read
+ * them yet. Reading the groups can fail, because it needs extra permissions and a response from every broker. The
+ * warnings about deleted records are returned even then.
  */
 export async function previewWarnings(client: Client, preview: RetentionPreview): Promise<string[]> {
   const refusal = settingsRefusalOf(preview.partitions)
@@ -129,7 +130,8 @@ async function lossesOf(
       return Math.min(Math.max(0, to - Math.max(to - records, committed)), lag < 0 ? Infinity : lag)
     })
     if (unread === 0) return []
-    // A share group's count is an upper bound, because some records above its start offset may be finished.
+    // For a share group, `unread` is only an upper bound. Its consumers acknowledge records out of order, so they may
+    // already have processed some of the counted records.
     return isQueue
       ? [`share group ${groupId} would lose up to ${count(unread, 'waiting job')}${condition}`]
       : [`group ${groupId} would lose ${count(unread, 'unread record')}${condition}`]

@@ -31,7 +31,10 @@ export interface ClientFlags extends ClusterFlags {
   readonly json?: boolean
 }
 
-/** Finds the registry of a command. It may send requests, so a command calls it only once it needs a schema. */
+/**
+ * Finds the schema registry that a command should use. The search may send requests, so a command should delay this
+ * call until a schema is needed.
+ */
 export type RegistryFinder = (use?: { readonly usesCluster: boolean }) => Promise<FoundRegistry>
 
 /** @throws CommandError in place of any KafkaError */

@@ -28,7 +28,8 @@ export interface AclPlan {
 export function planAcls(source: readonly Acl[], target: readonly Acl[], scope: AclScope): AclPlan {
   const isSelected = (acl: Acl): boolean => {
     const selected = scope.selected[acl.resourceType]
-    // An ACL may exist before its resource does, so also match the ACL's resource name against the selection.
+    // The user may select a resource that has an ACL but does not exist yet. So test the ACL's resource name against
+    // the user's name filter first, and only then look at the existing resources.
     if (selected === undefined || selected.selection.has(acl.resourceName)) return true
     return selected.names.some((name) => covers(acl, name))
   }
@@ -88,7 +89,8 @@ function obstacleTo(allow: Acl, ineffectiveDenies: readonly Acl[], scope: AclSco
 const isAllow = ({ permissionType }: Acl): boolean => permissionType === 'Allow'
 
 /**
- * Whether the ACL has no effect in lograft. Other authorizers support principals such as Group:admins, and IP ranges.
+ * Whether the ACL has no effect in lograft. lograft supports neither principals such as Group:admins nor IP ranges,
+ * although some Kafka authorizers do.
  */
 const isIneffective = ({ principal, host }: Acl): boolean =>
   !principal.startsWith('User:') || host.includes('/')
@@ -99,13 +101,19 @@ function covers({ patternType, resourceName }: Acl, name: string): boolean {
     : [aclWildcard, name].includes(resourceName)
 }
 
-/** Whether an ACL gives access to the topic. Alter on the cluster counts, because it lets a user create any ACL. */
+/**
+ * Whether an Allow ACL gives access to the topic. An ACL that allows the Alter operation on the cluster does so too,
+ * because its user can create any other ACL.
+ */
 function opens(allow: Acl, topic: string): boolean {
   if (allow.resourceType === 'Cluster') return allow.operation === 'Alter' || allow.operation === 'All'
   return allow.resourceType === 'Topic' && covers(allow, topic)
 }
 
-/** Whether both ACLs may apply to one request. Operations and hosts are ignored, which errs towards less access. */
+/**
+ * Whether one request could match both ACLs. The check ignores operations and hosts, so it may report an overlap where
+ * there is none. That is safe: the migration then gives users less access, never more.
+ */
 function overlap(a: Acl, b: Acl): boolean {
   const isOneUser = ({ principal }: Acl) => principal.startsWith('User:') && principal !== wildcardPrincipal
   if (a.resourceType !== b.resourceType || (isOneUser(a) && isOneUser(b) && a.principal !== b.principal))

@@ -9,10 +9,11 @@ import { brokerSetting, nullOn, type Side } from './side.ts'
 const aclsPerRequest = 1_000
 
 /**
- * Compares the ACLs of both clusters. A problem that is reported for the whole cluster means that the target would
- * protect the records less than the source does.
- * @param findForeignTopics reads the target's logs, so it is called only if an allowing ACL is missing
- * @throws SideError
+ * Compares the ACLs of both clusters, and returns the changes that would create the missing ACLs in the target. If the
+ * target would protect the records less than the source does, the result includes a problem for `wholeCluster`.
+ * @param findForeignTopics lists the target's topics that may have records which did not come from the source. That
+ * requires reading logs, so the function is called only if the target lacks an Allow ACL.
+ * @throws SideError if a request to either cluster fails
  */
 export async function findAclChanges(
   source: Side,
@@ -32,7 +33,8 @@ export async function findAclChanges(
   const { denies, allows, remarks } = draft.allows.length === 0 ? draft : planWith(await findForeignTopics())
   const findings: MigrationFinding[] = [...remarks]
   const openSetting = 'allow.everyone.if.no.acl.found'
-  // A resource whose ACL could not be copied may have no ACL at all. Allowing everyone by default is then a problem.
+  // If an ACL could not be copied, its resource may have no ACL at all in the target. `openSetting` would open that
+  // resource to everyone. In that case, report the setting as a problem instead of a note.
   const remarkOn = remarks.some(({ type }) => type === 'problem') ? problemWith : noteOn
   if ((await brokerSetting(target, openSetting)) === 'true')
     findings.push(

@@ -30,7 +30,10 @@ const limits = new Set([
   'message.timestamp.after.max.ms',
 ])
 
-/** These configs decide what a topic's records mean, so the target's default must never replace the source's. */
+/**
+ * These configs change the meaning of a topic's records. So the target always gets the source's value, even if that
+ * value is only the source's default.
+ */
 const semantics = new Set(['cleanup.policy', 'message.timestamp.type'])
 
 /** Kafka 3.6 split this config into the two `timestampLimits`, and Kafka 4.0 removed it (KIP-937). */
@@ -38,15 +41,18 @@ const timestampDifference = 'message.timestamp.difference.max.ms'
 const timestampLimits = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
 
 /**
- * Chooses the configs to copy: the topic's overrides, and inherited values where the target's default would
- * delete or reject more records.
+ * Chooses the topic configs to copy. Configs that are set on the source topic itself are copied. A value that the topic
+ * inherits from its broker is copied in two cases:
+ * - The config is in `semantics`.
+ * - The target's value would delete or reject more records.
  */
 export function planConfigs(source: readonly DescribedConfig[], target: TargetTopic): ConfigPlan {
   const present = new Map(target.configs.map(({ name, value }) => [name, value]))
   const changes: { [name: string]: string } = {}
   const notes: string[] = []
   for (const { name, value, source: origin, isDefault } of withTimestampLimits(source)) {
-    // Before Kafka 1.1, a broker tells only whether a value is a default.
+    // Brokers older than Kafka 1.1 do not report where a value is set. Assume that the topic sets any non-default
+    // value.
     const isOwn = origin === 'topic' || (origin === 'unknown' && !isDefault)
     if (!isOwn && !semantics.has(name) && !(limits.has(name) && isHigher(value, present.get(name)))) continue
     const wanted = valueInTarget(name, value, target)

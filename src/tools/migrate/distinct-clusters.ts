@@ -5,9 +5,10 @@ import { type Side, SideError } from './side.ts'
 import { fetchMetadata } from './topics.ts'
 
 /**
- * Returns why the source and the target cannot be used together, or null. Call it before any other request, because
- * later requests go to the advertised addresses, which may belong to the wrong cluster.
- * @throws SideError
+ * Checks that the source and the target are separate clusters. Returns an error message, or null if all is well. Call
+ * this function before sending any other request: later requests go to the addresses that the brokers advertise, and
+ * those addresses may lead to the wrong cluster.
+ * @throws SideError if a cluster or the target's schema registry cannot be queried
  */
 export async function findMixUp(source: Side, target: Side): Promise<string | null> {
   const [inSource, inTarget] = await Promise.all([fetchMetadata(source), fetchMetadata(target)])

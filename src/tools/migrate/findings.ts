@@ -29,9 +29,12 @@ export interface Remark extends Resource {
 
 export interface Change extends Resource {
   readonly type: 'change'
-  /** An imperative, such as 'create with 3 partitions'. */
+  /** Describes the change to the user, as a command such as 'create with 3 partitions'. */
   readonly message: string
-  /** @throws SideError */
+  /**
+   * Makes the change in the target.
+   * @throws SideError if a request to a cluster fails
+   */
   apply(): Promise<unknown>
 }
 

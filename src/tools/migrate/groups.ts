@@ -24,7 +24,10 @@ import { type CopiedRange, type GroupOffset, planOffsets, type TargetGroup } fro
 import type { NameSelection } from './selection.ts'
 import type { Side } from './side.ts'
 
-/** A group that has offsets in the selected topics, or is the group of a selected queue. */
+/**
+ * A group as it exists in the source and in the target. A group is migrated if it has offsets in a topic that the user
+ * has selected, or if it is the share group of a selected job queue.
+ */
 interface GroupPair extends Resource {
   readonly type: GroupListing['type']
   readonly hasSourceMembers: boolean
@@ -47,7 +50,7 @@ export class Groups {
   readonly #source: Side
   readonly #target: Side
   readonly #selection: NameSelection
-  /** For each group, the target's offsets that matched the source's in the last round, keyed by partition name. */
+  /** For each group, the offsets in the target that were up to date after the last `plan`, keyed by partition name. */
   #copied = new Map<string, TargetGroup['copied']>()
 
   constructor(source: Side, target: Side, selection: NameSelection) {
@@ -56,7 +59,10 @@ export class Groups {
     this.#selection = selection
   }
 
-  /** @throws SideError */
+  /**
+   * Reads from both clusters the groups that the user has selected, with their offsets in `topics`.
+   * @throws SideError if the groups of a cluster cannot be listed
+   */
   async read(topics: readonly string[]): Promise<GroupList> {
     const [inSource, inTarget, queues] = await Promise.all([
       listGroups(this.#source),
@@ -64,7 +70,7 @@ export class Groups {
       queuesAmong(this.#source, topics),
     ])
     const selectedTopics = new Set(topics)
-    // Include the groups of queues, which have configs even before their first member joins.
+    // Include the share group of each job queue. Such a group has configs to copy even before a consumer has joined it.
     const names = [...new Set([...inSource.keys(), ...queues])]
     // Include target groups that no consumer has joined: they may be copies of groups since deleted in the source.
     const copies = [...inTarget.values()].filter(
@@ -200,7 +206,8 @@ async function offsetsOf(
         metadata: '',
         leaderEpoch: -1,
       }))
-    // Do not wait for stable offsets: an exactly-once application nearly always has offsets in an open transaction.
+    // Read the committed offsets without waiting for open transactions to end (`requireStable` is false). An
+    // exactly-once application nearly always has a transaction open.
     const offsets = await storedOffsets(cluster, group.groupId, null, false)
     return offsets.map((row) => ({ ...row, metadata: row.metadata ?? '' }))
   })

@@ -7,7 +7,7 @@ export async function findLeftBehind(source: Side, target: Side): Promise<Remark
   const results = await source.withOwnConnections((own) =>
     Promise.all([users, quotas].map((list) => orProblem(wholeCluster, () => list(own, target)))),
   )
-  // A failed listing is only a note, because it does not show that the clusters differ.
+  // If users or quotas cannot be listed, report a note instead of a problem: the clusters may still match.
   return results
     .flat()
     .map((one) =>

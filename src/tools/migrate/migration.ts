@@ -60,7 +60,10 @@ export interface MigrationOutcome {
   readonly groups: number
 }
 
-/** With `--follow`, each step is repeated after a pause of this many times its duration, to spare the source. */
+/**
+ * With `--follow`, the copy steps repeat. To limit the load on the source, the pause after a step is the step's
+ * duration multiplied by this factor.
+ */
 const pauseFactor = 4
 const pauseMsMax = 30_000
 const groupsRememberedMax = 100_000
@@ -77,7 +80,8 @@ export class Migration {
   readonly #copier: RecordCopier
   readonly #groups: Groups
   /**
-   * The groups with a reported change. Later changes of a group are not reported: offset commits would flood the log.
+   * The groups for which a change has been reported to the user. Only a group's first change is reported, because its
+   * frequent offset commits would flood the output.
    */
   readonly #reportedGroups = new BoundedMap<string, true>(groupsRememberedMax)
   #comparison: MigrationProgress['comparison'] = null
@@ -109,7 +113,8 @@ export class Migration {
     const causes = new Map(failures.filter(isProblem).map((one) => [resourceKey(one), one]))
     const stopped = this.#recordRemarks()
     const isStopped = new Set(stopped.filter(isProblem).map(resourceKey))
-    // Report a failed change only if it is still needed, because a concurrent migration may have applied it.
+    // Report why a change failed only if the final comparison shows that the change is still needed. Another migration
+    // that runs at the same time may have made the change.
     const findings = outcome.findings
       .filter((one) => !isStopped.has(resourceKey(one)))
       .map((one) => (isChange(one) ? (causes.get(resourceKey(one)) ?? difference(one)) : one))
@@ -117,19 +122,28 @@ export class Migration {
     return { ...outcome, findings: [...new Set(findings), ...stopped, ...notes] }
   }
 
-  /** Compares everything, including the contents of records. @throws SideError */
+  /**
+   * Compares the source with the target, including the contents of all records.
+   * @throws SideError if a cluster cannot be used at all
+   */
   async check(): Promise<MigrationOutcome> {
     const outcome = await this.#inspect('contents')
     return { ...outcome, findings: outcome.findings.map((one) => (isChange(one) ? difference(one) : one)) }
   }
 
-  /** Returns the changes that `copy` would make. @throws SideError */
+  /**
+   * Returns the changes that `copy` would make.
+   * @throws SideError if a cluster cannot be used at all
+   */
   async plan(): Promise<MigrationOutcome> {
     await this.#checkTarget()
     return this.#inspect('plan')
   }
 
-  /** Copies until the signal aborts, and returns the problems that remain. @throws SideError */
+  /**
+   * Copies continuously until `options.signal` aborts, and returns the problems that remain.
+   * @throws SideError if a cluster cannot be used at all
+   */
   async follow(): Promise<Remark[]> {
     await this.#checkTarget()
     const parts = [
@@ -144,7 +158,7 @@ export class Migration {
       for (const remark of log.update(part, await part())) await this.#options.report(remark)
     }
     try {
-      // The first round runs the parts in order, because each part depends on the previous parts.
+      // Run the `parts` once in order, because each depends on the earlier ones. Then they repeat independently.
       for (const part of parts) await runPart(part)
       const repetitions = parts.map((part) => this.#repeat(() => runPart(part)))
       await Promise.all([...repetitions, runPart(() => this.#leftBehind())])
@@ -177,7 +191,8 @@ export class Migration {
   }
 
   /**
-   * Copies ACLs, then topics. Topics are listed before ACLs are read, so that no new topic is copied without its ACLs.
+   * Copies the ACLs, and then the topics. The list of topics is read before the ACLs are read. Otherwise a topic that
+   * was created between the two reads could be copied without its ACLs.
    */
   #copyAclsAndTopics(): Promise<Remark[]> {
     return orProblem(wholeCluster, async () => {
@@ -189,7 +204,8 @@ export class Migration {
   }
 
   /**
-   * Creates and configures the topics before copying records, which the target's old configs might compact or delete.
+   * Creates and configures the topics in the target, and then starts copying their records. The configs must come
+   * first, because a target topic with outdated configs might compact or delete the copied records.
    */
   async #copyTopics(list: TopicList): Promise<Remark[]> {
     const findings = await this.#topicFindings(list)
@@ -209,8 +225,9 @@ export class Migration {
   }
 
   /**
-   * Copies group offsets, then snapshots. Saving a snapshot may trim the log, and only a group offset that is already
-   * in the target can protect that group's unread records.
+   * Copies the group offsets, and then the snapshots (an application's saved state at an offset). Saving a snapshot may
+   * make the target delete the records before that offset. The target can keep a group's unread records only if it
+   * already has the group's offsets.
    */
   #copyPositions(): Promise<Remark[]> {
     const { source, target } = this.#options

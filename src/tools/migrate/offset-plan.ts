@@ -12,7 +12,10 @@ export interface TargetGroup {
   readonly offsets: readonly GroupOffset[]
   /** A group is 'used' once a consumer has joined it or committed to it, and 'active' while it has members. */
   readonly state: 'unused' | 'used' | 'active'
-  /** The offsets that matched the source's in an earlier round of this process, keyed by partition name. */
+  /**
+   * The group's offsets in the target that this process has earlier committed or found up to date, keyed by partition
+   * name. The migration may rewind these offsets, because no consumer has moved them.
+   */
   readonly copied: ReadonlyMap<string, number>
 }
 
@@ -46,7 +49,8 @@ export function planOffsets(
     const name = partitionName(offset)
     const range = ranges.get(name)
     if (range === undefined) return []
-    // Do not commit beyond the copied records. A lowered offset loses its metadata, which describes the original.
+    // If the group's offset lies beyond the records copied so far, commit the end of those records instead. Drop the
+    // offset's metadata in that case, because the metadata belongs to the original offset.
     const wanted =
       offset.offset <= range.copiedEnd ? offset : { ...offset, offset: range.copiedEnd, metadata: '' }
     const verdict = verdictOn(offset, wanted, present.get(name), target)
@@ -67,7 +71,8 @@ export function planOffsets(
     commits: having('commit').map(({ wanted }) => wanted),
     copied: new Map(having('equal', 'commit').map(({ name, wanted }) => [name, wanted.offset])),
     notes: [
-      // The group is further in the target than in the source. That is normal after the cutover, so it is only a note.
+      // The group's offset is higher in the target than in the source. That is normal once the consumers have moved to
+      // the target, so report a note instead of a problem.
       ...sentence(
         having('continued'),
         (list) =>
@@ -112,7 +117,8 @@ function verdictOn(
     if (present.offset < wanted.offset) return 'repeats'
     return present.offset > source.offset ? 'continued' : 'equal'
   }
-  // Never rewind an offset that the migration did not commit: a consumer with manual assignment may have committed it.
+  // Rewind the target's offset only if this migration has set it (`copied`). Any other offset may come from a consumer
+  // that assigns its partitions manually, and so commits without joining the group.
   if (present.offset > source.offset)
     return copied.get(partitionName(source)) === present.offset ? 'commit' : 'ahead'
   // A concurrent migration may have copied more records and committed a higher offset.

@@ -8,13 +8,14 @@ export interface MigrationProgress {
   /** The number of partitions whose copy has ended with a problem or is being retried. */
   readonly failing: number
   /**
-   * The number of partitions that had caught up, but whose end offset in the source has not been read for some seconds.
+   * The number of partitions that were fully copied at the last check, but whose last check is several seconds old. The
+   * source may have received new records since then.
    */
   readonly stale: number
   /** The number of records that this process has copied. `bytes` is their size. */
   readonly records: number
   readonly bytes: number
-  /** The number of offsets that are still to be copied, in the partitions whose copy continues. */
+  /** The number of offsets that remain to be copied. Partitions whose copy has stopped are not counted. */
   readonly lag: number
   /** How many partitions have been compared so far; null until the comparison begins. */
   readonly comparison: { readonly done: number; readonly total: number } | null
@@ -42,14 +43,18 @@ export function progressOf(
 
 const windowMs = 20_000
 
-/** Measures how fast the remaining work shrinks, so that the estimate allows for producers that are still running. */
+/**
+ * Estimates the remaining time from how fast the remaining work shrinks. The copy speed alone would be too optimistic,
+ * because producers may still be writing to the source.
+ */
 export class RemainingTime {
   #samples: { readonly atMs: number; readonly left: number }[] = []
 
   /** Returns the remaining milliseconds; null while the work does not shrink. */
   estimate(left: number, atMs: number): number | null {
     this.#samples = [...this.#samples.filter((sample) => atMs - sample.atMs <= windowMs), { atMs, left }]
-    // Measure from the peak, because the lag grows at first while the partitions are being verified.
+    // Measure from the sample with the most work left. At the start of a migration, the known amount of work grows,
+    // because the partitions are still being examined.
     const peak = this.#samples.reduce((highest, sample) => (sample.left > highest.left ? sample : highest))
     return peak.left > left ? Math.round((left * (atMs - peak.atMs)) / (peak.left - left)) : null
   }

@@ -38,9 +38,11 @@ export function remarksOn(partition: PartitionProgress, isFollowing: boolean): R
 }
 
 /**
- * Returns how far each partition has been copied. Omits the partitions whose records in the target may
- * differ from the source's. `sourceEnd` is Infinity, because group offsets are read later than the source's
- * end offset and may exceed it.
+ * Returns how far each partition has been copied. Omits a partition if its records in the target may differ from those
+ * in the source.
+ *
+ * `sourceEnd` is Infinity, because the source's end offset in `partitions` may be outdated. A valid group offset could
+ * otherwise appear to lie beyond the end of the log.
  */
 export function copiedRanges(partitions: readonly PartitionProgress[]): Map<string, CopiedRange> {
   const isVerified = ({ targetEnd, problem }: PartitionProgress) =>

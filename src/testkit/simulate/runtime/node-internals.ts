@@ -21,7 +21,10 @@ export const isNode = !('bun' in process.versions || 'deno' in process.versions)
  */
 export const finishTurn = Reflect.get(nodeProcess, '_tickCallback') as (() => void) | undefined
 
-/** The members of node:module that packages replace to hook into Node's loader. `simulate` only watches them. */
+/**
+ * The functions of node:module that some packages replace to hook into Node's module loader. `simulate` reports such
+ * a replacement, because the hook has no effect on the modules of a simulated program.
+ */
 export const loaderHooks = {
   ofClass: ['_load', '_resolveFilename', '_findPath', '_nodeModulePaths'],
   ofPrototype: ['require', 'load', '_compile'],

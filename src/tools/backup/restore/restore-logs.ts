@@ -109,7 +109,8 @@ export class LogRestorer {
   ): Promise<void> {
     const { nodeId } = this.broker.directory.identity
     const voters = { kind: 'voters', voters: [nodeId], outgoing: [], revision: 0 } as const
-    // A position counts Raft's own entries as well as records. Assume two: a leader's first entry and the voter list.
+    // `position` is the index in the Raft log. It counts the records, and also Raft's internal entries, which have no
+    // offset. Assume two internal entries: the first entry of a leader's epoch, and the list of voters.
     const position = offset + 2
     return log.reset({
       offset,

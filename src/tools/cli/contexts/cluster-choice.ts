@@ -60,7 +60,10 @@ export function chooseRegistry(
   return url ? () => ({ url }) : own
 }
 
-/** Whether the cluster is addressed where `lograft start` listens by default, without a context or a file. */
+/**
+ * Whether the chosen bootstrap addresses include the default address of `lograft start`. Always false if the cluster
+ * was chosen through a saved context or a config file.
+ */
 export function isAtDefaultAddress(choice: ClusterChoice): boolean {
   if ('context' in choice || 'path' in choice) return false
   return addressesIn(choice.bootstrap).includes(defaultBootstrap)

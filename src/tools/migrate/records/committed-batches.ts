@@ -21,7 +21,10 @@ export interface CommittedBatches {
 }
 
 export const decompressedBytesMax = 256 * 1024 * 1024
-/** The size of the shortest message in format 0. Offset, size and magic byte are at the same place in all formats. */
+/**
+ * The size of the shortest possible message, which is in Kafka's oldest format (0). This many bytes always include the
+ * offset, the size and the format version, which have the same positions in all formats.
+ */
 const messageSizeMin = 26
 
 /** Whether a complete batch starts at `at`. A broker may truncate a fetch response in the middle of a batch. */
@@ -29,7 +32,11 @@ export function hasWholeBatch(records: Buffer, at = 0): boolean {
   return records.length - at >= messageSizeMin && batch.batchSize(records, at) <= records.length - at
 }
 
-/** @param from the offset of the fetch, which may lie inside the first batch @throws Refused for a damaged batch */
+/**
+ * Returns the batches of a fetch response, without transaction markers and the batches of aborted transactions.
+ * @param from the offset that was fetched. If the first batch starts earlier, its earlier records are removed.
+ * @throws Refused if a batch is damaged
+ */
 export function committedBatches(
   records: Buffer,
   from: number,
@@ -84,7 +91,8 @@ function recordsFrom(bytes: Buffer, offset: number): Buffer | null {
     fields.varlong() // The timestamp delta stays, and the broker corrects the maximum in the header.
     const deltaAt = fields.at
     const storedDelta = fields.varint()
-    // Some producers send wrong offset deltas, so use the record's index unless compaction has removed records.
+    // Some producers write wrong offset deltas. So if the batch has a record at every offset (`isDense`), use the
+    // record's index as its delta. In a compacted batch, only the stored delta is available.
     const delta = (isDense ? index : storedDelta) - shift
     if (delta < 0) continue
     end = writeVarint(kept, end, deltaAt + varintSize(delta) + body.length - fields.at)

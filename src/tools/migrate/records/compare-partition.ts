@@ -5,7 +5,10 @@ import { type CopyContext, openLogs, Retries } from './copy-context.ts'
 import { type ComparisonDepth, CopyProblem, type PartitionComparison } from './reports.ts'
 import { verifyCopy, verifyStart } from './verify-copy.ts'
 
-/** @throws Aborted, ClientClosed */
+/**
+ * Compares one partition in the source and the target. A difference or a failed request is returned as `problem`.
+ * @throws Aborted or ClientClosed if the migration is cancelled or a client is closed
+ */
 export async function comparePartition(
   context: CopyContext,
   { topic, partition }: TopicPartition,
@@ -31,7 +34,8 @@ export async function comparePartition(
   const attempt = async (): Promise<void> => {
     const readsContents =
       depth === 'contents' || (depth === 'compacted' && (await context.source.cleanup(topic)).isCompacted)
-    // Read the offsets inside the semaphore, because they could become stale during a long wait for it.
+    // `compare` reads the logs' start and end offsets only after it has acquired the `comparisons` semaphore. Offsets
+    // that were read earlier could become stale during the wait.
     await (readsContents ? context.comparisons.run(() => compare(true)) : compare(false))
   }
   const retries = new Retries(context, context.source.cluster.settings.callTimeoutMs)

@@ -21,8 +21,8 @@ interface RecordPair {
 
 const fetchBytesMax = 1024 * 1024
 /**
- * The most keys to remember whose latest record is in only one cluster. At this limit, both logs are read again to
- * compare the last values of these keys, and the set is cleared.
+ * Limits the memory of `compareContents`, which collects the keys whose latest record is in only one cluster. When it
+ * has this many keys, it rereads both logs to compare the last values of those keys, and starts a new set.
  */
 const doubtfulKeysMax = 250_000
 
@@ -51,7 +51,10 @@ export async function compareContents(logs: LogPair): Promise<void> {
   if (doubtful.size > 0) await compareLastValues(logs, from, doubtful)
 }
 
-/** Describes the first offset at which the records differ, or at which a log without compaction lacks the record. */
+/**
+ * Returns a message about a difference among `pairs`, or null if there is none. Either two records at the same offset
+ * differ, or one log lacks a record. A missing record does not count if that log is compacted.
+ */
 export async function findDifference(logs: LogPair, pairs: readonly RecordPair[]): Promise<string | null> {
   for (const side of ['source', 'target'] as const) {
     const lacking = pairs.find((pair) => pair[side] === undefined)
@@ -63,8 +66,9 @@ export async function findDifference(logs: LogPair, pairs: readonly RecordPair[]
 }
 
 /**
- * Yields the source's and the target's record for each offset in [from, target's end), about one batch at a time. Equal
- * batches are skipped without being decompressed, unless `wantsEqual` returns true.
+ * Reads both logs from offset `from` to the target's end offset, and pairs the records that have the same offset.
+ * Yields the pairs of about one batch at a time. Batches that are equal in both logs are skipped without being
+ * decompressed, unless `wantsEqual` returns true.
  */
 export async function* recordPairs(
   logs: LogPair,
@@ -127,8 +131,8 @@ class RecordQueue {
 }
 
 /**
- * Checks that each key has the same last value in both clusters, or a newer record in the
- * source that is not copied yet.
+ * Checks that each of `keys` has the same last value in both clusters. A key also passes if its last record in the
+ * source is too new to have been copied.
  */
 async function compareLastValues({ source, target }: LogPair, from: number, keys: ReadonlySet<number>) {
   const inTarget = await lastOffsets(target, from, target.end, keys)
@@ -147,7 +151,10 @@ async function compareLastValues({ source, target }: LogPair, from: number, keys
   }
 }
 
-/** Returns the offset of each key's last record. A tombstone is encoded as -2 - offset, to avoid an object per key. */
+/**
+ * Maps each key hash in `keys` to the offset of that key's last record. If that record is a tombstone, the map holds
+ * the negative number `-2 - offset` instead. This encoding avoids allocating an object for each key.
+ */
 async function lastOffsets(log: OpenedLog, from: number, end: number, keys: ReadonlySet<number>) {
   const offsets = new Map<number, number>()
   for await (const bytes of log.client.batches(log, from, end, fetchBytesMax)) {

@@ -40,7 +40,11 @@ export class Retries {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Resolves with null when `attempt` succeeds, and otherwise with the final problem. @throws Aborted, ClientClosed */
+  /**
+   * Calls `attempt`, and retries it after transient errors. Resolves with null on success. Resolves with the last error
+   * as a `CopyProblem` if that error is permanent or the timeout has passed.
+   * @throws Aborted or ClientClosed if the migration is cancelled or a client is closed
+   */
   async run(
     attempt: () => Promise<void>,
     onRetry?: (problem: CopyProblem) => void,
@@ -71,8 +75,9 @@ export class Retries {
 }
 
 /**
- * Whether to retry after an error. OFFSET_OUT_OF_RANGE is retried because it can result from retention, a truncation or
- * a concurrent migration. The next attempt compares the logs again and finds out which.
+ * Whether to retry after an error. OFFSET_OUT_OF_RANGE has several possible causes: retention, a log truncation, or
+ * another migration that runs at the same time. It is retried because the next attempt compares the logs again, and so
+ * finds the cause.
  */
 const isTransient = (error: unknown): error is KafkaError =>
   error instanceof KafkaError && (error.retriable || error.code === 'OFFSET_OUT_OF_RANGE')

@@ -35,7 +35,10 @@ interface FetchedRow {
 }
 
 export const responseBytesMax = 2 * 1024 * 1024
-/** The pause after a response that is empty because of a quota or a pending download from an object store. */
+/**
+ * The pause before the next fetch, if a response was empty although there are records to read. A broker sends such a
+ * response when it throttles the client, or while it downloads the records from an object store.
+ */
 const stallMs = 50
 const topicIdsSince = 13
 const noRecords = Buffer.alloc(0)
@@ -58,9 +61,10 @@ export class Fetcher {
   }
 
   /**
-   * Fetches once, without retrying or waiting for new records. The result's next offset is above `offset`, unless
-   * `offset` is the end of the readable records.
-   * @throws KafkaError; Refused for a damaged batch
+   * Fetches once, without retrying or waiting for new records. The result's `nextOffset` is greater than `offset`,
+   * unless there is nothing to read at `offset` yet.
+   * @throws KafkaError if the request fails
+   * @throws Refused if a batch is damaged
    */
   async fetch(route: PartitionRoute, offset: number, bytesMax: number): Promise<FetchOutcome> {
     const { row, release } = await this.#queue.request({ route, offset, bytesMax, stalledMs: 0 })
@@ -86,7 +90,8 @@ export class Fetcher {
     while (this.#freeBytes <= 0) await this.#cluster.scope.race(this.#untilReleased.wait())
     this.#freeBytes -= responseBytesMax
     const rows = await this.#request(leader, queries).finally(() => this.#free(responseBytesMax))
-    // All partitions share the response's buffer, so its bytes count against the limit until the last is released.
+    // The records of all partitions in a response share one buffer. So the whole response counts against the memory
+    // limit until `release` has been called for every partition.
     const bytes = sumOf(rows, (row) => sizeOf(row?.records ?? []))
     let holders = 1
     const release = (): void => {
@@ -131,7 +136,8 @@ export class Fetcher {
       const { topic, topicId } = (own[0] as FetchQuery).route
       const partitions = own.map(({ route, offset, bytesMax }) => ({
         partition: route.partition,
-        // A new leader rejects the old epoch, which makes the copier verify the partition again after each election.
+        // After an election, the broker rejects a fetch with the old leader epoch. That error makes the migration check
+        // again that the target's log still matches the source's.
         currentLeaderEpoch: route.leaderEpoch,
         fetchOffset: offset,
         partitionMaxBytes: bytesMax,

@@ -16,7 +16,7 @@ export interface Query {
   readonly bytes?: number
 }
 
-/** A result, an error, or null to send the query again at the front of the next request. */
+/** The outcome of one query. null means "not answered": the query goes back to the front of the queue. */
 export type QueryOutcome<Result> = Result | KafkaError | null
 
 /** Makes one request, and returns an outcome for each query. */
@@ -72,7 +72,8 @@ export class LeaderQueue<Q extends Query, Result> {
 
   async #drain(leader: number, lane: Lane<Q, Result>): Promise<void> {
     lane.senders++
-    // Yield once, so that other partitions that the same response has woken can add their queries to this request.
+    // Yield to the event loop before sending. One response resolves the queries of many partitions, and this pause lets
+    // all their callers queue their next queries for the same request.
     await this.#scope.sleep(0).catch(() => {})
     while (lane.waiters.length > 0 && !this.#scope.isCancelled) {
       const taken = take(lane)

@@ -25,7 +25,11 @@ interface Message extends RecordContent {
   readonly attributes: number
 }
 
-/** Returns a batch in format 2 with the same offsets, timestamps and codec. @throws Refused */
+/**
+ * Converts a message in Kafka's old format 0 or 1 to a record batch (format 2). The offsets, the timestamps and the
+ * compression codec stay the same.
+ * @throws Refused if the message is malformed
+ */
 export function convertLegacyMessage(bytes: Buffer, decompressedBytesMax: number): Buffer {
   const outer = readMessage(new RecordCursor(bytes, 0, bytes.length))
   const codec = codecOfId(outer.attributes & batch.attributeBits.codec)
@@ -36,7 +40,8 @@ export function convertLegacyMessage(bytes: Buffer, decompressedBytesMax: number
   const [first, last] = [messages[0], messages.at(-1)]
   if (first === undefined || last === undefined)
     throw new MalformedRecords(`the compressed message at offset ${outer.offset} is empty`)
-  // Inner offsets are absolute in format 0, and relative in format 1.
+  // The offsets inside a compressed message are absolute in format 0, and relative in format 1. In both formats, the
+  // outer message has the absolute offset of the last inner message, so count back from there.
   const header = emptyBatch(outer.offset - (last.offset - first.offset), outer.offset + 1, -1)
   const timestampType = outer.magic === 0 ? 0 : outer.attributes & batch.attributeBits.logAppendTime
   const maxTimestamp = messages.reduce((max, { timestamp }) => Math.max(max, timestamp), -1)

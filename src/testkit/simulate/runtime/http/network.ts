@@ -13,7 +13,7 @@ const firstEphemeralPort = 49_152
 const connectTimeoutMs = 10_000
 const nowhere: Address = { host: 'nowhere', port: 0 }
 
-/** An address in the `SimNet`. */
+/** An address in the simulated network (`SimNet`). */
 interface Route extends Address {
   /**
    * Returns an address of the same server. Connections to that address report `servername` as the requested host name.
