@@ -633,7 +633,7 @@ t.test(
     const wrong = outside.filter(
       ({ path, directory, text, code }) =>
         (importsWholeLog.test(text) && !opensLogs.test(path)) ||
-        // src/raft is exempt, because its `log` is a separate structure that holds only epochs.
+        // src/raft may call `log.truncate`: its `log` is an index of epochs, not the log on disk.
         (/\blog\.truncate\b/.test(code) && directory !== 'src/raft'),
     )
     t.strictSame(

@@ -1,5 +1,8 @@
 // @integration has a test that Windows skips
-/** Checks that each system error code that the source compares against really reaches it under that name. */
+/**
+ * lograft compares `error.code` with names such as 'ENOSPC', but Node has no name for some system errors. Checks that
+ * each name used in lograft is one that Node reports, or one that `diskFault` fills in.
+ */
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'

@@ -19,7 +19,10 @@ function sectionOf(markdown: string, heading: string): string {
   return markdown.slice(start.index, end?.index)
 }
 
-/** The blocks of a page in one language. With `heading`, only the blocks of that section and its subsections. */
+/**
+ * Returns the code blocks in `language` from a page in docs/. With `heading`, searches only that section and its
+ * subsections.
+ */
 export function blocksOf(page: string, language: 'js' | 'ts' | 'text', heading?: string): string[] {
   const whole = readFileSync(join(root, 'docs', page), 'utf8')
   const text = heading === undefined ? whole : sectionOf(whole, heading)

@@ -12,12 +12,16 @@ export class RemarkLog {
     return [...this.#remarks.values()].flat().filter(({ type }) => type === 'problem')
   }
 
-  /** Stores the latest notes and problems of one migration step. Returns those that are new or have cleared. */
+  /**
+   * Stores `remarks` as the latest notes and problems of the migration step `part`. Returns what to report: the new
+   * remarks, and a note for each problem that has cleared.
+   */
   update(part: unknown, remarks: readonly Remark[]): Remark[] {
     const [previous, problemsBefore] = [this.#remarks.get(part) ?? [], this.problems]
     const known = new Set(previous.map(identityOf))
     const arisen = remarks.filter((one) => !known.has(identityOf(one)))
-    // If the whole round has failed, keep the previous remarks, because the individual resources were not checked.
+    // A problem without a resource name means that the whole step failed. The step then has not checked the individual
+    // resources, so keep the previous remarks about them.
     const hasFailed = remarks.some(({ type, name }) => type === 'problem' && name === '')
     const current = new Set(remarks.map(resourceKey))
     const kept = hasFailed ? previous.filter((one) => !current.has(resourceKey(one))) : []
@@ -32,10 +36,10 @@ export class RemarkLog {
 
 const wordsOf = ({ message }: Remark): string => message.replace(/\d+/g, '')
 
-/** Remarks that differ only in their numbers are reported once. */
+/** The key for detecting a repeated note or problem. It ignores the numbers in the message, such as offsets. */
 const identityOf = (remark: Remark): string => `${resourceKey(remark)} ${wordsOf(remark)}`
 
-/** Merges similar remarks about several partitions into one, because an outage affects many partitions at once. */
+/** Merges notes or problems that several partitions share into one, because an outage hits many partitions at once. */
 function folded(remarks: readonly Remark[]): Remark[] {
   const alike = groupBy(remarks, (one) =>
     one.kind === 'partition' ? `${one.type} ${wordsOf(one)}` : `${resourceKey(one)} ${one.message}`,

@@ -25,8 +25,8 @@ import { nullOn, type Side } from './side.ts'
 const absentName = 'lograft-migrate-probe'
 
 /**
- * Returns a problem if the source may be hiding topics or groups that match a wildcard. Exact
- * names are checked elsewhere.
+ * Returns a problem if the source's user may lack permission to see topics or groups that match a wildcard pattern.
+ * The source would silently leave those out of its lists. Names without a wildcard are not checked here.
  */
 export function findHidden(source: Side, topics: NameSelection, groups: NameSelection): Promise<Remark[]> {
   return orProblem(wholeCluster, async () => {
@@ -49,7 +49,8 @@ export function findHidden(source: Side, topics: NameSelection, groups: NameSele
 }
 
 /**
- * Lists the topic ACLs. Resolves with null if the user lacks Describe on the cluster, and so cannot list all groups.
+ * Lists the topic ACLs. Resolves with null if the user lacks Describe on the cluster. Listing all groups needs the same
+ * permission, so null also means that groups may be hidden.
  */
 function topicAclsOf(source: Side): Promise<Acl[] | null> {
   const request = source.call('Describe on the cluster', (admin) =>
@@ -60,8 +61,9 @@ function topicAclsOf(source: Side): Promise<Acl[] | null> {
 }
 
 /**
- * Finds the patterns whose topics the user may not describe. It probes one sample name per selected pattern, and one
- * per ACL, because an ACL may hide only part of a pattern.
+ * Finds the topic name patterns for which the user lacks Describe. For each selected pattern, it requests the metadata
+ * of a made-up topic that matches. An ACL may hide only some of a pattern's topics, so it also tests each ACL's name or
+ * prefix that falls within the selection.
  */
 async function hiddenTopicPatterns(
   source: Side,

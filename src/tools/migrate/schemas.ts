@@ -17,7 +17,10 @@ import {
 } from './findings.ts'
 import { type Side, SideError } from './side.ts'
 
-/** A version as the registry returns it. Its other fields, such as metadata and rules, are passed on unchanged. */
+/**
+ * One version of a subject's schema, as the registry returns it. The response may have more fields, such as metadata
+ * and rules. The migration sends those to the target unchanged.
+ */
 interface StoredVersion {
   readonly subject: string
   readonly version: number
@@ -33,8 +36,9 @@ type Fields = { readonly [field: string]: unknown }
 export const wholeRegistry: Resource = { kind: 'registry', name: '' }
 
 /**
- * Plans the missing schemas. Apply the changes in order, because a schema needs the schemas that it references.
- * @throws SideError
+ * Returns the changes that copy the missing schemas to the target. The caller must apply them in order, because a
+ * schema can be registered only after the schemas that it references.
+ * @throws SideError if a registry cannot list its subjects
  */
 export async function findSchemaChanges(source: Side, target: Side): Promise<MigrationFinding[]> {
   const subjects = await subjectsOf(source)
@@ -80,8 +84,8 @@ function find<T>(side: Side, path: string): Promise<T | null> {
 }
 
 async function subjectsOf(side: Side): Promise<string[]> {
-  // List the subjects twice. Some registries show all schema contexts only with the wildcard prefix, while others take
-  // the prefix literally.
+  // List the subjects with and without a wildcard prefix. Some registries need the wildcard to list the subjects of all
+  // contexts (namespaces). Others treat the wildcard as literal text, and so match nothing.
   const lists = [
     await send<string[]>(side, 'GET', '/subjects?deleted=true'),
     await send<string[]>(side, 'GET', `/subjects?deleted=true&subjectPrefix=${anyContext}`),
@@ -120,7 +124,7 @@ async function versionsOf(side: Side, subject: string): Promise<StoredVersion[]>
 function isSameSchema(a: StoredVersion, b: StoredVersion): boolean {
   const contentOf = ({ id, schema, schemaType = 'AVRO', references }: StoredVersion) => [
     id,
-    // An import drops the comments of an Avro schema.
+    // Ignore the comments in an Avro schema, because the target registry drops them when it imports the schema.
     schemaType === 'AVRO' ? blankComments(schema) : schema,
     schemaType,
     (references ?? []).map(({ name, version }) => [name, version]),
@@ -140,7 +144,8 @@ function softDeletion(target: Side, { subject, version }: StoredVersion): Migrat
 }
 
 /**
- * Imports one version. Only its subject is put into IMPORT mode, and only briefly, so that the registry keeps serving.
+ * Returns the change that registers one schema version in the target under its original id. That requires IMPORT mode,
+ * which blocks normal registrations. So the change sets the mode only on this subject, and only for this request.
  */
 function importOf(target: Side, stored: StoredVersion): MigrationFinding {
   const { subject, version, id } = stored

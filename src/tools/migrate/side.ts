@@ -39,9 +39,10 @@ export class Side {
   }
 
   /**
-   * Runs an admin request, and converts its error to a `SideError`.
+   * Runs an admin request.
    * @param right the permission that the request needs, such as 'Describe on the group'
-   * @throws SideError, or the reason of the signal
+   * @throws SideError if the request fails. The message names the cluster, and `right` if permission was denied
+   * @throws the signal's abort reason if the migration is aborted
    */
   async call<T>(right: string, request: (admin: Admin) => Promise<T>): Promise<T> {
     const { name, signal } = this.#options
@@ -67,7 +68,7 @@ export class Side {
     }
   }
 
-  /** Runs a request that `Admin` does not offer, and converts its error to a `SideError`. */
+  /** Like `call`, but passes the low-level `Cluster` to `request`, for Kafka APIs that `Admin` has no method for. */
   callCluster<T>(right: string, request: (cluster: Cluster) => Promise<T>): Promise<T> {
     return this.call(right, (admin) => admin.withCluster(request, 'migrate'))
   }

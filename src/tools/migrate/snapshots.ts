@@ -1,6 +1,7 @@
 /**
- * Plans the copy of snapshots for topics with `cleanup.policy=snapshot`. Each snapshot is saved anew instead of being
- * copied as records, because its metadata contains the topic id, which differs in the target.
+ * Finds the snapshots to copy, for topics with `cleanup.policy=snapshot`. A snapshot's metadata contains the topic id,
+ * which differs in the target. So the migration reads each snapshot and saves it again, instead of copying the records
+ * that store it.
  */
 import { KafkaError, type Snapshot } from '../../../client/client.ts'
 import { partitionName } from '../../../client/internal.ts'
@@ -10,8 +11,8 @@ import type { Side } from './side.ts'
 import type { TopicPair } from './topics.ts'
 
 /**
- * Plans the missing snapshots. Apply the changes in order, because a partition accepts only a
- * newer snapshot than its last.
+ * Returns the changes that copy the missing snapshots to the target. The caller must apply them in order, because a
+ * partition rejects a snapshot that is not newer than its latest one.
  */
 export function findSnapshotChanges(
   source: Side,
@@ -43,7 +44,8 @@ export function findSnapshotChanges(
 }
 
 /**
- * Returns notes about the snapshots below the log start offset. Listings omit them, and the target would reject them.
+ * Returns a note for each partition whose latest snapshot is below the log start offset. Such a snapshot is not copied,
+ * because the target would reject it. `snapshots.list` omits such snapshots, so they are not in `listed`.
  */
 async function unusableSnapshots(
   source: Side,

@@ -1,4 +1,4 @@
-/** Plans the topics of the target: their partitions and configs. */
+/** Finds the topics to create in the target cluster, and the partition counts and configs to change there. */
 import type { TopicMetadata, TopicPartition } from '../../../client/client.ts'
 import { partitionsOf, refused } from '../../../client/internal.ts'
 import { CreateTopics } from '../../protocol/apis/create-topics.ts'
@@ -58,7 +58,7 @@ export const isReservedTopic = (name: string): boolean =>
 
 const topicNamed = (name: string): Resource => ({ kind: 'topic', name })
 
-/** @throws SideError */
+/** Pairs each selected source topic with the target's topic. @throws SideError if a metadata request fails */
 export async function listTopics(source: Side, target: Side, selection: NameSelection): Promise<TopicList> {
   const [inSource, inTarget] = await Promise.all([fetchMetadata(source), fetchMetadata(target)])
   const selected = [...inSource.topics.values()]
@@ -150,7 +150,10 @@ export async function findForeignTopics(
   return [...others, ...pairs.filter(hasSurplus).map(({ name }) => name), ...written]
 }
 
-/** @throws SideError */
+/**
+ * Returns the changes that give each target topic the partition count and configs of its source topic.
+ * @throws SideError if the request for the target's broker settings fails
+ */
 export async function findTopicChanges(
   context: TopicContext,
   pairs: readonly TopicPair[],

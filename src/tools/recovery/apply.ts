@@ -125,7 +125,8 @@ export async function forceLog(
   log: Log,
   voter: Omit<ForcedVoters, 'epoch'>,
 ): Promise<void> {
-  // A replica that is still catching up may have seen a later epoch than its log has, so check Raft's hard state too.
+  // A replica that is catching up may know a later epoch than that of its last log entry. Raft's hard state (the
+  // persisted epoch and vote) has that later epoch.
   const knownEpoch = Math.max(log.lastEpoch, broker.hardStateOf(log.directory)?.epoch ?? 0)
   const epoch = epochAfterRecovery(knownEpoch, broker.world.clock.now())
   await forceVoters(log, { ...voter, epoch })

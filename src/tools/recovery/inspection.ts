@@ -20,7 +20,10 @@ const replicaSchema = Type.Object({
   endOffset: count,
   /** The latest Raft configuration in the log; null if the log has none, so that the initial voters still apply. */
   membership: orNull(Type.Object({ voters: ids, outgoing: ids, revision: count })),
-  /** Whether the replica has not finished copying the log. Its member id may then mean an earlier replica. */
+  /**
+   * Whether this replica was still making its first copy of the log. Such a replica may share its Raft member id with
+   * an earlier replica on the same broker, so the recovery must not count it as that voter.
+   */
   isPartial: Type.Boolean(),
 })
 
@@ -99,8 +102,8 @@ function describe(broker: StoppedBroker, name: string, log: Log): InspectedRepli
 }
 
 /**
- * Whether this replica was still copying the log from its leader when it stopped. Returns false if Raft's hard state is
- * damaged, because the log is still usable.
+ * Whether this replica was still copying the log from its leader when the broker stopped. The answer comes from Raft's
+ * hard state file. If that file is damaged, returns false, so that the recovery can still use the log.
  */
 function isUnfinished({ world, files }: StoppedBroker, log: Log): boolean {
   try {

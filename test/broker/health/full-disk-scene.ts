@@ -10,7 +10,7 @@ import { SimObjectStore } from '../../../src/testkit/world/sim-object-store.ts'
 import { SimulatedCluster, type SimulatedClusterOptions } from '../../support/simulated-cluster.ts'
 
 const minBytes = 200_000
-/** An amount of free space just below the broker's minimum. The records that it has already accepted still fit. */
+/** Free space just below the broker's minimum. The broker can still write the records that it has already accepted. */
 export const low = minBytes - 20_000
 /** An amount of free space far below the broker's minimum. */
 export const exhausted = minBytes / 4

@@ -1,5 +1,8 @@
 // @integration starts about twenty clusters
-/** Tests partitions whose commits need a replica on a full disk: what consumers see, and how deletions help. */
+/**
+ * Tests partitions that cannot commit because their majority needs a replica whose disk is full (R-46). Checks what
+ * consumers see, and that deleting records lets the partition commit again.
+ */
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
 import { Cluster, settingsOf } from '../../../client/internal.ts'

@@ -10,7 +10,8 @@ import { run, send, values } from '../../tools/backup/site.ts'
 import { newStore, retentionOf, tiered, withStore } from '../../tools/tiered-site.ts'
 
 /**
- * Stores a manifest and index objects that list 100,000 objects: one per minute, each with 10 offsets and 1,000 bytes.
+ * Fakes a large topic in the object store by writing only its indexes. They describe 100,000 objects of records, one
+ * per minute, each with 10 offsets and 1,000 bytes.
  */
 function plantLarge(store: SimObjectStore): void {
   const name = { clusterId: 'old', topicId: '00000000-0000-4000-8000-000000000001', index: 0 }
@@ -111,7 +112,8 @@ t.test('what a preview expects within an hour is exact to one object, and is the
   const site = await run(t, withStore(store))
   const admin = site.client.admin()
   await admin.restoreTopic('large')
-  // With this retention, the records that expire within the next hour extend into the following index object.
+  // Each index in the object store lists 20 objects of records. With this retention, the objects that expire within the
+  // next hour span several indexes.
   const settings = { 'retention.ms': '50010.99min' }
   const [described] = await admin.describeRetention([{ topic: 'large', partition: 0 }], { settings })
   const { now, soon } = forecastOf(described!)

@@ -111,7 +111,8 @@ function recover(state: State): State {
     throw new Violation('the recovery leaves the partition as it is')
   if (forced.loss === 'none' && !source.log.startsWith(state.committed) && !state.isLossAccepted)
     throw new Violation('the recovery loses a committed entry, and reports no loss')
-  // The recovery makes this replica the only voter. No other copy remains, so the model drops the earlier log.
+  // The recovery makes `source` the only voter. No other replica keeps its log, so there are no old entries left to
+  // compare, and the model can start again with an empty log.
   const membership = { voters: [source.member], outgoing: [], revision: plan.revision }
   const log = emptyLog(state).append(1, source.member, membership)
   const force = ({ member }: Replica): Replica =>

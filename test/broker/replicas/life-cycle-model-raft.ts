@@ -199,7 +199,10 @@ export class AbstractRaft {
   }
 }
 
-/** Whether a replica starts elections: it does as a voter, and while its removal from the voters may be uncommitted. */
+/**
+ * Whether a replica starts elections. A voter does. A removed voter also does, for as long as the membership change
+ * that removed it may be uncommitted.
+ */
 export function mustCampaign(
   { committed }: State,
   { member, log }: Replica,

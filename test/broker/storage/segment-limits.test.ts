@@ -11,8 +11,8 @@ const mebibyte = 1_048_576
 const capacityBytes = 8_000_000
 const valueBytes = 40_000
 /**
- * With this many keys, the records that survive compaction take more than twice the space that the broker keeps
- * available (its minimum of free space, plus what it sets aside for a full disk).
+ * The broker keeps some space available: its minimum of free space, plus an emergency allowance for a full disk. With
+ * this many keys, the records that survive compaction need more than twice that space.
  */
 const keys = 60
 

@@ -16,7 +16,10 @@ export interface Stage {
   connect(this: void): Client
   /** Makes the machine that receives the next request of this API stop responding. Resolves when that has happened. */
   silenceAt(this: void, api: { readonly key: number }): Promise<void>
-  /** Sends a record to each partition of 'orders', and resolves when `seen` has them all. */
+  /**
+   * Sends a record to each partition of 'orders'. Resolves when the caller's consumer has added all their values to
+   * `seen`.
+   */
   roundTrip(this: void, seen: ReadonlySet<string>): Promise<void>
 }
 

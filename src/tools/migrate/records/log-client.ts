@@ -1,4 +1,7 @@
-/** Reads the logs of one cluster. Calls are not retried, and the calls for different partitions share requests. */
+/**
+ * Reads the logs of one cluster. Concurrent reads of different partitions are batched into one request per leader.
+ * The caller must retry a read that fails.
+ */
 import { BrokerRefused, type TopicPartition } from '../../../../client/client.ts'
 import {
   type Cluster,
@@ -79,14 +82,17 @@ export class LogClient {
     return needing(this.#side, 'Read', this.#offsets.request({ route, timestamp }))
   }
 
-  /** Fetches without a memory limit, so the result need not be released. The caller must bound its own memory. */
+  /**
+   * Fetches batches from `offset`. This client does not limit the memory that fetches hold, so the caller must limit
+   * it. The caller need not call `release` on the result.
+   */
   fetch(route: PartitionRoute, offset: number, bytesMax: number): Promise<FetchOutcome> {
     return needing(this.#side, 'Read', this.#fetcher.fetch(route, offset, bytesMax))
   }
 
   /**
-   * Yields the committed batches that begin in [from, end). An `end` of Infinity means the
-   * readable end at the first fetch.
+   * Yields the committed batches that begin in [from, end). If `end` is Infinity, stops at the end offset that the
+   * first fetch reports for this client's isolation level.
    */
   async *batches(
     route: PartitionRoute,

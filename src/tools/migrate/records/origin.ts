@@ -15,7 +15,10 @@ export interface BatchOrigin {
 
 export const topicHashOf = (topicId: string): number => (crc32c(Buffer.from(topicId)) | (1 << 31)) & ~1
 
-/** Replaces the producer fields of a source batch with its origin, in place. */
+/**
+ * Overwrites the producer fields in a batch's header with the batch's origin: the hash of the source topic's id, and
+ * the leader epoch in the source. Also clears the transactional flag.
+ */
 export function stampOrigin(bytes: Buffer, topicHash: number): void {
   const leaderEpoch = batch.leaderEpoch(bytes, 0)
   bytes.writeInt16BE(batch.attributes(bytes, 0) & ~batch.attributeBits.transactional, 21)

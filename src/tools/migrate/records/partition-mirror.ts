@@ -18,11 +18,11 @@ import { verifyCopy } from './verify-copy.ts'
 
 /** The polling interval for partitions that have caught up. All such partitions are fetched at the same time. */
 const pollMs = 250
-/** In a continuous copy, how often an idle partition checks whether another writer has changed the target. */
+/** In `--follow` mode, how often an idle partition checks whether another writer has changed the target. */
 const targetCheckMs = 1000
 /** How long a one-time copy waits for an open transaction in the source to end. */
 const transactionWaitMs = 10_000
-/** In a continuous copy, a partition counts as caught up for this long after the source's end offset was last read. */
+/** In `--follow` mode, a partition counts as caught up for this long after the source's end offset was last read. */
 const staleMs = 3000
 
 export class PartitionMirror {
@@ -41,7 +41,7 @@ export class PartitionMirror {
   #goal = Infinity
   #targetStart = 0
   #fetchOffset = 0
-  /** The pending import of the records below `#fetchOffset`. */
+  /** The write to the target that is in progress. When it resolves, the records below `#fetchOffset` are copied. */
   #importing = Promise.resolve()
   /** When the target last had every tombstone of the source, in monotonic milliseconds. */
   #completeMs = -Infinity
@@ -107,7 +107,8 @@ export class PartitionMirror {
   }
 
   /**
-   * Verifies the target's log, then copies. A continuous copy returns only if another writer changes the target's log.
+   * Checks that the target's log matches the source's log, then copies the missing records. In `--follow` mode, this
+   * method returns only if another writer changes the target's log.
    */
   async #attempt(): Promise<void> {
     const { progress } = this
@@ -137,7 +138,8 @@ export class PartitionMirror {
       const [offset, fetchedMs] = [this.#fetchOffset, this.#nowMs]
       const step = await this.#step(logs)
       if (step === 'may-lack-tombstone') {
-        // Compare the logs before copying past the gap. If a tombstone was missed, a later run then stops here too.
+        // Compaction left a gap in the source's offsets, and may have removed a tombstone there. Compare both logs
+        // before copying past the gap, so that a restarted migration meets the same gap and finds the same problem.
         await this.#compareContents()
         this.#hasPassedHole = true
       }
@@ -154,7 +156,8 @@ export class PartitionMirror {
       else if (this.#nowMs - advancedMs >= Math.min(transactionWaitMs, settings.callTimeoutMs))
         throw openTransaction(this.#fetchOffset, this.#goal)
       await scope.sleep(pollMs - (this.#nowMs % pollMs))
-      // Check the target's end explicitly: an import would detect a change, but an idle partition imports nothing.
+      // Ask for the target's end offset, to detect another writer. A write to the target would detect that too, but an
+      // idle partition writes nothing.
       if (!this.#follow || this.#nowMs - Math.max(advancedMs, checkedMs) < targetCheckMs) continue
       if ((await logs.target.client.endOf(logs.target)) !== this.progress.targetEnd) return
       checkedMs = this.#nowMs
@@ -162,8 +165,9 @@ export class PartitionMirror {
   }
 
   /**
-   * Fetches the next records while the previous records are being imported, and then starts their import. Only this
-   * method and the import hold the response, so an idle partition keeps no records in memory.
+   * Fetches the next records from the source while the previous records are still being written to the target. Then
+   * starts writing the new records. The fetch response is never stored in a field, so that an idle partition keeps no
+   * records in memory.
    */
   async #step(logs: LogPair): Promise<'has-more' | 'at-end' | 'may-lack-tombstone'> {
     const fetching = this.#context.fetcher.fetch(logs.source, this.#fetchOffset, responseBytesMax)
@@ -181,8 +185,9 @@ export class PartitionMirror {
   }
 
   /**
-   * Imports the fetched batches into the target.
-   * @param isLast if true, also advances the target's end offset over any gap after the last batch
+   * Writes the fetched batches to the target, at their original offsets.
+   * @param isLast whether the fetch reached the end of the records to copy. If so, the target's end offset also skips
+   * any offsets without records after the last batch
    */
   async #import(logs: LogPair, fetched: FetchOutcome, isLast: boolean): Promise<void> {
     const { progress } = this
@@ -248,8 +253,9 @@ export class PartitionMirror {
   }
 
   /**
-   * Whether this is a continuous copy that has just resumed a compacted partition. Both logs must then be compared,
-   * because the earlier run may have missed a tombstone. A one-time copy always ends with a comparison anyway.
+   * Whether `--follow` is resuming the copy of a compacted partition, and has not caught up before. The earlier run may
+   * have missed a tombstone, so the caller must compare the source's log with the target's log. Without `--follow`, the
+   * migration always ends with that comparison.
    */
   async #resumesCompacted(): Promise<boolean> {
     if (!this.#follow || this.#completeMs > -Infinity) return false

@@ -29,8 +29,9 @@ export interface RecordCopierOptions {
   readonly source: Cluster
   readonly target: Cluster
   /**
-   * Keeps copying until `signal` aborts, and retries for as long as a cluster is unavailable. Otherwise a partition is
-   * copied up to the end that it has when it is added, and stops after `callTimeoutMs` without progress.
+   * If true, the copier keeps copying until `signal` aborts, and retries for as long as a cluster is unavailable.
+   * If false, it copies only the records that a partition has when `add` is called. It gives up on a partition after
+   * `callTimeoutMs` without progress.
    */
   readonly follow?: boolean
   readonly signal?: AbortSignal
@@ -41,9 +42,12 @@ export interface RecordCopierOptions {
  * memory, because buffers are not garbage-collected at once.
  */
 const heldBytesMax = 12 * 1024 * 1024
-/** The limit on concurrent verifications, each of which holds one batch from each cluster in memory. */
+/** How many partitions may check their last copied batch at once. Each check holds one batch from each cluster. */
 const verificationsMax = 32
-/** The limit on concurrent content comparisons, each of which holds a fetch from each cluster and a table of keys. */
+/**
+ * How many partitions may be compared record by record at once. Each comparison holds a table of record keys in memory,
+ * and one fetch response from each cluster.
+ */
 const comparisonsMax = 4
 
 export class RecordCopier {
@@ -109,9 +113,10 @@ export class RecordCopier {
   }
 
   /**
-   * Compares partitions, which need not have been added. Writes nothing.
+   * Compares each partition in the source with the same partition in the target. Writes nothing, and does not require a
+   * call to `add`.
    * @param onCompared called for each partition as soon as its result is known
-   * @throws Aborted
+   * @throws Aborted if `signal` aborts
    */
   compare(
     partitions: readonly TopicPartition[],

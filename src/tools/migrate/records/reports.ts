@@ -5,7 +5,7 @@ import { KafkaError, type TopicPartition } from '../../../../client/client.ts'
 export type ProblemKind =
   /** The target has records that were not copied from the source. */
   | 'foreign-records'
-  /** The target's records come from a different topic of this name. */
+  /** The target's records were copied from a source topic with the same name but a different topic id. */
   | 'source-recreated'
   /** The source has lost or replaced records that were copied. */
   | 'source-truncated'
@@ -15,14 +15,14 @@ export type ProblemKind =
   | 'open-transaction'
   /** The source has records that are not copied yet, or has deleted records that the target still has. */
   | 'behind'
-  /** The target has deleted records that the source still has, and its retention does not explain that. */
+  /** The target has deleted records that the source still has, although the target's retention should keep them. */
   | 'missing-records'
   /** The records at an offset differ. */
   | 'different-records'
   /** A request was refused or kept failing, or a batch is damaged. */
   | 'failed'
 
-/** Why a partition is not copied, or why its two sides disagree. The message does not name the partition. */
+/** Why a partition cannot be copied, or how it differs between source and target. The message omits its name. */
 export class CopyProblem extends Error {
   override name = 'CopyProblem'
   constructor(
@@ -60,19 +60,25 @@ export type CopyState =
   | 'retrying'
   /** The target has all requested records. In a one-time copy, this state is final. */
   | 'caught-up'
-  /** A continuous copy had caught up, but has not been able to read the source's end offset for some seconds. */
+  /** A copy in `--follow` mode had caught up, but could not confirm that with the source in the last few seconds. */
   | 'stale'
-  /** The copy has ended with `problem`. A continuous copy starts over when the target's topic is re-created. */
+  /** The copy has ended with `problem`. In `--follow` mode, it starts over when the target's topic is re-created. */
   | 'stopped'
 
-/** The offsets are -1 until the partition has been verified. */
+/**
+ * The progress of one partition's copy. The offsets are -1 until the copier has checked that the target's log matches
+ * the source's log.
+ */
 export interface PartitionProgress extends TopicPartition {
   readonly state: CopyState
   readonly problem: CopyProblem | null
   /** The source's log start offset and high watermark, as last seen. */
   readonly sourceStart: number
   readonly sourceEnd: number
-  /** All records below this offset are committed in the target, so group offsets up to this offset may be copied. */
+  /**
+   * The target has committed all records below this offset. A consumer group's offset may be copied to the target only
+   * if it is at most this offset.
+   */
   readonly targetEnd: number
   /** The number of records that this copier has appended. `copiedBytes` is their size. */
   readonly copiedRecords: number

@@ -10,8 +10,10 @@ const fetchBytesMax = 32 * 1024
 const remedy = 'Delete the topic in the target to copy it again'
 
 /**
- * Checks that the target's last batch matches the source. Earlier batches were checked before it was appended.
- * @throws CopyProblem, KafkaError
+ * Checks that the target's last batch matches the source. Earlier batches need no check, because every copier runs this
+ * check before it appends.
+ * @throws CopyProblem if the logs do not match
+ * @throws KafkaError if a request fails
  */
 export async function verifyCopy(logs: LogPair): Promise<void> {
   const { source, target } = logs
@@ -28,13 +30,17 @@ export async function verifyCopy(logs: LogPair): Promise<void> {
     lastRemoved = pairs.findLast((pair) => pair.source === undefined)?.offset ?? lastRemoved
   }
   if (origin === null || lastRemoved < 0) return
-  // The source lacks a copied record. If the record's leader epoch now ends at or before its offset, the source was
-  // truncated. Otherwise compaction has removed the record, which is harmless.
+  // The target has a record at `lastRemoved` that the source lacks. Ask the source where that record's leader epoch
+  // ends. If the epoch ends at or before the record, the source was truncated. Otherwise compaction removed the record,
+  // which is harmless.
   const epochEnd = await source.client.epochEnd(source, origin.leaderEpoch)
   if (epochEnd <= lastRemoved) throw truncated(`it has lost the records from offset ${epochEnd} on`)
 }
 
-/** Returns the origin stamp of the target's last batch. @throws CopyProblem if it is not from the source topic */
+/**
+ * Returns the source's topic hash and leader epoch, which the copier stored in the header of the target's last batch.
+ * @throws CopyProblem if the batch was not copied from the source topic
+ */
 function verifyOrigin(last: Buffer, source: OpenedLog): BatchOrigin {
   const origin = originOf(last)
   if (origin === null) {
@@ -50,9 +56,12 @@ function verifyOrigin(last: Buffer, source: OpenedLog): BatchOrigin {
 }
 
 /**
- * Checks that the target's log starts no later than the source's, unless the target's own retention explains the gap.
- * @param hasRecords whether the target has records. If not, `retention.bytes` is no explanation: it never empties a log
- * @throws CopyProblem, KafkaError
+ * Checks that the target has not deleted old records that the source still has. Deletions by the target's own retention
+ * are allowed.
+ * @param hasRecords whether the target has any records. `retention.bytes` never empties a log, so it cannot be the
+ * reason for an empty target
+ * @throws CopyProblem if records are missing in the target
+ * @throws KafkaError if a request fails
  */
 export async function verifyStart({ source, target }: LogPair, hasRecords: boolean): Promise<void> {
   const end = Math.min(target.start, source.end)
@@ -67,7 +76,10 @@ export async function verifyStart({ source, target }: LogPair, hasRecords: boole
   throw new CopyProblem('missing-records', `${what}. ${remedy}`)
 }
 
-/** Finds the last batch with records. A long gap may follow it, so search backward in doubling steps, then bisect. */
+/**
+ * Finds the last batch with records. Many offsets without records may follow that batch, so the search goes backward
+ * from the end in doubling steps, and then bisects.
+ */
 async function lastBatch(log: OpenedLog): Promise<Buffer | null> {
   let last: Buffer | null = null
   // Invariant: any batch with records after `last` lies in [low, high).

@@ -73,7 +73,7 @@ export class SmallDisk {
     closeSync(fd)
   }
 
-  /** Removes the file of the other program. */
+  /** Frees the space that `fill` took, by deleting the file that it wrote. */
   unfill(): void {
     rmSync(join(this.path, 'other'))
   }

@@ -49,8 +49,8 @@ const rows = {
     create: withConfigs({ 'cleanup.policy': 'compact' }),
     async wayOut(scene) {
       await scene.untilRecovered()
-      // Check only partitions that end at their last acknowledged record. In the others, a send that timed out may have
-      // stored a newer value, and compaction may have removed the acknowledged one.
+      // Skip partitions that have records after the last acknowledged one. Those records come from sends that timed
+      // out. They may have overwritten a key, so that compaction has removed the key's acknowledged value.
       const isInDoubt = await scene.client
         .admin()
         .listOffsets(scene.ends(topic).map((_, partition) => ({ topic, partition, at: 'end' as const })))
@@ -136,7 +136,10 @@ t.test('the manual has the same rows', async (t) => {
   for (const name of names) t.ok(page.includes(`\n| ${name} |`), name)
 })
 
-/** The four variants cover every pair of parameter values. Any three of them cover both values of each parameter. */
+/**
+ * For any two parameters, these variants cover all four combinations of values. Each remedy runs with only three of the
+ * variants, which still cover both values of each parameter.
+ */
 const variants = [
   { brokers: 1, filler: 'the broker', partitions: 1 },
   { brokers: 3, filler: 'another program', partitions: 1 },
