@@ -16,9 +16,7 @@ export const defaultKnobs = {
   walFileBytes: 67_108_864,
   /** Larger writes bypass the write-ahead log; with 0 all do. */
   walRecordBytesMax: 131_072,
-  /**
-   * When a log is synced, its producer state is saved too if the log has grown by this many bytes since the last save.
-   */
+  /** About how many bytes a log grows between two saves of its producer states. The save is part of a sync. */
   recoveryPointBytes: 67_108_864,
   /** The pause between two passes of the checkpointer. Linux writes dirty pages back after the same time. */
   checkpointIntervalMs: 30_000,

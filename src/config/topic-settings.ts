@@ -52,7 +52,10 @@ export interface TopicSettings {
   readonly segmentBytes: number
   /** Whether the segment size is configured explicitly. If not, the broker may use smaller segments on a small disk. */
   readonly isSegmentBytesSet: boolean
-  /** At most `maxCompactionLagMs` in a compacted topic, since only closed segments are compacted. */
+  /**
+   * The time after which a new segment begins. In a compacted topic it is capped at `maxCompactionLagMs`, because only
+   * closed segments can be compacted.
+   */
   readonly segmentMs: number
   readonly snapshotsKept: number
   readonly validatesCompressed: boolean

@@ -11,8 +11,9 @@ export interface ImageSettings {
 }
 
 /**
- * When the disk is nearly full, a snapshot (image) of the state is written after this many bytes of changes, or after
- * the size of the last snapshot if that is larger. Frequent snapshots let the log be trimmed before the space runs out.
+ * On a nearly full disk, a new Raft snapshot is due once the changes since the last one total this many bytes. If the
+ * last snapshot was larger than this, its size is the threshold instead. Snapshots are this frequent so that old log
+ * entries can be deleted before the space runs out.
  */
 const shortLogBytes = 8192
 

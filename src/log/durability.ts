@@ -28,7 +28,7 @@ export class Durability implements WalTailListener {
   #isDirectoryDirty: boolean
   /** Whether the directory's own entry in its parent may not be durable, which holds until the first sync. */
   #isParentDirty: boolean
-  /** The end up to which the running sync will make the log durable. A truncation during the sync lowers it. */
+  /** The log will be durable up to here when the running sync completes. A truncation during the sync lowers this. */
   #syncEnd: DurableEnd = { offset: 0, position: 0 }
 
   constructor(context: LogContext, recovered: Recovered, positions: LogPositions, onProgress: () => void) {
@@ -77,7 +77,10 @@ export class Durability implements WalTailListener {
     this.#isDirectoryDirty = true
   }
 
-  /** After a truncation, lowers every record of how far the log is durable to `end`, even that of a running sync. */
+  /**
+   * Call this after the log was truncated to `end`. Entries after `end` then no longer count as durable or synced, even
+   * when a sync that is still running completes.
+   */
   truncate(end: DurableEnd): void {
     const positions = this.#positions
     positions.durable = Math.min(positions.durable, end.position)
@@ -86,7 +89,7 @@ export class Durability implements WalTailListener {
     if (end.position < this.#syncEnd.position) this.#syncEnd = end
   }
 
-  /** Syncs all files, and so makes the flushed entries durable. @throws Faulted */
+  /** Syncs all files of the log, which makes the entries in them durable. @throws Faulted if a write or sync fails */
   async sync(): Promise<void> {
     const { segments, snapshots, recoveryPoint } = this.#files
     const positions = this.#positions
@@ -121,7 +124,11 @@ export class Durability implements WalTailListener {
     )
   }
 
-  /** Durably lowers the recovery point to the synced position, before the files are truncated. @throws Faulted */
+  /**
+   * Durably lowers the recovery point, which is the stored position up to which the log is known to be synced. Call
+   * this before truncating the files, or crash recovery would report the removed entries as lost.
+   * @throws Faulted if a write or sync fails
+   */
   async lowerRecoveryPoint(): Promise<void> {
     const { recoveryPoint, controlLog } = this.#files
     const position = this.#positions.synced
@@ -173,7 +180,8 @@ export class Durability implements WalTailListener {
     const isControlLogNew = controlLog.isDirty && this.#positions.synced === 0
     if (controlLog.isDirty) work.push(controlLog.sync())
     if (snapshots.isDirty) work.push(snapshots.sync())
-    // The first sync of the control log file also syncs the directory: a full disk may have delayed creating the file.
+    // The control log is the file with the Raft entries that are not records. A full disk may have delayed its
+    // creation, so its first sync must sync the directory too.
     if (this.#isDirectoryDirty || isControlLogNew) work.push(this.syncDirectory())
     if (this.#isParentDirty) work.push(this.#syncParent())
     await allOf(work)

@@ -7,13 +7,16 @@ export interface LogEvent extends BrokerEvent<LogEventName> {
 }
 
 export type LogEventName =
-  /** Recovery has truncated a partial write that a crash left above the recovery point. */
+  /** Recovery has removed a partial write that a crash left in the unsynced end of the log. */
   | 'log.tail.cut'
   /** Recovery has renamed a segment without acknowledged records to `*.cut`, because it lies after a gap. */
   | 'log.segment.aside'
   /** An index did not match its segment and was rebuilt. */
   | 'log.index.rebuilt'
-  /** The recovery point's file is corrupt, so recovery cannot tell corruption from a write interrupted by a crash. */
+  /**
+   * The file that records how far the log was synced is corrupt. Without that file, recovery cannot tell a corrupt
+   * batch from a write that a crash has interrupted.
+   */
   | 'log.barrier.damaged'
   /** An image is damaged and was renamed to `*.damaged`. */
   | 'log.image.damaged'

@@ -22,7 +22,10 @@ const notPlainBits = batch.attributeBits.delayed | batch.attributeBits.transacti
 
 export class LogWriter {
   readonly tail: UnwrittenTail
-  /** No batch at or after this offset was appended with delayed delivery, in a transaction, or already compacted. */
+  /**
+   * All batches at or after this offset are ordinary. That means that none of them has a delivery delay, belongs to a
+   * transaction, or was already compacted when it was appended.
+   */
   plainFrom: number
   /** The number of truncations and resets so far. */
   truncations = 0
@@ -44,7 +47,10 @@ export class LogWriter {
     return this.#deletedStart >= this.#parts.controlLog.controlEntries.start
   }
 
-  /** Syncs the recovered files. After a crash their data may be only in the page cache, yet Raft relies on it. */
+  /**
+   * Syncs the files that were found when the log was opened. After a process crash, their data may be only in the page
+   * cache. Raft treats every entry in these files as durable, so the data must reach the disk first.
+   */
   async finishRecovery({ obsolete }: Recovered): Promise<void> {
     const { context, cleanMarker, recoveryPoint, controlLog, durability, positions, segments } = this.#parts
     if ((cleanMarker.exists && recoveryPoint.exists) || controlLog.bytes === 0) return

@@ -92,7 +92,7 @@ export interface LogView {
   readonly fault: Faulted | null
   /** The error that has paused writes (no disk space or no file descriptor), or null. Each `sync` tries again. */
   readonly writeStall: OutOfResources | null
-  /** Returns the append time for a batch that is appended now, in ms since 1970. */
+  /** Returns the time to store as the append time of the next batch, in ms since 1970. */
   appendTime(): number
   /** Returns the append times of the batches in the offset range [from, until), grouped by segment. */
   appendTimes(from: number, until: number): AppendTime[]
@@ -155,9 +155,12 @@ export interface LogView {
 
   /** The offset at `position`: the number of records before it. */
   offsetAt(position: number): number
-  /** The Raft log position of the record at `offset`. Control entries with the same offset precede the record. */
+  /**
+   * Converts a record's offset to its position, which is its index in the Raft log. Positions also count Raft's own
+   * entries (control entries), which use up no offset. Control entries at `offset` come before the record.
+   */
   positionOf(offset: number): number
-  /** The control entries in [fromPosition, toPosition), in order. */
+  /** Returns Raft's own entries, such as voter changes, in the position range [fromPosition, toPosition), in order. */
   controlEntriesBetween(fromPosition: number, toPosition: number): readonly PlacedControlEntry[]
 
   /** The segments, oldest first; the last one is written to. Retention decides from these summaries. */
@@ -180,7 +183,7 @@ export interface LogView {
   compactionRange(limits: CompactionLimits): { readonly from: number; readonly end: number }
 }
 
-/** Maintenance that each replica performs on its own log. It changes no offset and no position. */
+/** Maintenance that each replica performs on its own log. It never changes the offset or Raft index of an entry. */
 export interface LogMaintenance {
   readonly producers: ProducerStates
   /**
@@ -197,9 +200,11 @@ export interface LogMaintenance {
    */
   compact(options: CompactionOptions): Promise<CompactionResult>
   /**
-   * Rewrites the first segment without its deleted records, if that frees enough disk space. Returns the bytes freed.
+   * Rewrites the first segment without the records below the log start offset, if that frees enough disk space. Returns
+   * the bytes freed.
    * @param boundOffset the last stable offset
-   * @throws OutOfResources if the copy does not fit on the disk, Faulted
+   * @throws OutOfResources if the rewritten segment does not fit on the disk
+   * @throws Faulted if a file cannot be read or written
    */
   reclaimDeleted(boundOffset: number, budget: CompactionOptions['budget']): Promise<number>
   /** Images of the replicated machine that lives on this log. */
@@ -223,51 +228,63 @@ export interface LogMaintenance {
 /** The writable interface of a log. Its only user is the replica, or a tool while the broker is stopped. */
 export interface Log extends LogView, LogMaintenance {
   readonly producers: ProducerStates
-  /** Called when background work has changed a position, `needsSync`, `writeStall` or `fault`. */
+  /** Called when background I/O has written or synced entries, or has changed `needsSync`, `writeStall` or `fault`. */
   onWritten: () => void
   /**
-   * Appends one batch and updates the producer states. The caller has verified the batch's CRC, and has set its base
-   * offset (`end`) and leader epoch. The buffer must not change afterwards.
-   * @param appendedMs the leader's `appendTime` for the batch; the default is now
+   * Appends one batch and updates the producer states. The caller must have verified the batch's CRC, set its leader
+   * epoch, and set its base offset to the log end offset. The buffer must not change afterwards.
+   * @param appendedMs the time at which the leader appended the batch; defaults to now
    */
   append(batch: Buffer, appendedMs?: number): void
   /** Appends a Raft control entry and returns its position. To start an epoch, `epoch` must exceed `lastEpoch`. */
   appendControlEntry(controlEntry: ControlEntry, epoch: number): number
   /**
-   * Makes the appended entries visible to readers, and schedules their write. Entries that have to wait, for example
-   * for disk space, become visible later in the background; tail/next-step.ts lists the reasons. @throws Faulted
+   * Makes the appended entries visible to readers, and schedules their write. Some entries may have to wait, for
+   * example for disk space (tail/next-step.ts lists the reasons). Those entries become visible later.
+   * @throws Faulted if a write to the log has failed
    */
   stage(): void
-  /** Starts writing the readable batches to their segment file now, without a sync. @throws Faulted */
+  /**
+   * Starts writing the batches that readers can see to their segment file now. It does not sync the file.
+   * @throws Faulted if a write to the log has failed
+   */
   flush(): void
   /**
-   * Writes all appended entries and makes them durable. Returns the position up to which the log is durable, which is
-   * below the log's end while writes are paused (`writeStall`). If the log is truncated during the call, the caller
-   * must discard the result, because it may count removed entries (R-11). Overlapping calls run one after the other.
-   * @throws Faulted
+   * Writes all appended entries and makes them durable. Returns the position up to which the log is durable. While
+   * writes are paused (`writeStall`), that position is below the log's end. Overlapping calls run one after the other.
+   *
+   * If the log is truncated during the call, the caller must discard the result: it may count removed entries (R-11).
+   * @throws Faulted if a write or a sync has failed
    */
   sync(): Promise<number>
 
   /** Removes the control entries and batches at and above `position`, and rolls back the producer states. */
   truncate(position: number): void
   /**
-   * Marks the control entries below `position` as committed, and applies them to the list of uploaded objects
-   * (`manifest`). Returns the last entry that this call has committed, if any.
+   * Marks Raft's own entries (control entries) below `position` as committed. Some of these entries add or remove
+   * objects in the object store, and this call applies them to `manifest`, the list of those objects.
+   * @returns the last control entry that this call has committed, if any
    */
   commitControlEntries(position: number): PlacedControlEntry | undefined
-  /** Replaces `manifest` by another replica's committed one, if that is newer. `advanceLogStart` saves it later. */
+  /**
+   * Replaces this log's list of objects in the object store by `manifest`, if `manifest` is newer. The list is saved to
+   * disk by a later `advanceLogStart`.
+   * @param manifest the committed list of another replica
+   */
   adoptManifest(manifest: ManifestState): void
   /**
-   * Advances the log start offset to `offset`, and deletes the segments, producer snapshots and control entries before
-   * the batch that holds `offset`. The records below `offset` must be committed and durable. Does nothing if `offset`
-   * is not above the current log start offset. @throws Faulted
+   * Advances the log start offset to `offset`. Does nothing if the log start offset is already that high. The records
+   * below `offset` must be committed and durable. Segments, producer snapshots and Raft's own entries are deleted if
+   * they lie before the batch that contains `offset`.
+   * @throws Faulted if a file cannot be written or deleted
    */
   advanceLogStart(offset: number): Promise<void>
 
   /**
-   * Durably replaces the log by an empty log that begins at `start`, which must be after the old log's beginning. A
-   * follower does this when the leader has deleted entries that the follower still lacks. The caller must not change
-   * the log until the promise resolves. @throws Faulted
+   * Durably replaces the log by an empty log that begins at `start`. A follower does this when the leader has deleted
+   * entries that the follower still lacks. `start` must be after the old log's beginning. The caller must not change
+   * the log until the promise resolves.
+   * @throws Faulted if a file cannot be written or deleted
    */
   reset(start: NewStart): Promise<void>
 
@@ -286,9 +303,12 @@ export interface Log extends LogView, LogMaintenance {
 export interface Base {
   /** Base offset of the first batch, or of the next one when there is none. */
   readonly offset: number
-  /** Position of the first control entry at `offset`, or of the record there. */
+  /**
+   * The Raft log index of the first entry at `offset`. That entry is the record with this offset, unless Raft's own
+   * entries (such as a voter change) come directly before the record.
+   */
   readonly position: number
-  /** Epoch of the record or control entry before `position`; 0 when there is none. */
+  /** The leader epoch of the Raft entry just before `position`; 0 if there is no such entry. */
   readonly epoch: number
   /** The log start offset: `offset`, or further on in the first batch. */
   readonly start: number
@@ -300,7 +320,10 @@ export interface NewStart extends Base {
   /** The state of the replicated machine there, if the log belongs to one. */
   readonly image?: Buffer | undefined
   readonly voters: Extract<ControlEntry, { kind: 'voters' }>
-  /** For a tiered partition, its objects in the object store. Includes at least the changes before `position`. */
+  /**
+   * The list of the partition's objects in the object store, if the partition uses tiered storage. The list reflects at
+   * least all Raft entries before `position`.
+   */
   readonly manifest?: ManifestState | undefined
 }
 
@@ -428,7 +451,10 @@ export interface LogSettings {
   readonly syncsEveryWrite?: boolean
   /** Segment writes of at least this size use the thread pool. If unset, all writes run on the event loop. */
   readonly threadPoolWriteBytesMin?: number
-  /** The bytes to append between producer snapshots within a segment, which shorten recovery. Unset means never. */
+  /**
+   * The producer states are saved after about this many bytes have been appended, which shortens crash recovery. If
+   * unset, they are not saved in the middle of a segment.
+   */
   readonly recoveryPointBytes?: number
   readonly indexIntervalBytes: number
   readonly indexBytesMax: number

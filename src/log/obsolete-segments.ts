@@ -6,8 +6,9 @@ import { rollStalledTail } from './tail/stalled-roll.ts'
 import type { UnwrittenTail } from './tail/tail.ts'
 
 /**
- * Makes the new log start offset durable, deletes the segments below it, and returns that offset. Call it inside
- * `diskQueue.enqueue`, so that it overlaps no sync. @throws Faulted
+ * Makes the new log start offset durable, deletes the segments below it, and returns that offset. Call this function
+ * inside `diskQueue.enqueue`, so that no sync of the log runs at the same time.
+ * @throws Faulted if a file cannot be written or deleted
  */
 export async function deleteObsolete(parts: LogParts, tail: UnwrittenTail): Promise<number> {
   const { controlLog, segments, diskQueue, durability, cleanMarker } = parts
@@ -29,8 +30,9 @@ export async function deleteObsolete(parts: LogParts, tail: UnwrittenTail): Prom
 }
 
 /**
- * Rewrites the control log file without obsolete entries. Returns false if there is no disk space for the new file; the
- * old file then stays valid. @throws Faulted
+ * Rewrites the control log (the file of Raft entries that are not records) without its obsolete entries. Returns false
+ * if there is no disk space for the new file. The old file then stays valid.
+ * @throws Faulted on any other disk error
  */
 async function compactControlLog({ controlLog }: LogParts): Promise<boolean> {
   try {
@@ -63,7 +65,8 @@ async function deleteBelow(parts: LogParts, tail: UnwrittenTail, offset: number)
       context.wal?.erase(segment.lastAppendMs)
       segments.remove(segment)
     }
-    // Keep the snapshot at the start of the first segment, which compaction and the index of aborted transactions need.
+    // Keep the producer snapshot at the first segment's base offset. Compaction needs that snapshot, and so does the
+    // index of aborted transactions.
     snapshots.removeBelow(Math.min(offset, segments.list[0]?.baseOffset ?? offset))
   })
 }

@@ -1,5 +1,6 @@
 /**
- * Tracks the end of each stage of a log's write path. Every position is exclusive, and this order always holds:
+ * Tracks how far a log's entries have come on their way to the disk. A position is an index in the Raft log, which
+ * counts records and Raft's own entries. Each stage has an exclusive end position, and this order always holds:
  *
  *     synced <= flushed <= written <= readable <= end
  *     synced <= durable <= written
@@ -34,7 +35,7 @@ export class LogPositions {
     return Math.max(this.flushed, this.durable)
   }
 
-  /** Records that readers can now see the batches below `offset`, and the control entries up to and at `offset`. */
+  /** Makes the batches below `offset` count as readable, and also Raft's own entries that precede record `offset`. */
   stagedTo(offset: number): void {
     this.readableOffset = offset
     this.readable = this.#controlEntries.positionOf(offset)
@@ -47,7 +48,7 @@ export class LogPositions {
     this.flushed = Math.min(this.#controlEntries.positionOf(offset), this.readable)
   }
 
-  /** Lowers the positions after a truncation, except `durable` and `synced`, which `Durability.truncate` lowers. */
+  /** Moves the ends back after a truncation. `durable` and `synced` are left to `Durability.truncate`. */
   truncate(offset: number, position: number): void {
     this.end = position
     this.endOffset = offset

@@ -259,7 +259,7 @@ export class LocalReplicas {
 
   /**
    * Whether the replica has a directory on this broker.
-   * @throws Faulted
+   * @throws Faulted if the data directory cannot be read
    */
   exists(replica: Pick<ReplicaOptions, 'name' | 'member'>): boolean {
     return this.#options.dataDirectory.hasPartition(directoryFor(replica))

@@ -258,9 +258,9 @@ export class Retention extends BackgroundLoop {
 }
 
 /**
- * Handles an expired segment whose last records cannot be committed because disks are full. Returns the offset up to
- * which records can be deleted anyway; 0 if there is no such segment. Waiting until the whole segment is committed
- * would deadlock, because the commit needs the space that the deletion frees.
+ * Breaks a deadlock on full disks. An expired segment is normally deleted only when all its records are committed. But
+ * committing the last records may need the very space that the deletion would free.
+ * @returns the offset up to which records can be deleted anyway; 0 if no expired segment is blocked in this way
  */
 function startInsideSegment(partition: Partition, { decisions }: RetentionPlan): number {
   const isBlocked =

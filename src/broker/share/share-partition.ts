@@ -296,8 +296,8 @@ export class SharePartition {
       this.#split(span.first + count)
       lock(span, memberId, isLease ? 'lease' : 'plain', deadlineMs)
       acquisition.add(span.first, span.end - 1, rangeOf(span).deliveryCount, span)
-      // A crash is blamed on a record only if its consumer has announced that it processes nothing else. The new
-      // consumer has not announced that yet.
+      // `isAlone` means that the consumer has announced that it is processing only this record. If that consumer
+      // crashes, the record gets the blame. The record's new consumer has announced nothing yet.
       span.isAlone = false
     }
     if (first <= this.#endOffset && this.#endOffset < end) this.#acquireNew(end, acquisition)

@@ -55,9 +55,9 @@ export class SettledLog {
   }
 
   /**
-   * Appends one record and waits for its commit. It bypasses `Partition.append`, whose stricter limit on disk space
-   * could reject the record on a full disk.
-   * @throws Refused
+   * Appends one record and waits for its commit. This bypasses `Partition.append`, which has a stricter limit on disk
+   * space and could reject the record on a full disk.
+   * @throws Refused if this broker is not the leader, or if the record cannot be committed
    */
   async append(key: string, value: Buffer, timestamp: number): Promise<void> {
     const builder = new BatchBuilder({ codec: 'none' })

@@ -164,8 +164,9 @@ export class Snapshots extends BackgroundLoop {
   }
 
   /**
-   * Runs often, between the periodic retention checks. Trims the logs from which more records may be deletable by now,
-   * and removes abandoned snapshot uploads if a disk is full. It logs no warnings, because they would repeat too often.
+   * Frees space in topics with `cleanup.policy=snapshot` without waiting for the next periodic retention check. Deletes
+   * the records that have become obsolete. If a disk is nearly full, also removes abandoned snapshot uploads. This
+   * method runs often, so it logs no warnings.
    */
   async #trimPromptly(): Promise<void> {
     await this.scope.sleep(retrimMs)

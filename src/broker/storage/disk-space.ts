@@ -67,8 +67,8 @@ const largestShare = 1 / 16
 /** To leave the state 'low', free space must exceed the minimum by this fraction. The margin prevents flapping. */
 const recoveryShare = 1 / 8
 /**
- * The reserve (disk space set aside for emergencies) grows by this fraction of the logs' total size, so that a broker
- * with little data reserves little.
+ * The broker sets disk space aside so that it can keep working on a full disk. It aims to set aside this fraction of
+ * the logs' total size, so a broker with little data takes little space.
  */
 const reserveShareOfLogs = 1 / 4
 /** The amount of disk space to reserve is rounded up to a multiple of this size. */
@@ -92,12 +92,13 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   /** How much disk space to reserve for emergencies. The amount grows with the logs, but does not shrink with them. */
   #reserveBytes: number
   /**
-   * The free disk space, minus the bytes needed to refill the emergency reserve and to write already accepted records.
+   * The disk space that is available for new writes. It is the free space minus two amounts: the accepted records that
+   * are not written yet, and the bytes needed to refill the space that the broker sets aside for a full disk.
    */
   #freeBytes: number
   /**
-   * When writes bring `#freeBytes` below this threshold, the broker reacts at once instead of at the next periodic
-   * check.
+   * The broker measures free disk space periodically. If writes bring `#freeBytes` below this threshold, the broker
+   * reacts at once and does not wait for the next measurement.
    */
   #alertBytes = -Infinity
   /**
@@ -113,7 +114,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   /** Called after each check, and when the disk runs low between two. */
   onChecked: () => void = () => {}
 
-  /** @throws Faulted */
+  /** @throws Faulted if the disk's size, its free space or the directory `reserve` cannot be read */
   constructor(options: DiskSpaceOptions) {
     const { disk, dataDir, freeBytesMin, reserveBytesMax = Infinity } = options
     this.#options = options
@@ -162,7 +163,8 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * The bytes that preallocating files may use. Twice `freeBytesMin` stays free, so preallocation never fills the disk.
+   * The disk space that may be used to preallocate files. It excludes a margin of twice `freeBytesMin`, so that
+   * preallocation never fills the disk.
    */
   get spareBytes(): number {
     if (this.freeBytesMin === 0) return this.#state === 'low' ? 0 : Infinity
@@ -248,8 +250,8 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   /** Measures the free space, and returns how many bytes may be written for this purpose. */
   #measureFor(purpose: WritePurpose): number {
     const freeBytes = this.#measureFree()
-    // New data must leave half of `freeBytesMin` free, so that it never takes reserved space that was released for an
-    // emergency write.
+    // On a full disk the broker gives up space that it had set aside, so that urgent writes can proceed. New data must
+    // not take that space, so new data must leave half of `freeBytesMin` free.
     if (purpose === 'data') return (freeBytes - this.freeBytesMin / 2) / this.#brokers
     return freeBytes / this.#brokers + this.#reserve.bytes - this.#keptBytes(purpose)
   }
@@ -324,8 +326,9 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * The free bytes that are set aside to refill the emergency reserve. While the broker is low on space, that is
-   * everything the reserve lacks of its target size. Otherwise it is only what the reserve has released to writes.
+   * The broker sets disk space aside for use on a full disk. This is how many free bytes are earmarked to refill that
+   * space. In the state 'low', it is the whole shortfall from the target size. In other states, it is only the bytes
+   * that were given up so that writes could proceed.
    */
   get #owedBytes(): number {
     const { bytes, releasedBytes } = this.#reserve
@@ -333,8 +336,9 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * Returns how many more bytes of disk space may be reserved now. To replace released space, or to reach its smallest
-   * size, the reserve may grow until only half of `freeBytesMin` is free. Any further growth may use only `spareBytes`.
+   * Returns how many more bytes the broker may set aside now for use on a full disk. Growth is urgent if it replaces
+   * bytes that writes have used, or if less than the minimum is set aside. Urgent growth must leave half of
+   * `freeBytesMin` free. Other growth must leave twice `freeBytesMin` free.
    */
   #allowedGrowth(): number {
     const { bytes } = this.#reserve
@@ -374,7 +378,8 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   /**
-   * Updates `#freeBytes`, unless the free space cannot be read. A failed disk is handled by the partitions, not here.
+   * Updates `#freeBytes`. Keeps the old value if the file system cannot report its free space. That error needs no
+   * handling here, because each partition detects a failed disk by itself.
    */
   #measure(listener: SpaceListener): void {
     const freeBytes = this.#probeBytes === null ? this.#reportedFree() : 0

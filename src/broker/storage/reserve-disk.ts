@@ -22,7 +22,7 @@ export interface ReserveSource {
 const overheads = [16_384, 131_072, 1_048_576]
 
 export class ReserveDisk extends ForwardingDisk {
-  /** Releases reserved disk space. It is null until the broker has locked the data directory. */
+  /** The object to ask for reserved disk space when a write fails. Null until the data directory is locked. */
   source: ReserveSource | null = null
 
   override open(path: string, mode: 'read' | 'write' | 'create'): File {

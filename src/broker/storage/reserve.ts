@@ -31,7 +31,7 @@ export class Reserve {
   #bytes: number
   #filledBytes: number
 
-  /** @throws Faulted */
+  /** @throws Faulted if the directory `reserve` exists but cannot be read */
   constructor(disk: ReserveFiles, dataDir: string, bytesMax: number) {
     const directory = `${dataDir}/reserve`
     const names = disk.stat(directory)?.isFolder === true ? disk.list(directory) : []
@@ -50,7 +50,9 @@ export class Reserve {
     return this.#bytes
   }
 
-  /** The bytes of reserved disk space that were released to writes and are not reserved again yet. */
+  /**
+   * How many bytes of reserved disk space were given up so that writes could proceed, and still have to be replaced.
+   */
   get releasedBytes(): number {
     return Math.max(0, this.#filledBytes - this.#bytes)
   }
@@ -76,15 +78,18 @@ export class Reserve {
   }
 
   /**
-   * Shrinks the reserved space to at most `bytes` for good. Unlike after `releaseTo`, the space is not due to be
-   * refilled.
+   * Shrinks the reserved disk space to at most `bytes`, permanently. The freed bytes do not count in `releasedBytes`,
+   * which is the amount that the broker has to reserve again.
    */
   shrinkTo(bytes: number): void {
     this.releaseTo(bytes)
     this.#filledBytes = Math.min(this.#filledBytes, bytes)
   }
 
-  /** Adds up to `bytes` to the last file, or to a new one. @throws Faulted */
+  /**
+   * Reserves up to `bytes` more by appending filler data to the last file. Starts a new file if the last one is full.
+   * @throws Faulted if the write fails
+   */
   #extend(bytes: number): void {
     const last = this.#pieces.at(-1)
     if (last === undefined || last.bytes >= this.#pieceBytes)
@@ -99,8 +104,8 @@ export class Reserve {
   }
 
   /**
-   * Removes up to `bytes` from the last file. Deletes the file if it cannot be truncated.
-   * @throws Faulted
+   * Frees up to `bytes` by truncating the last filler file. If the truncation fails, the whole file is deleted instead.
+   * @throws Faulted if the file cannot be deleted
    */
   #shorten(bytes: number): void {
     const piece = this.#pieces.at(-1) as Piece
@@ -112,8 +117,8 @@ export class Reserve {
   }
 
   /**
-   * Applies `change` to a filler file, and records the file's new size even if the change fails halfway. @throws
-   * Faulted
+   * Applies `change` to a filler file, and records the file's new size even if the change fails halfway.
+   * @throws Faulted if the file cannot be opened or changed
    */
   #change(piece: Piece, change: (file: File) => void): void {
     const file = this.#disk.open(`${this.#directory}/${piece.number}`, 'create')

@@ -18,8 +18,8 @@ const largeDiskBytes = segmentsMin * 1_073_741_824
 /** The fraction of the reserved disk space that compaction can count on for rewriting a segment on a full disk. */
 const rewriteShare = keptShares.accepted - keptShares.rewrite
 /**
- * Compacted segments are kept small enough to be rewritten in the reserved disk space. To bound the number of files,
- * their size limit is at least the smaller of `floorBytes` and `floorShare` of the disk.
+ * A lower bound for the size limit of compacted segments: `floorBytes`, or `floorShare` of the disk if that is less.
+ * Small segments are easier to rewrite on a full disk, but without this bound there could be too many files.
  */
 const floorBytes = 16_777_216
 const floorShare = 1 / 64

@@ -21,7 +21,7 @@ export type Standing = StandingKind & {
 export type StandingKind =
   /** It has promised nothing, and may start empty. */
   | { readonly kind: 'new' }
-  /** The replica has stored a Raft vote or synced its log. It refuses to open if those files are missing. */
+  /** The replica has stored a Raft vote or synced its log. It refuses to open if its vote or log files are missing. */
   | { readonly kind: 'voter' }
   /** It has started empty under its old id. It votes, from `divergedEpoch` on, but campaigns only when it has caught up. */
   | { readonly kind: 'standIn'; readonly divergedEpoch: number }
@@ -142,8 +142,8 @@ export type OpenAttempt =
   /** With the intact part of its log. Only an only replica may: two could fill the same gap with different records. */
   | 'salvaged'
   /**
-   * The replica continues with its intact log, although the log is an older copy, or the file with its Raft vote or its
-   * recovery point is missing.
+   * The replica continues with its log, in which no batch is damaged. Something else is wrong: either the log is an
+   * older copy, or a small file is missing (the Raft vote, or the record of how far the log was synced).
    */
   | 'resumed'
   /** Empty. It does not campaign, because empty replicas could elect each other and reuse offsets. */

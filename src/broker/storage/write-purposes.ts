@@ -1,28 +1,29 @@
 /**
- * A write either adds data or helps to free space. On a full disk, only the second kind may use the disk space that the
- * broker has reserved (reserve.ts). The table lists those writes, each under its purpose (a key of `keptShares`).
+ * The broker reserves some disk space for use on a full disk (reserve.ts). Only writes that help to free space may use
+ * the reserved space. Each write has a purpose (a key of `keptShares`), which decides how much the write may use.
  *
- *     way to free space             what it writes, on the leader and on followers
- *     retention, DeleteRecords      control: the new log start, and the producer states there
- *     a change of configs           metadata
- *     a snapshot                    upload, then snapshot; control for the log start
- *     removing an abandoned upload  snapshot: a copy of the complete ones; control for the log start
- *     compaction                    rewrite: the records that stay; control for the roll and the swap
- *     trimming inside a segment     rewrite: the records above the log start; control for the roll and the swap
- *     finishing jobs of a queue     coordinator: acknowledgements
- *     a pinned group's progress     coordinator: offset commits
- *     ending a transaction          coordinator; accepted: its markers, for which retention and compaction wait
- *     trimming a machine's log      rewrite: an image; control for the log start
- *     tiering                       control: the manifest and the local log start
- *     deleting a topic              metadata; control: the inventory, and the move to deleted/
- *     moving a replica away         metadata; control: the voters, the inventory, and the move to deleted/
- *     all of these                  control: votes and the first entry of an epoch; accepted: the records before them
+ *     way to free space                  the purposes of its writes, on the leader and on followers
+ *     retention, DeleteRecords           control (the new log start offset, and the producer states at that offset)
+ *     changing configs                   metadata
+ *     uploading a topic's snapshot       upload, then snapshot; control (the log start offset)
+ *     removing an abandoned upload       snapshot (a copy of the complete snapshots); control (the log start offset)
+ *     compaction                         rewrite (the records that stay); control (rolling and replacing segments)
+ *     deleting a part of a segment       rewrite (the records that stay); control (rolling and replacing segments)
+ *     finishing the jobs of a queue      coordinator (acknowledgements)
+ *     advancing a group that pins a log  coordinator (offset commits)
+ *     ending a transaction               coordinator; accepted (the markers, for which retention and compaction wait)
+ *     shortening a state machine's log   rewrite (a Raft snapshot); control (the log start offset)
+ *     moving segments to object storage  control (the list of uploaded objects, and the local log start offset)
+ *     deleting a topic                   metadata; control (the broker's list of replicas, the move to deleted/)
+ *     moving a replica away              metadata; control (the voters, the list of replicas, the move to deleted/)
+ *     all of these                       control (Raft votes, an epoch's first entry); accepted (earlier records)
  */
 import { cleanedSuffix, imageSuffix, segmentSuffixes, temporarySuffix } from '../../log/files/names.ts'
 
 /**
- * The fraction of the reserved disk space that writes of each purpose must leave unused. Clients can repeat the writes
- * at the top of this list without freeing anything, so each purpose leaves some space for the purposes below it.
+ * The broker reserves some disk space for use on a full disk. For each purpose of a write, this is the fraction of that
+ * space that the write must leave unused: 1 means that it may use none. The purposes near the top get the least,
+ * because clients can repeat those writes without ever freeing space.
  */
 export const keptShares = {
   /** New records and replicas, and files that a broker can do without, such as the write-ahead log. */
@@ -30,13 +31,16 @@ export const keptShares = {
   /** Records that a leader has already accepted. They must be written before any later entry can be committed. */
   accepted: 1 / 2,
   /**
-   * The first state of a new group or transactional id. It gets less space than other coordinator writes because it
-   * stays for days. It gets some because a new group may free space by finishing a queue's jobs.
+   * The first write for a new group or transactional id. It may use some reserved disk space, because a new group may
+   * free space by finishing a queue's jobs. It may use less than other coordinator writes, because its data is kept for
+   * days.
    */
   registration: 7 / 16,
   /** The records of a snapshot that a client uploads: the chunks, and the final record that describes the snapshot. */
   upload: 3 / 8,
-  /** Snapshot records that a leader has already accepted, and the copies of snapshots that the broker writes itself. */
+  /**
+   * The records of an uploaded snapshot, once the leader has accepted them. Also the broker's own copy of a snapshot.
+   */
   snapshot: 1 / 4,
   /** The state changes of the group and transaction coordinators. */
   coordinator: 3 / 16,
@@ -60,16 +64,19 @@ export type LogKind = 'records' | 'snapshots' | 'coordinator' | 'metadata'
 export type LogKinds = (directoryName: string) => LogKind
 
 /**
- * For each kind of log, the purpose of three writes: creating a replica, accepting a batch from a producer, and writing
- * a batch that the leader has already accepted.
+ * Maps each kind of log to the purposes of its writes. The purpose decides how much reserved disk space a write may
+ * use.
+ * - `create`: creating a replica.
+ * - `produce`: accepting a batch from a producer.
+ * - `append`: writing a batch that the leader has already accepted.
  */
 export const purposesOfLogs: Readonly<
   Record<LogKind, Record<'create' | 'produce' | 'append', WritePurpose>>
 > = {
   records: { create: 'data', produce: 'data', append: 'accepted' },
   snapshots: { create: 'data', produce: 'upload', append: 'snapshot' },
-  // Replicas of a coordinator's topic may be created in reserved disk space, because a cluster's first consumer needs
-  // them.
+  // A cluster's first consumer needs the coordinator's topic. So the topic's replicas may be created even on a full
+  // disk, in the space that the broker has reserved.
   coordinator: { create: 'coordinator', produce: 'data', append: 'coordinator' },
   metadata: { create: 'metadata', produce: 'data', append: 'metadata' },
 }

@@ -14,7 +14,10 @@ import { featuresOf } from './features.ts'
 /** Kafka's pattern for the name and version of a client. */
 const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 const softwareNameSince = 3
-/** The longest client software name or version that is stored. It limits the memory of unauthenticated clients. */
+/**
+ * A client's software name and version are stored only if their combined length is at most this. The limit bounds the
+ * memory that an unauthenticated client can make the broker use.
+ */
 const softwareLengthMax = 200
 /** The first version that lists features with a minimum level of 0, which older clients cannot read (KAFKA-17492). */
 const levelZeroSince = 4

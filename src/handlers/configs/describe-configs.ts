@@ -21,7 +21,10 @@ import { brokerNameOf, isWithoutSettings, resourceType } from './config-resource
 type RequestedResource = RequestOf<typeof DescribeConfigs>['resources'][number]
 type ResourceResult = ResponseInput<typeof DescribeConfigs>['results'][number]
 
-/** The most resources in one request. Any group name gets a full list of configs, even if no such group exists. */
+/**
+ * The most resources that one request may name. The limit bounds the response size: even a group that does not exist is
+ * answered with a full list of configs.
+ */
 const resourcesMax = 100_000
 
 export const describeConfigsHandler = handler(

@@ -166,9 +166,9 @@ function settingsRefusalOf(
 }
 
 /**
- * Checks that this broker can describe the partition's retention. A topic that is being restored is refused, unless the
- * request previews the end of the restore with an empty `lograft.restore.source`.
- * @throws Refused
+ * Checks that this broker can describe the partition's retention.
+ * @param settings the topic's configs, with any changes that the request wants to preview
+ * @throws Refused if `settings` say that the topic is being restored, or if the replica has failed or is not serving
  */
 function checkServes(partition: Partition, settings: TopicSettings): void {
   if (settings.restoreSource !== null) {

@@ -46,7 +46,7 @@ export const importRecordsHandler = handler(
   { isPipelined: true, releasesFrame: true },
 )
 
-/** @throws Refused */
+/** @throws Refused if the topic is unknown or internal, or if this broker cannot serve the partition */
 function findImportable(broker: Broker, topicId: string, index: number): Partition {
   const topic = broker.image.topics.byId(topicId)
   if (topic === undefined) throw new Refused('UNKNOWN_TOPIC_ID')
@@ -57,7 +57,7 @@ function findImportable(broker: Broker, topicId: string, index: number): Partiti
   return partition
 }
 
-/** @throws Refused */
+/** @throws Refused if the offsets or batches are invalid, or if the batches are not committed in time */
 async function importInto(broker: Broker, partition: Partition, part: Import, deadlineMs: number) {
   const { expectedEnd, endOffset, logStartOffset } = part
   if (endOffset < Math.max(expectedEnd, logStartOffset) || endOffset - expectedEnd > importedOffsetsMax) {

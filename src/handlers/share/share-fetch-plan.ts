@@ -69,8 +69,9 @@ export class ShareFetchPlan {
       for (;;) {
         this.#findSources()
         if (this.#sources.length === 0 || maxRecords <= 0) return true
-        // These partitions deliver records without waiting for a disk write. So store the acknowledgements first and
-        // acquire records afterwards: the response then includes the records that became available meanwhile.
+        // `confirm` stores the request's acknowledgements. These partitions need no disk write to deliver records, so
+        // there is no second write to overlap with. Confirm first: the response can then include the records that
+        // arrive during the wait.
         if (!isConfirmed && this.#sources.every(({ partition }) => partition.storesLazily)) {
           await confirm()
           isConfirmed = true

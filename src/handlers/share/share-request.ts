@@ -34,8 +34,8 @@ export interface AcknowledgeResult extends PartitionId {
 /** Kafka's limit, the length of a uuid. */
 const memberIdLengthMax = 36
 /**
- * The most leases or acknowledgements per partition in a request. A member holds far fewer records: up to 10,000 locks
- * (share.partition.max.record.locks), plus as many again to finish a batch.
+ * A request may list at most this many leases or acknowledgements per partition. A real consumer stays far below the
+ * limit. It holds at most 10,000 records (share.partition.max.record.locks), or twice that to complete a batch.
  */
 const heldRecordsMax = 50_000
 
@@ -55,7 +55,7 @@ export function sessionKeyOf({ groupId, memberId }: ShareRequest, context: Reque
 
 /**
  * Returns each partition of the request once, with all of its acknowledgements.
- * @throws Refused INVALID_REQUEST for more partitions or records than a member can have
+ * @throws Refused INVALID_REQUEST if the request lists more partitions or records than one consumer can hold
  */
 export function requestedPartitions(
   { topics }: ShareRequest,

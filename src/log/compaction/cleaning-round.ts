@@ -148,8 +148,9 @@ export class CleaningRound {
   }
 
   /**
-   * Replaces the segments of `group` by one segment without their obsolete records. If the new segment does not fit on
-   * the disk, the group stays unchanged, but is still read to the end: later groups need to know its transactions.
+   * Merges the segments in `group` into one new segment, and leaves out the obsolete records. If the new segment does
+   * not fit on the disk, the old segments stay. They are still read to the end, because compacting later segments
+   * requires knowing which transactions began here.
    */
   async #cleanGroup(
     group: readonly Segment[],
@@ -219,7 +220,10 @@ export class CleaningRound {
   }
 }
 
-/** Returns the size of the largest segment that compaction has disk space to write. @throws Faulted */
+/**
+ * Returns the size of the largest segment that compaction has disk space to write.
+ * @throws Faulted if the free disk space cannot be read
+ */
 export function rewriteBytesMax({ space, disk, directory }: LogContext): number {
   return space?.rewriteBytesMax() ?? disk.freeBytes(directory)
 }
@@ -246,7 +250,7 @@ export async function abortedIn(
   to: number,
 ): Promise<readonly AbortedTransaction[]> {
   const aborted = await log.abortedTransactions(from, to)
-  // A truncation during the round may have removed an abort marker, so the list may be incomplete.
+  // If the log was truncated meanwhile, an abort marker may be gone, and `aborted` may lack that transaction.
   if (log.producers.lastStableOffset(Infinity) < to) throw new LogChanged()
   return aborted
 }

@@ -13,13 +13,14 @@ import { CleanedSegment } from './cleaned-segment.ts'
 import { CleanedTransactions } from './cleaned-transactions.ts'
 import { abortedIn, type CompactedLog, rewriteBytesMax, rewriteShortage } from './cleaning-round.ts'
 
-/** A segment is copied only if that frees at least this many bytes, and this fraction of the copy's size. */
+/** Copying a segment must free at least `freedBytesMin` bytes, and at least `freedShareMin` of the copy's size. */
 const freedBytesMin = 16_384
 const freedShareMin = 1 / 8
 
 /**
  * Whether copying the log's first segment without its deleted records would free enough disk space.
- * @throws OutOfResources if the copy does not fit on the disk, Faulted
+ * @throws OutOfResources if the copy does not fit on the disk
+ * @throws Faulted on a disk error
  */
 export function isWorthCopying(log: CompactedLog, segment: Segment, context: LogContext): boolean {
   const { offset } = log.controlEntries.base
@@ -36,9 +37,10 @@ export function isWorthCopying(log: CompactedLog, segment: Segment, context: Log
 
 /**
  * Replaces the closed, committed segment `source` by a copy without its deleted records. Returns the bytes freed.
- * @param end the offset below which all batches are durably deleted
- * @param pause is awaited after each chunk, and may throw
- * @throws LogChanged, Faulted
+ * @param end the copy omits the batches below this offset. Their deletion must already be durable.
+ * @param pause is awaited after each chunk is copied, and may throw to cancel the copy
+ * @throws LogChanged if the log changes in a way that invalidates the copy, such as a truncation
+ * @throws Faulted if a file cannot be read or written
  */
 export async function copyWithoutDeleted(
   log: CompactedLog,

@@ -10,7 +10,10 @@ export interface CompactionLimits {
   readonly boundOffset: number
   /** `min.compaction.lag.ms`: segments stay as they are for this long after the last append to them. */
   readonly minLagMs: number
-  /** Adds to a segment's summary the age that the replicas' clocks agree on. If unset, the local clock is trusted. */
+  /**
+   * Returns `segment` together with its age. The age is based on the clocks of all replicas, since one clock may be
+   * wrong. If this function is unset, ages come from the local clock.
+   */
   readonly aged?: (segment: SegmentSummary) => AgedSegment
 }
 

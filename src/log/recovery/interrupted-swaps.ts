@@ -2,7 +2,10 @@
 import * as names from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 
-/** Finishes replacing old segments by their compacted copies, and returns the new file names. @throws Faulted */
+/**
+ * Finishes replacing old segments by their compacted copies. Returns the names of the log's files afterwards.
+ * @throws Faulted if a file cannot be deleted or renamed
+ */
 export async function completeSwaps(
   { disk, directory }: Pick<LogContext, 'disk' | 'directory'>,
   fileNames: readonly string[],

@@ -14,8 +14,9 @@ export function requireRecoveryPoint(context: Context): void {
 }
 
 /**
- * Throws if the file of Raft control entries (the control log) is missing or empty. Call it only for a log that had
- * durable entries, which must have this file. @throws Faulted 'bytes'
+ * Checks the control log, which is the file with the Raft entries that are not records. Call this only for a log that
+ * had durable entries, because only such a log is sure to have the file.
+ * @throws Faulted 'bytes' if the file is missing or empty
  */
 export function requireControlLog(context: Context): void {
   requireFile(context, journalName, 'although the log had durable entries')

@@ -114,7 +114,10 @@ export class OfflineTail {
     return walFiles.forgetFreed() ? 'flushed' : 'complete'
   }
 
-  /** Adds the Raft position and epoch to the log end `last`. The position is null if the control log file is lost. */
+  /**
+   * Completes the log end `last` with its Raft log index (`position`) and leader epoch. Both come from the file that
+   * holds the Raft entries that are not records. If that file is missing or damaged, `position` is null.
+   */
   #endAt(last: Omit<LogEnd, 'position'>): LogEnd {
     try {
       const { bytes, controlEntries } = ControlLog.load(this.#log)

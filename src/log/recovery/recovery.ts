@@ -67,10 +67,12 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const kept = endingAbove(baseOffsets, base.offset)
 
   const marker = readCleanMarker(context, fileNames, controlLog, kept)
-  // Without a clean-shutdown marker, only the recovery point can prove that no synced data is missing.
+  // The recovery point is a file that records how far the log was synced. After an unclean shutdown, only that file can
+  // prove that no synced data is missing.
   if (wasSynced && marker === null) requireRecoveryPoint(context)
   const recoveryPoint = readRecoveryPoint(context, fileNames)
-  // Ignore a clean-shutdown marker that ends before the recovery point: it and the segments are outdated copies.
+  // If the log was once synced beyond the end that the clean-shutdown marker states, then the marker and the segments
+  // are outdated copies. Ignore such a marker.
   const clean = marker !== null && marker.position >= (recoveryPoint?.durable.position ?? 0) ? marker : null
   const syncedOffset = recoveryPoint?.durable.offset ?? 0
   if (controlLog.bytes === 0 && (recoveryPoint === null || recoveryPoint.durable.position > 0))
@@ -319,7 +321,10 @@ function readCleanMarker(
   return isSame ? state : null
 }
 
-/** Reads the recovery point's file. Returns null if it is damaged; the log then opens only if every batch is intact. */
+/**
+ * Reads the recovery point, a file that records how far the log was synced. Returns null if that file is damaged. In
+ * that case the log opens only if every batch is intact.
+ */
 function readRecoveryPoint(context: LogContext, fileNames: readonly string[]): RecoveryPoint | null {
   try {
     return new RecoveryPoint(context, fileNames)
