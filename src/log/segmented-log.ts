@@ -229,7 +229,8 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   get needsSync(): boolean {
     const { pendingPosition, walTail } = this.#parts.durability
     const { state } = this.writer.tail
-    // Queued batches that wait for buffer space or a flush may still go to the write-ahead log, and then need no sync.
+    // Queued batches may be waiting for buffer space or for a flush. Leave those batches out: they may still go to the
+    // write-ahead log, and then the segment file needs no sync for them.
     const isUndecided = (state === 'awaitingRing' || state === 'awaitingFlush') && walTail?.isInUse === true
     return pendingPosition < (isUndecided ? this.readablePosition : this.endPosition)
   }

@@ -1,4 +1,7 @@
-/** The free disk space, which all logs of a broker share. broker/storage/write-purposes.ts defines the limits. */
+/**
+ * Tracks the free disk space that all logs of a broker share. The limits on its use are defined in
+ * broker/storage/write-purposes.ts.
+ */
 export interface SharedSpace {
   /** The bytes that may be used to preallocate files. */
   readonly spareBytes: number
@@ -6,6 +9,6 @@ export interface SharedSpace {
   take(bytes: number): void
   /** Whether the log in `directory` may write this many bytes of batches. */
   allowsAppend(directory: string, bytes: number): boolean
-  /** Measures the free disk space, and returns the size limit for a segment that compaction writes. */
+  /** Measures the free disk space again. Returns the most bytes that compaction may write to one new segment. */
   rewriteBytesMax(): number
 }

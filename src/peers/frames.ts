@@ -90,8 +90,8 @@ export class PeerFrameDecoder extends FrameDecoder {
   }
 
   /**
-   * Avoids a copy for a message frame that has no payload: returns a view of the socket's buffer. This is safe because
-   * the decoded messages keep no reference to the frame's bytes.
+   * Returns the bytes of a frame. If the frame holds only messages, with no payload after them, the result is a view of
+   * the socket's buffer instead of a copy. That is safe because decoded messages keep no reference to those bytes.
    */
   protected override extract(chunk: Buffer, start: number, end: number): Buffer {
     const isBorrowed = this.#headBytes === end - start && chunk[start] === frameKinds.messages

@@ -56,7 +56,8 @@ function plain<M>(kind: number, layout: Columns<NoInfer<M>, M>): Section<M> {
 }
 
 /**
- * Builds the codec for a message type that `encode` and `decode` convert to and from the fields of its wire `layout`.
+ * Builds the codec for one message type. `layout` describes the fields on the wire. `encode` converts a message to
+ * those fields, and `decode` converts the fields back to a message.
  */
 function section<M, In, Out>(
   kind: number,

@@ -119,7 +119,10 @@ class Salvage {
   #recoveryPoint: RecoveryPoint | null
   readonly #clean: CleanState | null
   #controlLog: ControlLog
-  /** True if the control log file provably still held every durable Raft control entry when the salvage began. */
+  /**
+   * True if it is certain that no synced entry was missing from the control log when the repair began. The control log
+   * is the file with the Raft entries that are not records.
+   */
   readonly #wasControlLogComplete: boolean
 
   constructor(options: SalvageOptions, fileNames: readonly string[]) {
@@ -383,7 +386,8 @@ class Salvage {
     const controlLog = this.#controlLog
     const epoch = epochAfterRepair(controlLog.controlEntries.lastEpoch, clock.now())
     const { manifest } = controlLog.controlEntries
-    // If control entries were lost, the manifest may omit uploaded objects. Keep garbage collection from deleting them.
+    // Lost Raft entries may have recorded uploads to the object store. Those objects would now look unused, so garbage
+    // collection must be kept from deleting them.
     const mayLackObjects = manifest.revision > 0 && !this.#wasControlLogComplete
     this.#appendControlEntry({ kind: 'epochStart', leaderId: brokerOf(member) }, end, epoch)
     if (mayLackObjects) this.#appendControlEntry(disowningControlEntry(manifest, epoch), end, epoch)

@@ -309,7 +309,10 @@ export class SegmentChecker {
     return { ...segment, firstAppendMs: lastAppendMs, lastAppendMs }
   }
 
-  /** Checks that a batch fits the epochs and offsets of the Raft control entries. Returns the mismatch, or null. */
+  /**
+   * Checks that a batch has the leader epoch recorded for its offset, and that no Raft control entry lies inside the
+   * batch. Returns a description of the problem, or null.
+   */
   #misplaced(buffer: Buffer, at: number): string | null {
     const { controlEntries } = this.#options
     const offset = batch.baseOffset(buffer, at)

@@ -34,14 +34,17 @@ export interface SurveyedSegment {
 
 export interface SurveyOptions extends Pick<LogContext, 'files' | 'directory'> {
   readonly member: number
-  /** The log's Raft control entries. If an epoch's first entry is lost, the survey recreates it, in memory only. */
+  /**
+   * The log's Raft entries that are not records. If the entry that started a leader epoch is lost, `Survey` recreates
+   * that entry in memory, but does not write it.
+   */
   readonly controlLog: ControlLog
   readonly durable: DurableEnd
 }
 
 export class Survey {
   readonly #options: SurveyOptions
-  /** The stored control entries are known to be complete below this offset. */
+  /** Below this offset, none of the Raft control entries (epoch starts, voter changes and so on) has been lost. */
   readonly #controlLogEnd: number
 
   constructor(options: SurveyOptions) {
@@ -106,8 +109,9 @@ export class Survey {
   }
 
   /**
-   * Whether a batch fits the epochs and offsets of the Raft control entries. A batch after the last control entry may
-   * have a newer epoch, because the entry that began that epoch may be lost.
+   * Whether a batch agrees with the control log, which records where each leader epoch starts. The batch must have the
+   * epoch recorded for its offset, and no control entry may lie inside the batch.
+   * A batch after the last control entry may have a newer epoch, because the entry that started that epoch may be lost.
    */
   #fitsControlLog(buffer: Buffer, at: number): boolean {
     const { controlEntries } = this.#options.controlLog

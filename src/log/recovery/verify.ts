@@ -109,7 +109,10 @@ function isReplaced(disk: Disk, { path, bytes, nextBaseOffset }: SegmentFile): b
   return nextBaseOffset === undefined ? size < bytes : size !== bytes
 }
 
-/** The control entries and the recovery point of the checked log. Each is null if its file is missing or damaged. */
+/**
+ * What the segments of a log are checked against: the Raft entries that are not records, and the recovery point. A
+ * field is null if its file is missing or damaged.
+ */
 interface Context {
   readonly controlEntries: ControlEntries | null
   readonly durable: DurableEnd | null
@@ -241,7 +244,7 @@ class DirectoryCheck {
     }
   }
 
-  /** Whether `offset` lies above the recovery point, where only the write-ahead log can have made it durable. */
+  /** Whether `offset` is at or after the recovery point. A record there may be durable only in the write-ahead log. */
   #isAboveRecoveryPoint(offset: number): boolean {
     const { durable } = this.#context
     return durable !== null && offset >= durable.offset

@@ -251,7 +251,10 @@ export class Segment implements SegmentSummary {
     if (this.#unflushed !== null) this.#preallocation.removePartialWrite(this.#unflushed.start.position)
   }
 
-  /** The size of the last write if it begins at `offset` and is still in memory; otherwise 0. */
+  /**
+   * Returns the size of the most recent write, if that write begins at `offset` and has not reached the file yet.
+   * Otherwise returns 0.
+   */
   unflushedWriteBytes(offset: number): number {
     const bytes = offset === this.#lastWrite?.offset ? this.bytes - this.#lastWrite.position : 0
     return bytes <= (this.#unflushed?.bytes ?? 0) ? bytes : 0

@@ -5,8 +5,8 @@ export interface SegmentSummary {
   readonly endOffset: number
   readonly bytes: number
   /**
-   * The time of the first append. It may be too late after a crash, or if the segment was copied. Unset for segments in
-   * the object store.
+   * The time of the first append. After a crash, or in a copied segment, the value may be later than the true time.
+   * Segments in the object store have no value.
    */
   readonly firstAppendMs?: number | undefined
   /** The time of the last append. Retention uses it, because timestamps of clients may be wrong. */
@@ -17,6 +17,9 @@ export interface SegmentSummary {
 /** A segment whose times have been checked against the clocks of all replicas. */
 export interface AgedSegment extends SegmentSummary {
   readonly firstAppendMs: number
-  /** The time since the last append, as a majority of the replicas' clocks confirm it; -Infinity without a majority. */
+  /**
+   * The time since the last append, according to the clocks of a majority of the replicas. The value is -Infinity if
+   * too few clocks are known to form a majority.
+   */
   readonly agreedAgeMs: number
 }

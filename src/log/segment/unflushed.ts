@@ -23,7 +23,7 @@ export class Unflushed {
     this.bytes += buffer.length
   }
 
-  /** Adds batches without copying them. Takes a reference to their pooled buffers, so that they are not reused. */
+  /** Adds batches without copying them. Retains their buffers, so that the buffer pool does not reuse the memory. */
   retain(batches: readonly Buffer[]): void {
     retainAll(batches)
     for (const batch of batches) this.add(batch)

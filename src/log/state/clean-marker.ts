@@ -54,7 +54,7 @@ export interface CleanSegment {
   readonly lastAppendMs: number
 }
 
-/** Lets the marker request a sync of the log's directory. `Durability` implements this. */
+/** Lets `CleanMarker` request a sync of the log's directory after deleting the marker file. */
 interface DirectoryChanges {
   markDirectoryDirty(): void
 }
@@ -80,7 +80,11 @@ export class CleanMarker {
     this.#context.disk.remove(`${this.#context.directory}/${cleanName}`)
   }
 
-  /** Writes the marker without syncing it. All other files of the log must be durable. @throws Faulted */
+  /**
+   * Writes the file that marks the log as cleanly closed, without syncing that file. All other files of the log must
+   * already be synced.
+   * @throws Faulted if the file cannot be written
+   */
   write(state: CleanState): void {
     const file = this.#context.files.open(`${this.#context.directory}/${cleanName}`, 'create')
     try {

@@ -27,12 +27,13 @@ import {
 export class ControlEntries {
   #base: Base
   /**
-   * The entries, sorted by position. The first `#below` of them precede the start of the log but are still in effect.
+   * The control entries, sorted by their position in the Raft log. The first `#below` entries lie before the start of
+   * the log. They are kept because they name the epoch and the voters at that start.
    */
   #list: PlacedControlEntry[]
   #below: number
   #announcedStart = 0
-  /** The control entries below this position are applied to `manifest`. */
+  /** `commit` has already processed the control entries below this Raft log position. */
   #committed = 0
   manifest: ManifestState
 
@@ -52,7 +53,7 @@ export class ControlEntries {
     return this.#base.start
   }
 
-  /** The highest log start offset that any control entry has asked for, committed or not. */
+  /** The highest offset below which a Raft entry has told replicas to delete records. Uncommitted entries count too. */
   get announcedStart(): number {
     return Math.max(this.#announcedStart, this.start)
   }
@@ -84,7 +85,11 @@ export class ControlEntries {
     this.#announcedStart = Math.max(this.#announcedStart, startAnnouncedBy(placed.controlEntry))
   }
 
-  /** Applies the newly committed entries below `position` to `manifest`, and returns the last of them. */
+  /**
+   * Processes the control entries below `position` that have been committed since the last call. Applies their changes
+   * to `manifest`, which holds the log start offset and the list of objects in tiered storage.
+   * @returns the last newly committed entry, if there is one
+   */
   commit(position: number): PlacedControlEntry | undefined {
     // Return early in the usual case: the high watermark has risen, but there is no new control entry.
     if ((this.#list.at(-1)?.position ?? -1) < this.#committed) return undefined
@@ -144,7 +149,10 @@ export class ControlEntries {
     this.#below = 1
   }
 
-  /** The position of the record at `offset`. Control entries at that offset lie before the record. */
+  /**
+   * Converts a record's offset to its position in the Raft log. Positions count records and control entries, while
+   * offsets count only records. A control entry with the same offset comes before the record.
+   */
   positionOf(offset: number): number {
     return offset + this.#controlEntriesBefore(this.#firstAtOffset(offset + 1))
   }
@@ -231,7 +239,10 @@ export class ControlEntries {
     return { epoch: starts[next - 1]?.epoch ?? epoch, endOffset }
   }
 
-  /** Counts the control entries before `#list[index]`, including the deleted entries. */
+  /**
+   * Counts the control entries that precede `#list[index]` in the Raft log. Entries that were deleted with the start of
+   * the log count too.
+   */
   #controlEntriesBefore(index: number): number {
     return this.#base.position - this.#base.offset + Math.max(0, index - this.#below)
   }
@@ -249,7 +260,10 @@ export class ControlEntries {
   }
 }
 
-/** Returns the offset below which a control entry tells replicas to delete their local records; 0 if it does not. */
+/**
+ * Some control entries tell replicas to delete their local records below an offset. Returns that offset, or 0 for any
+ * other entry.
+ */
 function startAnnouncedBy(controlEntry: ControlEntry): number {
   if (controlEntry.kind !== 'manifest') return controlEntry.kind === 'logStart' ? controlEntry.offset : 0
   const { change } = controlEntry

@@ -53,15 +53,17 @@ const kinds = {
 } as const
 /** Size and checksum of the body. */
 const prefixSize = 8
-/** The size of the kind, offset, position and epoch, which begin the body of a base or a control entry. */
+/** The size of the fields that begin most entries: kind (1 byte), offset (8), position (8) and epoch (4). */
 const bodyHeaderSize = 21
 const diskSize = 16
 
 type VotersControlEntry = Extract<ControlEntry, { kind: 'voters' }>
 
 /**
- * Whether storing a control entry needs the file format of feature level 4. Older formats cannot hold manifest changes,
- * or the revision and replica incarnations of a list of voters.
+ * Whether storing `controlEntry` needs the file format of feature level 4. Older formats cannot store:
+ * - a change to the list of objects in tiered storage;
+ * - the `revision` number of a list of voters;
+ * - a voter's incarnation, the number that tells successive replicas on the same broker apart.
  */
 export function needsLevel4(controlEntry: ControlEntry): boolean {
   if (controlEntry.kind !== 'voters') return controlEntry.kind === 'manifest'

@@ -17,7 +17,7 @@ import { ControlEntries } from './control-entries.ts'
 import { type ControlLogRecord, decodeEntry, encodeEntry } from './control-log-format.ts'
 import type { ManifestState } from './manifest.ts'
 
-/** Smaller control logs are not compacted. */
+/** A control log file of at most this size is never compacted. */
 const compactBytesMin = 4096
 
 export interface ControlLogOptions {
@@ -33,7 +33,10 @@ export class ControlLog {
   #file: File
   /** The size of all complete entries in the file. After a crash, a partly written entry may follow them. */
   #bytes: number
-  /** Count the appended control entries and the durable ones. Entries that start an epoch are not counted. */
+  /**
+   * These two counters differ while an appended entry has not been synced yet. They ignore entries that start a leader
+   * epoch, because batches do not have to wait for those to be synced.
+   */
   #nonEpochControlEntries = 0
   #durableNonEpochControlEntries = 0
   /** Encoded entries that are not in the file yet. */
@@ -46,8 +49,9 @@ export class ControlLog {
     bytes: number,
     readonly tornBytes: number,
     /**
-     * The Raft position after the last entry loaded from the file; Infinity if that entry has no position of its own,
-     * as with a truncation. A recovery point at or above `loadedEnd` proves that the whole file was synced.
+     * The Raft log position after the last entry in the loaded file. If the log's recovery point has reached this
+     * position, the whole file is known to be synced.
+     * The value is Infinity if the last entry has no position, for example an entry that records a truncation.
      */
     readonly loadedEnd: number,
   ) {
@@ -60,9 +64,10 @@ export class ControlLog {
   }
 
   /**
-   * Reads the control log in a directory without changing it. Without a file the control log is empty.
+   * Loads the control log: the file with a partition's Raft entries that are not records. Changes nothing on disk. A
+   * missing file counts as empty.
    * @param fileNames the files in the directory, if the caller has listed them
-   * @throws Faulted
+   * @throws Faulted if the file cannot be read or holds an invalid entry
    */
   static load(options: ControlLogOptions, fileNames: readonly string[] = []): ControlLog {
     const path = `${options.directory}/${journalName}`
@@ -92,9 +97,10 @@ export class ControlLog {
   }
 
   /**
-   * Whether new batches must wait until the last control entries are synced. If a crash lost a control entry but kept a
-   * later batch, the batch would silently take the entry's Raft position. An entry that starts an epoch does not block
-   * batches, because recovery detects its loss from their epoch.
+   * Whether new batches must wait because a control entry, such as a change of voters, is not synced yet. Otherwise a
+   * crash could lose the entry but keep a later batch. That batch would silently take the entry's place in the Raft
+   * log.
+   * An entry that starts a leader epoch blocks nothing. Recovery detects its loss from the epoch in the later batches.
    */
   get blocksBatches(): boolean {
     return this.#nonEpochControlEntries !== this.#durableNonEpochControlEntries
@@ -114,14 +120,15 @@ export class ControlLog {
   /** Advances the log start offset to `start`, which lies in the batch that begins at `offset`. */
   advanceLogStart(start: number, offset: number): void {
     this.controlEntries.advanceLogStart(start, offset)
-    // Write the list of uploaded objects first. Otherwise a crash could keep the new log start but lose that list.
+    // Write the list of objects in tiered storage before the new log start. In the other order, a crash could keep the
+    // new log start but lose the list.
     this.#pending.push(
       ...manifestEntries(this.controlEntries.manifest),
       encodeEntry({ kind: 'base', base: this.controlEntries.base }),
     )
   }
 
-  /** @throws Faulted */
+  /** Appends the pending entries to the file, without a sync. @throws Faulted if the file cannot be written */
   write(): void {
     if (this.#pending.length === 0) return
     const bytes = sizeOf(this.#pending)
@@ -131,7 +138,7 @@ export class ControlLog {
     this.#pending = []
   }
 
-  /** Makes all written entries durable. @throws Faulted */
+  /** Makes all written entries durable. @throws Faulted if the sync fails */
   async sync(): Promise<void> {
     const nonEpochControlEntries =
       this.#pending.length === 0 ? this.#nonEpochControlEntries : this.#durableNonEpochControlEntries
@@ -153,15 +160,16 @@ export class ControlLog {
     this.#isDirty = false
   }
 
-  /** Removes a partly written entry from the end of the file. @throws Faulted */
+  /** Removes a partly written entry from the end of the file. @throws Faulted if the file cannot be truncated */
   removeTornTail(): void {
     this.#file.truncate(this.#bytes)
     this.#isDirty = true
   }
 
   /**
-   * Overwrites the file with its own contents, so that the next sync writes them to disk. After a failed fsync the
-   * kernel may treat unwritten pages as clean. @throws Faulted
+   * Overwrites the file with its own contents, so that the next sync writes every page to disk. This is needed after a
+   * failed fsync, because the kernel may then treat unwritten pages as clean.
+   * @throws Faulted if the file cannot be read or written
    */
   rewriteInPlace(): void {
     if (this.#bytes === 0) return
@@ -175,9 +183,11 @@ export class ControlLog {
   }
 
   /**
-   * Rewrites the file without its obsolete entries, and with the pending ones. The caller must first lower the recovery
-   * point for any pending truncation, and must not have a sync running. Afterwards the caller syncs the directory;
-   * until then a crash may bring back the old file, which is harmless. @throws Faulted
+   * Rewrites the file without its obsolete entries. Entries that were still unwritten are included. The caller must:
+   * - first lower the recovery point, if a truncation is pending;
+   * - make sure that no sync is running;
+   * - sync the directory afterwards. Until then a crash may bring back the old file, which is harmless.
+   * @throws Faulted if a file cannot be read, written or synced
    */
   async compact(): Promise<void> {
     const { disk, files } = this.#options
@@ -200,8 +210,9 @@ export class ControlLog {
     let copied = this.#bytes
     let nonEpochControlEntries = this.#nonEpochControlEntries
     await file.sync()
-    // Copy the entries that were written to the old file during the sync, because they may have been acknowledged. Do
-    // not write pending entries: one may be a truncation, for which the recovery point must be lowered first.
+    // Copy the entries that reached the old file during the sync, because they may have been acknowledged. Entries that
+    // are only in memory must wait. One of them may be a truncation, which may be written only after the recovery point
+    // has been lowered.
     while (copied < this.#bytes) {
       const added = this.#read(copied)
       file.write([added], bytes)
@@ -215,8 +226,9 @@ export class ControlLog {
   }
 
   /**
-   * Replaces the file by the control log of an empty log that begins at `start`. The file and `controlEntries` change
-   * together, with no await in between. The caller syncs the directory. @throws Faulted
+   * Replaces the file with one that describes an empty log beginning at `start`. The file and the entries in memory are
+   * switched in the same tick. The caller must sync the directory afterwards.
+   * @throws Faulted if the new file cannot be written or synced
    */
   async reset({ offset, position, epoch, start, voters, manifest }: NewStart): Promise<void> {
     const { disk, files } = this.#options
@@ -258,7 +270,7 @@ export class ControlLog {
     this.#file.close()
   }
 
-  /** Reads the file from `position` on. @throws Faulted */
+  /** Reads the file from byte `position` to the end. @throws Faulted if the read fails or is short */
   #read(position: number): Buffer {
     const bytes = Buffer.allocUnsafe(this.#bytes - position)
     const got = this.#file.read(bytes, position)
@@ -267,7 +279,10 @@ export class ControlLog {
     return bytes
   }
 
-  /** Encodes the current state without obsolete entries: the base, the control entries and the manifest. */
+  /**
+   * Encodes the contents of a compacted file: where the log begins, the control entries that are still in effect, and
+   * the list of objects in tiered storage.
+   */
   #compactedEntries(): Buffer[] {
     return [
       encodeEntry({ kind: 'base', base: this.controlEntries.base }),
@@ -277,7 +292,10 @@ export class ControlLog {
   }
 }
 
-/** A partition that was never tiered stores no manifest, so that earlier releases can read its control log. */
+/**
+ * Encodes the manifest, which lists the partition's objects in tiered storage. Returns no entry if the partition never
+ * used tiered storage, so that earlier releases can still read the file.
+ */
 function manifestEntries(manifest: ManifestState | undefined): Buffer[] {
   return manifest === undefined || manifest.revision === 0
     ? []
@@ -285,8 +303,9 @@ function manifestEntries(manifest: ManifestState | undefined): Buffer[] {
 }
 
 /**
- * Parses a control log file. In the result, `at` is the byte offset after the last complete entry, and `end` is the
- * Raft position after that entry, or Infinity if the entry has no position of its own.
+ * Parses a control log file. The result has:
+ * - `at`: the byte offset after the last complete entry.
+ * - `end`: the Raft log position after that entry. It is Infinity if the entry has no position, such as a truncation.
  */
 function replayAll(bytes: Buffer): { controlEntries: ControlEntries; at: number; end: number } {
   let controlEntries = new ControlEntries({ offset: 0, position: 0, epoch: 0, start: 0 })

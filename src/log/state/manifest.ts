@@ -105,15 +105,16 @@ export function headOf({ start, entries }: Manifest): number {
   return entries[0]?.baseOffset ?? start
 }
 
-/** A log's manifest, and the offset at which its local records start. */
+/** A log with tiered storage. `manifest` lists the uploaded objects, and `start` is the first offset on local disk. */
 interface TieredLog {
   readonly manifest: ManifestState
   readonly start: number
 }
 
 /**
- * Whether the local log starts after the last uploaded record. That happens only while a majority of the voters lacks
- * disk space: a replica then deletes records before the deletion is in the manifest (replica/replica-space.ts).
+ * Whether there is a gap between the last record in the object store and the first record on local disk.
+ * A gap appears only while a majority of the voters lacks disk space. A replica then deletes local records without
+ * waiting for that deletion to be committed (replica/replica-space.ts).
  */
 export function isAheadOfManifest({ manifest, start }: TieredLog): boolean {
   return manifest.revision > 0 && start > uploadedEnd(manifest)
@@ -136,8 +137,8 @@ export function restoredManifest(manifest: Manifest): ManifestState {
 }
 
 /**
- * Returns a control entry that makes the log give up ownership of the objects uploaded so far, by raising `ownedEpoch`.
- * Garbage collection then leaves those objects alone.
+ * Returns a Raft entry that protects all objects uploaded so far from garbage collection. The entry raises
+ * `ownedEpoch`, so the log no longer counts those objects as its own.
  */
 export function disowningControlEntry(
   { revision, ...manifest }: ManifestState,

@@ -1,7 +1,9 @@
 /**
- * A producer checkpoint is an offset in the active segment from which recovery can scan, skipping the earlier batches.
- * It consists of a producer snapshot and an index that reaches the offset. Recovery uses a checkpoint only if the
- * recovery point has reached it. Both files are caches: without them recovery just reads more.
+ * A producer checkpoint lets crash recovery start scanning in the middle of the active segment. A checkpoint is two
+ * files: a snapshot of the producer states at some offset, and the segment's index up to that offset.
+ *
+ * Recovery uses a checkpoint only if the log's recovery point is at or after that offset. Both files are caches:
+ * without them recovery just reads more.
  * @see docs/internals/durability.md
  */
 import { OutOfResources } from '../../base/errors.ts'
@@ -9,13 +11,16 @@ import type { LogParts } from '../log-parts.ts'
 import type { ProducerSnapshot } from './producer-snapshots.ts'
 
 /**
- * The fraction of the checkpoint interval after which a sync also writes a checkpoint. Background syncs write one
- * sooner, because no producer waits for them.
+ * A sync also writes a producer checkpoint if enough bytes were appended since the last checkpoint. These factors scale
+ * that threshold. The threshold is lower for background syncs, because no producer waits for them.
  */
 const shares = { foreground: 1, background: 1 / 8 }
 export type SyncKind = keyof typeof shares
 
-/** Above this many producers and aborted transactions, the checkpoint interval grows with the snapshot's size. */
+/**
+ * A checkpoint stores one state per producer and per aborted transaction. With more states than this, checkpoints are
+ * written proportionally less often, because each one is larger.
+ */
 const statesPerInterval = 512
 
 export class ProducerCheckpoints {
@@ -29,13 +34,13 @@ export class ProducerCheckpoints {
     const { last } = segments
     if (!isClean) this.invalidate()
     else if (last !== undefined) {
-      // Estimate the bytes since the last snapshot from the offsets, to avoid reading the index.
+      // Estimate how many bytes were appended after the last producer snapshot. An exact count would need the index.
       const share = (last.endOffset - snapshots.lastOffset) / (last.endOffset - last.baseOffset)
       this.bytes = Math.round(share * last.bytes)
     }
   }
 
-  /** Makes a new checkpoint due, because a truncation or a repair may have invalidated the last checkpoint. */
+  /** Requests a new checkpoint. Called after a truncation or a repair, which may have made the last one unusable. */
   invalidate(): void {
     this.bytes = Infinity
   }
@@ -62,7 +67,10 @@ export class ProducerCheckpoints {
     }
   }
 
-  /** Writes a checkpoint, unless its offset is outside the active segment or the disk is full. @throws Faulted */
+  /**
+   * Writes a checkpoint. Does nothing if `offset` is outside the active segment or the disk is full.
+   * @throws Faulted after any other disk error
+   */
   write({ offset, epoch, entries }: ProducerSnapshot): void {
     const { segments, snapshots, durability } = this.#parts
     const { active } = segments

@@ -27,7 +27,10 @@ export function rebuildProducers(parts: LogParts, queued: Iterable<Buffer>, end:
   for (const bytes of queued) producers.append(bytes, 0)
 }
 
-/** Computes the producer states at `end`, the end of the flushed segments. Changes nothing. @throws Faulted */
+/**
+ * Computes the producer states at offset `end`, without changing the log. The segment files must end at `end`.
+ * @throws Faulted if a file cannot be read
+ */
 export function producersAt(parts: LogParts, end: number): ProducerEntry[] {
   const producers = new Producers(parts.context.settings(), parts.context.clock)
   rebuildProducers({ ...parts, producers }, [], end)

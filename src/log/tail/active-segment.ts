@@ -4,9 +4,10 @@ import type { LogParts } from '../log-parts.ts'
 import type { ProducerEntry } from '../state/producers.ts'
 
 /**
- * Seals the active segment, and writes a snapshot of the producer states at its end. @throws Faulted
+ * Seals the active segment, and writes a snapshot of the producer states at its end.
  * @param entries the producer states at the end of the segment; null for the current states
  * @param isObsolete skips writing the index, because the segment is about to be deleted and the disk may be full
+ * @throws Faulted if a file cannot be written
  */
 export function sealActive(
   parts: LogParts,
@@ -23,7 +24,11 @@ export function sealActive(
   parts.segments.active = null
 }
 
-/** Saves the producer states at `offset`. If `entries` is null, the current states are saved. @throws Faulted */
+/**
+ * Writes a snapshot of the producer states at `offset`.
+ * @param entries the states to save; null for the current states
+ * @throws Faulted if the file cannot be written
+ */
 export function writeSnapshot(
   { controlLog, snapshots, producers, durability }: LogParts,
   offset: number,

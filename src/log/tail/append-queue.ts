@@ -1,9 +1,10 @@
 /**
- * Queues the batches that are appended but not readable yet. They are grouped into writes: consecutive batches for one
- * segment, with no control entry between them.
+ * Queues the batches that are appended but not readable yet. Consecutive batches for one segment form one *write*. A
+ * Raft entry that is not a record, such as a change of voters, ends the current write.
  *
- * The queue decides at append time which batch begins a new segment. Each new segment needs a snapshot of the producer
- * states, and by the time of the write those states would already include later batches.
+ * The queue decides at append time which batch begins a new segment. The reason is that each new segment needs a
+ * snapshot of the producer states before its first batch. By the time the batch is written, those states would already
+ * include later batches.
  */
 import { releaseAll, retain } from '../../base/buffer-pool.ts'
 import { sizeOf } from '../../base/bytes.ts'
@@ -24,7 +25,10 @@ export class QueuedWrite implements SegmentWrite {
   /** When the last batch was appended, by the wall clock of the leader. */
   appendedMs = 0
   previousCrc = 0
-  /** Whether a Raft control entry may directly precede the first batch, which may then have to wait for its sync. */
+  /**
+   * Whether a Raft control entry, such as a change of voters, may lie directly before the first batch. If so, the batch
+   * may have to wait until that entry is synced.
+   */
   followsControlEntry = false
   /** If this write begins a new segment, the producer states before its first batch; otherwise null. */
   producersBefore: readonly ProducerEntry[] | null = null
@@ -61,7 +65,10 @@ export class AppendQueue {
     return bytes
   }
 
-  /** Queues a batch at the end of the log. Call it before updating the positions and the producer states. */
+  /**
+   * Queues a batch at the end of the log. Call this method before the log's end offset and producer states are updated
+   * for the batch, because it reads their old values.
+   */
   push(bytes: Buffer, count: number, appendedMs: number): void {
     const { context, positions, producers } = this.#parts
     const { end: position, endOffset: baseOffset } = positions
@@ -93,7 +100,7 @@ export class AppendQueue {
     this.#target.indexBytes += indexEntryBytes * Math.min(1, bytes.length / settings.indexIntervalBytes)
   }
 
-  /** Removes the first write once its batches have been added to their segment, and releases its buffers. */
+  /** Removes the oldest queued write and releases its buffers. Its batches must already be in their segment. */
   dequeue(): void {
     const write = this.#writes.shift() as QueuedWrite
     releaseAll(write.batches)
@@ -118,7 +125,10 @@ export class AppendQueue {
     this.#writes.unshift(write)
   }
 
-  /** Tells the queue that other code has begun a new segment at `offset`, which already holds `stagedBytes` bytes. */
+  /**
+   * Tells the queue that the log has rolled to a new segment at `offset`, a roll that the queue did not plan.
+   * @param stagedBytes the size of the batches that the new segment already holds
+   */
   rolledAt(offset: number, stagedBytes: number): void {
     if (this.#target !== null && this.#target.baseOffset < offset)
       this.#target = { ...this.#target, baseOffset: offset, bytes: stagedBytes + this.bytes }
@@ -133,7 +143,10 @@ export class AppendQueue {
     for (const write of this.#writes) yield* write.batches
   }
 
-  /** The base offset of the batch that holds `offset`, whether it is queued or not. @throws Faulted */
+  /**
+   * Returns the base offset of the batch that contains `offset`. Searches the queue first, then the segments.
+   * @throws Faulted if a segment cannot be read
+   */
   baseOf(offset: number): number {
     for (const bytes of this.batches())
       if (batch.baseOffset(bytes, 0) <= offset && offset < batch.nextOffset(bytes, 0))
@@ -152,7 +165,10 @@ export class AppendQueue {
     }
   }
 
-  /** Drops the batches at and above `offset`. If a dropped batch began a new segment, the next batch does so too. */
+  /**
+   * Drops the queued batches at and above `offset`. If a dropped batch was going to begin a new segment, the next
+   * appended batch begins a new segment instead.
+   */
   truncate(offset: number): void {
     this.#batchEnd = -1
     for (let write = this.#writes.last; write !== undefined; write = this.#writes.last) {

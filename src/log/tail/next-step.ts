@@ -1,13 +1,22 @@
-/** Decides the next step in writing a log's appended entries. tail.ts supplies the facts and performs the step. */
+/**
+ * Decides the next step in writing a log's appended entries. tail.ts supplies the facts and performs the step.
+ * A "write" here is a group of consecutive queued batches for one segment.
+ */
 
 export type TailState =
-  /** All entries that were appended before the last `stage` call are readable. */
+  /** Nothing to do: every entry that the log was asked to make readable is readable. */
   | 'idle'
-  /** A small write waits until the write-ahead log's ring buffer has space. Completed disk writes free that space. */
+  /** The next batches wait for space in the write-ahead log's memory buffer. Completed disk writes free that space. */
   | 'awaitingRing'
-  /** The next write waits for the running flush, because it begins a new segment or too many bytes are unflushed. */
+  /**
+   * The next batches wait until the running write to the segment file ends. Either they begin a new segment, or too
+   * many bytes are already waiting in memory.
+   */
   | 'awaitingFlush'
-  /** The next batch waits until the Raft control entry before it is synced, so that no crash keeps only the batch. */
+  /**
+   * The next batch waits until the preceding Raft control entry, such as a change of voters, is synced. Otherwise a
+   * crash could keep the batch but lose the entry.
+   */
   | 'awaitingControlLogSync'
   /** Writes wait until truncations.ts has removed truncated entries from the files. */
   | 'awaitingTruncation'
@@ -21,15 +30,17 @@ export type TailAction =
   | 'writeControlLog'
   /** Seals the active segment and begins a new segment. */
   | 'roll'
-  /** Copies the next write into the write-ahead log's ring buffer, which makes its batches readable. */
+  /** Copies the next queued batches into the write-ahead log's memory buffer, and makes them readable. */
   | 'stageInRing'
-  /** Makes the batches of the next write readable without copying them, and requests a flush. */
+  /** Makes the next queued batches readable, bypassing the write-ahead log. Requests a flush to the segment file. */
   | 'stageDirectly'
-  /** Begins to write the readable batches that are only in memory to their segment file. */
+  /** Starts writing the readable batches from memory to their segment file. */
   | 'flush'
-  /** Splits the next write in two, because the disk may have space for the first half. */
+  /** Splits the next group of queued batches in two, because the disk may have space for the first half. */
   | 'split'
-  /** Pauses writes, because the remaining disk space is reserved for deletions. */
+  /**
+   * Pauses writes, because the disk is nearly full. The last free space is kept so that records can still be deleted.
+   */
   | 'stall'
 
 export interface TailFacts {
@@ -44,7 +55,7 @@ export interface TailFacts {
   readonly isFlushRequested: boolean
   /** Whether enough unflushed bytes have accumulated for an efficient flush. */
   readonly hasChunk: boolean
-  /** Whether so many bytes are unflushed that large writes have to wait. */
+  /** Whether too many bytes wait in memory for a flush. Batches that bypass the write-ahead log then stay queued. */
   readonly hasBacklog: boolean
   /** Whether a write is queued. The facts below describe the first queued write. */
   readonly hasQueuedWrite: boolean
@@ -57,8 +68,8 @@ export interface TailFacts {
 }
 
 /**
- * Returns the next action to perform, or the state to stop in if nothing can be done now.
- * @param isStaging whether a `stage` call still has entries to make readable
+ * Returns the next action to perform. If nothing can be done now, returns the state to stop in.
+ * @param isStaging whether queued entries should be made readable now
  */
 export function nextTailStep(facts: TailFacts, isStaging: boolean): TailAction | TailState {
   if (facts.isFaulted) return 'faulted'

@@ -9,15 +9,19 @@ import { sealActive } from './active-segment.ts'
 import type { UnwrittenTail } from './tail.ts'
 
 /**
- * Rolls the active segment if writes are paused and it has batches below `base`, the offset up to which batches are
- * deleted. Call it inside `diskQueue.enqueue`, so that it overlaps no sync. @throws Faulted
+ * Rolls the active segment while writes are paused, so that the old segment can be deleted. Does nothing unless the
+ * segment holds deleted batches.
+ * Call this function inside `diskQueue.enqueue`, so that no sync runs at the same time.
+ * @param base the offset below which batches are deleted
+ * @throws Faulted if a file cannot be read or written
  */
 export function rollStalledTail(parts: LogParts, tail: UnwrittenTail, base: number): void {
   const { segments, positions, controlLog } = parts
   const { active } = segments
   if (!tail.isStalled || tail.hasTruncation || tail.flushStatus === 'running') return
   if (active === null || active.bytes === 0 || active.baseOffset >= base) return
-  // Do not move batches that are durable only in the write-ahead log: replaying them needs the preceding batch.
+  // Batches that are durable only in the write-ahead log must stay in the old segment. After a crash, recovery can
+  // replay such a batch only if the batch before it still exists.
   const offset = Math.max(
     base,
     positions.flushedOffset,
@@ -34,7 +38,7 @@ export function rollStalledTail(parts: LogParts, tail: UnwrittenTail, base: numb
 
 /**
  * Moves the unflushed batches at or after `offset` into a new segment. They stay readable during the move.
- * @throws Faulted
+ * @throws Faulted if a file cannot be read or written
  */
 function moveStaged(parts: LogParts, tail: UnwrittenTail, active: Segment, offset: number): void {
   const { segments, positions, durability, controlLog } = parts

@@ -25,8 +25,9 @@ import { nextTailStep, type TailFacts, type TailState } from './next-step.ts'
 import { Truncations } from './truncations.ts'
 
 /**
- * The most bytes that may wait in memory for a flush without being in the write-ahead log. Followers can replicate and
- * commit such batches, so without a limit a leader whose disk hangs would keep accepting records.
+ * The limit for batches that exist only in memory: neither in their segment file nor in the write-ahead log. Followers
+ * can replicate such batches, so they can be committed. Without a limit, a leader whose disk hangs would keep accepting
+ * records.
  */
 const backlogBytesMax = 8 * 1024 * 1024
 
@@ -49,7 +50,10 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   #isStallReported = false
   /** A flush is requested for the batches below this offset. */
   #requestedOffset = 0
-  /** Promises for the running flush and for the wait for buffer space. Each restarts the write loop as it ends. */
+  /**
+   * `#flushing` resolves when the running write to the segment file ends. `#ringWait` resolves when space is freed in
+   * the write-ahead log's memory buffer. Both then call `#resume` to continue with the queued batches.
+   */
   #flushing: Promise<void> | null = null
   #ringWait: Promise<void> | null = null
   /** Keeps the write-ahead log's ring buffer from reusing the memory of batches that still wait for a flush. */
@@ -74,15 +78,19 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     return this.queue.bytes + this.#unflushedBytes
   }
 
-  /** Makes the queued entries visible to readers, and schedules their write. @throws Faulted */
+  /**
+   * Makes the queued entries visible to readers, and schedules writing them to disk.
+   * @throws Faulted if a disk error has failed the log
+   */
   stage(): void {
     this.#run(true)
     this.#parts.diskQueue.throwIfFaulted()
   }
 
   /**
-   * Starts writing the readable batches to their segment file. With `isOnLoop` the write is synchronous, unless a flush
-   * is already running. @throws Faulted
+   * Starts writing the readable batches from memory to their segment file.
+   * @param isOnLoop writes synchronously, on the event loop; ignored if a flush is already running
+   * @throws Faulted if a disk error has failed the log
    */
   flush(isOnLoop = false): void {
     if (this.isStalled || this.hasTruncation || this.flushStatus === 'done') return
@@ -103,12 +111,14 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   }
 
   /**
-   * Writes all entries appended so far to the files, unless disk space or a file descriptor is lacking. Writes that
-   * were paused for that reason are retried. Call it inside `diskQueue.enqueue`. @throws Faulted
+   * Writes all entries appended so far to the files. If writes were paused, tries them again. Returns early if the disk
+   * is full or no file descriptor is available.
+   * Call this method inside `diskQueue.enqueue`, so that no sync runs at the same time.
+   * @throws Faulted if a disk error has failed the log
    */
   async drain(): Promise<void> {
     if (this.isStalled) {
-      // Resume writing only if the batches that were already waiting for a flush can now be written.
+      // Writes are paused. Retry the batches that wait in memory, and end the pause only if that flush succeeds.
       await this.flushed()
       if (this.flushStatus === 'done') this.#stall = null
     }
@@ -118,7 +128,11 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#parts.diskQueue.throwIfFaulted()
   }
 
-  /** Flushes, then applies the pending truncations to the files. Call it inside `diskQueue.enqueue`. @throws Faulted */
+  /**
+   * Flushes the readable batches, then applies the pending truncations to the files.
+   * Call this method inside `diskQueue.enqueue`, so that no sync runs at the same time.
+   * @throws Faulted if a file cannot be truncated or synced
+   */
   async applyTruncations(): Promise<void> {
     while (this.hasTruncation) {
       await this.flushed()
@@ -131,7 +145,10 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#run()
   }
 
-  /** Updates the count of unflushed bytes. If none are left, releases their memory in the ring buffer. */
+  /**
+   * Recounts the bytes that are readable but not in the segment file yet. If there are none, lets the write-ahead log
+   * reuse the memory that held this log's batches.
+   */
   recount(): void {
     const bytes = this.#parts.segments.active?.unflushed?.bytes ?? 0
     if (this.#flusher !== undefined) this.#flusher.unflushedBytes += bytes - this.#unflushedBytes
@@ -139,7 +156,10 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     if (bytes === 0) this.#releaseHold()
   }
 
-  /** Pauses writes if `error`, from another operation on this log, is OutOfResources. Rethrows any other error. */
+  /**
+   * Handles an error from another operation on this log. OutOfResources (a full disk, or no file descriptor) pauses the
+   * log's writes. Any other error is rethrown.
+   */
   stallOn(error: unknown): void {
     if (!(error instanceof OutOfResources)) throw error
     this.#fail(error)
@@ -231,8 +251,9 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   // The write loop
 
   /**
-   * Performs write steps until none is left or one has to wait. If the loop was idle, it takes new entries from the
-   * queue only if `stages` is true.
+   * Performs the steps that `nextTailStep` chooses, until no work is left or a step has to wait.
+   * @param stages whether to start making queued entries readable. If an earlier call started that work and had to
+   *   wait, the work continues in either case.
    */
   #run(stages = false): void {
     const isStaging = stages || this.#state !== 'idle'
@@ -249,7 +270,11 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#parts.positions.assertOrder()
   }
 
-  /** Performs the next action and returns null, or returns the state in which the tail stops. @throws Faulted */
+  /**
+   * Performs one step of writing. Returns null if the caller should go on to the next step. Otherwise returns the state
+   * to stop in, such as 'idle'.
+   * @throws Faulted if a file cannot be written or the disk is full
+   */
   #step(isStaging: boolean): TailState | null {
     const step = nextTailStep(this, isStaging)
     if (step === 'stageInRing' || step === 'stageDirectly') this.#stageNext(step === 'stageInRing')
@@ -282,8 +307,8 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   }
 
   /**
-   * Restarts the write loop after background work. Calls `onProgress` if more entries became readable or written, or if
-   * the loop now waits for something else.
+   * Continues writing after a wait. Calls `onProgress` if more entries have become readable or have been written. Also
+   * calls `onProgress` if writing has stopped again for a different reason.
    */
   #resume(stages = false, written = this.#parts.positions.written): void {
     const { positions, onProgress } = this.#parts
@@ -295,9 +320,9 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   }
 
   /**
-   * Waits until the entries appended so far are readable, or writes are paused for lack of resources. This may truncate
-   * files or sync the control log, which must not overlap another sync, so call it inside `diskQueue.enqueue`.
-   * @throws Faulted
+   * Waits until the entries appended so far are readable. Returns early if a full disk or a lack of file descriptors
+   * pauses writes.
+   * This method may truncate or sync files. Call it inside `diskQueue.enqueue`, so that no other sync runs meanwhile.
    */
   async #endWaits(stages: boolean): Promise<void> {
     const { positions, diskQueue, controlLog } = this.#parts
@@ -317,7 +342,12 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     }
   }
 
-  /** Pauses writes after OutOfResources, and fails the log after any other Faulted. Rethrows all other errors. */
+  /**
+   * Handles an error from a write:
+   * - OutOfResources (a full disk, or no file descriptor) pauses writes.
+   * - Any other Faulted error marks the log as failed.
+   * - All other errors are rethrown.
+   */
   #fail(error: unknown): void {
     if (!(error instanceof Faulted)) throw error
     this.#parts.diskQueue.recordFault(error)

@@ -1,18 +1,24 @@
 /**
- * Truncates the segments of a log. Memory changes at once, and the files change in this crash-safe order:
+ * Truncates the segments of a log. The state in memory changes at once. The files change in this crash-safe order:
  *
  * 1. The recovery point is lowered. Otherwise recovery after a power loss would report the missing bytes as damage.
- * 2. The files are truncated.
- * 3. If a Raft control entry was removed, the segment files are synced before its removal is written. Otherwise a power
- *    loss could restore the later batches without that entry, which would shift their positions. An entry that starts
- *    an epoch needs no such sync, because recovery recognizes those batches by their epoch.
+ * 2. The segment files are truncated.
+ * 3. The segment files are synced, if the truncation removes a control entry (a Raft entry that is not a record).
+ * 4. The removal of the control entry is written.
+ *
+ * Without step 3, a power loss could bring back the truncated batches but not the control entry before them. Those
+ * batches would then get wrong positions in the Raft log. Step 3 is skipped for an entry that starts an epoch, because
+ * recovery recognizes the batches after such an entry by their epoch.
  */
 import { OutOfResources } from '../../base/errors.ts'
 import type { LogParts } from '../log-parts.ts'
 
 export interface Truncation {
   readonly truncateFiles: () => void
-  /** Whether the truncated segment files must be synced before the removal of Raft control entries is written. */
+  /**
+   * Whether to sync the segment files right after truncating them. This is needed if the truncation also removes a Raft
+   * entry such as a change of voters. Otherwise a power loss could restore the later batches without that entry.
+   */
   readonly mustSync: boolean
 }
 
@@ -28,7 +34,10 @@ export class Truncations {
     this.#parts = parts
   }
 
-  /** Truncates the segments to `offset` in memory, and returns the remaining work on their files. @throws Faulted */
+  /**
+   * Truncates the segments to `offset` in memory. The files stay unchanged until the returned truncation is applied.
+   * @throws Faulted if the last remaining segment cannot be read
+   */
   truncateSegments(offset: number, mustSync: boolean): Truncation {
     const { segments, snapshots, durability } = this.#parts
     const removed = segments.takeFrom(offset)
@@ -50,7 +59,11 @@ export class Truncations {
     return { truncateFiles, mustSync }
   }
 
-  /** Truncates the files at once. Without disk space or a file descriptor, defers that to `apply`. @throws Faulted */
+  /**
+   * Truncates the files at once. If the disk is full or no file descriptor is available, queues the truncation for
+   * `apply` instead.
+   * @throws Faulted after any other disk error
+   */
   applyOrQueue(truncation: Truncation): void {
     try {
       truncation.truncateFiles()
@@ -61,8 +74,9 @@ export class Truncations {
   }
 
   /**
-   * Applies the pending truncations to the files. Returns early if another truncation arrives while the recovery point
-   * is being lowered. The caller must not have a flush running. @throws Faulted
+   * Lowers the recovery point, then applies the pending truncations to the files. If another truncation arrives during
+   * the first step, returns without truncating; the caller must then call again. No flush may be running.
+   * @throws Faulted if a file cannot be written or synced
    */
   async apply(): Promise<void> {
     const { diskQueue, durability } = this.#parts

@@ -55,7 +55,10 @@ export class Flusher {
     this.chunkBytes = Math.min(chunkBytesMax, ring.bytes / 16)
   }
 
-  /** Keeps the newest part of the ring buffer, and all that is added later, from being reused until `log` flushes. */
+  /**
+   * Keeps the ring buffer from overwriting batches that `log` has not written to its segment file yet. The returned
+   * hold protects the newest region of the buffer and all later regions, until it is passed to `release`.
+   */
   hold(log: FlushedLog): RingHold {
     const region = this.#ring.newest
     const hold = { log, region, isWaiting: true }

@@ -26,7 +26,7 @@ export interface WalPlace {
   readonly appendedMs: number
 }
 
-/** Consecutive batches of one log, with no control entry between them. */
+/** Batches of one log that are adjacent in the Raft log: no other Raft entry lies between them. */
 export interface WalRecord extends WalPlace {
   /** One batch in each buffer, with a correct CRC. */
   readonly batches: readonly Buffer[]

@@ -15,7 +15,7 @@ const chunkRecordsMax = 16_384
 
 export interface LogEnd {
   readonly offset: number
-  /** The position at which the log ends; null if the control log is lost. */
+  /** The Raft log position at which the log ends; null if the file with the log's Raft control entries is lost. */
   readonly position: number | null
   readonly epoch: number
   readonly lastCrc: number

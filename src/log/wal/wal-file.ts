@@ -7,7 +7,7 @@ import { fileIdBytes } from './frames.ts'
 import { type StoredRecords, scanWalFile } from './stored-records.ts'
 
 const namePattern = /^(\d{20})-([0-9a-f]{16})\.wal$/
-/** The limit for the bytes that are preallocated, by writing zeros, at the end of a new write-ahead log file. */
+/** A write-ahead log file grows ahead of its data by appending zeros. One step appends at most this many bytes. */
 const zerosMax = 1_048_576
 
 /**

@@ -60,7 +60,7 @@ export class WalTail {
     return run?.isAbandoned === false && run.start <= synced ? Math.max(synced, run.end) : synced
   }
 
-  /** Whether this write may go to the write-ahead log. The caller has checked that it begins no new segment. */
+  /** Whether these batches may go to the write-ahead log. The caller must ensure that they begin no new segment. */
   accepts({ bytes, position }: SegmentWrite): boolean {
     return position === this.#end && position > this.#truncatedAt && this.#wal.accepts(bytes)
   }

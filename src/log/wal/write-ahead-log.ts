@@ -107,8 +107,9 @@ export class WriteAheadLog {
   }
 
   /**
-   * Adds `record` to the next group commit, as part of `run`, a sequence of consecutive writes of one log. Returns the
-   * copy of the record's batches in the ring buffer. The caller has checked `accepts` and `hasSpaceFor`.
+   * Adds `record` to the next group commit. The caller must have checked `accepts` and `hasSpaceFor`.
+   * @param run the sequence of consecutive writes, all from one log, that `record` continues
+   * @returns a copy of the record's batches, which lives in the ring buffer
    */
   append(run: WalRun, record: WalRecord, bytes: number): Buffer {
     const round = this.#roundFor(recordBytes(run.encodedName, bytes))
@@ -125,8 +126,9 @@ export class WriteAheadLog {
   }
 
   /**
-   * If nothing was written since the last call, checkpoints the write-ahead log, so that crash recovery can skip it. On
-   * a nearly full disk, the write-ahead log's files are deleted instead of being kept for reuse.
+   * Checkpoints the write-ahead log if nothing was written since the last call. A checkpoint syncs the segment files,
+   * so that crash recovery has nothing to replay.
+   * On a nearly full disk, also deletes the write-ahead log's files instead of keeping them for reuse.
    */
   async checkpointIfIdle(): Promise<void> {
     if (this.#options.space?.spareBytes === 0) this.erase(Infinity)

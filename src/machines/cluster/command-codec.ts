@@ -46,7 +46,10 @@ const configChange = {
   validateOnly: bool,
 } as const
 
-/** The configs to set only if they have no value yet. An older controller ignores this field and overwrites them. */
+/**
+ * Names the configs that must be set only if they have no value yet. A controller of an older release ignores this
+ * field, and so overwrites existing values.
+ */
 const ifAbsent = array(string).tag(0)
 
 const commands = changeCodec<ForwardedCommand>({

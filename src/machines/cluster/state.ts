@@ -159,8 +159,8 @@ export interface Topic {
    */
   readonly epochFloor?: number
   /**
-   * Whether a Metadata request auto-created the topic. Such a topic may hold jobs that were sent before their queue was
-   * declared. Earlier releases drop this field, and the topic then counts as explicitly created.
+   * Whether a Metadata request auto-created the topic. That can happen when a client sends jobs to a job queue before
+   * the queue is declared. Earlier releases drop this field, and the topic then counts as explicitly created.
    */
   readonly isAutoCreated?: boolean
 }

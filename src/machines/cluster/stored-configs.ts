@@ -64,7 +64,7 @@ function atLevel(state: Readonly<ClusterState>, name: string, text: string): str
   )
 }
 
-/** Returns the configs of `set`, without those in `ifAbsent` that already have a stored value. */
+/** Returns the configs to store: all of `set`, except those that are named in `ifAbsent` and already have a value. */
 export function configsToSet(
   stored: ReadonlyMap<string, string>,
   { set, ifAbsent }: { readonly set: ReadonlyMap<string, string>; readonly ifAbsent?: readonly string[] },

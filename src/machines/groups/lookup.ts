@@ -40,7 +40,8 @@ export function modernGroupOf(
 
 /**
  * Checks that a group exists or may be created.
- * @throws Refused POLICY_VIOLATION at the limit of groups, and COORDINATOR_NOT_AVAILABLE without disk space
+ * @throws Refused with POLICY_VIOLATION if the maximum number of groups has been reached
+ * @throws Refused with COORDINATOR_NOT_AVAILABLE if the disk has no space for a new group
  */
 export function checkGroupLimit({ state, settings: { groupsMax }, cluster }: Context, groupId: string): void {
   if (groupExists(state, groupId)) return

@@ -69,7 +69,8 @@ export const DescribeRetention = api({
           /** -1: unknown. */
           firstAppendMs: int64.or(-1).tag(3),
           /**
-           * What would keep this segment from being deleted once it is past retention. Earlier segments are ignored.
+           * The reason why this segment would still be kept after its retention has expired; null if there is none.
+           * Having to wait for the deletion of an earlier segment does not count as a reason.
            */
           holdAtExpiry: string.nullable.or(null).tag(4),
         }).or([]),

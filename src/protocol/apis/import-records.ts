@@ -23,7 +23,7 @@ export const ImportRecords = api({
         endOffset: int64,
         /** The records below this offset are deleted after the import. */
         logStartOffset: int64,
-        /** Any number of batches in the order of their offsets, without a producer id. */
+        /** Any number of record batches, sorted by offset. The batches must not have a producer id. */
         records,
       }),
     }),

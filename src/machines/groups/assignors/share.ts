@@ -12,7 +12,10 @@ import type { Assignment } from '../modern/partitions.ts'
 import { WorkCounter } from '../work-counter.ts'
 import { type Assignee, type Cohort, collectTargets, type PartitionKey, subscribersOf } from './assignor.ts'
 
-/** The assignor name that marks a member as wanting all partitions. Release 0.6 stores the name and ignores it. */
+/**
+ * A share group member requests this assignor to get all partitions of its topics. A broker of release 0.6 stores the
+ * name, but assigns partitions as usual.
+ */
 export const everyPartition = 'every-partition'
 
 /**
@@ -45,9 +48,9 @@ export function* shareAssignor(cohorts: readonly Cohort[]): Steps<Map<string, As
 }
 
 /**
- * Assigns partitions to the members that want all partitions. If that would exceed `assignedPairsMax`, each member gets
- * only a range of consecutive partitions. The ranges are spread evenly, so that every partition is covered, each by
- * about the same number of members.
+ * Assigns partitions to the members that asked for all partitions. The total number of (member, partition) pairs is
+ * limited by `assignedPairsMax`. Above that limit, each member gets only a range of consecutive partitions. The ranges
+ * are spread evenly, so that every partition has about the same number of members, and at least one.
  */
 function* assignRuns(cohorts: readonly Cohort[], work: WorkCounter): Steps<Map<string, PartitionKey[]>> {
   const asking = cohorts.map(({ topics, members }) => ({ topics, members: members.filter(wantsAll) }))
@@ -82,8 +85,10 @@ function* poolsOf(cohorts: readonly Cohort[], work: WorkCounter): Steps<Cohort[]
 
 /**
  * Divides the partitions of `topics` among `members` as Kafka does. Every partition gets the same number of members:
- * the smallest number that leaves no member without a partition. Members keep their previous partitions where the
- * balance allows. Members that want all partitions are counted too, so that the others get no more than on Kafka.
+ * just enough that each member has a partition. Members keep their previous partitions where the balance allows.
+ *
+ * Members that asked for all partitions get nothing here, but they count when the shares are computed. So the other
+ * members get no more partitions than they would on Kafka.
  */
 function* divide({ topics, members }: Cohort, work: WorkCounter): Steps<Holder[]> {
   const byTopic = new Map(topics.map((topic) => [topic.topicId, partitionsOf(topic)]))
@@ -98,7 +103,7 @@ function* divide({ topics, members }: Cohort, work: WorkCounter): Steps<Holder[]
     holders.push({ id, previous, held: new Set() })
     if (work.isStepOver(1 + target.size + previous.length)) yield
   }
-  /** The number of members that may still get one partition more than the quota. */
+  /** Each member gets `quota` partitions. To use up the remainder, this many members may still get one more. */
   let extras = ((sharing * all.length) % members.length) - (members.length - holders.length)
 
   function* deal(size: number, find: (holder: Holder) => Iterable<SharedPartition>): Steps<void> {
@@ -123,7 +128,10 @@ function* divide({ topics, members }: Cohort, work: WorkCounter): Steps<Holder[]
   return holders
 }
 
-/** A queue of the partitions that need more members, with one entry per missing member. The emptiest come first. */
+/**
+ * A queue of the partitions that need more members. A partition appears once for each member that it lacks. Partitions
+ * with the fewest members come first.
+ */
 class Vacancies {
   /** The entries are stored in reverse order, so that most removals are at the end of the array. */
   readonly #entries: SharedPartition[]

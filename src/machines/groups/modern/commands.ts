@@ -26,7 +26,7 @@ export interface ConsumerHeartbeatCommand extends MemberHeartbeat {
 
 export interface ShareHeartbeatCommand extends MemberHeartbeat {
   readonly type: 'shareHeartbeat'
-  /** `everyPartition` if the member wants all partitions of its topics. */
+  /** The value is 'every-partition' if the member asks to be assigned all partitions of its topics. */
   readonly assignor?: string | null
 }
 

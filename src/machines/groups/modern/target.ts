@@ -59,8 +59,9 @@ export function* computeTarget(
 ): Steps<InstallTargetCommand | null> {
   const { cohorts, topics } = yield* resolveSubscriptions(group.members, inputs)
   const isUnchanged = !group.isStale && isSameTopics(group.topics, topics)
-  // Recompute the assignment even without a change in two cases. With a regex subscription, ACLs can change which
-  // topics a member matches. In a share group, an older coordinator may have assigned by different rules.
+  // Two kinds of group need a new assignment even if nothing in the group has changed:
+  // - A group with a regex subscription, because ACLs can change which topics a member matches.
+  // - A share group, because a coordinator of an older release may have used different assignment rules.
   if (isUnchanged && !group.hasRegex && group.type !== 'share') return null
   const assignor =
     group.type === 'share' ? shareAssignorName : preferredAssignor(group.members, inputs.consumerAssignors)
