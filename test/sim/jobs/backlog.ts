@@ -22,7 +22,7 @@ const jobsPerPartition = 3 * javaPollRecords
 const drainMsMax = 2 * jobsPerPartition * jobMs + sessionMs
 /** By this time, every worker has joined and has learned its final assignment. */
 const joinMs = 2 * sessionMs
-/** A short backoff, so that a job whose lock has expired is redelivered, and noticed, before the run ends. */
+/** The backoff is short, so that the test sees the redelivery of a job with an expired lock before the run ends. */
 const backoffMs = 10
 
 export class BacklogWorkload implements Workload {
