@@ -16,8 +16,8 @@ import { caveats, caveatsOf } from './verdicts.ts'
 function withSource(table: string, commands: readonly string[], rows: readonly Row[]): string {
   const runs = runsOf(rows)
   const nodes = [...new Set(runs.map(({ node }) => node))].join(' and ')
-  const lines = commands.map((command) => `\`npm run bench -- ${command}\``).join(' and ')
-  return `${table}\n\nFrom ${lines}: ${originOf(runs)}, Node ${nodes}.`
+  const lines = commands.map((command) => `\`${command}\``).join(', ')
+  return `${table}\n\nFrom \`npm run bench\` (${lines}): ${originOf(runs)}, Node ${nodes}.`
 }
 
 const table = (commands: readonly string[], rows: readonly Row[], contestants?: string[]) =>
@@ -63,8 +63,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
         ['defaults', 'failover', 'start'],
         [...saved('defaults', /^p\d+ ms$/), ...saved('failover'), ...saved('start', /./, /one/)],
       ),
-    client: () => tableOf('client', /records\/s/),
-    queues: () => tableOf('queues', /jobs\/s|p99/, /^(backlog|live|workers|due|shuffled)$/),
+    client: () => tableOf('client', /records\/s/, /single|100$/),
   },
   'docs/kafkajs.md': {
     table: () =>
@@ -73,7 +72,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
   },
   'docs/reference/performance.md': {
     restart: () => tableOf('restart', /start after|MB when/, /partitions/),
-    brokers: () => tableOf('brokers', /memory|connections/, /overhead/),
+    queues: () => tableOf('queues', /jobs\/s|p99/, /^(backlog|live|workers|due|shuffled)$/),
   },
   'docs/internals/benchmarks.md': {
     costs: () => tableOf('defaults', /^CPU µs|kernel|client|compiler|stored/),
@@ -81,22 +80,11 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     start: () =>
       table(['start', 'restart'], [...saved('start', /./, /three/), ...saved('restart', /./, /log/)]),
     brokers: () => tableOf('brokers', /requests/, /two/),
+    overhead: () => tableOf('brokers', /memory|connections/, /overhead/),
     scale: scaleTable,
-    client: () => tableOf('client', /CPU/),
-    queues: () =>
-      [
-        tableOf('queues', /p50/, /^(due|shuffled)$/),
-        tableOf('queues', /./, /^waiting$/),
-        tableOf('queues', /./, /^(scattered|large|ordinary|failover)$/),
-      ].join('\n\n'),
-    kit: () => tableOf('kit'),
-    // The three groups have different contestants.
-    tiered: () =>
-      [/produce|move/, /backlog/, /memory/]
-        .map((scenarios) => tableOf('tiered', /./, scenarios))
-        .join('\n\n'),
+    client: () => [tableOf('client', /CPU/), tableOf('client', /records\/s/, /1024$/)].join('\n\n'),
+    queues: () => tableOf('queues', /p50/, /^(due|shuffled)$/),
     disk: () => table(['defaults'], ratesWith(bareDisk), ['lograft', bareDisk]),
-    limits: () => tableOf('limits'),
   },
 }
 

@@ -87,8 +87,10 @@ t.test('results of different machines or releases are refused', async (t) => {
   t.throws(() => originOf([one, { ...one, release: '0.6.0' }]), /one machine and one release/)
 })
 
-t.test('all saved results come from one machine and one release', async (t) => {
-  const runs = Object.keys(benchmarks).flatMap((name) => Object.values(readResults(name)).flat())
+t.test('all measured results come from one machine and one release', async (t) => {
+  // The benchmark `scale` counts messages in a simulation, and its table names its own release.
+  const measured = Object.keys(benchmarks).filter((name) => name !== 'scale')
+  const runs = measured.flatMap((name) => Object.values(readResults(name)).flat())
   t.match(originOf(runs), /^lograft \d+\.\d+\.\d+ on /)
 })
 
