@@ -17,3 +17,8 @@ export function blankComments(text: string): string {
   if (!/\/[/*]/.test(text)) return text
   return text.replace(tokens, (token) => (isComment(token) ? blank(token) : token))
 }
+
+export function hasUnclosedComment(text: string): boolean {
+  const last = text.match(tokens)?.at(-1) ?? ''
+  return last.startsWith('/*') && !isComment(last)
+}

@@ -12,7 +12,8 @@ import type { RegistryFinder } from './with-client.ts'
 
 export class RecordDecoder {
   readonly #codecs: RegistryCodecs
-  readonly #warned = new Set<Part>()
+  /** Keys and values each get one warning for an unusable schema, and one for bytes that do not match their schema. */
+  readonly #warned = new Set<`${Part} ${'schema' | 'bytes'}`>()
 
   private constructor(codecs: RegistryCodecs) {
     this.#codecs = codecs
@@ -49,14 +50,15 @@ export class RecordDecoder {
       return { schemaId: schema, json, message, isExact: () => encodesTo(codec, json, message, framed) }
     } catch (error) {
       if (!(error instanceof UnusableSchema || error instanceof InvalidValue)) throw error
-      if (!this.#warned.has(part)) {
+      const cause = `${part} ${error instanceof InvalidValue ? 'bytes' : 'schema'}` as const
+      if (!this.#warned.has(cause)) {
         const where = `offset ${record.offset} of partition ${record.partition}`
         const mismatch = error instanceof InvalidValue ? ` (it does not match schema ${schema})` : ''
         printMessage(
           `lograft: warning: the ${part} at ${where} and any like it are printed undecoded: ${error.message}${mismatch}`,
         )
       }
-      this.#warned.add(part)
+      this.#warned.add(cause)
       return null
     }
   }

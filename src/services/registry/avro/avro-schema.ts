@@ -1,7 +1,7 @@
 /** Avro schemas in one canonical form, so that two texts of the same schema are recognized. */
 
 import { messageOf } from '../../../base/errors.ts'
-import { blankComments } from '../../../base/json-comments.ts'
+import { blankComments, hasUnclosedComment } from '../../../base/json-comments.ts'
 import { type AvroType, type NamedType, parseType } from '../../../formats/avro/avro-model.ts'
 import { validateType } from '../../../formats/avro/avro-validation.ts'
 import { invalidSchema } from '../errors.ts'
@@ -48,6 +48,7 @@ export function parseAvro(text: string, references: readonly AvroSchema[] = [], 
     const texts = [...new Set(references.flatMap((reference) => reference.texts)), own]
     return { root, named, json, texts, source, ...own }
   } catch (error) {
+    if (source.includes('/*') && hasUnclosedComment(source)) throw invalidSchema('a /* comment is not closed')
     throw invalidSchema(messageOf(error))
   }
 }

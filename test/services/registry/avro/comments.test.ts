@@ -79,3 +79,8 @@ t.test(
     })
   },
 )
+
+t.test('an unclosed comment is named as the cause, but slashes in a string are not', async (t) => {
+  t.throws(() => parseAvro('{ "type": "int" /* unit }'), /a \/\* comment is not closed/)
+  t.throws(() => parseAvro('{ "type": "int", "doc": "/* unit", }'), /JSON/)
+})

@@ -98,6 +98,7 @@ t.test('produce restores what consume prints, byte for byte', async (t) => {
     decoded.stderr,
     /warning: the value at offset \d of partition 0 and any like it are printed undecoded/,
   )
+  t.equal(decoded.stderr.match(/warning: the value/g)?.length, 2, 'an unknown schema does not hide bad bytes')
   await runWithInput(raw.stdout, 'produce', 'raw', '--input', 'json')
   const asWindowsSavesIt = Buffer.from(`\ufeff${decoded.stdout}\n`.replaceAll('\n', ' \r\n'), 'utf16le')
   await runWithInput(asWindowsSavesIt, 'produce', 'decoded', '--input', 'json', '--registry', url)
