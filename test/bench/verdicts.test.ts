@@ -56,10 +56,10 @@ t.test('a verdict compares with the other build, and with the targets', async (t
 })
 
 t.test('a target may name the other build as its peer', async (t) => {
-  const run = runOf({ lograft: [turn(120, 1)], [otherBuild]: [turn(100, 1)] })
+  const run = runOf({ lograft: [turn(90, 1)], [otherBuild]: [turn(100, 1)] })
   t.equal(
     verdictsOf(workloads, { 'java-100': [run] }).at(-1),
-    "java-100: MB/s is 1.20 of the other build's: the requirement of 1.30 is MISSED",
+    "java-100: MB/s is 0.90 of the other build's: the requirement of 1.00 is MISSED",
   )
 })
 
