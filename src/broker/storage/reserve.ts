@@ -150,12 +150,18 @@ function succeeds(action: () => void): boolean {
   }
 }
 
+/** All calls of `noise` share this memory, because V8 marks its whole heap for every 30 MB or so of new buffers. */
+let noiseMemory = new Int32Array(0)
+
 /**
- * Returns pseudorandom bytes. A file system could compress or deduplicate zeros, which would reserve no space.
+ * Returns pseudorandom bytes, which are valid until the next call. A file system could compress or deduplicate zeros,
+ * which would reserve no space.
  * @source Marsaglia, "Xorshift RNGs"
  */
 function noise(bytes: number, seed: number): Buffer {
-  const words = new Int32Array(Math.ceil(bytes / 4))
+  const wordCount = Math.ceil(bytes / 4)
+  if (noiseMemory.length < wordCount) noiseMemory = new Int32Array(wordCount)
+  const words = noiseMemory.subarray(0, wordCount)
   let state = Math.imul(seed + 1, 0x9e3779b1) || 1
   for (let at = 0; at < words.length; at++) {
     state ^= state << 13

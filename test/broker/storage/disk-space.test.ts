@@ -162,6 +162,25 @@ t.test(
   },
 )
 
+t.test('the reserve writes different bytes to each file, from the same memory', async (t) => {
+  const { mount, device } = new Scene()
+  const memories = new Set<ArrayBufferLike>()
+  const open = mount.open.bind(mount)
+  mount.open = (path, mode) => {
+    const file = open(path, mode)
+    const write = file.write.bind(file)
+    file.write = (buffers, position) => {
+      for (const { buffer } of buffers) memories.add(buffer)
+      write(buffers, position)
+    }
+    return file
+  }
+  t.ok(new Reserve(mount, '/data', 4 * 65_536).grow(4 * 65_536))
+  t.equal(memories.size, 1)
+  const contents = [0, 1, 2, 3].map((number) => device.bytesOf(`/data/reserve/${number}`).toString('hex'))
+  t.equal(new Set(contents).size, 4)
+})
+
 t.test('a data directory without a reserve does not run out of space by getting one', async (t) => {
   for (const [freeBytes, reserveBytes] of [
     [0, 0],
