@@ -68,11 +68,6 @@ export interface RequestQuota {
   mutate<T>(partitions: number, whenExceeded: WhenExceeded, act: () => Promise<T>): Promise<T>
 }
 
-export const noQuota: RequestQuota = {
-  admitFetch: () => Infinity,
-  mutate: (_partitions, _whenExceeded, act) => act(),
-}
-
 /** @param since the first version of the API whose clients know THROTTLING_QUOTA_EXCEEDED */
 export function rejectSince(since: number, version: number): WhenExceeded {
   return version >= since ? 'rejectAndMute' : 'mute'

@@ -66,13 +66,6 @@ export function checkCount(count: number, what: string, limit: number): void {
     throw new Refused('INVALID_REQUEST', `the request has ${count} ${what}, and the limit is ${limit}`)
 }
 
-/**
- * Returns the limit on the total number of list entries in a request. An entry can be a single byte on the
- * wire, yet cost an object and often a row of the response. The limit grows with the cluster, so that a
- * request can name all partitions.
- */
-export const entriesMaxOf = (partitions: number): number => Math.max(1_000_000, 10 * partitions)
-
 const repeatsMax = 1000
 
 /**

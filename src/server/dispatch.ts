@@ -12,9 +12,9 @@ import type { RequestOrigin } from '../base/request-origin.ts'
 import { Writer } from '../base/writer.ts'
 import type { Broker } from '../broker/broker.ts'
 import { unsupportedApiVersions } from '../handlers/cluster/api-versions.ts'
-import { type ApiHandler, noResponse, type RequestContext } from '../handlers/handler.ts'
-import { noQuota } from '../handlers/request-context.ts'
-import { entriesMaxOf, errorFields } from '../handlers/request-parts.ts'
+import { type ApiHandler, entriesMaxOf, noResponse, type RequestContext } from '../handlers/handler.ts'
+import type { RequestQuota } from '../handlers/request-context.ts'
+import { errorFields } from '../handlers/request-parts.ts'
 import type { ResponsePart } from '../io/deferred-bytes.ts'
 import { ApiVersions } from '../protocol/apis/api-versions.ts'
 import { decodeRequestHeader, encodeResponseHeader, peekApi } from '../protocol/header.ts'
@@ -44,6 +44,11 @@ export type EncodedResponse = {
   readonly buffers: readonly ResponsePart[]
   readonly references: readonly Buffer[]
 } | null
+
+const noQuota: RequestQuota = {
+  admitFetch: () => Infinity,
+  mutate: (_partitions, _whenExceeded, act) => act(),
+}
 
 export class Dispatch {
   readonly #broker: Broker

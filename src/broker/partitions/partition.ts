@@ -71,6 +71,11 @@ export type { AppendOptions, AppendResult, FetchLimits, PinnedExtent, RemoteBatc
 /** Values of `isolation.level`: whether a consumer sees the records of transactions before their end. */
 export type IsolationLevel = 'read_uncommitted' | 'read_committed'
 
+/** Returns the name of a request's isolation level, which is 1 for `read_committed`. */
+export function isolationOf({ isolationLevel }: { readonly isolationLevel: number }): IsolationLevel {
+  return isolationLevel === 1 ? 'read_committed' : 'read_uncommitted'
+}
+
 export interface EpochEnd {
   readonly epoch: number
   readonly endOffset: number
@@ -80,6 +85,9 @@ export interface PartitionWatcher {
   /** Called when the partition's readable records, or its ability to serve clients, may have changed. */
   partitionChanged(): void
 }
+
+/** How long a partition with a single replica waits for its disk, in ms: the usual timeout of clients. */
+const ownDiskMs = 30_000
 
 export class Partition {
   readonly topic: Topic
@@ -227,6 +235,15 @@ export class Partition {
    */
   append(records: Buffer, options: AppendOptions): AppendResult {
     return this.#appender.append(records, options)
+  }
+
+  /**
+   * How long a request waits for a commit, in ms. As in Kafka, `timeoutMs` bounds only the wait for other brokers: 0 or
+   * -1 succeeds on a partition with a single replica, and times out at once on others.
+   * @source Kafka's DelayedProduce and DelayedDeleteRecords
+   */
+  commitTimeoutMs(timeoutMs: number): number {
+    return Math.max(timeoutMs, this.replica.isSingleVoter ? ownDiskMs : 0)
   }
 
   /**

@@ -1,8 +1,6 @@
 /** The access that the APIs for records require. @source Kafka's KafkaApis */
 
-import { type ErrorName, errorCode, errorName } from '../../base/error-codes.ts'
-import type { TopicToFetch } from '../../broker/fetch/fetch-session.ts'
-import type { Topic } from '../../machines/cluster/state.ts'
+import { errorCode } from '../../base/error-codes.ts'
 import { onCluster, onTopic, onTransactionalId } from '../../protocol/acl.ts'
 import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import { DeleteRecords } from '../../protocol/apis/delete-records.ts'
@@ -16,7 +14,6 @@ import { Produce } from '../../protocol/apis/produce.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { batchHeaderSize, isTransactional } from '../../records/batch.ts'
 import { accessTo, denialOf, onRequestedTopic, type Requirement, refusalOf } from '../access.ts'
-import { findTopic } from '../find-partition.ts'
 import type { RequestContext } from '../handler.ts'
 import type { ErrorFields } from '../request-parts.ts'
 
@@ -97,7 +94,8 @@ export const importRecordsAccess = accessTo(ImportRecords)
 
 type FetchedTopic = ResponseInput<typeof Fetch>['responses'][number]
 
-function toRead(
+/** What a fetch requires for one of its topics. */
+export function fetchRequirement(
   { topic = '', topicId = '' }: Omit<FetchedTopic, 'partitions'>,
   context: RequestContext,
 ): Requirement {
@@ -122,7 +120,7 @@ export const fetchAccess = accessTo(Fetch).redact((response, context) => ({
     const isDenied = topic.partitions.every(
       (row) => row.errorCode === errorCode('TOPIC_AUTHORIZATION_FAILED'),
     )
-    const error = isDenied ? null : denialOf(toRead(topic, context), context)
+    const error = isDenied ? null : denialOf(fetchRequirement(topic, context), context)
     if (error === null) return topic
     return {
       ...topic,
@@ -130,22 +128,6 @@ export const fetchAccess = accessTo(Fetch).redact((response, context) => ({
     }
   }),
 }))
-
-/** Returns a topic of a fetch if the sender may read it. The error does not reveal whether the topic exists. */
-export function findReadableTopic(
-  { replicaId, replicaState }: RequestOf<typeof Fetch>,
-  context: RequestContext,
-  requested: TopicToFetch,
-): Topic | ErrorName {
-  const { broker, permissions, version } = context
-  // Refuse a client that claims to be a replica, and would read uncommitted records (CVE-2018-1288). Replicas use a
-  // different protocol.
-  if (Math.max(replicaId, replicaState.replicaId) >= 0) return 'TOPIC_AUTHORIZATION_FAILED'
-  const denial =
-    permissions === null ? null : denialOf(toRead(requested, context), { ...context, permissions })
-  if (denial !== null) return errorName(denial.errorCode)
-  return findTopic(broker, { name: requested.topic, topicId: requested.topicId }, version >= topicIdsSince)
-}
 
 export const listOffsetsAccess = accessTo(ListOffsets).each(
   'topics',

@@ -10,7 +10,7 @@ import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { findPartition } from '../find-partition.ts'
 import { handler } from '../handler.ts'
 import { deleteRecordsAccess } from './access.ts'
-import { commitTimeoutMs, untilCommitted } from './until-committed.ts'
+import { untilCommitted } from './until-committed.ts'
 
 export const deleteRecordsHandler = handler(
   DeleteRecords,
@@ -25,7 +25,7 @@ export const deleteRecordsHandler = handler(
             const outcome =
               typeof partition === 'string'
                 ? partition
-                : await advance(broker, partition, offset, commitTimeoutMs(partition, request.timeoutMs))
+                : await advance(broker, partition, offset, partition.commitTimeoutMs(request.timeoutMs))
             return typeof outcome === 'string'
               ? { partitionIndex, errorCode: errorCode(outcome), lowWatermark: -1 }
               : { partitionIndex, errorCode: 0, lowWatermark: outcome }

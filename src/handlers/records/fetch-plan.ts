@@ -12,8 +12,7 @@ import type { Topic } from '../../machines/cluster/state.ts'
 import type { Fetch } from '../../protocol/apis/fetch.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import type { RequestContext } from '../handler.ts'
-import { findReadableTopic } from './access.ts'
-import { type FetchStatus, fetchStatus } from './fetch-status.ts'
+import { type FetchStatus, fetchStatus, findReadableTopic } from './fetch-status.ts'
 
 export class FetchPlan implements ActiveFetch {
   readonly #request: RequestOf<typeof Fetch>

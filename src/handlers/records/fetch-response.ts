@@ -14,12 +14,13 @@ import type {
 import { noReadReplica } from '../../broker/fetch/replica-selector.ts'
 import { wasEvicted } from '../../broker/partitions/both-tiers.ts'
 import { isSkipped } from '../../broker/partitions/consumer-read.ts'
-import type {
-  EpochEnd,
-  IsolationLevel,
-  Partition,
-  PinnedExtent,
-  RemoteBatches,
+import {
+  type EpochEnd,
+  type IsolationLevel,
+  isolationOf,
+  type Partition,
+  type PinnedExtent,
+  type RemoteBatches,
 } from '../../broker/partitions/partition.ts'
 import type { ResponsePart } from '../../io/deferred-bytes.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
@@ -29,7 +30,6 @@ import { joinEmptyBatches } from '../../records/empty-batch.ts'
 import type { RequestContext } from '../handler.ts'
 import type { FetchPlan } from './fetch-plan.ts'
 import type { FetchStatus } from './fetch-status.ts'
-import { isolationOf } from './isolation.ts'
 import { LeaderHints, type NodeEndpoint } from './leader-hints.ts'
 
 interface PartitionResponse {

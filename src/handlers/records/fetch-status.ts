@@ -1,18 +1,20 @@
 /** Decides, without reading records, what a Fetch request would get from one partition now. */
-import type { ErrorName } from '../../base/error-codes.ts'
+import { type ErrorName, errorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
-import type { PartitionToFetch, SessionEntry } from '../../broker/fetch/fetch-session.ts'
+import type { PartitionToFetch, SessionEntry, TopicToFetch } from '../../broker/fetch/fetch-session.ts'
 import { leaderToReturnTo, noReadReplica, preferredReadReplica } from '../../broker/fetch/replica-selector.ts'
-import type { EpochEnd, Partition } from '../../broker/partitions/partition.ts'
+import { type EpochEnd, isolationOf, type Partition } from '../../broker/partitions/partition.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { Fetch } from '../../protocol/apis/fetch.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
-import { findPartitionOf } from '../find-partition.ts'
+import { denialOf } from '../access.ts'
+import { findPartitionOf, findTopic } from '../find-partition.ts'
 import type { RequestContext } from '../handler.ts'
-import { isolationOf } from './isolation.ts'
+import { fetchRequirement } from './access.ts'
 
 /** The first version whose clients can read from a follower (KIP-392). */
 const followerReadsSince = 11
+const topicIdsSince = 13
 
 export interface FetchStatus {
   /** The topic; null when it is unknown or access is denied. */
@@ -30,6 +32,22 @@ export interface FetchStatus {
   readonly availableBytes: number
   /** Whether the records are on their way from the object store. They do not count as available yet. */
   readonly isDownloading: boolean
+}
+
+/** Returns a topic of a fetch if the sender may read it. The error does not reveal whether the topic exists. */
+export function findReadableTopic(
+  { replicaId, replicaState }: RequestOf<typeof Fetch>,
+  context: RequestContext,
+  requested: TopicToFetch,
+): Topic | ErrorName {
+  const { broker, permissions, version } = context
+  // Refuse a client that claims to be a replica, and would read uncommitted records (CVE-2018-1288). Replicas use a
+  // different protocol.
+  if (Math.max(replicaId, replicaState.replicaId) >= 0) return 'TOPIC_AUTHORIZATION_FAILED'
+  const denial =
+    permissions === null ? null : denialOf(fetchRequirement(requested, context), { ...context, permissions })
+  if (denial !== null) return errorName(denial.errorCode)
+  return findTopic(broker, { name: requested.topic, topicId: requested.topicId }, version >= topicIdsSince)
 }
 
 export function fetchStatus(

@@ -13,7 +13,6 @@ import { findPartitionOf } from '../find-partition.ts'
 import { handler } from '../handler.ts'
 import { catchRefused, mapBounded, noError } from '../request-parts.ts'
 import { importRecordsAccess } from './access.ts'
-import { commitTimeoutMs } from './until-committed.ts'
 
 type Import = RequestOf<typeof ImportRecords>['topics'][number]['partitions'][number]
 
@@ -73,7 +72,7 @@ async function importInto(broker: Broker, partition: Partition, part: Import, de
     if (logStartOffset > partition.start) await partition.deleteRecords(logStartOffset)
   }
   const { clock } = broker.world
-  await withTimeout(clock, complete(), commitTimeoutMs(partition, deadlineMs - clock.monotonic()), () => {
+  await withTimeout(clock, complete(), partition.commitTimeoutMs(deadlineMs - clock.monotonic()), () => {
     throw new Refused('REQUEST_TIMED_OUT', 'not committed within the timeout, but it may still be')
   })
 }

@@ -8,7 +8,7 @@
 
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import type { IsolationLevel, Partition } from '../../broker/partitions/partition.ts'
+import { type IsolationLevel, isolationOf, type Partition } from '../../broker/partitions/partition.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
@@ -16,7 +16,6 @@ import { findPartition, replicaRefusal } from '../find-partition.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { checkRepeatedPartitions } from '../request-parts.ts'
 import { listOffsetsAccess } from './access.ts'
-import { isolationOf } from './isolation.ts'
 import { untilCommitted } from './until-committed.ts'
 
 type RequestedPartition = RequestOf<typeof ListOffsets>['topics'][number]['partitions'][number]

@@ -23,7 +23,6 @@ import type { RecordError } from '../../records/validate.ts'
 import type { ValidBatch } from '../../records/validate-records.ts'
 import { findPartitionOf } from '../find-partition.ts'
 import { BatchAdmission, type ProduceTerms } from './admission.ts'
-import { commitTimeoutMs } from './until-committed.ts'
 
 type BatchState =
   | 'validating'
@@ -241,7 +240,7 @@ export class ProducedBatch implements OrderedBatch {
   /** Enters a state that depends on other brokers, which may be unreachable. */
   #enterTimed(state: 'waiting' | 'committing', partition: Partition): void {
     const { acks, timeoutMs } = this.#terms
-    this.timeoutMs = acks === -1 ? commitTimeoutMs(partition, timeoutMs) : Math.max(timeoutMs, backPressureMs)
+    this.timeoutMs = acks === -1 ? partition.commitTimeoutMs(timeoutMs) : Math.max(timeoutMs, backPressureMs)
     this.#enter(state)
   }
 

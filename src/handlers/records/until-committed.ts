@@ -2,18 +2,6 @@ import { Refused } from '../../base/errors.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
 import type { Clock } from '../../io/world.ts'
 
-/** How long a partition with a single replica waits for its disk, in ms: the usual timeout of clients. */
-const ownDiskMs = 30_000
-
-/**
- * How long a request waits until `partition` has committed, in ms. As in Kafka, `timeoutMs` bounds only the wait for
- * other brokers: 0 or -1 succeeds on a partition with a single replica, and times out at once on others.
- * @source Kafka's DelayedProduce and DelayedDeleteRecords
- */
-export function commitTimeoutMs({ replica }: Partition, timeoutMs: number): number {
-  return Math.max(timeoutMs, replica.isSingleVoter ? ownDiskMs : 0)
-}
-
 /**
  * Resolves when all records that the leader has now are committed. A response that depends on the high watermark waits
  * for this, so that it covers records acknowledged with acks=1.
