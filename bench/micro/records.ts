@@ -1,8 +1,7 @@
 /** Batches and their codecs, at 64 KiB. */
 import { crc32c } from '../../src/base/crc32c.ts'
 import { batchHeaderSize } from '../../src/records/batch.ts'
-import { codecs, compress, expand } from '../../src/records/codecs.ts'
-import { expandProduced } from '../../src/records/produced-payload.ts'
+import { codecs, compress, expand, expandProduced } from '../../src/records/codecs.ts'
 import { scanRecords } from '../../src/records/record-scan.ts'
 import { BatchBuilder, forEachRecord } from '../../src/records/records.ts'
 import { validateHeader } from '../../src/records/validate.ts'

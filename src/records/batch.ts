@@ -148,6 +148,28 @@ export function lastSequence(buffer: Buffer, at: number): number {
   return last > 0x7fffffff ? last - 0x80000000 : last
 }
 
+/** The place of a batch among those of its producer. */
+export interface ProducerSequence {
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly baseSequence: number
+  /** The base sequence of the next batch. */
+  readonly nextSequence: number
+}
+
+/** The sequence of the batch at the start of `buffer`; null if it has no producer id, or its header is incomplete. */
+export function producerSequence(buffer: Buffer): ProducerSequence | null {
+  const id = buffer.length < batchHeaderSize ? -1 : producerId(buffer, 0)
+  if (id < 0) return null
+  const last = lastSequence(buffer, 0)
+  return {
+    producerId: id,
+    producerEpoch: producerEpoch(buffer, 0),
+    baseSequence: baseSequence(buffer, 0),
+    nextSequence: last === 0x7fffffff ? 0 : last + 1,
+  }
+}
+
 export function recordCount(buffer: Buffer, at: number): number {
   return int32At(buffer, at + 57)
 }

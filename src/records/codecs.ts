@@ -3,10 +3,12 @@
  * use, and each codec also has an implementation in TypeScript or WebAssembly.
  */
 import { ExpandedTooLarge } from './errors.ts'
-import { compressGzip, expandGzip } from './gzip.ts'
-import { compressLz4, expandLz4, lz4Implementation } from './lz4-frame.ts'
-import { compressSnappy, expandSnappy, snappyImplementation } from './snappy.ts'
-import { compressZstd, expandZstd, zstdImplementation } from './zstd.ts'
+import { compressGzip, expandGzip, expandSingleGzipMember } from './gzip.ts'
+import { compressLz4, expandLz4, expandProducedLz4, lz4Implementation } from './lz4-frame.ts'
+import { allocateScratch } from './scratch.ts'
+import { compressSnappy, expandSnappy, isSingleSnappyStream, snappyImplementation } from './snappy.ts'
+import { compressZstd, expandProducedZstd, expandZstd, zstdImplementation } from './zstd.ts'
+import { zstdFrames } from './zstd-frame.ts'
 
 /** Named as in `compression.type`, at the index that a batch's attributes hold. */
 export const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
@@ -59,6 +61,42 @@ export function expand(codec: Codec, bytes: Buffer, maxBytes: number): Buffer {
       return expandLz4(bytes, maxBytes)
     case 'zstd':
       return expandZstd(bytes, maxBytes)
+  }
+}
+
+export interface ProducedPayload {
+  /** Valid until this thread decompresses anything else. */
+  readonly records: Buffer
+  /** Whether every client can decompress it. Otherwise the broker has to compress the records again. */
+  readonly isPortable: boolean
+}
+
+/**
+ * Decompresses what a producer has sent. The libraries of Kafka's clients agree only on the usual form of each codec, a
+ * single frame with nothing after it.
+ * @param maxBytes bounds the result of decompression; it does not apply to the codec 'none'
+ * @throws as `expand`; CorruptPayload also for what Kafka cannot decompress
+ */
+export function expandProduced(codec: Codec, payload: Buffer, maxBytes: number): ProducedPayload {
+  switch (codec) {
+    case 'none':
+      return { records: payload, isPortable: true }
+    case 'gzip': {
+      const records = expandSingleGzipMember(payload, maxBytes, allocateScratch)
+      return { records: records ?? expand(codec, payload, maxBytes), isPortable: records !== null }
+    }
+    case 'snappy':
+      return {
+        records: expandSnappy(payload, maxBytes, allocateScratch),
+        isPortable: isSingleSnappyStream(payload),
+      }
+    case 'lz4':
+      return { records: expandProducedLz4(payload, maxBytes), isPortable: true }
+    case 'zstd': {
+      const frames = zstdFrames(payload)
+      const isPortable = frames[0]?.from === 0 && frames[0].end === payload.length
+      return { records: expandProducedZstd(payload, frames, maxBytes), isPortable }
+    }
   }
 }
 

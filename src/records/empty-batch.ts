@@ -30,38 +30,6 @@ export function withoutRecords(buffer: Buffer, at: number): Buffer {
 /** The last offset delta of a batch is an int32. */
 export const emptyBatchOffsetsMax = 0x7fffffff
 
-/**
- * Replaces adjacent empty batches by one. A log keeps them apart at marks and for their producers, which means
- * nothing to a consumer, and kafka-go panics on the second. The result shares memory with `runs`.
- * @param runs whole batches in the order of their offsets; a buffer may hold several
- */
-export function joinEmptyBatches(runs: readonly Buffer[]): Buffer[] {
-  const joined: Buffer[] = []
-  /** The first offset of the empty batches that were seen last; -1 after a batch with records. */
-  let emptyFrom = -1
-  for (const run of runs) {
-    let from = 0
-    for (let at = 0, size = 0; run.length - at >= batch.batchHeaderSize; at += size) {
-      size = batch.batchSize(run, at)
-      // Stop at a damaged length, which is for the consumer to report.
-      if (size < batch.batchHeaderSize) break
-      if (size > batch.batchHeaderSize || batch.recordCount(run, at) !== 0) emptyFrom = -1
-      else if (emptyFrom < 0) emptyFrom = batch.baseOffset(run, at)
-      else {
-        const before = at > from ? run.subarray(from, at) : (joined.pop() as Buffer)
-        if (before.length > size) joined.push(before.subarray(0, -size))
-        const end = batch.nextOffset(run, at)
-        joined.push(
-          emptyBatch(Math.max(emptyFrom, end - emptyBatchOffsetsMax), end, batch.leaderEpoch(run, at)),
-        )
-        from = at + size
-      }
-    }
-    if (from < run.length) joined.push(from === 0 ? run : run.subarray(from))
-  }
-  return joined
-}
-
 function completed(bytes: Buffer, baseOffset: number, leaderEpoch: number): Buffer {
   batch.stamp(bytes, 0, { baseOffset, leaderEpoch })
   bytes.writeInt32BE(bytes.length - batch.batchOverhead, 8)

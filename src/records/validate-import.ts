@@ -5,9 +5,9 @@
  */
 import { Refused } from '../base/errors.ts'
 import * as batch from './batch.ts'
+import { expandProduced } from './codecs.ts'
 import { ExpandedTooLarge, MalformedRecords } from './errors.ts'
 import { normalizeRecords } from './normalize.ts'
-import { expandProduced } from './produced-payload.ts'
 import { withRecords } from './recompress.ts'
 import { scanRecords } from './record-scan.ts'
 import { checkBatch } from './scan.ts'

@@ -18,18 +18,18 @@ t.test("the image's Node has both native decoders", { skip }, async (t) => {
 })
 
 t.test('they pass the tests of produced payloads', { skip }, async (t) => {
-  const { status, stdout, stderr } = run(pathOf('produced-payload.test.js'))
+  const { status, stdout, stderr } = run(pathOf('codecs-produced.test.js'))
   t.equal(status, 0, 'exit status', { stdout, stderr })
 })
 
 t.test('so do the decoders that replace them without koffi', { skip }, async (t) => {
-  const { status, stdout, stderr } = run('--no-addons', pathOf('produced-payload.test.js'))
+  const { status, stdout, stderr } = run('--no-addons', pathOf('codecs-produced.test.js'))
   t.equal(status, 0, 'exit status', { stdout, stderr })
 })
 
 t.test('zstd is accepted with neither koffi nor WebAssembly', { skip }, async (t) => {
   const program =
     "String(require(process.argv[1]).expandProduced('zstd', zlib.zstdCompressSync('abc'), 3).records)"
-  const module = pathOf('../../src/records/produced-payload.js')
+  const module = pathOf('../../src/records/codecs.js')
   t.equal(run('--no-addons', '--jitless', '-p', program, module).stdout, 'abc\n')
 })

@@ -1,11 +1,17 @@
 import { gzipSync } from 'node:zlib'
 import t from 'tap'
 import { xxh32 } from '../../src/base/xxh32.ts'
-import { type Codec, codecImplementations, codecs, compress, expand } from '../../src/records/codecs.ts'
+import {
+  type Codec,
+  codecImplementations,
+  codecs,
+  compress,
+  expand,
+  expandProduced,
+} from '../../src/records/codecs.ts'
 import { CorruptPayload, ExpandedTooLarge } from '../../src/records/errors.ts'
 import { typescriptLz4 } from '../../src/records/lz4-block.ts'
 import { compressLz4, expandLz4, nativeLz4 } from '../../src/records/lz4-frame.ts'
-import { expandProduced } from '../../src/records/produced-payload.ts'
 import { compressSnappy, expandSnappy, nativeSnappy } from '../../src/records/snappy.ts'
 import { typescriptSnappy } from '../../src/records/snappy-block.ts'
 import { compressZstd, expandZstd } from '../../src/records/zstd.ts'

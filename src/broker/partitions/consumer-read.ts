@@ -1,14 +1,15 @@
-/** Reads the log for consumers, some of which stall on a response whose batches hold no records. */
+/** Reads the log for consumers, some of which mishandle the empty batches that compaction leaves. */
 import { releaseAll } from '../../base/buffer-pool.ts'
 import type { FetchLimits, LogView, ReadBatches } from '../../log/log.ts'
 import type { RemoteBatches, RemoteLog } from '../../log/remote-log.ts'
-import { recordCount } from '../../records/batch.ts'
+import * as batch from '../../records/batch.ts'
+import { emptyBatch, emptyBatchOffsetsMax } from '../../records/empty-batch.ts'
 import { batchPositions } from '../../records/scan.ts'
 
 /**
- * Like `Log.read`, but skips the empty batches that compaction leaves if the result would hold nothing else. Otherwise
- * kafkajs fetches the same offset forever. At the end of the log the empty batches are returned, because other clients
- * learn from them that they have reached the end.
+ * Like `Log.read`, but skips empty batches if the result would hold nothing else. Otherwise kafkajs fetches the same
+ * offset forever. At the end of the log the empty batches are returned, because other clients learn from them that
+ * they have reached the end.
  */
 export function readForConsumer(
   log: Pick<LogView, 'read'>,
@@ -51,7 +52,39 @@ export function isSkipped(read: ReadBatches, { boundOffset }: FetchLimits): bool
 
 function hasRecords({ batches }: ReadBatches): boolean {
   for (const run of batches) {
-    for (const at of batchPositions(run)) if (recordCount(run, at) > 0) return true
+    for (const at of batchPositions(run)) if (batch.recordCount(run, at) > 0) return true
   }
   return false
+}
+
+/**
+ * Replaces adjacent empty batches by one. A log keeps them apart at control entries and for their producers, which means
+ * nothing to a consumer, and kafka-go panics on the second. The result shares memory with `runs`.
+ * @param runs whole batches in the order of their offsets; a buffer may hold several
+ */
+export function joinEmptyBatches(runs: readonly Buffer[]): Buffer[] {
+  const joined: Buffer[] = []
+  /** The first offset of the empty batches that were seen last; -1 after a batch with records. */
+  let emptyFrom = -1
+  for (const run of runs) {
+    let from = 0
+    for (let at = 0, size = 0; run.length - at >= batch.batchHeaderSize; at += size) {
+      size = batch.batchSize(run, at)
+      // Stop at a damaged length, which is for the consumer to report.
+      if (size < batch.batchHeaderSize) break
+      if (size > batch.batchHeaderSize || batch.recordCount(run, at) !== 0) emptyFrom = -1
+      else if (emptyFrom < 0) emptyFrom = batch.baseOffset(run, at)
+      else {
+        const before = at > from ? run.subarray(from, at) : (joined.pop() as Buffer)
+        if (before.length > size) joined.push(before.subarray(0, -size))
+        const end = batch.nextOffset(run, at)
+        joined.push(
+          emptyBatch(Math.max(emptyFrom, end - emptyBatchOffsetsMax), end, batch.leaderEpoch(run, at)),
+        )
+        from = at + size
+      }
+    }
+    if (from < run.length) joined.push(from === 0 ? run : run.subarray(from))
+  }
+  return joined
 }

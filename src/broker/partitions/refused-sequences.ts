@@ -18,8 +18,9 @@
  */
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
+import type { ProducerSequence } from '../../records/batch.ts'
 import { PartitionTable } from './partition-table.ts'
-import type { OrderedBatch, ProducerSequence, RetryOrder } from './retry-order.ts'
+import type { OrderedBatch, RetryOrder } from './retry-order.ts'
 
 /** Consecutive batches of one producer that a partition has refused. */
 interface RefusedRun extends ProducerSequence, Pick<OrderedBatch, 'topicId' | 'index'> {

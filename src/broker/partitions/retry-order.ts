@@ -4,29 +4,7 @@
  * producer is idempotent, and otherwise the `ProduceOrder` of its connection.
  */
 import type { Refused } from '../../base/errors.ts'
-import * as batch from '../../records/batch.ts'
-
-/** The place of a batch among those of its producer. */
-export interface ProducerSequence {
-  readonly producerId: number
-  readonly producerEpoch: number
-  readonly baseSequence: number
-  /** The base sequence of the next batch. */
-  readonly nextSequence: number
-}
-
-/** Returns null for a batch without a producer id. */
-export function producerSequence(records: Buffer): ProducerSequence | null {
-  const producerId = records.length < batch.batchHeaderSize ? -1 : batch.producerId(records, 0)
-  if (producerId < 0) return null
-  const lastSequence = batch.lastSequence(records, 0)
-  return {
-    producerId,
-    producerEpoch: batch.producerEpoch(records, 0),
-    baseSequence: batch.baseSequence(records, 0),
-    nextSequence: lastSequence === 0x7fffffff ? 0 : lastSequence + 1,
-  }
-}
+import type { ProducerSequence } from '../../records/batch.ts'
 
 export interface OrderedBatch {
   readonly topicId: string

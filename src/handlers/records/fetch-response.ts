@@ -13,7 +13,7 @@ import type {
 } from '../../broker/fetch/fetch-session.ts'
 import { noReadReplica } from '../../broker/fetch/replica-selector.ts'
 import { wasEvicted } from '../../broker/partitions/both-tiers.ts'
-import { isSkipped } from '../../broker/partitions/consumer-read.ts'
+import { isSkipped, joinEmptyBatches } from '../../broker/partitions/consumer-read.ts'
 import {
   type EpochEnd,
   type IsolationLevel,
@@ -26,7 +26,6 @@ import type { ResponsePart } from '../../io/deferred-bytes.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { type Fetch, fetchSessionEpoch } from '../../protocol/apis/fetch.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
-import { joinEmptyBatches } from '../../records/empty-batch.ts'
 import type { RequestContext } from '../handler.ts'
 import type { FetchPlan } from './fetch-plan.ts'
 import type { FetchStatus } from './fetch-status.ts'
