@@ -4,8 +4,7 @@ import { batchHeaderSize } from '../../src/records/batch.ts'
 import { codecs, compress, expand, expandProduced } from '../../src/records/codecs.ts'
 import { scanRecords } from '../../src/records/record-scan.ts'
 import { BatchBuilder, forEachRecord } from '../../src/records/records.ts'
-import { validateHeader } from '../../src/records/validate.ts'
-import { validateRecords } from '../../src/records/validate-records.ts'
+import { validateHeader, validateRecords } from '../../src/records/validate.ts'
 import type { Micro, MicroGroup } from './group.ts'
 import { payload } from './payload.ts'
 
@@ -15,14 +14,11 @@ export function open(): MicroGroup {
   const large = Buffer.alloc(bytes, 'lograft')
   const { batch, records } = payload(100, bytes)
   const value = Buffer.alloc(100, 'x')
-  const rules = {
+  const topic = {
     maxBatchBytes: 1 << 20,
-    version: 9,
     timestampType: 'CreateTime',
     timestampBeforeMaxMs: Number.POSITIVE_INFINITY,
     timestampAfterMaxMs: Number.POSITIVE_INFINITY,
-    nowMs: Date.now(),
-    partition: 'micro-0',
     expandedBytesMax: 1 << 20,
     compression: null,
     recordBytesMax: Infinity,
@@ -30,8 +26,12 @@ export function open(): MicroGroup {
     needsKeys: false,
     needsSchemaIds: false,
     retentionMs: Infinity,
-    allowsDelays: true,
   } as const
+  const rules = {
+    partition: 'micro-0',
+    topic,
+    request: { version: 9, nowMs: Date.now(), allowsDelays: true },
+  }
   const micros = [
     { what: 'crc32c of 100 B', pieces: 100, run: () => times(100, () => crc32c(value)) },
     { what: 'crc32c of 64 KiB', run: () => crc32c(large) },

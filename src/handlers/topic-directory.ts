@@ -1,10 +1,10 @@
 /** What Metadata and DescribeConfigs would tell the gateway about a topic, without the cost of a request. */
 import type { Broker } from '../broker/broker.ts'
-import { produceRules } from '../broker/partitions/component-settings.ts'
+import { topicRules } from '../broker/partitions/component-settings.ts'
 import { topicSettings } from '../config/topic-settings.ts'
 import { isEnabled } from '../machines/cluster/features.ts'
 import { Produce } from '../protocol/apis/produce.ts'
-import type { ProduceRules } from '../records/validate.ts'
+import type { ProduceRules } from '../records/produce-rules.ts'
 import { leaderOf, type PartitionLeadership } from './partition-state.ts'
 
 export class BrokerTopics {
@@ -27,9 +27,14 @@ export class BrokerTopics {
     const { image, settings, world } = this.#broker
     const topic = image.topics.byId(topicId)
     if (topic === undefined) return undefined
-    return produceRules(
-      { name: topic.name, settings: topicSettings(settings, topic.configs) },
-      { version: Produce.max, nowMs: world.clock.now(), allowsDelays: isEnabled(image, 'jobQueues') },
-    )
+    return {
+      partition: topic.name,
+      topic: topicRules(topicSettings(settings, topic.configs)),
+      request: {
+        version: Produce.max,
+        nowMs: world.clock.now(),
+        allowsDelays: isEnabled(image, 'jobQueues'),
+      },
+    }
   }
 }

@@ -1,13 +1,12 @@
 /**
  * Record batches: clients send them, the log stores them and consumers get them with the same bytes.
  *
- *   batch.ts             reads and writes the header of a batch in place, on the hot paths of the broker
- *   validate.ts          checks the header and the checksum of a produced batch
- *   validate-records.ts  checks its records, and repairs what Kafka repairs
- *   deliver-at.ts        reads the due times of delayed records
- *   scan.ts              finds whole batches in bytes that are not trusted: recovery, fetch responses
- *   records.ts           reads the records of a batch, and builds batches
- *   codecs.ts            compresses, and decompresses up to a bound
+ *   batch.ts       reads and writes the header of a batch in place, on the hot paths of the broker
+ *   validate.ts    checks a produced batch, and repairs what Kafka repairs
+ *   deliver-at.ts  reads the due times of delayed records
+ *   scan.ts        finds whole batches in bytes that are not trusted: recovery, fetch responses
+ *   records.ts     reads the records of a batch, and builds batches
+ *   codecs.ts      compresses, and decompresses up to a bound
  */
 import { assert } from '../base/assert.ts'
 import { putInt64 } from '../base/big-endian.ts'

@@ -1,13 +1,11 @@
 /** Checks the times of a produced batch that has delayed records (deliver-at.ts). */
 import { DelayReader, deliverAtHeader, looksLikeSeconds, waitMsMaxOf } from './deliver-at.ts'
-import { type BatchFault, type ProduceRules, type RecordError, recordErrorsMax } from './validate.ts'
-
-type DelayRules = Pick<ProduceRules, 'partition' | 'nowMs' | 'retentionMs' | 'allowsDelays'>
+import { type BatchFault, type ProduceRules, type RecordError, recordErrorsMax } from './produce-rules.ts'
 
 const quotedBytesMax = 40
 
 /** @param records uncompressed, and accepted by `scanRecords` */
-export function delaysFault(records: Buffer, rules: DelayRules): BatchFault | null {
+export function delaysFault(records: Buffer, rules: ProduceRules): BatchFault | null {
   const recordErrors: RecordError[] = []
   const reader = new DelayReader(records)
   for (let batchIndex = 0; recordErrors.length < recordErrorsMax && reader.next(); batchIndex++) {
@@ -26,10 +24,9 @@ export function delaysFault(records: Buffer, rules: DelayRules): BatchFault | nu
  * Says why a record cannot wait until `dueMs`; null if it can. Retention counts from the append and covers both tiers,
  * so the record's timestamp does not matter.
  */
-function delayError(
-  dueMs: number,
-  { partition, nowMs, retentionMs, allowsDelays }: DelayRules,
-): string | null {
+function delayError(dueMs: number, { partition, topic, request }: ProduceRules): string | null {
+  const { nowMs, allowsDelays } = request
+  const { retentionMs } = topic
   if (looksLikeSeconds(dueMs, nowMs))
     return `${deliverAtHeader} must be milliseconds since 1970, and ${dueMs} looks like seconds`
   if (dueMs <= nowMs) return null

@@ -8,16 +8,13 @@ import * as batch from './batch.ts'
 import { expandProduced } from './codecs.ts'
 import { ExpandedTooLarge, MalformedRecords } from './errors.ts'
 import { normalizeRecords } from './normalize.ts'
+import type { ProduceRules, Verdict } from './produce-rules.ts'
 import { withRecords } from './recompress.ts'
 import { scanRecords } from './record-scan.ts'
 import { checkBatch } from './scan.ts'
-import type { ProduceRules } from './validate.ts'
-import type { Verdict } from './validate-records.ts'
-
-type ImportRules = Pick<ProduceRules, 'expandedBytesMax' | 'allowsDelays'>
 
 /** Validates the batches in `run` and returns those to store. Repairs are made in a copy, so `run` never changes. */
-export function validateImport(run: Buffer, rules: ImportRules): Verdict {
+export function validateImport(run: Buffer, rules: ProduceRules): Verdict {
   const pieces: Buffer[] = []
   let unchangedFrom = 0
   for (let at = 0; at < run.length; at += batch.batchSize(run, at)) {
@@ -43,7 +40,7 @@ export function validateImport(run: Buffer, rules: ImportRules): Verdict {
  * Validates one batch. Returns a repaired copy, or null if the batch needs no repair. Throws if the batch is invalid
  * and cannot be repaired.
  */
-function validateBatch(bytes: Buffer, { expandedBytesMax, allowsDelays }: ImportRules): Buffer | null {
+function validateBatch(bytes: Buffer, { topic, request }: ProduceRules): Buffer | null {
   if (batch.producerId(bytes, 0) !== -1 || batch.isTransactional(bytes, 0) || batch.isControl(bytes, 0))
     throw new MalformedRecords('it belongs to a producer or a transaction')
   const count = batch.recordCount(bytes, 0)
@@ -51,12 +48,13 @@ function validateBatch(bytes: Buffer, { expandedBytesMax, allowsDelays }: Import
   if (count <= 0 || count > offsets || offsets >= 2 ** 31)
     throw new MalformedRecords(`${count} records over ${offsets} offsets`)
   const codec = batch.codecOf(bytes, 0)
-  const payload = expandProduced(codec, bytes.subarray(batch.batchHeaderSize), expandedBytesMax)
+  const payload = expandProduced(codec, bytes.subarray(batch.batchHeaderSize), topic.expandedBytesMax)
   const { maxTimestamp, hasDelay, irregularity } = scanRecords(bytes, payload.records)
   // A malformed batch with offset gaps cannot be repaired: a repair renumbers the records, which changes their offsets.
   if (irregularity !== null && count < offsets) throw new MalformedRecords(irregularity)
   const { delayed } = batch.attributeBits
-  const attributes = (batch.attributes(bytes, 0) & ~delayed) | (hasDelay && allowsDelays ? delayed : 0)
+  const attributes =
+    (batch.attributes(bytes, 0) & ~delayed) | (hasDelay && request.allowsDelays ? delayed : 0)
   const hasWrongMax =
     batch.timestampType(bytes, 0) === 'CreateTime' && batch.maxTimestamp(bytes, 0) !== maxTimestamp
   const isIntact = irregularity === null && payload.isPortable

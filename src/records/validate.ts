@@ -1,61 +1,29 @@
 /**
- * Checks the header and the checksum of a produced batch. validate-records.ts checks its records.
+ * Validates a produced batch in two steps. `validateHeader` checks the header and the checksum, and always runs at
+ * once. `validateRecords` may have to decompress the records, so it can run on a worker thread.
+ * @see docs/internals/requests.md
  * @source org.apache.kafka.common.requests.ProduceRequest#validateRecords,
  *   org.apache.kafka.storage.internals.log.UnifiedLog and LogValidator (Kafka 4)
  */
-import type { ErrorName } from '../base/error-codes.ts'
+import { Refused } from '../base/errors.ts'
 import * as batch from './batch.ts'
-import { codecOfId } from './codecs.ts'
-import type { Compression } from './recompress.ts'
+import { codecOfId, expandProduced } from './codecs.ts'
+import { mayBeDelayed } from './deliver-at.ts'
+import { ExpandedTooLarge, MalformedRecords } from './errors.ts'
+import { normalizeRecords } from './normalize.ts'
+import {
+  type BatchFault,
+  type ProduceRules,
+  type RecordError,
+  recordErrorsMax,
+  type Verdict,
+} from './produce-rules.ts'
+import { withRecords } from './recompress.ts'
 import { recordSizeMin } from './record.ts'
-
-/** `detail` and `recordErrors` are in Produce responses since version 8 (KIP-467). */
-export interface BatchFault {
-  readonly code: ErrorName
-  readonly detail: string
-  readonly recordErrors?: readonly RecordError[]
-}
-
-export interface RecordError {
-  readonly batchIndex: number
-  readonly batchIndexErrorMessage: string
-}
-
-/** A batch may have millions of records, and each error takes about 100 bytes of the response. */
-export const recordErrorsMax = 1000
-
-/** Plain data, so that a worker thread can receive it. */
-export interface ProduceRules {
-  /** Its name, for messages. */
-  partition: string
-  /** The topic's `max.message.bytes`: the limit for the batch as it was sent, and as it is stored. */
-  maxBatchBytes: number
-  /** The limit for its records after decompression. */
-  expandedBytesMax: number
-  /** The topic's `max.decompressed.message.bytes`: the limit for each record of a compressed batch, or Infinity. */
-  recordBytesMax: number
-  /** The version of the Produce request. */
-  version: number
-  /** The topic's `message.timestamp.type`. */
-  timestampType: batch.TimestampType
-  /** The topic's `message.timestamp.before.max.ms`: how old a record may be. */
-  timestampBeforeMaxMs: number
-  /** The topic's `message.timestamp.after.max.ms`: how far in the future a timestamp may be. */
-  timestampAfterMaxMs: number
-  nowMs: number
-  /** The topic's `compression.type`; null keeps the producer's codec. */
-  compression: Compression | null
-  /** The topic's `lograft.validate.compressed`. */
-  validatesCompressed: boolean
-  /** Whether the topic is compacted. */
-  needsKeys: boolean
-  /** The topic's `lograft.value.schema.validation`. */
-  needsSchemaIds: boolean
-  /** The topic's `retention.ms`, which limits delays; Infinity if records are not deleted by age. */
-  retentionMs: number
-  /** Whether the cluster's feature level has delayed records. */
-  allowsDelays: boolean
-}
+import { scanRecords } from './record-scan.ts'
+import { forEachExpandedRecord } from './records.ts'
+import { delaysFault } from './validate-delays.ts'
+import { RecordCursor } from './varints.ts'
 
 /** The position of the magic byte, which is the same in all formats. */
 const magicAt = 16
@@ -63,6 +31,15 @@ const magicAt = 16
 const zstdSince = 7
 /** The highest ratio of compression: an RLE block of zstd has 4 bytes for 128 KiB. */
 const ratioMax = 32_768
+/** Compressing a byte takes about this many times as long as decompressing it. */
+const compressionCost = 16
+/** The usual compression ratio, to tell that a batch is large without trying to decompress it. */
+const usualRatio = 4
+const schemaIdsMax = 10_000
+/** Confluent's serializers begin a value with a zero byte and the id of its schema. */
+const schemaHeaderBytes = 5
+
+// The header
 
 /** Returns null when `records`, the field of one partition, is a single batch with a valid header. */
 export function validateHeader(records: Buffer, rules: ProduceRules): BatchFault | null {
@@ -93,7 +70,8 @@ function frameFault(records: Buffer, rules: ProduceRules): BatchFault | null {
   return sizeFault(size, rules) ?? truncated
 }
 
-export function sizeFault(size: number, { maxBatchBytes }: ProduceRules): BatchFault | null {
+function sizeFault(size: number, rules: ProduceRules): BatchFault | null {
+  const { maxBatchBytes } = rules.topic
   if (size <= maxBatchBytes) return null
   return { code: 'MESSAGE_TOO_LARGE', detail: `a batch of ${size} bytes where ${maxBatchBytes} are allowed` }
 }
@@ -111,10 +89,10 @@ function codecFault(records: Buffer, rules: ProduceRules): BatchFault | null {
   const id = batch.attributes(records, 0) & batch.attributeBits.codec
   const codec = codecOfId(id)
   if (codec === null) return { code: 'UNSUPPORTED_COMPRESSION_TYPE', detail: `there is no codec ${id}` }
-  if (codec === 'zstd' && rules.version < zstdSince) {
+  if (codec === 'zstd' && rules.request.version < zstdSince) {
     return {
       code: 'UNSUPPORTED_COMPRESSION_TYPE',
-      detail: `zstd needs Produce ${zstdSince}, this is ${rules.version}`,
+      detail: `zstd needs Produce ${zstdSince}, this is ${rules.request.version}`,
     }
   }
   return null
@@ -156,7 +134,7 @@ function producerFault(records: Buffer): BatchFault | null {
 /** As in Kafka, the bit of LogAppendTime is tolerated, and cleared, only where the producer's timestamps count. */
 function timestampTypeFault(records: Buffer, rules: ProduceRules): BatchFault | null {
   if (batch.timestampType(records, 0) === 'CreateTime') return null
-  if (rules.timestampType === 'CreateTime' && batch.maxTimestamp(records, 0) !== -1) return null
+  if (rules.topic.timestampType === 'CreateTime' && batch.maxTimestamp(records, 0) !== -1) return null
   return { code: 'INVALID_TIMESTAMP', detail: 'a producer may not set the timestamp type to LogAppendTime' }
 }
 
@@ -166,4 +144,173 @@ function invalid(detail: string): BatchFault {
 
 function corrupt(detail: string): BatchFault {
   return { code: 'CORRUPT_MESSAGE', detail }
+}
+
+// The records
+
+/**
+ * Returns the batch to store. That is the producer's own, unless it needs a repair or the topic asks for a different
+ * codec.
+ * @param bytes a batch that `validateHeader` has accepted; its header may be repaired in place
+ */
+export function validateRecords(bytes: Buffer, rules: ProduceRules): Verdict {
+  try {
+    return needsRecords(bytes, rules)
+      ? readAndValidate(bytes, rules, Infinity)
+      : validateTrusted(bytes, rules)
+  } catch (error) {
+    return faultOf(error)
+  }
+}
+
+/**
+ * As `validateRecords`, but returns null if that would take longer than decompressing `workBytesMax` bytes. The
+ * size of a batch does not tell: 2 KiB of zstd can hold 64 MiB.
+ */
+export function validateRecordsIfSmall(
+  bytes: Buffer,
+  rules: ProduceRules,
+  workBytesMax: number,
+): Verdict | null {
+  if (!needsRecords(bytes, rules)) return validateTrusted(bytes, rules)
+  if (looksLarge(bytes, workBytesMax)) return null
+  try {
+    return readAndValidate(bytes, rules, workBytesMax)
+  } catch (error) {
+    return error instanceof ExpandedTooLarge ? null : faultOf(error)
+  }
+}
+
+/** Whether a batch is compressed, and exceeds `workBytesMax` at the usual ratio. */
+export function looksLarge(bytes: Buffer, workBytesMax: number): boolean {
+  return batch.codecOf(bytes, 0) !== 'none' && bytes.length * usualRatio > workBytesMax
+}
+
+/** The checksum was right, so a retry would fail too: the code must not be CORRUPT_MESSAGE, which clients retry. */
+function faultOf(error: unknown): BatchFault {
+  if (!(error instanceof Refused)) throw error
+  return { code: error.code === 'CORRUPT_MESSAGE' ? 'INVALID_RECORD' : error.code, detail: error.detail }
+}
+
+function needsRecords(bytes: Buffer, { topic }: ProduceRules): boolean {
+  if (topic.validatesCompressed || topic.needsKeys || topic.needsSchemaIds) return true
+  if (topic.recordBytesMax < Infinity) return true
+  // Our producer marks its own delays, so that they are checked in any case.
+  if (mayBeDelayed(bytes, 0)) return true
+  const codec = batch.codecOf(bytes, 0)
+  // sarama before 1.45.1 leaves the max timestamp at -1.
+  const isMaxUnset = batch.maxTimestamp(bytes, 0) < batch.baseTimestamp(bytes, 0)
+  return codec === 'none' || codec !== (topic.compression?.codec ?? codec) || isMaxUnset
+}
+
+/**
+ * The header has only the first and the largest timestamp, so an old record in the middle goes unnoticed. Any record
+ * may be delayed, so the batch is marked, and a share group opens it.
+ */
+function validateTrusted(bytes: Buffer, rules: ProduceRules): Verdict {
+  const maxTimestamp = batch.maxTimestamp(bytes, 0)
+  const detail = timestampError(maxTimestamp, rules) ?? timestampError(batch.baseTimestamp(bytes, 0), rules)
+  if (detail !== null) return { code: 'INVALID_TIMESTAMP', detail }
+  repairHeader(bytes, maxTimestamp, rules.request.allowsDelays)
+  return { records: bytes, schemaIds: null }
+}
+
+/** @throws Refused; ExpandedTooLarge also when the batch exceeds `workBytesMax` */
+function readAndValidate(bytes: Buffer, rules: ProduceRules, workBytesMax: number): Verdict {
+  const codec = batch.codecOf(bytes, 0)
+  const expandedBytesMax = Math.min(rules.topic.expandedBytesMax, workBytesMax)
+  const payload = expandProduced(codec, bytes.subarray(batch.batchHeaderSize), expandedBytesMax)
+  const { minTimestamp, maxTimestamp, hasNullKey, hasDelay, irregularity } = scanRecords(
+    bytes,
+    payload.records,
+  )
+  if (codec !== 'none') checkRecordSizes(payload.records, rules.topic.recordBytesMax)
+  const compression = rules.topic.compression ?? { codec, level: undefined }
+  const isRebuilt = irregularity !== null || !payload.isPortable || compression.codec !== codec
+  if (isRebuilt && payload.records.length * compressionCost > workBytesMax) {
+    throw new ExpandedTooLarge(codec, workBytesMax / compressionCost)
+  }
+  const records =
+    irregularity === null ? payload.records : normalizeRecords(payload.records, batch.recordCount(bytes, 0))
+  repairHeader(bytes, maxTimestamp, hasDelay && rules.request.allowsDelays)
+  const isInRange =
+    timestampError(maxTimestamp, rules) === null &&
+    (minTimestamp === Infinity || timestampError(minTimestamp, rules) === null)
+  if (!isInRange || (hasNullKey && rules.topic.needsKeys)) return recordsFault(bytes, records, rules)
+  const delayFault = hasDelay ? delaysFault(records, rules) : null
+  if (delayFault !== null) return delayFault
+  const schemaIds = rules.topic.needsSchemaIds ? schemaIdsOf(bytes, records) : null
+  if (!isRebuilt) return { records: bytes, schemaIds }
+  const rebuilt = withRecords(bytes, records, compression)
+  return sizeFault(rebuilt.length, rules) ?? { records: rebuilt, schemaIds }
+}
+
+/** As in Kafka, the size of a record does not include its length field. @throws Refused INVALID_RECORD */
+function checkRecordSizes(records: Buffer, bytesMax: number): void {
+  const cursor = new RecordCursor(records, 0, records.length)
+  for (let index = 0; cursor.end - cursor.at > bytesMax; index++) {
+    const bytes = cursor.varint()
+    if (bytes > bytesMax) {
+      const limit = `max.decompressed.message.bytes is ${bytesMax}`
+      throw new Refused('INVALID_RECORD', `record ${index} of the batch has ${bytes} bytes, and ${limit}`)
+    }
+    cursor.skip(bytes)
+  }
+}
+
+/** Sets the max timestamp, on which lookups by time rely, and the attributes that the broker decides. */
+function repairHeader(bytes: Buffer, maxTimestamp: number, isDelayed: boolean): void {
+  const { logAppendTime, deleteHorizon, delayed } = batch.attributeBits
+  const attributes = batch.attributes(bytes, 0)
+  const repaired = (attributes & ~(logAppendTime | deleteHorizon | delayed)) | (isDelayed ? delayed : 0)
+  if (repaired === attributes && batch.maxTimestamp(bytes, 0) === maxTimestamp) return
+  bytes.writeInt16BE(repaired, 21)
+  bytes.writeBigInt64BE(maxTimestamp < 2 ** 63 ? BigInt(maxTimestamp) : 2n ** 63n - 1n, 35)
+  batch.writeCrc(bytes, 0)
+}
+
+function timestampError(timestamp: number, { topic, request }: ProduceRules): string | null {
+  if (timestamp === -1 || topic.timestampType === 'LogAppendTime') return null
+  const producerNowMs = request.nowMs - (request.producerClockLagMs ?? 0)
+  const oldest = producerNowMs - topic.timestampBeforeMaxMs
+  const newest = producerNowMs + topic.timestampAfterMaxMs
+  if (timestamp >= oldest && timestamp <= newest) return null
+  return `timestamp ${timestamp} is out of range: the timestamp should be within [${oldest}, ${newest}]`
+}
+
+/** Names the records that break the topic's rules, so that a producer can tell them from the others (KIP-467). */
+function recordsFault(header: Buffer, records: Buffer, rules: ProduceRules): BatchFault {
+  const recordErrors: RecordError[] = []
+  let timestampDetail: string | null = null
+  let batchIndex = 0
+  forEachExpandedRecord(header, 0, records, ({ key, timestamp }) => {
+    const lacksKey = key === null && rules.topic.needsKeys
+    const error = lacksKey ? 'a record of a compacted topic needs a key' : timestampError(timestamp, rules)
+    if (!lacksKey) timestampDetail ??= error
+    if (error !== null) recordErrors.push({ batchIndex, batchIndexErrorMessage: error })
+    batchIndex++
+    return recordErrors.length < recordErrorsMax
+  })
+  if (timestampDetail !== null) return { code: 'INVALID_TIMESTAMP', detail: timestampDetail, recordErrors }
+  const detail = `record ${recordErrors[0]?.batchIndex} of the batch has no key, and ${rules.partition} is compacted`
+  return { code: 'INVALID_RECORD', detail, recordErrors }
+}
+
+/** @throws MalformedRecords for a value that names no schema */
+function schemaIdsOf(header: Buffer, records: Buffer): Map<number, number> {
+  const ids = new Map<number, number>()
+  let index = -1
+  forEachExpandedRecord(header, 0, records, ({ value }) => {
+    index++
+    if (value === null) return true // a tombstone
+    if (value.length < schemaHeaderBytes || value[0] !== 0) {
+      throw new MalformedRecords(`record ${index} of the batch names no schema, which the topic requires`)
+    }
+    const id = value.readInt32BE(1)
+    if (!ids.has(id)) ids.set(id, index)
+    if (ids.size > schemaIdsMax)
+      throw new MalformedRecords(`the batch names more than ${schemaIdsMax} schemas`)
+    return true
+  })
+  return ids
 }

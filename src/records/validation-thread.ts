@@ -1,9 +1,9 @@
 /** The program of the worker threads on which the broker validates large batches and groups of small ones. */
 import { parentPort } from 'node:worker_threads'
 import { crc } from './batch.ts'
-import type { BatchFault, ProduceRules } from './validate.ts'
+import type { BatchFault, ProduceRules, ValidBatch } from './produce-rules.ts'
+import { validateRecords, validateRecordsIfSmall } from './validate.ts'
 import { validateImport } from './validate-import.ts'
-import { type ValidBatch, validateRecords, validateRecordsIfSmall } from './validate-records.ts'
 
 export interface ValidationTask {
   readonly records: Uint8Array

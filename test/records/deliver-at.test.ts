@@ -4,9 +4,8 @@ import { type Codec, codecs } from '../../src/records/codecs.ts'
 import { deliverAtHeader, deliveryTimes, mayBeDelayed } from '../../src/records/deliver-at.ts'
 import { scanUsualRecords } from '../../src/records/record-scan.ts'
 import { BatchBuilder, type RecordHeader } from '../../src/records/records.ts'
-import type { ProduceRules } from '../../src/records/validate.ts'
-import { validateRecords } from '../../src/records/validate-records.ts'
-import { hour, nowMs, rules } from './produce-rules.ts'
+import { validateRecords } from '../../src/records/validate.ts'
+import { hour, nowMs, type RuleChanges, rulesWith } from './produce-rules.ts'
 
 const header = (value: number | string | Buffer | null, key = deliverAtHeader): RecordHeader => ({
   key,
@@ -21,8 +20,8 @@ function build(headers: RecordHeader[], codec: Codec = 'none', isDelayed = false
   return builder.build()
 }
 
-function stored(bytes: Buffer, changes: Partial<ProduceRules> = {}): Buffer {
-  const verdict = validateRecords(bytes, { ...rules, ...changes })
+function stored(bytes: Buffer, changes: RuleChanges = {}): Buffer {
+  const verdict = validateRecords(bytes, rulesWith(changes))
   if ('code' in verdict) throw new Error(verdict.detail)
   if (!batch.verifyCrc(verdict.records, 0)) throw new Error('the checksum is wrong')
   return verdict.records
@@ -32,7 +31,7 @@ const dueTimes = (bytes: Buffer): number[] | null =>
   mayBeDelayed(bytes, 0) ? deliveryTimes(bytes, 0, 1 << 20).map(({ dueMs }) => dueMs) : null
 
 t.test('a delay is found with every codec, after recompression, and in a trusted batch', async (t) => {
-  const variants: Partial<ProduceRules>[] = [
+  const variants: RuleChanges[] = [
     {},
     { compression: { codec: 'lz4', level: undefined } },
     { validatesCompressed: false },
@@ -79,7 +78,7 @@ t.test('a malformed time is refused with its cause and its record', async (t) =>
     ['9'.repeat(5000), /not "9{40}\.\.\."$/],
   ]
   for (const [value, cause] of cases)
-    t.match(validateRecords(build([header(value)], 'gzip'), rules), {
+    t.match(validateRecords(build([header(value)], 'gzip'), rulesWith()), {
       code: 'INVALID_RECORD',
       detail: /^record 1 of the batch: lograft-deliver-at must be/,
       recordErrors: [{ batchIndex: 1, batchIndexErrorMessage: cause }],

@@ -2,11 +2,11 @@ import t from 'tap'
 import type { ErrorName } from '../../src/base/error-codes.ts'
 import * as batch from '../../src/records/batch.ts'
 import { codecs } from '../../src/records/codecs.ts'
+import type { BatchFault, ProduceRules } from '../../src/records/produce-rules.ts'
 import { BatchBuilder, type BatchOptions } from '../../src/records/records.ts'
-import { type BatchFault, type ProduceRules, validateHeader } from '../../src/records/validate.ts'
-import { validateRecords } from '../../src/records/validate-records.ts'
+import { validateHeader, validateRecords } from '../../src/records/validate.ts'
 import { fixture, text } from './plain.ts'
-import { hour, nowMs, rules } from './produce-rules.ts'
+import { hour, nowMs, type RuleChanges, rulesWith } from './produce-rules.ts'
 
 function validateProduced(records: Buffer, rules: ProduceRules): BatchFault | null {
   const verdict = validateHeader(records, rules) ?? validateRecords(records, rules)
@@ -33,7 +33,7 @@ function withFlags(flags: number): Buffer {
 }
 
 t.test('what may be appended', async (t) => {
-  const accepted: [string, Buffer, Partial<ProduceRules>?][] = [
+  const accepted: [string, Buffer, RuleChanges?][] = [
     ...codecs.map((codec): [string, Buffer] => [codec, build({ codec })]),
     ['idempotent', build(idempotent)],
     ['transactional', build({ ...idempotent, isTransactional: true })],
@@ -49,18 +49,18 @@ t.test('what may be appended', async (t) => {
     ['zstd from version 7', build({ codec: 'zstd' }), { version: 7 }],
   ]
   for (const [name, records, override] of accepted) {
-    t.equal(validateProduced(records, { ...rules, ...override }), null, name)
+    t.equal(validateProduced(records, rulesWith(override)), null, name)
   }
 })
 
 t.test('batches that are decompressed into the same memory do not affect each other', async (t) => {
   const other = (codec: 'lz4' | 'zstd') => build({ codec }, [nowMs + 1, nowMs + 2, nowMs + 3])
   for (const codec of ['lz4', 'zstd'] as const) {
-    const stored = validateRecords(build({ codec }), {
-      ...rules,
-      compression: { codec: 'none', level: undefined },
-    })
-    t.equal(validateProduced(other(codec), rules), null)
+    const stored = validateRecords(
+      build({ codec }),
+      rulesWith({ compression: { codec: 'none', level: undefined } }),
+    )
+    t.equal(validateProduced(other(codec), rulesWith()), null)
     t.same(stored, { records: build(), schemaIds: null }, `${codec}: a rebuilt batch has its own memory`)
   }
 })
@@ -72,7 +72,7 @@ t.test('what foreign producers send', async (t) => {
       const records = fixture(`${writer}-${codec}.batch`)
       // Stored batches carry the offset and epoch that a broker gave them; a producer sends 0 and -1.
       batch.stamp(records, 0, { baseOffset: 0, leaderEpoch: -1 })
-      const open = { ...rules, nowMs: batch.maxTimestamp(records, 0) }
+      const open = rulesWith({ nowMs: batch.maxTimestamp(records, 0) })
       t.equal(validateProduced(records, open), null, `${writer} ${codec}`)
     }
   }
@@ -80,7 +80,7 @@ t.test('what foreign producers send', async (t) => {
 
 t.test('what is refused, and as what', async (t) => {
   const twoBatches = Buffer.concat([build(), build()])
-  const refused: [string, ErrorName, Buffer, Partial<ProduceRules>?][] = [
+  const refused: [string, ErrorName, Buffer, RuleChanges?][] = [
     ['no bytes', 'INVALID_RECORD', Buffer.alloc(0)],
     ['less than a header', 'INVALID_RECORD', build().subarray(0, 60)],
     ['a batch cut off', 'INVALID_RECORD', build().subarray(0, 100)],
@@ -121,7 +121,7 @@ t.test('what is refused, and as what', async (t) => {
     ],
   ]
   for (const [name, code, records, override] of refused) {
-    const fault = validateProduced(records, { ...rules, ...override })
+    const fault = validateProduced(records, rulesWith(override))
     t.equal(fault?.code, code, `${name}: ${fault?.detail}`)
   }
 })

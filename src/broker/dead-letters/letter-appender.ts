@@ -10,7 +10,7 @@ import { withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { Produce } from '../../protocol/apis/produce.ts'
-import type { ValidBatch, Verdict } from '../../records/validate-records.ts'
+import type { ValidBatch, Verdict } from '../../records/produce-rules.ts'
 import type { PartitionId } from '../cluster/peer-calls.ts'
 import { inSyncRefusal } from '../partitions/appender.ts'
 import type { BatchValidator } from '../partitions/batch-validator.ts'
@@ -141,7 +141,7 @@ class LetterAppender {
   /** Returns a fault only if it lies in the records. @throws Refused for any other */
   async #validate(records: readonly LetterRecord[]): Promise<Verdict> {
     const partition = this.#partition
-    const request = { version: Produce.clientMax, nowMs: this.#options.clock.now() }
+    const request = { version: Produce.clientMax, nowMs: this.#options.clock.now(), allowsDelays: true }
     const batch = batchOf(records, request.nowMs)
     let verdict = await this.#inTime(
       new Promise<Verdict>((resolve) => this.#options.validator.validate(partition, batch, request, resolve)),

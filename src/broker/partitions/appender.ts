@@ -6,12 +6,11 @@ import type { BrokerEvent } from '../../base/event.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import * as batch from '../../records/batch.ts'
-import { validateHeader } from '../../records/validate.ts'
-import { type ValidBatch, type Verdict, validateRecords } from '../../records/validate-records.ts'
+import type { ProduceCircumstances, ProduceRules, ValidBatch, Verdict } from '../../records/produce-rules.ts'
+import { validateHeader, validateRecords } from '../../records/validate.ts'
 import type { Proposed } from '../../replica/replica.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { purposesOfLogs, type WritePurpose } from '../storage/write-purposes.ts'
-import { produceRules } from './component-settings.ts'
 import { logKindOf } from './internal-topics.ts'
 import { type QueuePartition, queueLimitRefusal } from './queue-limit.ts'
 import { type TrafficMeter, UncommittedBatches } from './traffic.ts'
@@ -56,6 +55,7 @@ export interface AppendResult {
 interface AppendTarget extends QueuePartition {
   readonly topic: Topic
   refusal(clientEpoch: number): ErrorName | null
+  produceRules(request: ProduceCircumstances): ProduceRules
 }
 
 export class Appender {
@@ -122,8 +122,8 @@ export class Appender {
     return verdict
   }
 
-  #validate(records: Buffer, options: AppendOptions): Verdict {
-    const rules = produceRules(this.#partition, options)
+  #validate(records: Buffer, { version, nowMs }: AppendOptions): Verdict {
+    const rules = this.#partition.produceRules({ version, nowMs, allowsDelays: true })
     return validateHeader(records, rules) ?? validateRecords(records, rules)
   }
 

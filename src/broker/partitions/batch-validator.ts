@@ -15,15 +15,14 @@ import { Semaphore, withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import { codecOf } from '../../records/batch.ts'
 import { mayBeDelayed } from '../../records/deliver-at.ts'
-import { type ProduceRules, validateHeader } from '../../records/validate.ts'
-import { validateImport } from '../../records/validate-import.ts'
+import type { ProduceCircumstances, ProduceRules, Verdict } from '../../records/produce-rules.ts'
 import {
   looksLarge,
-  type Verdict,
+  validateHeader,
   validateRecords,
   validateRecordsIfSmall,
-} from '../../records/validate-records.ts'
-import { type ProduceCircumstances, produceRules } from './component-settings.ts'
+} from '../../records/validate.ts'
+import { validateImport } from '../../records/validate-import.ts'
 import type { Partition } from './partition.ts'
 import { ValidationGroups } from './validation-groups.ts'
 import { leastLoaded, type ValidationThread } from './validation-threads.ts'
@@ -99,7 +98,7 @@ export class BatchValidator {
     request: ProduceCircumstances,
     onVerdict: (verdict: Verdict) => void,
   ): void {
-    const rules = produceRules(partition, request)
+    const rules = partition.produceRules(request)
     const isFirst = !this.#queues.has(partition)
     let verdict = this.#serves(partition) ? validateHeader(records, rules) : notLeader
     if (verdict === null && this.#groups !== null && this.#suitsGroup(records, rules)) {
@@ -118,7 +117,7 @@ export class BatchValidator {
    * reuse its memory until the promise resolves.
    */
   validateImport(partition: Partition, run: Buffer, allowsDelays: boolean): Promise<Verdict> {
-    const rules = produceRules(partition, { version: 0, nowMs: 0, allowsDelays })
+    const rules = partition.produceRules({ version: 0, nowMs: 0, allowsDelays })
     return this.#slots.run(() => this.#validateLarge({ partition, records: run, rules }, true))
   }
 
@@ -141,15 +140,19 @@ export class BatchValidator {
    * Only batches that need a codec wait: scanning any other costs about as much as its checksum.
    */
   #mustYield(records: Buffer, rules: ProduceRules): boolean {
-    const isOpened = rules.validatesCompressed || mayBeDelayed(records, 0)
-    const needsCodec = rules.compression !== null || (isOpened && codecOf(records, 0) !== 'none')
+    const isOpened = rules.topic.validatesCompressed || mayBeDelayed(records, 0)
+    const needsCodec = rules.topic.compression !== null || (isOpened && codecOf(records, 0) !== 'none')
     return needsCodec && this.#options.loopBudget.isSpent
   }
 
   /** Whether a batch is small, has to be decompressed, and keeps its codec. */
   #suitsGroup(records: Buffer, rules: ProduceRules): boolean {
     const codec = codecOf(records, 0)
-    if (codec === 'none' || !rules.validatesCompressed || codec !== (rules.compression?.codec ?? codec))
+    if (
+      codec === 'none' ||
+      !rules.topic.validatesCompressed ||
+      codec !== (rules.topic.compression?.codec ?? codec)
+    )
       return false
     return !looksLarge(records, this.#options.knobs.inlineValidationBytesMax)
   }

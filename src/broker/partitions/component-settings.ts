@@ -5,8 +5,8 @@ import { type TopicSettings, topicSettings } from '../../config/topic-settings.t
 import type { ExecutorSettings } from '../../executor/executor.ts'
 import type { LogSettings, RollWindows } from '../../log/log.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import type { TopicRules } from '../../records/produce-rules.ts'
 import type { Compression } from '../../records/recompress.ts'
-import type { ProduceRules } from '../../records/validate.ts'
 import type { ReplicaSettings } from '../../replica/replica.ts'
 import type { HostSettings } from '../../replica/replica-host.ts'
 import { noSegmentLimits } from '../storage/segment-limits.ts'
@@ -104,34 +104,19 @@ export function executorSettings(settings: Settings, partitions = 1): ExecutorSe
   }
 }
 
-export interface ProduceCircumstances extends Pick<ProduceRules, 'version' | 'nowMs'> {
-  /** May be left out for a batch that does not come from a client. */
-  readonly allowsDelays?: boolean
-  /** Shifts the range of valid timestamps into the past. */
-  readonly producerClockLagMs?: number | undefined
-}
-
-/** What a topic requires of the batch in a Produce request of this version that arrived at `nowMs`. */
-export function produceRules(
-  { name, settings }: { readonly name: string; readonly settings: TopicSettings },
-  { version, nowMs, allowsDelays = true, producerClockLagMs = 0 }: ProduceCircumstances,
-): ProduceRules {
+export function topicRules(settings: TopicSettings): TopicRules {
   return {
-    partition: name,
-    version,
-    nowMs,
     maxBatchBytes: settings.maxMessageBytes,
     expandedBytesMax: expandedBytesMaxOf(settings),
     recordBytesMax: settings.maxDecompressedMessageBytes,
     timestampType: settings.messageTimestampType,
-    timestampBeforeMaxMs: settings.messageTimestampBeforeMaxMs + producerClockLagMs,
-    timestampAfterMaxMs: settings.messageTimestampAfterMaxMs - producerClockLagMs,
+    timestampBeforeMaxMs: settings.messageTimestampBeforeMaxMs,
+    timestampAfterMaxMs: settings.messageTimestampAfterMaxMs,
     compression: compressionOf(settings),
     validatesCompressed: settings.validatesCompressed,
     needsKeys: settings.isCompacted,
     needsSchemaIds: settings.validatesValueSchemas,
     retentionMs: settings.isQueue ? Infinity : settings.retentionMs,
-    allowsDelays,
   }
 }
 

@@ -28,7 +28,12 @@ import { logStartOf, uploadedEnd } from '../../log/state/manifest.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import type { EndTransactionMarker } from '../../records/end-transaction-marker.ts'
-import type { ValidBatch } from '../../records/validate-records.ts'
+import type {
+  ProduceCircumstances,
+  ProduceRules,
+  TopicRules,
+  ValidBatch,
+} from '../../records/produce-rules.ts'
 import { type Replica, whenCommitted } from '../../replica/replica.ts'
 import { acceptLossName } from '../storage/accepted-losses.ts'
 import { Appender, type AppenderOptions, type AppendOptions, type AppendResult } from './appender.ts'
@@ -38,7 +43,7 @@ import {
   findTimeInBothTiers,
   wasEvicted,
 } from './both-tiers.ts'
-import { expandedBytesMaxOf } from './component-settings.ts'
+import { expandedBytesMaxOf, topicRules } from './component-settings.ts'
 import { readCachedForConsumer, readForConsumer } from './consumer-read.ts'
 import { DeferredRecords, type RecordSource } from './deferred-records.ts'
 import { hasMachine } from './internal-topics.ts'
@@ -120,6 +125,8 @@ export class Partition {
   /** Records below this offset are not deferred, because some of them could not be sent as announced. */
   #deferrableFrom = 0
   #settings: TopicSettings
+  /** Derived from `#settings` for the first batch, so that followers and idle partitions do not hold them. */
+  #topicRules: TopicRules | null = null
   isClosed = false
 
   constructor(options: PartitionOptions) {
@@ -152,6 +159,13 @@ export class Partition {
   }
   configure(settings: TopicSettings): void {
     this.#settings = settings
+    this.#topicRules = null
+  }
+
+  /** What this partition requires of a batch in this request. */
+  produceRules(request: ProduceCircumstances): ProduceRules {
+    this.#topicRules ??= topicRules(this.#settings)
+    return { partition: this.name, topic: this.#topicRules, request }
   }
 
   /** The log start offset, of both tiers. */

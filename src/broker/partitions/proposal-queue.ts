@@ -2,7 +2,7 @@
  * The batches that wait until a leader accepts proposals again (`Replica.isBusy`). They take turns in order of arrival,
  * so small batches cannot starve a large one. A connection has at most one batch here.
  */
-import type { ValidBatch, Verdict } from '../../records/validate-records.ts'
+import type { ValidBatch, Verdict } from '../../records/produce-rules.ts'
 import type { Replica } from '../../replica/replica.ts'
 
 export class ProposalQueue {

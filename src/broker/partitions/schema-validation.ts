@@ -5,8 +5,8 @@
  * @source https://docs.confluent.io/platform/current/schema-registry/schema-validation.html
  */
 import { messageOf, Refused } from '../../base/errors.ts'
+import type { ValidBatch } from '../../records/produce-rules.ts'
 import type { RecordView } from '../../records/records.ts'
-import type { ValidBatch } from '../../records/validate-records.ts'
 
 /** What a broker knows of the schema registry. */
 export interface RegisteredSchemas {

@@ -3,8 +3,7 @@
  * A message for each batch would cost the event loop about as much as validating it.
  */
 import { Semaphore } from '../../io/waiting.ts'
-import type { ProduceRules } from '../../records/validate.ts'
-import type { Verdict } from '../../records/validate-records.ts'
+import type { ProduceRules, Verdict } from '../../records/produce-rules.ts'
 import type { GroupOutcome } from '../../records/validation-thread.ts'
 import { leastLoaded, type ValidationThread } from './validation-threads.ts'
 

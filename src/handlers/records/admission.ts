@@ -8,7 +8,7 @@ import type { AppendResult, Partition } from '../../broker/partitions/partition.
 import type { TransactionVerification } from '../../broker/partitions/transactions.ts'
 import { describesSnapshot } from '../../broker/snapshots/snapshots.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
-import type { ValidBatch, Verdict } from '../../records/validate-records.ts'
+import type { ValidBatch, Verdict } from '../../records/produce-rules.ts'
 import type { RequestContext } from '../handler.ts'
 import { joinTransaction } from '../transactions/join-transaction.ts'
 

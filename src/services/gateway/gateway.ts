@@ -10,7 +10,7 @@ import { Faulted } from '../../base/errors.ts'
 import type { RequestOrigin } from '../../base/request-origin.ts'
 import { pipe } from '../../io/pipe.ts'
 import type { Connection, World } from '../../io/world.ts'
-import type { ProduceRules } from '../../records/validate.ts'
+import type { ProduceRules } from '../../records/produce-rules.ts'
 
 export interface BrokerAddress {
   readonly host: string

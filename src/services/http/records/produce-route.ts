@@ -88,7 +88,7 @@ export async function produceRoute(
       if (rules === undefined) throw unknownTopic(topic.name, 'was deleted during the request')
       const stickyPartition = batches.stickyPartition(topic, source.body.length)
       const target = { partitionCount: topic.partitionCount, rules, stickyPartition, isSingleBatch }
-      const encoded = await toBatches({ ...source, target }, schemas, !rules.needsSchemaIds)
+      const encoded = await toBatches({ ...source, target }, schemas, !rules.topic.needsSchemaIds)
       const refusedSchemaIds = await schemas.unregistered(encoded.schemaIds)
       // Encode again only to throw the error that names the first record with such an id.
       if (refusedSchemaIds.length > 0)

@@ -5,8 +5,9 @@ import { codecs } from '../../../../src/records/codecs.ts'
 import { BatchBuilder, readRecords } from '../../../../src/records/records.ts'
 import { validateImport } from '../../../../src/records/validate-import.ts'
 import { committedBatches } from '../../../../src/tools/migrate/records/committed-batches.ts'
+import { rulesWith } from '../../../records/produce-rules.ts'
 
-const rules = { expandedBytesMax: 1024, allowsDelays: true }
+const rules = rulesWith({ expandedBytesMax: 1024 })
 
 /** Validates the batches as a migration's target broker would. Returns one line of text for each record. */
 function imported(batches: readonly Buffer[]): string[] {

@@ -11,8 +11,8 @@ import {
   replayPartition,
 } from '../../../../../client/internal.ts'
 import { schemasTopicName } from '../../../../protocol/schemas-topic.ts'
+import type { ProduceRules } from '../../../../records/produce-rules.ts'
 import { BatchBuilder, type RecordContent } from '../../../../records/records.ts'
-import type { ProduceRules } from '../../../../records/validate.ts'
 import type { KnownTopic } from '../../../gateway/gateway.ts'
 import { RecordFault } from '../record-fault.ts'
 import type { Encoded } from './encode.ts'
@@ -69,10 +69,10 @@ export async function copy({ source, expectedTimestamp, destination, rules }: Co
     throw conflict(`its timestamp is not ${expectedTimestamp}, so the topic may have been created again`)
   const content = source.kind === 'replay' ? replayed(stored, source.original, destination) : stored
   // With its old timestamp, retention could delete the copy before it is read.
-  const record = { ...content, timestamp: rules.nowMs }
+  const record = { ...content, timestamp: rules.request.nowMs }
   const plain = batchOf(record, 'none')
   // The original may have fit its topic only because it was compressed.
-  const bytes = plain.length <= rules.maxBatchBytes ? plain : batchOf(record, 'gzip')
+  const bytes = plain.length <= rules.topic.maxBatchBytes ? plain : batchOf(record, 'gzip')
   const batches = [{ partition: record.partition, start: 0, end: bytes.length, records: [0] }]
   return { bytes: new Uint8Array(bytes), batches, timestamps: [record.timestamp], schemaIds: [] }
 }

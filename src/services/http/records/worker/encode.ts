@@ -4,9 +4,9 @@
  */
 import { InvalidArgument } from '../../../../../client/client.ts'
 import { type DelayOptions, partitionOfKey, withDelay } from '../../../../../client/internal.ts'
+import type { ProduceRules } from '../../../../records/produce-rules.ts'
 import { BatchBuilder, type RecordContent } from '../../../../records/records.ts'
-import type { ProduceRules } from '../../../../records/validate.ts'
-import { validateRecords } from '../../../../records/validate-records.ts'
+import { validateRecords } from '../../../../records/validate.ts'
 import { InvalidRecord } from '../../../notation/members.ts'
 import {
   type ContentDefaults,
@@ -134,7 +134,7 @@ export async function encode(task: EncodeTask): Promise<Encoded | SchemasNeeded>
         value: needsSchema(value) ? await serialize(value) : value,
         headers,
         partition: task.repartition ? undefined : partition,
-        timestamp: timestamp ?? target?.rules.nowMs ?? 0,
+        timestamp: timestamp ?? target?.rules.request.nowMs ?? 0,
       }
       const complete = delay === undefined ? record : delayed(record, delay, task.nowMs)
       if (missing.size === 0) batches?.add(complete)
@@ -183,7 +183,8 @@ function checkDepth(record: JsonSpan, fields: EncodeTask['fields']): void {
  * Refuses content that cannot fit before its schema parses it, which takes up to 60 times the size of the text. The length
  * of the text decides nothing, because Avro and Protobuf are shorter. But an item of a list takes at least one byte.
  */
-function checkItems(part: string, items: number, { maxBatchBytes, partition }: ProduceRules): void {
+function checkItems(part: string, items: number, { topic, partition }: ProduceRules): void {
+  const { maxBatchBytes } = topic
   if (items > maxBatchBytes)
     throw new RecordFault(
       `the ${part} has lists of ${items} items, and max.message.bytes of topic '${partition}' allows ${maxBatchBytes} bytes`,
@@ -222,24 +223,24 @@ class Batches {
   add(record: NewRecord): void {
     const { rules, isSingleBatch } = this.#target
     const partition = this.#partitionOf(record)
-    if (rules.needsSchemaIds && record.value !== null) this.#checkSchemaId(schemaIdOf(record.value))
+    if (rules.topic.needsSchemaIds && record.value !== null) this.#checkSchemaId(schemaIdOf(record.value))
     let open = this.#open.get(partition)
     if (isSingleBatch && open === undefined && this.#all.length > 0)
       throw new RecordFault('with If-Match, all records go to one partition', { field: 'partition' })
-    const fillBytes = isSingleBatch ? Infinity : Math.min(batchBytesMax, rules.maxBatchBytes)
+    const fillBytes = isSingleBatch ? Infinity : Math.min(batchBytesMax, rules.topic.maxBatchBytes)
     if (open === undefined || open.builder.sizeBytesWith(record) > fillBytes) {
       open = { partition, builder: new BatchBuilder({ codec: 'none' }), records: [] }
       this.#all.push(open)
       this.#open.set(partition, open)
     }
     const size = open.builder.sizeBytesWith(record)
-    if (size > rules.maxBatchBytes) {
+    if (size > rules.topic.maxBatchBytes) {
       const what =
         open.records.length === 0
           ? 'the record takes'
           : 'with If-Match the records are one batch, which takes'
       throw new RecordFault(
-        `${what} ${size} bytes, and max.message.bytes of topic '${rules.partition}' allows ${rules.maxBatchBytes}`,
+        `${what} ${size} bytes, and max.message.bytes of topic '${rules.partition}' allows ${rules.topic.maxBatchBytes}`,
         { status: 413, code: 'MESSAGE_TOO_LARGE', field: largestFieldOf(record) },
       )
     }
@@ -288,8 +289,8 @@ class Batches {
   #validate(batch: Buffer, records: readonly number[]): void {
     const { rules } = this.#target
     // Try the topic's compression, which is costly, only on a batch near the limit, since it could push that one over.
-    const compression = batch.length > 0.8 * rules.maxBatchBytes ? rules.compression : null
-    const verdict = validateRecords(batch, { ...rules, compression })
+    const compression = batch.length > 0.8 * rules.topic.maxBatchBytes ? rules.topic.compression : null
+    const verdict = validateRecords(batch, { ...rules, topic: { ...rules.topic, compression } })
     if (!('code' in verdict)) return
     const [first] = verdict.recordErrors ?? []
     const message = first?.batchIndexErrorMessage ?? verdict.detail
