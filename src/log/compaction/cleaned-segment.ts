@@ -29,10 +29,10 @@ export interface CleanedSegmentOptions {
 
 export type AppendTimes = Pick<Segment, 'firstAppendMs' | 'lastAppendMs'>
 
-export class CleanedSegment {
+export class CleanedSegment implements SegmentStore {
   readonly segment: Segment
-  readonly #controlEntries: ControlEntries
-  readonly #store: TemporaryStore
+  readonly #options: CleanedSegmentOptions
+  #isInPlace = false
   /** The offsets of removed records that no batch covers yet. */
   #removed: { readonly from: number; readonly end: number; readonly epoch: number } | null = null
   /** Batches that are not in the file yet. */
@@ -41,9 +41,8 @@ export class CleanedSegment {
   #syncedBytes = 0
 
   constructor(options: CleanedSegmentOptions) {
-    this.#controlEntries = options.controlEntries
-    this.#store = new TemporaryStore(options)
-    this.segment = new Segment(options.baseOffset, this.#store, null)
+    this.#options = options
+    this.segment = new Segment(options.baseOffset, this, null)
   }
 
   /** The size of the segment, including the batches that are not written yet or were dropped by `dropPending`. */
@@ -70,13 +69,14 @@ export class CleanedSegment {
     const from = batch.baseOffset(buffer, at)
     const end = batch.nextOffset(buffer, at)
     const epoch = batch.leaderEpoch(buffer, at)
+    const { controlEntries } = this.#options
     const removed = this.#removed
     const joins =
       removed !== null &&
       removed.epoch === epoch &&
       end - removed.from <= emptyBatchOffsetsMax &&
-      this.#controlEntries.nextControlEntryOffset(removed.from) >= end &&
-      this.#controlEntries.base.offset !== from
+      controlEntries.nextControlEntryOffset(removed.from) >= end &&
+      controlEntries.base.offset !== from
     if (!joins) this.#endRemoved()
     this.#removed = { from: joins ? removed.from : from, end, epoch }
   }
@@ -88,7 +88,7 @@ export class CleanedSegment {
     this.#pending = []
     const isFirst = this.segment.bytes === 0
     await this.segment.appendAsync(batches, source.lastAppendMs)
-    if (isFirst) this.segment.backdate(source.firstAppendMs)
+    if (isFirst) this.segment.firstAppendMs = source.firstAppendMs
     if (this.segment.bytes - this.#syncedBytes < syncBytes) return
     this.#syncedBytes = this.segment.bytes
     await this.segment.file.sync()
@@ -99,23 +99,27 @@ export class CleanedSegment {
     this.#endRemoved()
     await this.write(source)
     this.segment.seal()
-    await Promise.all([this.segment.file.sync(), this.segment.indexFile.sync()])
+    await Promise.all([this.segment.file.sync(), this.segment.index.file.sync()])
   }
 
   /** Renames the batch file to its `.swap` name, from which recovery can complete the swap; see segment-swap.ts. */
   rename(path: string): void {
-    this.#store.rename(this.segment, path)
+    this.#options.files.rename(this.segment.file, path)
   }
 
   /** Gives the files the names of a segment. */
   moveInPlace(): void {
-    this.#store.moveInPlace(this.segment)
+    const { segments, files, baseOffset } = this.#options
+    files.rename(this.segment.file, segments.path(baseOffset, 'batches'))
+    files.rename(this.segment.index.file, segments.path(baseOffset, 'index'))
+    this.#isInPlace = true
   }
 
   /** Deletes the files. */
   discard(): void {
     this.segment.close()
-    this.#store.remove(this.segment.baseOffset)
+    this.#options.disk.remove(this.#temporaryPath('batches'))
+    this.#options.disk.remove(this.#temporaryPath('index'))
   }
 
   #endRemoved(): void {
@@ -124,29 +128,21 @@ export class CleanedSegment {
     this.#removed = null
     this.#pending.push(emptyBatch(removed.from, removed.end, removed.epoch))
   }
-}
 
-/** Keeps the files of a cleaned segment under temporary names until they are moved into place. */
-class TemporaryStore implements SegmentStore {
-  readonly #options: CleanedSegmentOptions
-  #isInPlace = false
-
-  constructor(options: CleanedSegmentOptions) {
-    this.#options = options
-  }
+  // The `SegmentStore`, which keeps the files under temporary names until they are moved into place
 
   get indexIntervalBytes(): number {
     return this.#options.segments.indexIntervalBytes
   }
 
-  openBatches(baseOffset: number): File {
-    return this.#options.files.open(this.#path(baseOffset, 'batches'), 'create')
+  openBatches(): File {
+    return this.#options.files.open(this.#temporaryPath('batches'), 'create')
   }
 
   openIndex(baseOffset: number, isNew: boolean): SegmentIndex {
     const { disk, files, segments } = this.#options
     if (this.#isInPlace) return segments.openIndex(baseOffset, isNew)
-    const path = this.#path(baseOffset, 'index')
+    const path = this.#temporaryPath('index')
     disk.remove(path)
     return new SegmentIndex(files.open(path, 'create'), baseOffset, true)
   }
@@ -155,24 +151,7 @@ class TemporaryStore implements SegmentStore {
     this.#options.segments.indexRebuilt(segment, why)
   }
 
-  rename({ file }: Segment, path: string): void {
-    this.#options.files.rename(file, path)
-  }
-
-  moveInPlace({ baseOffset, file, indexFile }: Segment): void {
-    const { segments, files } = this.#options
-    files.rename(file, segments.path(baseOffset, 'batches'))
-    files.rename(indexFile, segments.path(baseOffset, 'index'))
-    this.#isInPlace = true
-  }
-
-  remove(baseOffset: number): void {
-    const { disk } = this.#options
-    disk.remove(this.#path(baseOffset, 'batches'))
-    disk.remove(this.#path(baseOffset, 'index'))
-  }
-
-  #path(baseOffset: number, kind: 'batches' | 'index'): string {
-    return `${this.#options.segments.path(baseOffset, kind)}${cleanedSuffix}`
+  #temporaryPath(kind: 'batches' | 'index'): string {
+    return `${this.#options.segments.path(this.#options.baseOffset, kind)}${cleanedSuffix}`
   }
 }

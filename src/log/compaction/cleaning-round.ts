@@ -1,4 +1,5 @@
 /** One round of cleaning; see compaction.ts. */
+
 import type { Chaskey } from '../../base/chaskey.ts'
 import { isDiskFull, OutOfResources, Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
@@ -7,6 +8,7 @@ import type { LogContext } from '../log-context.ts'
 import type { PageCache } from '../read/page-cache.ts'
 import { shareWindow } from '../segment/roll.ts'
 import type { Segment } from '../segment/segment.ts'
+import { relativeOffsetMax } from '../segment/segment-index.ts'
 import type { Segments } from '../segment/segments.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 import type { Producers } from '../state/producers.ts'
@@ -255,9 +257,6 @@ export async function abortedIn(
   return aborted
 }
 
-/** The largest relative offset in an index. Kafka's tools read it as an int32. */
-const relativeOffsetMax = 0x7fffffff
-
 /**
  * Groups adjacent segments that together are no larger than one segment may be. Each group is cleaned into one segment:
  * otherwise a compacted log would collect ever more files, ever smaller. A group stays within one roll window, because
@@ -275,7 +274,7 @@ export function groupsOf(
   let indexBytes = 0
   for (const segment of segments) {
     bytes += segment.bytes
-    indexBytes += segment.indexBytes
+    indexBytes += segment.index.sizeBytes
     const fits =
       bytes <= segmentBytesMax &&
       indexBytes <= indexBytesMax &&
@@ -289,7 +288,7 @@ export function groupsOf(
     groups.push([segment])
     first = segment
     bytes = segment.bytes
-    indexBytes = segment.indexBytes
+    indexBytes = segment.index.sizeBytes
   }
   return groups
 }

@@ -5,7 +5,7 @@
  */
 import type { ControlEntries } from '../state/control-entries.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
-import type { AbortedTransactions, EndedTransaction, Transactions } from '../state/transactions.ts'
+import type { AbortedTransactions, EndedTransaction, Transactions } from '../state/producers.ts'
 
 /** The aborted transactions whose markers lay in the range [from, end) of a cleaned segment. */
 export interface CleanedMarkers {

@@ -70,3 +70,20 @@ export function isCleanedName(name: string): boolean {
 export function logNameOf(directory: string): string {
   return directory.slice(directory.lastIndexOf('/') + 1)
 }
+
+export interface WalFileName {
+  /** A sequence number that orders the files. */
+  readonly generation: number
+  readonly id: Buffer
+}
+
+/** The name of a file of the write-ahead log, which all logs of a broker share. */
+export function walFileName({ generation, id }: WalFileName): string {
+  return offsetName(generation, `-${id.toString('hex')}.wal`)
+}
+
+/** Parses the name of a write-ahead log file; null for any other name. */
+export function parseWalFileName(name: string): WalFileName | null {
+  const [, generation, id] = /^(\d{20})-([0-9a-f]{16})\.wal$/.exec(name) ?? []
+  return id === undefined ? null : { generation: Number(generation), id: Buffer.from(id, 'hex') }
+}

@@ -1,7 +1,7 @@
 import { release } from '../../base/buffer-pool.ts'
 import * as batch from '../../records/batch.ts'
+import type { OffsetPosition } from '../segment/segment.ts'
 import { damaged, headerProblem, type Segment, type SegmentSlice } from '../segment/segment.ts'
-import type { OffsetPosition } from '../segment/segment-totals.ts'
 
 /** What one read returns: empty when the limits allow no batch. */
 export interface ReadSlice extends SegmentSlice {

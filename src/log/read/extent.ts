@@ -1,7 +1,6 @@
 /** Measures a run of batches from the indexes alone, so that a response can announce its size before it is read. */
 import type { FetchLimits, IndexedExtent } from '../log.ts'
-import type { Segment } from '../segment/segment.ts'
-import type { OffsetPosition } from '../segment/segment-totals.ts'
+import type { OffsetPosition, Segment } from '../segment/segment.ts'
 import type { ReadableLog, SegmentReader } from './segment-reader.ts'
 
 /** Whole batches between two positions of a segment. */

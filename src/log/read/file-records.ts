@@ -2,8 +2,8 @@
 import type { RawSocket } from '../../io/world.ts'
 import { batchHeaderSize } from '../../records/batch.ts'
 import type { FileRecords, SentBatches } from '../log.ts'
+import type { OffsetPosition } from '../segment/segment.ts'
 import { damaged, type Segment } from '../segment/segment.ts'
-import type { OffsetPosition } from '../segment/segment-totals.ts'
 import type { SegmentReader, SegmentReaderOptions } from './segment-reader.ts'
 
 /**

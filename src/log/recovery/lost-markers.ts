@@ -13,8 +13,7 @@ import { scanFile } from '../segment/scan.ts'
 import type { CleanState } from '../state/clean-marker.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 import { decodeSnapshot, type ProducerSnapshot } from '../state/producer-snapshots.ts'
-import { type ProducerEntry, Producers } from '../state/producers.ts'
-import { noneAborted } from '../state/transactions.ts'
+import { noneAborted, type ProducerEntry, Producers } from '../state/producers.ts'
 import type { IntactRun, OffsetRange } from './survey.ts'
 
 export interface ReplacedMarker {

@@ -222,7 +222,7 @@ function repair(
       continue
     }
     const segment = segments.add(found.baseOffset, found)
-    segment.trimIndex()
+    segment.index.trim()
     if (found.isScanned) scanned.push(segment)
     if (found.fileBytes === segment.bytes) continue
     const { bytes, endOffset, file } = segment

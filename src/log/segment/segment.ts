@@ -4,18 +4,18 @@
  * The segment in memory follows every change at once, and its file later: the newest batches are only in memory until
  * they are flushed, and after a truncation the file is longer for a while. The writer of the log decides when.
  */
+
 import { assert } from '../../base/assert.ts'
+import { releaseAll, retainAll } from '../../base/buffer-pool.ts'
 import { Faulted, OutOfResources } from '../../base/errors.ts'
+import { withItem } from '../../base/short-list.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import type { SegmentSummary } from '../log.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
-import { IndexDamaged } from './index-file.ts'
 import { Preallocation } from './preallocation.ts'
 import { scanFileNow } from './scan.ts'
-import type { SegmentIndex } from './segment-index.ts'
-import { EntryList, type OffsetPosition, type OnIndexEntry, SegmentTotals } from './segment-totals.ts'
-import { Unflushed } from './unflushed.ts'
+import { EntryList, IndexDamaged, type OnIndexEntry, type SegmentIndex } from './segment-index.ts'
 import { VerifiedRanges } from './verified-ranges.ts'
 
 /** Where the segments of a log have their files. */
@@ -37,6 +37,12 @@ export interface SegmentContent {
   readonly index: SegmentIndex | null
   /** The entries that follow those of `index`, or without it all entries; null if the index on disk is complete. */
   readonly entries: EntryList | null
+}
+
+/** The base offset of a batch and its position in the segment's file, as in Kafka's class of this name. */
+export interface OffsetPosition {
+  readonly offset: number
+  readonly position: number
 }
 
 export interface IndexedPosition extends OffsetPosition {
@@ -68,8 +74,9 @@ export class Segment implements SegmentSummary {
   #zeros: Preallocation | null = null
   #openedIndex: SegmentIndex | null
   #totals: SegmentTotals
-  #firstAppendMs: number
-  #lastAppendMs: number
+  /** The wall clock at the first append, from which `segment.ms` counts. */
+  firstAppendMs: number
+  lastAppendMs: number
   /** Bytes that an earlier process wrote: they may be damaged, and may not be in the page cache. */
   readonly recoveredBytes: number
   readonly #recoveredEndOffset: number
@@ -86,7 +93,7 @@ export class Segment implements SegmentSummary {
   /** The files are being deleted: a read that fails because of that begins again. */
   isRemoved = false
   readonly #addEntry: OnIndexEntry = (offset, position, timestampBefore) =>
-    this.#index.append(offset - this.baseOffset, position, timestampBefore)
+    this.index.append(offset - this.baseOffset, position, timestampBefore)
   /** The index is sparse, so it does without an entry for which it has no disk space or descriptor. */
   readonly #tryAddEntry: OnIndexEntry = (offset, position, timestampBefore) => {
     try {
@@ -105,8 +112,8 @@ export class Segment implements SegmentSummary {
     this.#totals = content?.totals ?? new SegmentTotals(baseOffset)
     this.recoveredBytes = this.#totals.bytes
     this.#recoveredEndOffset = this.#totals.endOffset
-    this.#firstAppendMs = content?.firstAppendMs ?? 0
-    this.#lastAppendMs = content?.lastAppendMs ?? 0
+    this.firstAppendMs = content?.firstAppendMs ?? 0
+    this.lastAppendMs = content?.lastAppendMs ?? 0
     content?.entries?.forEach(this.#addEntry)
   }
 
@@ -126,17 +133,9 @@ export class Segment implements SegmentSummary {
     return this.#zeros
   }
 
-  get #index(): SegmentIndex {
+  get index(): SegmentIndex {
     this.#openedIndex ??= this.#store.openIndex(this.baseOffset, false)
     return this.#openedIndex
-  }
-
-  get indexFile(): File {
-    return this.#index.file
-  }
-
-  get indexBytes(): number {
-    return this.#index.sizeBytes
   }
 
   get endOffset(): number {
@@ -149,20 +148,6 @@ export class Segment implements SegmentSummary {
 
   get maxTimestamp(): number {
     return this.#totals.maxTimestamp
-  }
-
-  /** The wall clock at the first append, from which `segment.ms` counts. */
-  get firstAppendMs(): number {
-    return this.#firstAppendMs
-  }
-
-  get lastAppendMs(): number {
-    return this.#lastAppendMs
-  }
-
-  /** Sets the time of the first append, for a segment whose records were copied from another. */
-  backdate(firstAppendMs: number): void {
-    this.#firstAppendMs = firstAppendMs
   }
 
   /** The batches that the file lacks; null if there are none. */
@@ -193,12 +178,12 @@ export class Segment implements SegmentSummary {
   }
 
   #add(batches: readonly Buffer[], nowMs: number, onEntry: OnIndexEntry): void {
-    if (this.bytes === 0) this.#firstAppendMs = nowMs
+    if (this.bytes === 0) this.firstAppendMs = nowMs
     this.#lastWrite ??= { offset: 0, position: 0, timestampBefore: 0 }
     this.#lastWrite.offset = this.endOffset
     this.#lastWrite.position = this.bytes
     this.#lastWrite.timestampBefore = this.maxTimestamp
-    this.#lastAppendMs = nowMs
+    this.lastAppendMs = nowMs
     const interval = this.#store.indexIntervalBytes
     for (const bytes of batches) {
       for (let at = 0; at < bytes.length; at += batch.batchSize(bytes, at)) {
@@ -224,7 +209,8 @@ export class Segment implements SegmentSummary {
   async flushAsync(): Promise<void> {
     const unflushed = this.#unflushed
     if (unflushed === null) return
-    const [buffers, end] = [[...unflushed.buffers], this.#end]
+    const buffers = unflushed.buffers.slice()
+    const end = this.#end
     await this.file.writeAsync(buffers, unflushed.start.position)
     assert((this.#unflushed ?? unflushed) === unflushed, 'truncated batches are replaced after their write')
     this.#flushed(buffers.length, end)
@@ -294,44 +280,31 @@ export class Segment implements SegmentSummary {
   seal(): void {
     this.trim()
     if (this.#totals.unindexedBytes > 0) this.#totals.addEntry(this.#addEntry)
-    this.#index.flush()
-  }
-
-  /** Writes the entries of the index that are only in memory. @throws Faulted */
-  flushIndex(): void {
-    this.#index.flush()
-  }
-
-  /**
-   * After a truncation, removes the stale entries from the index file. If it returns true, entries were removed and the
-   * caller must sync the file, because recovery trusts index entries below the recovery point. @throws Faulted
-   */
-  trimIndex(): boolean {
-    return this.#index.trim()
+    this.index.flush()
   }
 
   /** The last indexed batch at or before the one that holds `offset`. It is not checked against the file. */
   floorOfOffset(offset: number): IndexedPosition {
     if (offset === this.#lastWrite?.offset) return { ...this.#lastWrite }
-    return this.#withIndex(() => this.#entry(this.#index.floorOfOffset(offset - this.baseOffset)))
+    return this.#withIndex(() => this.#entry(this.index.floorOfOffset(offset - this.baseOffset)))
   }
 
   /** The first indexed batch that begins above `offset`, or else the end of the segment. */
   entryAfter(offset: number): OffsetPosition {
     return this.#withIndex(() => {
-      const entry = this.#index.floorOfOffset(offset - this.baseOffset) + 1
-      return entry < this.#index.count ? this.#entry(entry) : this.#end
+      const entry = this.index.floorOfOffset(offset - this.baseOffset) + 1
+      return entry < this.index.count ? this.#entry(entry) : this.#end
     })
   }
 
   /** As `floorOfOffset`, for the batch at a file position. */
   floorOfPosition(position: number): IndexedPosition {
-    return this.#withIndex(() => this.#entry(this.#index.floorOfPosition(position)))
+    return this.#withIndex(() => this.#entry(this.index.floorOfPosition(position)))
   }
 
   /** As `floorOfOffset`, for the first record whose timestamp is at least `timestamp`. */
   floorOfTime(timestamp: number): IndexedPosition {
-    return this.#withIndex(() => this.#entry(this.#index.floorOfTime(timestamp)))
+    return this.#withIndex(() => this.#entry(this.index.floorOfTime(timestamp)))
   }
 
   /**
@@ -407,7 +380,7 @@ export class Segment implements SegmentSummary {
     this.#preallocation.forget()
     this.#unflushed?.truncate(place.position)
     if (this.#unflushed?.bytes === 0) this.#unflushed = null
-    this.#withIndex(() => this.#index.truncate(place.offset - this.baseOffset))
+    this.#withIndex(() => this.index.truncate(place.offset - this.baseOffset))
     const unindexed = place.position - this.floorOfPosition(place.position).position
     this.#totals = new SegmentTotals(place.offset, place.position, place.timestampBefore, unindexed)
   }
@@ -438,17 +411,17 @@ export class Segment implements SegmentSummary {
       this.#damage = damaged(this.file.path, totals.bytes, problem)
       throw this.#damage
     }
-    this.#index.file.close()
+    this.index.file.close()
     this.#openedIndex = this.#store.openIndex(this.baseOffset, true)
     entries.forEach(this.#addEntry)
     this.#totals = totals
-    this.#index.flush()
+    this.index.flush()
     this.#store.indexRebuilt(this, why)
   }
 
   close(): void {
     this.file.close()
-    this.#index.file.close()
+    this.index.file.close()
   }
 
   /** Walks the batch headers from `from` to the batch that holds `offset`. */
@@ -476,9 +449,9 @@ export class Segment implements SegmentSummary {
   #entry(entry: number): IndexedPosition {
     if (entry < 0) return { offset: this.baseOffset, position: 0, timestampBefore: -1 }
     return {
-      offset: this.baseOffset + this.#index.relativeOffset(entry),
-      position: this.#index.position(entry),
-      timestampBefore: this.#index.timestampBefore(entry),
+      offset: this.baseOffset + this.index.relativeOffset(entry),
+      position: this.index.position(entry),
+      timestampBefore: this.index.timestampBefore(entry),
     }
   }
 
@@ -491,6 +464,101 @@ export class Segment implements SegmentSummary {
       this.rebuildIndex(error.message)
       return action()
     }
+  }
+}
+
+/**
+ * The totals of a segment's batches, and the rule for where its index has entries. Appending, recovery and
+ * the rebuilding of an index share it, so that they agree.
+ */
+export class SegmentTotals {
+  constructor(
+    public endOffset: number,
+    public bytes = 0,
+    public maxTimestamp = -1,
+    /** Bytes since the last index entry. */
+    public unindexedBytes = 0,
+  ) {}
+
+  /** Adds the next batch, which begins `at` in `buffer`. */
+  add(buffer: Buffer, at: number, indexIntervalBytes: number, onEntry: OnIndexEntry): void {
+    if (this.unindexedBytes > indexIntervalBytes) this.addEntry(onEntry)
+    const size = batch.batchSize(buffer, at)
+    this.unindexedBytes += size
+    this.bytes += size
+    this.endOffset = batch.nextOffset(buffer, at)
+    const timestamp = batch.maxTimestamp(buffer, at)
+    if (timestamp > this.maxTimestamp) this.maxTimestamp = timestamp
+  }
+
+  addEntry(onEntry: OnIndexEntry): void {
+    onEntry(this.endOffset, this.bytes, this.maxTimestamp)
+    this.unindexedBytes = 0
+  }
+}
+
+/** The end of a segment that is only in memory: slices of the ring, or the buffers of batches that bypass it. */
+class Unflushed {
+  /** The offset and the file position of the first batch. */
+  start: OffsetPosition
+  bytes = 0
+  /** Each holds whole batches, and has a reference if it is pooled. */
+  #buffers: Buffer[] = []
+
+  constructor(start: OffsetPosition) {
+    this.start = start
+  }
+
+  get buffers(): readonly Buffer[] {
+    return this.#buffers
+  }
+
+  add(buffer: Buffer): void {
+    this.#buffers = withItem(this.#buffers, buffer)
+    this.bytes += buffer.length
+  }
+
+  /** Adds batches without copying them. Retains their buffers, so that the buffer pool does not reuse the memory. */
+  retain(batches: readonly Buffer[]): void {
+    retainAll(batches)
+    for (const batch of batches) this.add(batch)
+  }
+
+  /** Copies what it has of the range that `into` covers from `position` on. Returns how many bytes that is. */
+  copyTo(into: Buffer, position: number): number {
+    let copied = 0
+    let end = this.start.position + this.bytes
+    // Go backwards, because most readers are at the end.
+    for (let index = this.#buffers.length - 1; index >= 0 && end > position; index--) {
+      const buffer = this.#buffers[index] as Buffer
+      const start = end - buffer.length
+      if (start < position + into.length)
+        copied += buffer.copy(into, Math.max(0, start - position), Math.max(0, position - start))
+      end = start
+    }
+    return copied
+  }
+
+  /** Drops the first `count` buffers, which the file now has up to `end`. */
+  flushed(count: number, end: OffsetPosition): void {
+    releaseAll(this.#buffers.splice(0, count))
+    this.bytes -= end.position - this.start.position
+    this.start = end
+  }
+
+  /** Drops the batches from `position` on. Their buffers are not released, because a write may still read them. */
+  truncate(position: number): void {
+    const kept = Math.max(0, position - this.start.position)
+    while (this.bytes > kept) {
+      const last = this.#buffers.pop() as Buffer
+      this.bytes -= last.length
+      if (this.bytes < kept) this.add(last.subarray(0, kept - this.bytes))
+    }
+  }
+
+  /** Replaces the buffers by copies, so that the ring can be reused. */
+  detach(): void {
+    this.#buffers = this.#buffers.map((buffer) => Buffer.from(buffer))
   }
 }
 

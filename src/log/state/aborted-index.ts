@@ -13,8 +13,8 @@ import { damaged, type Segment } from '../segment/segment.ts'
 import type { Segments } from '../segment/segments.ts'
 import type { ControlEntries } from './control-entries.ts'
 import type { ProducerSnapshots, TransactionSummary } from './producer-snapshots.ts'
+import type { EndedTransaction } from './producers.ts'
 import { Producers } from './producers.ts'
-import type { EndedTransaction } from './transactions.ts'
 
 export interface AbortedIndexOptions {
   readonly producers: Pick<Producers, 'transactions'>

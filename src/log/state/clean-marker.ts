@@ -29,8 +29,7 @@ import {
   readChecked,
   withChecksum,
 } from './producer-snapshots.ts'
-import type { ProducerEntry } from './producers.ts'
-import type { AbortedTransactions } from './transactions.ts'
+import type { AbortedTransactions, ProducerEntry } from './producers.ts'
 
 const version = 2
 

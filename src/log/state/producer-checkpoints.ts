@@ -77,7 +77,7 @@ export class ProducerCheckpoints {
     if (active === null || offset <= active.baseOffset || offset > active.endOffset) return
     this.bytes = 0
     try {
-      active.flushIndex()
+      active.index.flush()
       snapshots.add({ offset, epoch, entries, lastAppendMs: active.lastAppendMs })
     } catch (error) {
       if (error instanceof OutOfResources) return

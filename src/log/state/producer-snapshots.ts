@@ -35,7 +35,7 @@ import {
   type EndedTransaction,
   noneAborted,
   type Transactions,
-} from './transactions.ts'
+} from './producers.ts'
 
 const version = 1
 

@@ -6,15 +6,17 @@
  * snapshot of the producer states before its first batch. By the time the batch is written, those states would already
  * include later batches.
  */
+
 import { releaseAll, retain } from '../../base/buffer-pool.ts'
 import { sizeOf } from '../../base/bytes.ts'
 import { Deque } from '../../base/deque.ts'
 import * as batch from '../../records/batch.ts'
+import type { SegmentWrite } from '../durability.ts'
 import type { LogSettings } from '../log.ts'
 import type { LogParts } from '../log-parts.ts'
 import { isTimeToRoll } from '../segment/roll.ts'
+import { indexEntryBytes, relativeOffsetMax } from '../segment/segment-index.ts'
 import type { ProducerEntry } from '../state/producers.ts'
-import type { SegmentWrite } from '../wal/wal-tail.ts'
 
 export class QueuedWrite implements SegmentWrite {
   baseOffset = 0
@@ -35,9 +37,6 @@ export class QueuedWrite implements SegmentWrite {
 }
 
 const noBatch = Buffer.alloc(0)
-/** A relative offset in the index is a uint32, but Kafka's clients and tools read it as an int32. */
-const relativeOffsetMax = 0x7fffffff
-const indexEntryBytes = 16
 
 export class AppendQueue {
   readonly #parts: LogParts
@@ -160,8 +159,8 @@ export class AppendQueue {
     const { active } = this.#parts.segments
     if (active === null) this.#target = null
     else {
-      const { baseOffset, bytes, firstAppendMs, indexBytes } = active
-      this.#target = { baseOffset, bytes, firstAppendMs, indexBytes }
+      const { baseOffset, bytes, firstAppendMs, index } = active
+      this.#target = { baseOffset, bytes, firstAppendMs, indexBytes: index.sizeBytes }
     }
   }
 

@@ -51,7 +51,7 @@ export class Truncations {
       for (const segment of removed) segments.remove(segment)
       if (truncatesLast) {
         last.file.truncate(last.flushedEnd.position)
-        durability.markSegmentDirty(last, last.trimIndex())
+        durability.markSegmentDirty(last, last.index.trim())
       }
       snapshots.removeAbove(offset)
       durability.markDirectoryDirty()

@@ -4,7 +4,7 @@
  */
 import { Faulted } from '../../base/errors.ts'
 import type { Disk } from '../../io/world.ts'
-import { parseWalFileName, type WalFile } from './wal-file.ts'
+import { parseWalFileName } from '../files/names.ts'
 
 export class WalMarkers {
   readonly #disk: Disk
@@ -28,7 +28,7 @@ export class WalMarkers {
    * @param marked what `list` has returned before
    * @throws Faulted 'bytes' unless each marker has its file, with at least one intact frame
    */
-  check(marked: readonly string[], loaded: readonly WalFile[]): void {
+  check(marked: readonly string[], loaded: readonly { name: string; holders: ReadonlySet<string> }[]): void {
     for (const name of this.list().filter((one) => marked.includes(one))) {
       const file = loaded.find((one) => one.name === name)
       if (file !== undefined && file.holders.size > 0) continue
@@ -47,7 +47,7 @@ export class WalMarkers {
   }
 
   /** Creates a file's marker. The file's name and its first frame must already be durable. @throws Faulted */
-  async add({ name }: WalFile): Promise<void> {
+  async add(name: string): Promise<void> {
     this.#disk.open(`${this.#directory}/${name}`, 'create').close()
     await this.#disk.syncFolder(this.#directory)
   }
@@ -55,7 +55,7 @@ export class WalMarkers {
   /**
    * Removes a file's marker. Await it before removing or reusing the file, or a start reports a loss. @throws Faulted
    */
-  async remove({ name }: WalFile): Promise<void> {
+  async remove(name: string): Promise<void> {
     if (this.#disk.stat(this.#directory) === null) return
     this.#disk.remove(`${this.#directory}/${name}`)
     await this.#disk.syncFolder(this.#directory)

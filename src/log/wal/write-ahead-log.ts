@@ -1,6 +1,6 @@
 /**
  * Makes small writes to any number of logs durable with one sync. Their batches are copied into a frame in the ring
- * (ring.ts), and a commit round writes that frame. The segments get the batches later (flusher.ts), and are synced at
+ * (ring.ts), and a commit round writes that frame. The segments get the batches later (`Flusher`), and are synced at
  * a checkpoint (wal-files.ts). The files are read only when a log is opened after a crash (replay.ts).
  *
  * It may decline a write, and a round may fail. The log then flushes and syncs its own segment, so nothing is lost.
@@ -10,9 +10,8 @@ import { Deque } from '../../base/deque.ts'
 import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Clock, Timer } from '../../io/world.ts'
-import { Flusher } from './flusher.ts'
 import { FrameBuilder, frameHeaderBytes, padded, recordBytes, type WalRecord } from './frames.ts'
-import { type Region, Ring, type RingWorld } from './ring.ts'
+import { Flusher, type Region, Ring, type RingWorld } from './ring.ts'
 import type { WalFiles, WalGrowth } from './wal-files.ts'
 import type { WalMetrics } from './wal-metrics.ts'
 
@@ -36,17 +35,37 @@ export interface WriteAheadLogOptions extends WalGrowth, RingWorld {
 }
 
 /** Consecutive records of one log. */
-export interface WalRun {
-  readonly name: string
-  readonly encodedName: Buffer
-  /** The position after its last record. */
-  readonly end: number
+export class WalRun {
+  readonly #onChange: () => void
+  /** The positions after its last record, and after its last durable record. */
+  end: number
+  committedEnd: number
   /** Whether the log has stopped relying on this run's records that are not committed yet. */
-  readonly isAbandoned: boolean
+  isAbandoned = false
+
+  constructor(
+    readonly name: string,
+    readonly encodedName: Buffer,
+    readonly start: number,
+    onChange: () => void,
+  ) {
+    this.#onChange = onChange
+    this.end = this.committedEnd = start
+  }
+
   /** Called when the run's records below `end` are durable. */
-  committed(end: number): void
+  committed(end: number): void {
+    if (this.isAbandoned) return
+    this.committedEnd = end
+    this.#onChange()
+  }
+
   /** Called when a commit round has failed or was declined, so that the log must sync its segment. */
-  aborted(): void
+  aborted(): void {
+    if (this.isAbandoned) return
+    this.isAbandoned = true
+    this.#onChange()
+  }
 }
 
 interface Round {

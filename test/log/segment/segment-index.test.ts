@@ -1,7 +1,6 @@
 import t from 'tap'
 import { FilePool } from '../../../src/log/files/file-pool.ts'
-import { IndexDamaged, IndexFile } from '../../../src/log/segment/index-file.ts'
-import { SegmentIndex } from '../../../src/log/segment/segment-index.ts'
+import { IndexDamaged, SegmentIndex } from '../../../src/log/segment/segment-index.ts'
 import { SimDisk } from '../../../src/testkit/world/sim-disk.ts'
 
 t.test('the index: blocks, searches, truncation, damage', async (t) => {
@@ -64,5 +63,5 @@ t.test('the index: blocks, searches, truncation, damage', async (t) => {
     'of another segment',
   )
   disk.damage(path, (bytes) => bytes.subarray(0, 8200))
-  t.throws(() => new IndexFile(files.open(path, 'write'), 16, 77, false).count, IndexDamaged, 'cut')
+  t.throws(() => new SegmentIndex(files.open(path, 'write'), 77, false).count, IndexDamaged, 'cut')
 })

@@ -82,9 +82,9 @@ export const asyncWriteBugs: readonly Bug[] = [
     seed: 1,
     scenario: (plan) => withoutWal(asyncWrites(plan)),
     edits: [
-      edit('log/segment/unflushed', 'retainAll(batches);', ''),
+      edit('log/segment/segment', 'retainAll(batches);', ''),
       edit(
-        'log/segment/unflushed',
+        'log/segment/segment',
         'releaseAll(this.#buffers.splice(0, count));',
         'this.#buffers.splice(0, count);',
       ),
