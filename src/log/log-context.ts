@@ -1,22 +1,31 @@
-import type { Clock, Disk } from '../io/world.ts'
+import type { BufferPool } from '../base/buffer-pool.ts'
+import type { Clock, Disk, Random } from '../io/world.ts'
 import type { OnLogEvent } from './events.ts'
 import type { FilePool } from './files/file-pool.ts'
 import type { LogSettings } from './log.ts'
+import type { PageCache } from './read/page-cache.ts'
 import type { SharedSpace } from './shared-space.ts'
 import type { ProducerMemory } from './state/producer-memory.ts'
 import type { WriteAheadLog } from './wal/write-ahead-log.ts'
 
-/** What the parts of one log have in common. */
-export interface LogContext {
+/** Where the files of one log are. */
+export interface LogFiles {
   readonly disk: Disk
-  readonly clock: Clock
   readonly files: FilePool
   /** The directory of the partition, which holds all files of the log. */
   readonly directory: string
+}
+
+/** What the parts of one log have in common. */
+export interface LogContext extends LogFiles {
+  readonly clock: Clock
+  readonly buffers: BufferPool
+  readonly pageCache: PageCache
+  /** Seeds compaction's hashes of keys, to make them unpredictable. Without it they are the same in every process. */
+  readonly random: Pick<Random, 'bytes'> | undefined
   /** Returns the current settings, which may change while the log is open. */
   readonly settings: () => LogSettings
   readonly onEvent: OnLogEvent
-  readonly appendTime?: (() => number) | undefined
   /** The broker's free disk space. Without it the disk is assumed to have space. */
   readonly space?: SharedSpace | undefined
   /** The broker's limit for producer states. Without it only `producersMax` bounds them. */

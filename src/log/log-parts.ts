@@ -28,7 +28,7 @@ export function createLogParts(context: LogContext, recovered: Recovered, onProg
   )
   const diskQueue = new DiskQueue(context.clock, (fault) => logFaulted(context, fault))
   const durability = new Durability(context, recovered, positions, onProgress)
-  const cleanMarker = new CleanMarker(context, durability, isClean)
+  const cleanMarker = new CleanMarker(context, () => durability.markDirectoryDirty(), isClean)
   // biome-ignore format: the names of the interface; a spread would take a tenth of the time that a log needs to open
   return { context, controlLog, segments, producers, snapshots, recoveryPoint, positions, diskQueue, durability, cleanMarker, onProgress }
 }

@@ -83,7 +83,9 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     files,
     settings: () => current.settings,
     onEvent,
-    appendTime: options.appendTime,
+    buffers: world.buffers ?? unpooledBuffers,
+    pageCache: options.memory?.pageCache ?? new PageCache(cachedBytesAlone),
+    random: world.random,
     space: options.space,
     wal: options.wal,
     producerMemory: options.memory?.producers,
@@ -91,7 +93,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
   let log: SegmentedLog | undefined
   try {
     const recovered = await recover(context, options.wasSynced, walFiles?.isHeldBy(logNameOf(directory)))
-    log = new SegmentedLog(context, recovered, current, options)
+    log = new SegmentedLog(context, recovered, current, options.appendTime ?? (() => clock.now()))
     await log.writer.finishRecovery(recovered)
     if (walFiles !== undefined) await log.attach(walFiles)
     return log
@@ -115,7 +117,6 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   readonly swap: SegmentSwap
   readonly writer: LogWriter
   onWritten: () => void = () => {}
-  readonly appendTime: () => number
   readonly #parts: LogParts
   readonly #current: { settings: face.LogSettings }
   readonly #reader: LogReader
@@ -129,45 +130,20 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     context: LogContext,
     recovered: Recovered,
     current: { settings: face.LogSettings },
-    { world, memory }: OpenLogOptions,
+    readonly appendTime: () => number,
   ) {
-    const { disk, clock, files, directory, settings, onEvent, space } = context
-    const { producers, snapshots, segments } = recovered
     this.#parts = createLogParts(context, recovered, () => this.onWritten())
-    this.appendTime = context.appendTime ?? (() => clock.now())
-    this.directory = directory
-    this.segments = segments
+    this.directory = context.directory
+    this.segments = recovered.segments
     this.controlEntries = recovered.controlLog.controlEntries
-    this.producers = producers
+    this.producers = recovered.producers
     this.swap = new SegmentSwap(this.#parts)
     this.writer = new LogWriter(this.#parts, recovered.isClean)
     this.images = new ImageFiles(context)
     this.#current = current
-    this.#aborted = new AbortedIndex({
-      producers,
-      snapshots,
-      segments,
-      controlEntries: () => this.controlEntries,
-    })
-    const pageCache = memory?.pageCache ?? new PageCache(cachedBytesAlone)
-    this.#reader = new LogReader(this, {
-      clock,
-      files,
-      settings,
-      pageCache,
-      buffers: world.buffers ?? unpooledBuffers,
-    })
-    this.#compaction = new LogCompaction(this, recovered.fileNames, {
-      disk,
-      clock,
-      files,
-      directory,
-      settings,
-      onEvent,
-      space,
-      pageCache,
-      random: world.random,
-    })
+    this.#aborted = new AbortedIndex(this.#parts)
+    this.#reader = new LogReader(this, context)
+    this.#compaction = new LogCompaction(this, recovered.fileNames, context)
   }
 
   /** Replays what the log lacks, and takes part in checkpoints from now on. @throws Faulted */

@@ -6,29 +6,24 @@
  */
 import { putInt64 } from '../../base/big-endian.ts'
 import { Refused } from '../../base/errors.ts'
-import type { LoopBudget } from '../../io/loop-budget.ts'
 import * as batch from '../../records/batch.ts'
 import { varlongSize, writeVarint, writeVarlong } from '../../records/varints.ts'
 import type { BatchCompression } from './batch-compression.ts'
 import type { OffsetMap } from './offset-map.ts'
-import type { MalformedBatches } from './options.ts'
-import { RecordFields, visitRecords } from './record-fields.ts'
+import type { CompactionOptions, MalformedBatches } from './options.ts'
+import { visitRecords } from './record-fields.ts'
 
-export interface BatchFilterOptions {
+export interface BatchFilterOptions
+  extends Pick<
+    CompactionOptions,
+    'expiryTimeOf' | 'deleteRetentionMs' | 'boundOffset' | 'removalOffset' | 'budget'
+  > {
   readonly offsets: OffsetMap
   /** The exclusive end of the dirty records whose keys are in `offsets`. Records at and above it are kept. */
   readonly endOffset: number
   /** When the round began, by the wall clock. */
   readonly nowMs: number
-  /** Returns the time that counts as "now" when deciding whether the tombstone or marker at `offset` has expired. */
-  readonly expiryTimeOf?: (offset: number) => number
-  readonly deleteRetentionMs: number
-  /** See `CompactionLimits.boundOffset`. */
-  readonly boundOffset: number
-  /** See `CompactionOptions.removalOffset`. */
-  readonly removalOffset?: number
   readonly compression: BatchCompression
-  readonly budget: Pick<LoopBudget, 'yieldIfSpent'>
 }
 
 export interface FilteredBatch {
@@ -137,7 +132,7 @@ export class BatchFilter {
     let count = 0
     let maxTimestamp = -1
     let hasTombstone = false
-    await visitRecords(new RecordFields(records), batch.recordCount(buffer, at), budget, (record) => {
+    await visitRecords(records, batch.recordCount(buffer, at), budget, (record) => {
       const { keyFrom, keyEnd, hasValue, from, end } = record
       const offset = baseOffset + record.offsetDelta
       const isRetained =
@@ -193,7 +188,7 @@ export class BatchFilter {
     const growthMax = 10 // of a varlong, and of the length
     const bytes = Buffer.allocUnsafeSlow(records.length + count * growthMax)
     let to = 0
-    await visitRecords(new RecordFields(records), count, budget, ({ timestampDelta, restFrom, end }) => {
+    await visitRecords(records, count, budget, ({ timestampDelta, restFrom, end }) => {
       const delta = timestampDelta + shiftMs
       to = writeVarint(bytes, to, 1 + varlongSize(delta) + end - restFrom)
       bytes[to++] = 0 // attributes, which are unused

@@ -25,7 +25,6 @@ export async function* chunksOf(segment: Segment, offset = segment.baseOffset): 
   const scan = new Scan({
     ...from,
     fileSize: segment.bytes,
-    misplaced: () => null,
     onBatch: (bytes, at) => {
       buffer = bytes
       positions.push(at)

@@ -11,7 +11,7 @@ import * as batch from '../../records/batch.ts'
 import { emptyBatch, emptyBatchOffsetsMax } from '../../records/empty-batch.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import { cleanedSuffix } from '../files/names.ts'
-import { Segment, type SegmentStore } from '../segment/segment.ts'
+import { type AppendTimes, Segment, type SegmentStore } from '../segment/segment.ts'
 import { SegmentIndex } from '../segment/segment-index.ts'
 import type { Segments } from '../segment/segments.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
@@ -26,8 +26,6 @@ export interface CleanedSegmentOptions {
   readonly controlEntries: ControlEntries
   readonly baseOffset: number
 }
-
-export type AppendTimes = Pick<Segment, 'firstAppendMs' | 'lastAppendMs'>
 
 export class CleanedSegment implements SegmentStore {
   readonly segment: Segment

@@ -7,32 +7,21 @@
 import { int64At, putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { cleanerOffsetName } from '../files/names.ts'
-import { readWholeFile } from '../files/whole-file.ts'
-import type { LogContext } from '../log-context.ts'
-
-type Context = Pick<LogContext, 'disk' | 'files' | 'directory'>
+import { overwriteFile, readWholeFile } from '../files/whole-file.ts'
+import type { LogFiles } from '../log-context.ts'
 
 const size = 12
 
 /** 0 when the file is missing or damaged. @throws Faulted */
-export function readCleanerOffset(context: Context, name = cleanerOffsetName): number {
+export function readCleanerOffset(context: LogFiles, name = cleanerOffsetName): number {
   const bytes = readWholeFile(context, `${context.directory}/${name}`)
   return bytes.length === size && bytes.readUInt32BE(0) === crc32c(bytes.subarray(4)) ? int64At(bytes, 4) : 0
 }
 
 /** Stores the clean offset. The cleaned segments must already be durable. @throws Faulted */
-export function writeCleanerOffset(
-  { files, directory }: Context,
-  offset: number,
-  name = cleanerOffsetName,
-): void {
+export function writeCleanerOffset(context: LogFiles, offset: number, name = cleanerOffsetName): void {
   const bytes = Buffer.alloc(size)
   putInt64(bytes, 4, offset)
   bytes.writeUInt32BE(crc32c(bytes.subarray(4)), 0)
-  const file = files.open(`${directory}/${name}`, 'create')
-  try {
-    file.write([bytes], 0)
-  } finally {
-    file.close()
-  }
+  overwriteFile(context, `${context.directory}/${name}`, [bytes])
 }

@@ -5,9 +5,8 @@ import { isDiskFull, OutOfResources, Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 import type { AbortedTransaction, Log, LogSettings } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
-import type { PageCache } from '../read/page-cache.ts'
 import { shareWindow } from '../segment/roll.ts'
-import type { Segment } from '../segment/segment.ts'
+import type { AppendTimes, Segment } from '../segment/segment.ts'
 import { relativeOffsetMax } from '../segment/segment-index.ts'
 import type { Segments } from '../segment/segments.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
@@ -16,11 +15,11 @@ import type { DirtyRange } from './backlog.ts'
 import { BatchCompression } from './batch-compression.ts'
 import { BatchFilter } from './batch-filter.ts'
 import { type Chunk, chunksOf, LogChanged } from './chunks.ts'
-import { type AppendTimes, CleanedSegment } from './cleaned-segment.ts'
+import { CleanedSegment } from './cleaned-segment.ts'
 import { CleanedTransactions } from './cleaned-transactions.ts'
 import { OffsetMap } from './offset-map.ts'
 import type { CompactionOptions, MalformedBatches } from './options.ts'
-import { RecordFields, visitRecords } from './record-fields.ts'
+import { visitRecords } from './record-fields.ts'
 import { SegmentCleaner } from './segment-cleaner.ts'
 import type { SegmentSwap } from './segment-swap.ts'
 
@@ -37,9 +36,7 @@ export interface CompactedLog {
   readonly abortedTransactions: Log['abortedTransactions']
 }
 
-export interface CleaningRoundOptions extends LogContext, CompactionOptions {
-  readonly pageCache: PageCache
-}
+type CleaningRoundOptions = LogContext & CompactionOptions
 
 export class CleaningRound {
   readonly totals = { bytesBefore: 0, bytesAfter: 0, recordsRemoved: 0 }
@@ -135,7 +132,7 @@ export class CleaningRound {
     try {
       const records = await this.#compression.expandedRecords(buffer, at)
       let missing: number | null = null
-      await visitRecords(new RecordFields(records), count, budget, ({ keyFrom, keyEnd, offsetDelta }) => {
+      await visitRecords(records, count, budget, ({ keyFrom, keyEnd, offsetDelta }) => {
         const offset = baseOffset + offsetDelta
         if (keyFrom < 0 || offset < this.#range.from) return true
         if (this.#offsets.put(records, keyFrom, keyEnd, offset)) return true

@@ -13,10 +13,8 @@
  * @source org.apache.kafka.storage.internals.log.Cleaner#doClean
  */
 import { Chaskey, chaskeyKeySize } from '../../base/chaskey.ts'
-import type { Random } from '../../io/world.ts'
 import { cleanerOffsetName, removalOffsetName, uncoordinatedOffsetName } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
-import type { PageCache } from '../read/page-cache.ts'
 import type { Segment } from '../segment/segment.ts'
 import { backlogOf, type DirtyRange, dirtyRange } from './backlog.ts'
 import { LogChanged } from './chunks.ts'
@@ -25,15 +23,9 @@ import { CleaningRound, type CompactedLog } from './cleaning-round.ts'
 import { copyWithoutDeleted } from './deleted-records.ts'
 import type { CompactionBacklog, CompactionLimits, CompactionOptions, CompactionResult } from './options.ts'
 
-export interface LogCompactionOptions extends LogContext {
-  readonly pageCache: PageCache
-  /** Seeds the hashes of keys, to make them unpredictable. Without it they are the same in every process. */
-  readonly random?: Pick<Random, 'bytes'> | undefined
-}
-
 export class LogCompaction {
   readonly #log: CompactedLog
-  readonly #options: LogCompactionOptions
+  readonly #context: LogContext
   /** The offset up to which the log is clean; null before it is read from its file. */
   #cleanEnd: number | null = null
   #removalOffset: number | null = null
@@ -45,9 +37,9 @@ export class LogCompaction {
   #isStopped = false
 
   /** @param fileNames the files that the log's directory had when it was opened */
-  constructor(log: CompactedLog, fileNames: readonly string[], options: LogCompactionOptions) {
+  constructor(log: CompactedLog, fileNames: readonly string[], context: LogContext) {
     this.#log = log
-    this.#options = options
+    this.#context = context
     if (!fileNames.includes(cleanerOffsetName)) this.#cleanEnd = 0
     if (!fileNames.includes(removalOffsetName)) this.#removalOffset = 0
   }
@@ -76,7 +68,7 @@ export class LogCompaction {
       if (end === this.#reclaimedEnd) return 0
       try {
         await pause()
-        const freedBytes = await copyWithoutDeleted(this.#log, segment, end, this.#options, pause)
+        const freedBytes = await copyWithoutDeleted(this.#log, segment, end, this.#context, pause)
         this.#reclaimedEnd = end
         return freedBytes
       } catch (error) {
@@ -101,9 +93,8 @@ export class LogCompaction {
 
   async #compact(options: CompactionOptions): Promise<CompactionResult> {
     const range = this.dirtyRange(options)
-    const { random, ...context } = this.#options
-    const hash = new Chaskey(random?.bytes(chaskeyKeySize) ?? Buffer.alloc(chaskeyKeySize))
-    const round = new CleaningRound(this.#log, range, hash, { ...context, ...options })
+    const hash = new Chaskey(this.#context.random?.bytes(chaskeyKeySize) ?? Buffer.alloc(chaskeyKeySize))
+    const round = new CleaningRound(this.#log, range, hash, { ...this.#context, ...options })
     const isReleased = (this.#heldOffset ?? Infinity) < (options.removalOffset ?? Infinity)
     if (this.#isStopped || (range.end === range.from && !isReleased))
       return { ...round.totals, cleanOffset: range.from, isComplete: !this.#isStopped }
@@ -116,7 +107,7 @@ export class LogCompaction {
       await this.#log.swap.sync()
       this.#cleanEnd = cleanEnd
       this.#heldOffset = round.heldOffset
-      writeCleanerOffset(this.#options, cleanEnd)
+      writeCleanerOffset(this.#context, cleanEnd)
       const result = { ...round.totals, cleanOffset: cleanEnd, isComplete: cleanEnd >= range.end }
       return round.malformed === null ? result : { ...result, malformed: round.malformed }
     } catch (error) {
@@ -129,15 +120,15 @@ export class LogCompaction {
 
   /** See Log.compactionRange. @throws Faulted */
   dirtyRange(limits: CompactionLimits): DirtyRange {
-    return dirtyRange(this.#log.closedSegments, this.cleanOffset, limits, this.#options.clock.now())
+    return dirtyRange(this.#log.closedSegments, this.cleanOffset, limits, this.#context.clock.now())
   }
 
   /** See Log.removalOffset. @throws Faulted */
   get removalOffset(): number {
     if (this.#removalOffset === null) {
-      const stored = readCleanerOffset(this.#options, removalOffsetName)
+      const stored = readCleanerOffset(this.#context, removalOffsetName)
       // As with the clean offset, one beyond the end belongs to another log.
-      if (stored > this.#log.end) writeCleanerOffset(this.#options, 0, removalOffsetName)
+      if (stored > this.#log.end) writeCleanerOffset(this.#context, 0, removalOffsetName)
       this.#removalOffset = stored > this.#log.end ? 0 : stored
     }
     return this.#removalOffset
@@ -145,23 +136,23 @@ export class LogCompaction {
 
   #raiseRemovalOffset(offset: number): void {
     if (offset <= this.removalOffset || offset > this.#log.end) return
-    writeCleanerOffset(this.#options, offset, removalOffsetName)
+    writeCleanerOffset(this.#context, offset, removalOffsetName)
     this.#removalOffset = offset
   }
 
   /** See Log.uncoordinatedOffset. @throws Faulted */
   get uncoordinatedOffset(): number {
-    return readCleanerOffset(this.#options, uncoordinatedOffsetName)
+    return readCleanerOffset(this.#context, uncoordinatedOffsetName)
   }
 
   /** See Log.cleanOffset. @throws Faulted */
   get cleanOffset(): number {
-    this.#cleanEnd ??= readCleanerOffset(this.#options)
+    this.#cleanEnd ??= readCleanerOffset(this.#context)
     const { start, end } = this.#log
     // An offset beyond the end belongs to another log, as when an operator has copied the directory.
     if (this.#cleanEnd > end) {
       // Overwrite it, or it would count again once the log has grown; other replicas rely on it.
-      writeCleanerOffset(this.#options, 0)
+      writeCleanerOffset(this.#context, 0)
       this.#cleanEnd = 0
     }
     return Math.max(start, this.#cleanEnd)

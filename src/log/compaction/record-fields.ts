@@ -7,8 +7,7 @@ import { RecordCursor } from '../../records/varints.ts'
  * object per record.
  * @see records/record.ts for the format
  */
-export class RecordFields {
-  readonly bytes: Buffer
+class RecordFields {
   /** The current record lies in [from, end), including its length prefix. */
   from = 0
   end = 0
@@ -22,10 +21,8 @@ export class RecordFields {
   hasValue = false
   readonly #cursor: RecordCursor
 
-  constructor(bytes: Buffer, from = 0) {
-    this.bytes = bytes
-    this.end = from
-    this.#cursor = new RecordCursor(bytes, from, bytes.length)
+  constructor(bytes: Buffer) {
+    this.#cursor = new RecordCursor(bytes, 0, bytes.length)
   }
 
   /** Moves to the next record. @throws MalformedRecords */
@@ -53,13 +50,14 @@ export class RecordFields {
 /** The number of records that are visited between two readings of the clock. */
 const recordsPerStep = 256
 
-/** Calls `visit` for the first `count` records from `fields` on, until it returns false. @throws MalformedRecords */
+/** Calls `visit` for the first `count` of the `records`, until it returns false. @throws MalformedRecords */
 export async function visitRecords(
-  fields: RecordFields,
+  records: Buffer,
   count: number,
   budget: Pick<LoopBudget, 'yieldIfSpent'>,
   visit: (fields: RecordFields) => boolean | undefined,
 ): Promise<void> {
+  const fields = new RecordFields(records)
   for (let i = 1; i <= count; i++) {
     if (i % recordsPerStep === 0) await budget.yieldIfSpent()
     fields.next()

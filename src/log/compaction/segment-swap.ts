@@ -12,9 +12,12 @@
 import * as names from '../files/names.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { Segment } from '../segment/segment.ts'
+import type { AbortedTransactions } from '../state/producers.ts'
 import type { CleanedSegment } from './cleaned-segment.ts'
 import type { SegmentCleaner } from './segment-cleaner.ts'
-import { updateSnapshots } from './transaction-snapshots.ts'
+
+/** The abort markers that a cleaned segment has kept, and those that it has left out. */
+type CleanedMarkers = Pick<SegmentCleaner, 'aborted' | 'removedMarkers'>
 
 export class SegmentSwap {
   readonly #parts: LogParts
@@ -35,7 +38,7 @@ export class SegmentSwap {
     diskQueue.throwIfFaulted()
     diskQueue.guardSync(() => cleanMarker.remove())
     for (const name of disk.list(directory))
-      if (names.isCleanedName(name)) disk.remove(`${directory}/${name}`)
+      if (name.endsWith(names.cleanedSuffix)) disk.remove(`${directory}/${name}`)
   }
 
   /**
@@ -57,9 +60,9 @@ export class SegmentSwap {
   async replace(
     sources: readonly Segment[],
     cleaned: CleanedSegment,
-    { aborted, removedMarkers }: Pick<SegmentCleaner, 'aborted' | 'removedMarkers'>,
+    markers: CleanedMarkers,
   ): Promise<boolean> {
-    const { context, segments, diskQueue, durability, controlLog, producers, snapshots } = this.#parts
+    const { context, segments, diskQueue, durability, snapshots } = this.#parts
     return await diskQueue.enqueue(async () => {
       diskQueue.throwIfFaulted()
       if (!this.#mayReplace(sources, cleaned.segment)) return false
@@ -69,10 +72,7 @@ export class SegmentSwap {
         diskQueue.guardSync(() => this.#parts.cleanMarker.remove())
         const { baseOffset, endOffset } = cleaned.segment
         if (this.openProducersAt(baseOffset) !== null) {
-          const markers = { from: baseOffset, end: endOffset, aborted, removed: removedMarkers }
-          diskQueue.guardSync(() =>
-            updateSnapshots(snapshots, producers.transactions, controlLog.controlEntries, markers),
-          )
+          diskQueue.guardSync(() => this.#updateSnapshots(baseOffset, endOffset, markers))
           await diskQueue.guard(() => snapshots.sync())
         }
         diskQueue.guardSync(() =>
@@ -101,6 +101,31 @@ export class SegmentSwap {
   async sync(): Promise<void> {
     const { diskQueue, durability } = this.#parts
     await diskQueue.enqueue(() => diskQueue.guard(() => durability.syncDirectory()))
+  }
+
+  /**
+   * Updates the aborted transactions in the producer snapshots for the cleaned segment [from, end). A consumer that is
+   * told of an aborted transaction expects its marker; if compaction had removed that, the consumer would skip all later
+   * records of the producer. The snapshots are durable after `snapshots.sync`. @throws Faulted
+   */
+  #updateSnapshots(from: number, end: number, { aborted, removedMarkers }: CleanedMarkers): void {
+    const { snapshots, producers, controlLog } = this.#parts
+    const { controlEntries } = controlLog
+    // Remove the snapshots inside the range: one may list a transaction as open whose marker is gone, so that it would
+    // never end.
+    snapshots.removeBetween(from, end)
+    let part = snapshots.transactionsAbove(end - 1, controlEntries)
+    for (; part !== null; part = snapshots.transactionsAbove(part.offset, controlEntries)) {
+      const { offset } = part
+      const reachesFar = part.aborted.from <= from || offset > end
+      const known: AbortedTransactions = reachesFar ? part.aborted : { from, list: aborted }
+      const list = known.list.filter(({ markerOffset }) => !removedMarkers.has(markerOffset))
+      const snapshot = snapshots.newest(offset, controlEntries)
+      if (snapshot?.offset === offset && (!reachesFar || list.length < known.list.length))
+        snapshots.replace({ ...snapshot, aborted: { ...known, list } })
+      if (removedMarkers.size === 0) break
+    }
+    producers.transactions.forgetAborted(removedMarkers)
   }
 
   #mayReplace(sources: readonly Segment[], cleaned: Segment): boolean {

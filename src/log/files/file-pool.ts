@@ -15,8 +15,10 @@
  * A reader may pin a file. That costs no descriptor until the owner closes the file, usually to delete it. From then on
  * the pool keeps a descriptor for the reader. So few files may be pinned that all of them can have one.
  */
+
 import { assert } from '../../base/assert.ts'
 import { Faulted, isDiskFull, OutOfResources } from '../../base/errors.ts'
+import { Semaphore } from '../../io/waiting.ts'
 import type { Disk, File, RawSocket } from '../../io/world.ts'
 
 export interface FilePoolOptions {
@@ -40,20 +42,20 @@ export class FilePool {
   readonly #openMax: number
   /** The maximum number of asynchronous operations in progress. It leaves descriptors for synchronous ones. */
   readonly #busyMax: number
+  readonly #busy: Semaphore
   /** Open files without unsynced writes. */
   readonly #clean = new ClockRing()
   /** Open files with unsynced writes. */
   readonly #dirty = new ClockRing()
-  readonly #waiting: (() => void)[] = []
   /** The pins of each pinned file, with their `onClosed` callbacks. */
   readonly #pins = new Map<File, Map<FilePin, () => void>>()
-  #busy = 0
 
   constructor(options: FilePoolOptions) {
     assert(options.openMax >= 2, 'a file pool may open two files')
     this.#disk = options.disk
     this.#openMax = options.openMax
     this.#busyMax = Math.max(1, Math.floor(options.openMax * 0.75))
+    this.#busy = new Semaphore(this.#busyMax)
   }
 
   /** The number of open descriptors. */
@@ -78,7 +80,7 @@ export class FilePool {
    */
   releaseDirectory(directory: string): void {
     const prefix = `${directory}/`
-    for (const file of [...this.#clean.files, ...this.#dirty.files])
+    for (const file of [...this.#clean, ...this.#dirty])
       if (file.isIdle && file.path.startsWith(prefix)) this.release(file)
   }
 
@@ -87,7 +89,7 @@ export class FilePool {
    * Truncating a file to its current size releases those blocks.
    */
   trimAll(): void {
-    for (const file of [...this.#clean.files, ...this.#dirty.files]) file.trim()
+    for (const file of [...this.#clean, ...this.#dirty]) file.trim()
   }
 
   /** Whether all of `files` may be pinned. Pins and asynchronous operations leave a descriptor for synchronous ones. */
@@ -186,8 +188,7 @@ export class FilePool {
     action: (handle: File) => Promise<Value>,
     pin?: FilePin,
   ): Promise<Value> {
-    if (this.#busy >= this.#busyMax) await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    else this.#busy++
+    if (!this.#busy.tryAcquire()) await this.#busy.acquire()
     file.busy++
     try {
       // A closed file is never opened again, because its path may name a different file by now.
@@ -195,10 +196,7 @@ export class FilePool {
       return await action(this.acquire(file))
     } finally {
       file.busy--
-      // Hand the slot straight to a waiting operation, without lowering `#busy`, so that no other can take it.
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#busy--
-      else next()
+      this.#busy.release()
     }
   }
 
@@ -214,32 +212,15 @@ export class FilePool {
 }
 
 /** A ring of open files for eviction by the clock algorithm; `#hand` points at the next candidate. */
-class ClockRing {
-  readonly #files = new Set<PooledFile>()
-  #hand = this.#files.values()
-
-  get size(): number {
-    return this.#files.size
-  }
-
-  get files(): Iterable<PooledFile> {
-    return this.#files
-  }
-
-  add(file: PooledFile): void {
-    this.#files.add(file)
-  }
-
-  delete(file: PooledFile): void {
-    this.#files.delete(file)
-  }
+class ClockRing extends Set<PooledFile> {
+  #hand = this.values()
 
   /** An idle file that was not used since the hand last passed it; null if all are busy. */
   idle(): PooledFile | null {
     // Go round twice, because the first round may only clear `isUsed`.
-    for (let left = 2 * (this.#files.size + 1); left > 0; left--) {
+    for (let left = 2 * (this.size + 1); left > 0; left--) {
       const { value: file } = this.#hand.next()
-      if (file === undefined) this.#hand = this.#files.values()
+      if (file === undefined) this.#hand = this.values()
       else if (file.isUsed && file.isIdle) file.isUsed = false
       else if (file.isIdle) return file
     }

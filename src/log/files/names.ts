@@ -4,6 +4,7 @@
  */
 
 export const segmentSuffixes = { batches: '.log', index: '.index' } as const
+export type SegmentFileKind = keyof typeof segmentSuffixes
 export const snapshotSuffix = '.producers'
 export const imageSuffix = '.image'
 /** A file that is complete only once it is renamed. Recovery deletes it. */
@@ -33,6 +34,18 @@ export function offsetName(offset: number, suffix: string): string {
   return `${String(offset).padStart(20, '0')}${suffix}`
 }
 
+export function segmentPath(
+  directory: string,
+  baseOffset: number,
+  kind: SegmentFileKind = 'batches',
+): string {
+  return `${directory}/${offsetName(baseOffset, segmentSuffixes[kind])}`
+}
+
+export function snapshotPath(directory: string, offset: number): string {
+  return `${directory}/${offsetName(offset, snapshotSuffix)}`
+}
+
 /** The offset in a name made by `offsetName` with this suffix; null for any other name. */
 export function offsetInName(name: string, suffix: string): number | null {
   if (name.length !== 20 + suffix.length || !name.endsWith(suffix)) return null
@@ -60,10 +73,6 @@ export function swapName(baseOffset: number, endOffset: number): string {
 export function offsetsInSwapName(name: string): { baseOffset: number; endOffset: number } | null {
   const match = /^(\d{20})-(\d+)\.swap$/.exec(name)
   return match === null ? null : { baseOffset: Number(match[1]), endOffset: Number(match[2]) }
-}
-
-export function isCleanedName(name: string): boolean {
-  return name.endsWith(cleanedSuffix)
 }
 
 /** The name of a log among those of its broker. */

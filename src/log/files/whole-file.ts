@@ -36,6 +36,16 @@ export function readExistingFile(options: Files, path: string): Buffer {
   return readWholeFile(options, path)
 }
 
+/** Writes `content` at the start of the file, without a sync. The file is created if necessary. @throws Faulted */
+export function overwriteFile({ files }: Files, path: string, content: readonly Buffer[]): void {
+  const file = files.open(path, 'create')
+  try {
+    file.write(content, 0)
+  } finally {
+    file.close()
+  }
+}
+
 /**
  * Replaces the file atomically: after a crash it is the old one or the new one, whole. The new content is durable once
  * the caller has synced the directory.

@@ -1,10 +1,12 @@
 /** A run of batches that goes from its segment's file to a socket, without passing through this process. */
+
 import type { RawSocket } from '../../io/world.ts'
 import { batchHeaderSize } from '../../records/batch.ts'
 import type { FileRecords, SentBatches } from '../log.ts'
+import type { LogContext } from '../log-context.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
 import { damaged, type Segment } from '../segment/segment.ts'
-import type { SegmentReader, SegmentReaderOptions } from './segment-reader.ts'
+import type { SegmentReader } from './segment-reader.ts'
 
 /**
  * How much is read when the socket is full. Node reports free space in a socket only after a write of its own has
@@ -17,20 +19,20 @@ export class SegmentRecords implements FileRecords {
   readonly #from: OffsetPosition
   readonly #to: OffsetPosition
   readonly #reader: SegmentReader
-  readonly #options: SegmentReaderOptions
+  readonly #context: LogContext
 
   constructor(
     segment: Segment,
     from: OffsetPosition,
     to: OffsetPosition,
     reader: SegmentReader,
-    options: SegmentReaderOptions,
+    context: LogContext,
   ) {
     this.#segment = segment
     this.#from = from
     this.#to = to
     this.#reader = reader
-    this.#options = options
+    this.#context = context
   }
 
   async prefetch(): Promise<boolean> {
@@ -38,7 +40,7 @@ export class SegmentRecords implements FileRecords {
     const { position } = this.#from
     const length = Math.min(this.#to.position + batchHeaderSize, segment.bytes) - position
     const isCached = (await segment.file.prefetch?.(position, length)) === true
-    if (isCached && !this.#reader.isCached(segment, position)) this.#options.pageCache.add(length)
+    if (isCached && !this.#reader.isCached(segment, position)) this.#context.pageCache.add(length)
     return isCached
   }
 
@@ -66,7 +68,7 @@ export class SegmentRecords implements FileRecords {
 
   #read(position: number, length: number): Buffer {
     const { file } = this.#segment
-    const buffer = this.#options.buffers.take(length)
+    const buffer = this.#context.buffers.take(length)
     const got = file.read(buffer, position)
     if (got < length) throw damaged(file.path, position, `${got} bytes where ${length} should be`)
     return buffer

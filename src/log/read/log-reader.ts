@@ -2,16 +2,17 @@
  * Reads a log that is being written (segment-reader.ts): on the event loop what is in memory or in the page cache, and
  * the rest in the thread pool.
  */
+
 import { release, releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { FetchLimits, FileRecords, PinnedExtent, ReadBatches, RecordPlace } from '../log.ts'
+import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { ReadSlice } from './batch-cursor.ts'
-import { extentIn, lastBoundary } from './extent.ts'
 import { SegmentRecords } from './file-records.ts'
 import type { CachedTail } from './page-cache.ts'
-import { PinnedSegments, type PinOptions } from './pinned-extent.ts'
-import { type ReadableLog, SegmentReader, type SegmentReaderOptions, StaleRead } from './segment-reader.ts'
+import { extentIn, PinnedSegments } from './pinned-extent.ts'
+import { type ReadableLog, SegmentReader, StaleRead } from './segment-reader.ts'
 import { findMaxTimestamp, findTime, type LookupOptions } from './time-lookup.ts'
 
 /**
@@ -20,18 +21,16 @@ import { findMaxTimestamp, findTime, type LookupOptions } from './time-lookup.ts
  */
 const exactBytes = 1024 * 1024
 
-export type LogReaderOptions = SegmentReaderOptions & PinOptions
-
 export class LogReader {
   readonly #log: ReadableLog
-  readonly #options: LogReaderOptions
+  readonly #context: LogContext
   readonly #segmentReader: SegmentReader
   readonly cachedTail: CachedTail
 
-  constructor(log: ReadableLog, options: LogReaderOptions) {
+  constructor(log: ReadableLog, context: LogContext) {
     this.#log = log
-    this.#options = options
-    this.#segmentReader = new SegmentReader(log, options)
+    this.#context = context
+    this.#segmentReader = new SegmentReader(log, context)
     this.cachedTail = this.#segmentReader.cachedTail
   }
 
@@ -48,7 +47,7 @@ export class LogReader {
       boundOffset >= readableEnd &&
       active?.endOffset === readableEnd
     ) {
-      const copy = this.#options.buffers.take(lastBytes)
+      const copy = this.#context.buffers.take(lastBytes)
       active.unflushed?.copyTo(copy, active.bytes - lastBytes)
       return { batches: [copy], bytes: lastBytes, nextOffset: readableEnd }
     }
@@ -110,25 +109,24 @@ export class LogReader {
     const limits = { boundOffset: Math.min(boundOffset, readableEnd), maxBytes }
     if (offset < start || offset >= limits.boundOffset) return null
     const extent = extentIn(this.#log, offset, limits, this.#segmentReader)
-    if (extent === null || !this.#options.files.mayPin(extent.spans.map(({ segment }) => segment.file)))
+    if (extent === null || !this.#context.files.mayPin(extent.spans.map(({ segment }) => segment.file)))
       return null
-    return new PinnedSegments(this.#log, extent, this.#options)
+    return new PinnedSegments(this.#log, extent, this.#context)
   }
 
   /** See Log.fileRecords. @throws Faulted */
   fileRecords(offset: number, { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>): FileRecords | null {
     // Without syncs, a new leader may truncate committed batches (R-19), which changes pages that a socket still holds.
-    if (this.#options.settings().syncsEveryWrite !== true) return null
+    if (this.#context.settings().syncsEveryWrite !== true) return null
     const segment = this.#log.segments.holding(offset)
     if (segment === undefined || offset < this.#log.start) return null
     const from = segment.floorOfOffset(offset)
-    const to = lastBoundary(
-      segment,
+    const to = segment.lastBoundary(
       from.position + maxBytes,
       Math.min(boundOffset, segment.flushedEnd.offset),
     )
     if (from.offset !== offset || to.position <= from.position || !segment.isSendable(from, to)) return null
-    return new SegmentRecords(segment, from, to, this.#segmentReader, this.#options)
+    return new SegmentRecords(segment, from, to, this.#segmentReader, this.#context)
   }
 
   /** See Log.scrub. */
@@ -207,7 +205,7 @@ export class LogReader {
           truncations,
           start,
           boundOffset: Math.min(boundOffset, readableEnd),
-          expandedBytesMax: this.#options.settings().expandedBytesMax,
+          expandedBytesMax: this.#context.settings().expandedBytesMax,
         })
         // A change of the list of segments may have made the search skip one.
         if (truncations === this.#log.truncations && start === this.#log.start) return found

@@ -1,22 +1,69 @@
 /**
- * Keeps the batches of an extent readable after the log has lost them. It then reads by position from the pinned files,
- * without the log and its indexes.
+ * Measures a run of batches from the indexes alone, so that a response can announce its size before it is read. Such an
+ * extent stays readable after the log has lost its batches: it is then read by position from the pinned files, without
+ * the log and its indexes.
  */
+
 import { assert } from '../../base/assert.ts'
 import { type BufferPool, release } from '../../base/buffer-pool.ts'
 import { pinnedMsMax } from '../../io/directories.ts'
-import type { Clock, Timer } from '../../io/world.ts'
+import type { Timer } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
-import type { FilePin, FilePool } from '../files/file-pool.ts'
-import type { IndexedExtent, PinnedExtent, ReadBatches } from '../log.ts'
-import { contentProblem, damaged, headerProblem } from '../segment/segment.ts'
-import type { FileSpan, LocatedExtent } from './extent.ts'
-import type { ReadableLog } from './segment-reader.ts'
+import type { FilePin } from '../files/file-pool.ts'
+import type { FetchLimits, IndexedExtent, PinnedExtent, ReadBatches } from '../log.ts'
+import type { LogContext } from '../log-context.ts'
+import { contentProblem, damaged, headerProblem, type Segment } from '../segment/segment.ts'
+import type { ReadableLog, SegmentReader } from './segment-reader.ts'
 
-export interface PinOptions {
-  readonly files: FilePool
-  readonly buffers: BufferPool
-  readonly clock: Pick<Clock, 'setTimer'>
+/** Whole batches between two positions of a segment. */
+interface FileSpan {
+  readonly segment: Segment
+  readonly start: number
+  readonly end: number
+}
+
+interface LocatedExtent extends IndexedExtent {
+  readonly spans: readonly FileSpan[]
+}
+
+/** See Log.pinExtent. `offset` lies in the segments, below `boundOffset`. @throws Faulted */
+export function extentIn(
+  { segments, controlEntries }: Pick<ReadableLog, 'segments' | 'controlEntries'>,
+  offset: number,
+  { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>,
+  reader: Pick<SegmentReader, 'isCached'>,
+): LocatedExtent | null {
+  const { list } = segments
+  let index = segments.indexOf(offset)
+  const first = list[index]
+  if (first === undefined) return null
+  const floor = first.floorOfOffset(offset)
+  const from = floor.offset === offset ? floor : first.entryAfter(offset)
+  const bytesBefore = from.position - floor.position
+  const spans: FileSpan[] = []
+  let bytes = 0
+  let nextOffset = from.offset
+  for (let segment = first, { position } = from; ; position = 0) {
+    const to = segment.lastBoundary(position + maxBytes - bytesBefore - bytes, boundOffset)
+    if (to.position > position) {
+      spans.push({ segment, start: position, end: to.position })
+      bytes += to.position - position
+      nextOffset = to.offset
+    }
+    const next = list[++index]
+    if (to.position < segment.bytes || next?.baseOffset !== nextOffset) break
+    segment = next
+  }
+  if (bytes === 0) return null
+  return {
+    offset: from.offset,
+    nextOffset,
+    bytes,
+    lastEpoch: controlEntries.epochOf(nextOffset - 1),
+    bytesBefore,
+    spans,
+    isCached: reader.isCached(first, from.position),
+  }
 }
 
 export class PinnedSegments implements PinnedExtent {
@@ -30,7 +77,7 @@ export class PinnedSegments implements PinnedExtent {
   /** Runs from the moment when the log closes one of the files. */
   #expiry: Timer | null = null
 
-  constructor(log: ReadableLog, extent: LocatedExtent, { files, buffers, clock }: PinOptions) {
+  constructor(log: ReadableLog, extent: LocatedExtent, { files, buffers, clock }: LogContext) {
     this.extent = extent
     this.#log = log
     this.#buffers = buffers

@@ -3,17 +3,18 @@
  * thread pool, where a trip costs about 60 us of CPU. One read returns many batches, and only the headers
  * near its two ends are looked at.
  */
-import { type BufferPool, release } from '../../base/buffer-pool.ts'
+
+import { release } from '../../base/buffer-pool.ts'
 import { Faulted } from '../../base/errors.ts'
-import type { Clock } from '../../io/world.ts'
 import { batchHeaderSize } from '../../records/batch.ts'
-import type { FetchLimits, LogSettings } from '../log.ts'
+import type { FetchLimits } from '../log.ts'
+import type { LogContext } from '../log-context.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
 import { damaged, isDamage, type Segment } from '../segment/segment.ts'
 import type { Segments } from '../segment/segments.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 import { BatchCursor, type ReadSlice } from './batch-cursor.ts'
-import { CachedTail, type PageCache } from './page-cache.ts'
+import { CachedTail } from './page-cache.ts'
 
 /** What a reader sees of the log. LogWriter changes it meanwhile. */
 export interface ReadableLog {
@@ -25,13 +26,6 @@ export interface ReadableLog {
   /** Counts truncations and segment replacements. A read restarts if the count changes while it runs. */
   readonly truncations: number
   readonly controlEntries: Pick<ControlEntries, 'epochOf' | 'epochEnd'>
-}
-
-export interface SegmentReaderOptions {
-  readonly settings: () => LogSettings
-  readonly pageCache: PageCache
-  readonly buffers: BufferPool
-  readonly clock: Pick<Clock, 'monotonic'>
 }
 
 /** The log was truncated while it was read, so the read starts over. Never leaves src/log. */
@@ -48,13 +42,13 @@ const noBytes = Buffer.alloc(0)
 
 export class SegmentReader {
   readonly #log: ReadableLog
-  readonly #options: SegmentReaderOptions
+  readonly #context: LogContext
   readonly cachedTail: CachedTail
 
-  constructor(log: ReadableLog, options: SegmentReaderOptions) {
+  constructor(log: ReadableLog, context: LogContext) {
     this.#log = log
-    this.#options = options
-    this.cachedTail = new CachedTail(options.pageCache)
+    this.#context = context
+    this.cachedTail = new CachedTail(context.pageCache)
   }
 
   /**
@@ -189,7 +183,7 @@ export class SegmentReader {
   #bytesWorthReading(segment: Segment, floor: OffsetPosition, maxBytes: number): number {
     if (segment.bytes - floor.position <= maxBytes) return maxBytes
     const distance = segment.entryAfter(floor.offset).position - floor.position
-    return distance > maxBytes + this.#options.settings().indexIntervalBytes ? 0 : maxBytes
+    return distance > maxBytes + this.#context.settings().indexIntervalBytes ? 0 : maxBytes
   }
 
   /** Reads `bytes` bytes and a margin, starting at the batch at `from`. @throws Faulted, StaleRead */
@@ -201,7 +195,7 @@ export class SegmentReader {
   ): Promise<BatchCursor> {
     const buffer = this.#bufferFor(segment, from.position, bytes)
     const got = await segment.readAsync(buffer, from.position)
-    this.#options.pageCache.add(got)
+    this.#context.pageCache.add(got)
     if (truncations !== this.#log.truncations) throw new StaleRead()
     if (got < batchHeaderSize) throw damaged(segment.file.path, from.position, `${got} bytes`)
     return new BatchCursor(segment, from, buffer.subarray(0, got))
@@ -212,7 +206,7 @@ export class SegmentReader {
    * and for the header after the last.
    */
   #bufferFor(segment: Segment, position: number, bytes: number): Buffer {
-    const { buffers, settings } = this.#options
+    const { buffers, settings } = this.#context
     const size = bytes + settings().indexIntervalBytes + batchHeaderSize
     // A wrong index may point beyond the segment. Nothing is read then, which the caller treats as damage.
     return buffers.take(Math.max(0, Math.min(size, segment.bytes - position)))
@@ -220,7 +214,7 @@ export class SegmentReader {
 
   /** Reads on the event loop. The time it takes corrects the estimate of what is cached. */
   #readNow(segment: Segment, position: number, buffer: Buffer): number {
-    const { clock } = this.#options
+    const { clock } = this.#context
     const startMs = clock.monotonic()
     const got = segment.read(buffer, position)
     if (clock.monotonic() - startMs < slowReadMs) this.cachedTail.readFast()

@@ -23,10 +23,7 @@ export async function completeSwaps(
       }
     }
     await disk.syncFolder(directory)
-    disk.rename(
-      `${directory}/${name}`,
-      `${directory}/${names.offsetName(swap.baseOffset, names.segmentSuffixes.batches)}`,
-    )
+    disk.rename(`${directory}/${name}`, names.segmentPath(directory, swap.baseOffset))
   }
   return disk.list(directory)
 }

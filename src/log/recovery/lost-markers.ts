@@ -90,7 +90,6 @@ export class LostMarkers {
         position: run.position,
         offset: run.from,
         fileSize: run.endPosition,
-        misplaced: () => null,
         onBatch: (buffer, at) => {
           if (batch.baseOffset(buffer, at) >= fromOffset) producers.append(buffer, at)
         },
@@ -133,8 +132,7 @@ export class LostMarkers {
 
   #snapshotAt(offset: number): State | null {
     const { directory, controlEntries } = this.#options
-    const path = `${directory}/${names.offsetName(offset, names.snapshotSuffix)}`
-    const snapshot = decodeSnapshot(readWholeFile(this.#options, path))
+    const snapshot = decodeSnapshot(readWholeFile(this.#options, names.snapshotPath(directory, offset)))
     return offset <= controlEntries.base.offset || snapshot?.epoch === controlEntries.epochAt(offset - 1)
       ? snapshot
       : null

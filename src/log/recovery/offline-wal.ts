@@ -2,11 +2,14 @@
  * The write-ahead logs behind the segments that an offline command reads. After a crash, and while a broker runs, the
  * newest records of a partition are only there. It changes nothing and takes no lock.
  */
+
 import { Faulted } from '../../base/errors.ts'
 import { basename, dirname } from '../../io/paths.ts'
 import type { Disk } from '../../io/world.ts'
 import { FilePool } from '../files/file-pool.ts'
 import * as names from '../files/names.ts'
+import type { LogFiles } from '../log-context.ts'
+import { isDamage } from '../segment/segment.ts'
 import { ControlLog } from '../state/control-log.ts'
 import { continuationOf, type LogEnd } from '../wal/replay.ts'
 import type { WalBatch } from '../wal/stored-records.ts'
@@ -79,12 +82,6 @@ export class OfflineWal {
   }
 }
 
-interface LogFiles {
-  readonly disk: Disk
-  readonly files: FilePool
-  readonly directory: string
-}
-
 export class OfflineTail {
   readonly #log: LogFiles
   readonly #walFiles: WalFiles
@@ -128,7 +125,7 @@ export class OfflineTail {
           epoch: controlEntries.epochAt(last.offset),
         }
     } catch (error) {
-      if (!(error instanceof Faulted) || error.source !== 'bytes') throw error
+      if (!isDamage(error)) throw error
     }
     return { ...last, position: null }
   }

@@ -18,7 +18,7 @@ import { Faulted } from '../../base/errors.ts'
 import * as names from '../files/names.ts'
 import { readExistingFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
-import type { Segment } from '../segment/segment.ts'
+import { isDamage, type Segment } from '../segment/segment.ts'
 import { Segments } from '../segment/segments.ts'
 import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
 import { ControlLog } from '../state/control-log.ts'
@@ -288,7 +288,7 @@ function rewriteInPlace(segment: Segment, fromOffset: number, isAlways: boolean)
  * and was never acknowledged, but only an operator may delete it.
  */
 function setAside({ disk, directory, onEvent }: LogContext, baseOffset: number, end: number): void {
-  const path = `${directory}/${names.offsetName(baseOffset, names.segmentSuffixes.batches)}`
+  const path = names.segmentPath(directory, baseOffset)
   onEvent({
     level: 'warn',
     event: 'log.segment.aside',
@@ -298,7 +298,7 @@ function setAside({ disk, directory, onEvent }: LogContext, baseOffset: number, 
     endOffset: end,
   })
   disk.rename(path, `${path}${names.setAsideSuffix}`)
-  disk.remove(`${directory}/${names.offsetName(baseOffset, names.segmentSuffixes.index)}`)
+  disk.remove(names.segmentPath(directory, baseOffset, 'index'))
 }
 
 /** The marker of a clean close; null if there is none or the sizes of the files differ from it. */
@@ -315,7 +315,7 @@ function readCleanMarker(
   const isSame =
     baseOffsets.length === state.segments.length &&
     state.segments.every(({ baseOffset, bytes }, index) => {
-      const path = `${directory}/${names.offsetName(baseOffset, names.segmentSuffixes.batches)}`
+      const path = names.segmentPath(directory, baseOffset)
       return baseOffset === baseOffsets[index] && disk.stat(path)?.size === bytes
     })
   return isSame ? state : null
@@ -329,7 +329,7 @@ function readRecoveryPoint(context: LogContext, fileNames: readonly string[]): R
   try {
     return new RecoveryPoint(context, fileNames)
   } catch (error) {
-    if (!(error instanceof Faulted) || error.source !== 'bytes') throw error
+    if (!isDamage(error)) throw error
     const { directory, onEvent } = context
     onEvent({ level: 'error', event: 'log.barrier.damaged', message: error.message, folder: directory })
     return null

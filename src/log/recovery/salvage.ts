@@ -12,7 +12,6 @@
  * bytes that are left out go to `*.cut` files. After a crash the salvage can be repeated.
  */
 
-import { Faulted } from '../../base/errors.ts'
 import { brokerOf, incarnationOf } from '../../base/member.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
 import { nextOffset } from '../../records/batch.ts'
@@ -21,6 +20,7 @@ import * as names from '../files/names.ts'
 import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { ControlEntry } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
+import { isDamage } from '../segment/segment.ts'
 import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
 import { ControlLog } from '../state/control-log.ts'
 import { ImageFiles } from '../state/images.ts'
@@ -207,7 +207,7 @@ class Salvage {
     await this.#commit(end)
     disk.remove(`${directory}/${names.cleanName}`)
     for (const offset of names.offsetsIn(this.#fileNames, names.snapshotSuffix))
-      if (offset !== snapshotOffset) disk.remove(this.#path(offset, names.snapshotSuffix))
+      if (offset !== snapshotOffset) disk.remove(names.snapshotPath(directory, offset))
     await disk.syncFolder(directory)
     disk.remove(salvaging)
     await disk.syncFolder(directory)
@@ -428,15 +428,15 @@ class Salvage {
   }
 
   #removeIndex(baseOffset: number): void {
-    this.#options.disk.remove(this.#path(baseOffset, names.segmentSuffixes.index))
+    this.#options.disk.remove(this.#path(baseOffset, 'index'))
   }
 
   #asidePath(baseOffset: number): string {
     return `${this.#path(baseOffset)}.${Math.floor(this.#options.clock.now())}${names.setAsideSuffix}`
   }
 
-  #path(baseOffset: number, suffix: string = names.segmentSuffixes.batches): string {
-    return `${this.#options.directory}/${names.offsetName(baseOffset, suffix)}`
+  #path(baseOffset: number, kind?: names.SegmentFileKind): string {
+    return names.segmentPath(this.#options.directory, baseOffset, kind)
   }
 }
 
@@ -444,7 +444,7 @@ function openRecoveryPoint(options: SalvageOptions): RecoveryPoint | null {
   try {
     return new RecoveryPoint(options)
   } catch (error) {
-    if (error instanceof Faulted && error.source === 'bytes') return null
+    if (isDamage(error)) return null
     throw error
   }
 }

@@ -6,12 +6,18 @@
 import { Faulted } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
-import { offsetName, segmentSuffixes } from '../files/names.ts'
+import { offsetName, type SegmentFileKind, segmentPath, segmentSuffixes } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { lastAppendAfterCrash } from '../segment/roll.ts'
 import { scanFile } from '../segment/scan.ts'
-import { damaged, headerProblem, type SegmentContent, SegmentTotals } from '../segment/segment.ts'
+import {
+  type AppendTimes,
+  damaged,
+  headerProblem,
+  type SegmentContent,
+  SegmentTotals,
+} from '../segment/segment.ts'
 import { EntryList, IndexDamaged, SegmentIndex } from '../segment/segment-index.ts'
 import type { CleanSegment, CleanState } from '../state/clean-marker.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
@@ -141,19 +147,12 @@ export class SegmentChecker {
   #closedInMarker(baseOffset: number, nextBase: number | undefined): CheckedSegment | null {
     const known = this.#options.clean?.segments.find((segment) => segment.baseOffset === baseOffset)
     if (known === undefined || nextBase === undefined || known.endOffset > this.#producersOffset) return null
-    const { endOffset, bytes, maxTimestamp, firstAppendMs, lastAppendMs } = known
-    const totals = new SegmentTotals(endOffset, bytes, maxTimestamp)
-    return {
+    return unscanned(
       baseOffset,
-      fileBytes: bytes,
-      totals,
-      index: null,
-      entries: null,
-      firstAppendMs,
-      lastAppendMs,
-      isScanned: false,
-      problem: null,
-    }
+      new SegmentTotals(known.endOffset, known.bytes, known.maxTimestamp),
+      known,
+      null,
+    )
   }
 
   async #checkSegment(baseOffset: number, nextBase: number | undefined): Promise<CheckedSegment> {
@@ -182,18 +181,8 @@ export class SegmentChecker {
     known: CleanSegment | undefined,
     isLast: boolean,
   ): Promise<CheckedSegment | null> {
-    const { bytes: fileBytes, firstAppendMs, lastAppendMs } = known ?? this.#stat(baseOffset)
-    const intact = (totals: SegmentTotals, index: SegmentIndex | null): CheckedSegment => ({
-      baseOffset,
-      fileBytes,
-      totals,
-      index,
-      entries: null,
-      firstAppendMs,
-      lastAppendMs,
-      isScanned: false,
-      problem: null,
-    })
+    const found = known ?? this.#stat(baseOffset)
+    const fileBytes = found.bytes
     return await this.#withIndex(baseOffset, async (file, index) => {
       const last = index.count - 1
       if (last < 0 || index.position(last) > fileBytes) return null
@@ -213,21 +202,21 @@ export class SegmentChecker {
       })
       if (problem !== null || nextOffset !== expectedEnd) return null
       const totals = new SegmentTotals(nextOffset, fileBytes, maxTimestamp, fileBytes - index.position(last))
-      return intact(totals, isLast ? index : null)
+      return unscanned(baseOffset, totals, found, isLast ? index : null)
     })
   }
 
   /**
-   * Scans a segment from the offset `recoveryPoint`, and trusts the index for earlier batches. The scan begins at least
-   * one batch early, so that a wrong index is not mistaken for a write interrupted by a crash. Returns null if the
-   * intact batches end before `recoveryPoint`.
+   * Scans a segment from the offset of a producer checkpoint, and trusts the index for earlier batches. The scan begins
+   * at least one batch early, so that a wrong index is not mistaken for a write interrupted by a crash. Returns null if
+   * the intact batches end before the checkpoint.
    */
-  #checkFrom(baseOffset: number, recoveryPoint: number): Promise<CheckedSegment | null> {
+  #checkFrom(baseOffset: number, checkpointOffset: number): Promise<CheckedSegment | null> {
     return this.#withIndex(baseOffset, async (file, index) => {
       if (!beginsAt(file, baseOffset)) return null
-      index.loadIntact(recoveryPoint - 1 - baseOffset)
+      index.loadIntact(checkpointOffset - 1 - baseOffset)
       const checked = await this.#scan(baseOffset, index)
-      return checked.totals.endOffset >= recoveryPoint ? checked : null
+      return checked.totals.endOffset >= checkpointOffset ? checked : null
     })
   }
 
@@ -327,7 +316,7 @@ export class SegmentChecker {
     return controlEntry < next ? `a batch up to ${next} that spans a control entry at ${controlEntry}` : null
   }
 
-  #stat(baseOffset: number): { bytes: number; firstAppendMs: number; lastAppendMs: number } {
+  #stat(baseOffset: number): AppendTimes & { bytes: number } {
     const found = this.#options.disk.stat(this.#path(baseOffset))
     if (found === null) throw damaged(this.#path(baseOffset), 0, 'the file is missing')
     // The time of the first append is lost; that of the last one takes its place.
@@ -335,8 +324,28 @@ export class SegmentChecker {
     return { bytes: found.size, firstAppendMs: modifiedMs, lastAppendMs: modifiedMs }
   }
 
-  #path(baseOffset: number, kind: keyof typeof segmentSuffixes = 'batches'): string {
-    return `${this.#options.directory}/${offsetName(baseOffset, segmentSuffixes[kind])}`
+  #path(baseOffset: number, kind?: SegmentFileKind): string {
+    return segmentPath(this.#options.directory, baseOffset, kind)
+  }
+}
+
+/** Describes a segment that is intact to the end of its file, and whose index on disk is complete. */
+function unscanned(
+  baseOffset: number,
+  totals: SegmentTotals,
+  { firstAppendMs, lastAppendMs }: AppendTimes,
+  index: SegmentIndex | null,
+): CheckedSegment {
+  return {
+    baseOffset,
+    fileBytes: totals.bytes,
+    totals,
+    index,
+    entries: null,
+    firstAppendMs,
+    lastAppendMs,
+    isScanned: false,
+    problem: null,
   }
 }
 

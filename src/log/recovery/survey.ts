@@ -1,4 +1,5 @@
 /** The first step of a salvage: reads every batch of a log and finds the intact ones. It changes no file. */
+
 import { brokerOf } from '../../base/member.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
@@ -6,6 +7,7 @@ import * as names from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { scanFile } from '../segment/scan.ts'
+import type { OffsetPosition } from '../segment/segment.ts'
 import type { ControlLog } from '../state/control-log.ts'
 import type { DurableEnd } from '../state/recovery-point.ts'
 
@@ -71,13 +73,13 @@ export class Survey {
 
   async #segment(baseOffset: number, nextBase: number): Promise<SurveyedSegment> {
     const { files, directory, controlLog } = this.#options
-    const path = `${directory}/${names.offsetName(baseOffset, names.segmentSuffixes.batches)}`
+    const path = names.segmentPath(directory, baseOffset)
     const file = files.open(path, 'read')
     try {
       const fileSize = file.size()
       const runs: IntactRun[] = []
       let isCorrupt = false
-      let start: Place | null = { position: 0, offset: baseOffset }
+      let start: OffsetPosition | null = { position: 0, offset: baseOffset }
       while (start !== null && start.offset < nextBase) {
         let lastCrc = 0
         const { position, nextOffset } = await scanFile(file, {
@@ -136,16 +138,11 @@ export class Survey {
   }
 }
 
-interface Place {
-  readonly position: number
-  readonly offset: number
-}
-
 /**
  * The place of the batch after a corrupt one, according to the corrupt one's header. The caller accepts that batch only
  * if it is intact and has this offset, so a wrong header does no harm.
  */
-function placeAfter(file: File, { position, offset }: Place): Place | null {
+function placeAfter(file: File, { position, offset }: OffsetPosition): OffsetPosition | null {
   const header = Buffer.alloc(batch.batchHeaderSize)
   if (file.read(header, position) < header.length) return null
   const [size, delta] = [batch.batchSize(header, 0), batch.lastOffsetDelta(header, 0)]

@@ -143,13 +143,8 @@ function contextOf(disk: Disk, directory: string, findings: Finding[]): Context 
   return { controlEntries: controlLog?.controlEntries ?? null, durable }
 }
 
-interface Counts {
-  segments: number
-  batches: number
-  records: number
-  bytes: number
-  readonly findings: Finding[]
-}
+/** A report that is being collected. */
+type Counts = Record<Exclude<keyof VerifyReport, 'findings'>, number> & { readonly findings: Finding[] }
 
 function noCounts(): Counts {
   return { segments: 0, batches: 0, records: 0, bytes: 0, findings: [] }
@@ -222,12 +217,7 @@ class DirectoryCheck {
     this.#end = fileEnd < (this.#context.durable?.offset ?? 0) ? fileEnd : end
     const problem = next.value
     if (problem === null) return
-    this.#report(
-      this.#isAboveRecoveryPoint(fileEnd) ? 'torn' : 'damage',
-      segment.path,
-      problem.position,
-      problem.detail,
-    )
+    this.#report(this.#kindAt(fileEnd), segment.path, problem.position, problem.detail)
   }
 
   #checkEpoch({ path }: SegmentFile, { baseOffset, leaderEpoch, position }: BatchSummary): void {
@@ -236,7 +226,7 @@ class DirectoryCheck {
     const expected = controlEntries.epochAt(baseOffset)
     if (leaderEpoch !== expected) {
       this.#report(
-        this.#isAboveRecoveryPoint(baseOffset) ? 'torn' : 'damage',
+        this.#kindAt(baseOffset),
         path,
         position,
         `epoch ${leaderEpoch} where the journal has ${expected}`,
@@ -244,10 +234,10 @@ class DirectoryCheck {
     }
   }
 
-  /** Whether `offset` is at or after the recovery point. A record there may be durable only in the write-ahead log. */
-  #isAboveRecoveryPoint(offset: number): boolean {
+  /** Bad bytes at or after the recovery point are torn: a record there may be durable only in the write-ahead log. */
+  #kindAt(offset: number): Finding['kind'] {
     const { durable } = this.#context
-    return durable !== null && offset >= durable.offset
+    return durable !== null && offset >= durable.offset ? 'torn' : 'damage'
   }
 
   #checkRecords({ path }: SegmentFile, summary: BatchSummary, buffer: Buffer, at: number): void {

@@ -6,17 +6,15 @@ import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { type BatchCheck, checkBatch } from '../../records/scan.ts'
 
-/** Where the scan has found something other than an intact batch in its place. */
 /** A file, or a segment with its unflushed batches. */
 type Readable = Pick<File, 'read' | 'readAsync'>
 
+/** Where the scan has found something other than an intact batch in its place. */
 export interface ScanProblem {
   readonly position: number
   readonly reason: Extract<BatchCheck, { ok: false }>['reason'] | 'misplaced'
   readonly detail: string
 }
-
-type OnBatch = (buffer: Buffer, at: number, position: number) => void
 
 export interface ScanOptions {
   /** Where to begin, and the base offset of the batch there. */
@@ -24,14 +22,15 @@ export interface ScanOptions {
   readonly offset: number
   readonly fileSize: number
   /** Returns what is wrong with the place or the epoch of a batch that is intact in itself, or null. */
-  readonly misplaced: (buffer: Buffer, at: number) => string | null
-  readonly onBatch: OnBatch
+  readonly misplaced?: (buffer: Buffer, at: number) => string | null
+  readonly onBatch: (buffer: Buffer, at: number) => void
 }
 
 const chunkSize = 1024 * 1024
 
 /** The state of one scan. */
 export class Scan {
+  /** Where the intact batches end so far. */
   position: number
   nextOffset: number
   problem: ScanProblem | null = null
@@ -89,13 +88,13 @@ export class Scan {
       const offset = batch.baseOffset(buffer, at)
       const fault =
         offset === this.nextOffset
-          ? misplaced(buffer, at)
+          ? (misplaced?.(buffer, at) ?? null)
           : `a batch at offset ${offset} where ${this.nextOffset} comes next`
       if (fault !== null) {
         this.problem = { position: this.position, reason: 'misplaced', detail: fault }
         return
       }
-      onBatch(buffer, at, this.position)
+      onBatch(buffer, at)
       at += check.size
       this.position += check.size
       this.nextOffset = batch.nextOffset(buffer, at - check.size)
@@ -107,13 +106,6 @@ export class Scan {
   }
 }
 
-export interface ScanResult {
-  /** Where the intact batches end. */
-  readonly position: number
-  readonly nextOffset: number
-  readonly problem: ScanProblem | null
-}
-
 /**
  * Up to this size, a blocking read is faster than the trip to a thread, which counts when thousands of small logs are
  * opened.
@@ -121,7 +113,7 @@ export interface ScanResult {
 const blockingBytesMax = 16_384
 
 /** Scans a file; a large one in the thread pool, because 1 GB takes a second and other logs can open meanwhile. */
-export async function scanFile(file: Readable, options: ScanOptions): Promise<ScanResult> {
+export async function scanFile(file: Readable, options: ScanOptions): Promise<Scan> {
   if (options.fileSize - options.position <= blockingBytesMax) return scanFileNow(file, options)
   const scan = new Scan(options)
   while (!scan.isDone) await scan.next(file)
@@ -129,7 +121,7 @@ export async function scanFile(file: Readable, options: ScanOptions): Promise<Sc
 }
 
 /** As `scanFile`, but blocks the event loop: for rare repairs during which the log must not change. */
-export function scanFileNow(file: Readable, options: ScanOptions): ScanResult {
+export function scanFileNow(file: Readable, options: ScanOptions): Scan {
   const scan = new Scan(options)
   while (!scan.isDone) scan.nextNow(file)
   return scan

@@ -28,11 +28,11 @@ export interface SegmentStore {
   indexRebuilt(segment: Segment, why: string): void
 }
 
+export type AppendTimes = Readonly<Pick<Segment, 'firstAppendMs' | 'lastAppendMs'>>
+
 /** What recovery has found in a segment. */
-export interface SegmentContent {
+export interface SegmentContent extends AppendTimes {
   readonly totals: SegmentTotals
-  readonly firstAppendMs: number
-  readonly lastAppendMs: number
   /** The index, if recovery has loaded it. */
   readonly index: SegmentIndex | null
   /** The entries that follow those of `index`, or without it all entries; null if the index on disk is complete. */
@@ -307,6 +307,12 @@ export class Segment implements SegmentSummary {
     return this.#withIndex(() => this.#entry(this.index.floorOfTime(timestamp)))
   }
 
+  /** The last boundary between batches that the index knows, at or below both a position and an offset. */
+  lastBoundary(position: number, offset: number): OffsetPosition {
+    const byPosition = position >= this.bytes ? this.#end : this.floorOfPosition(position)
+    return byPosition.offset <= offset ? byPosition : this.floorOfOffset(offset)
+  }
+
   /**
    * Where the batch begins that holds `offset`; the end of the segment when none does. Reads headers from the
    * file, on the event loop. @throws Faulted
@@ -399,7 +405,6 @@ export class Segment implements SegmentSummary {
       position: 0,
       offset: this.baseOffset,
       fileSize: this.bytes,
-      misplaced: () => null,
       onBatch: (buffer, at) => totals.add(buffer, at, interval, entries.add),
     })
     if (problem !== null) {

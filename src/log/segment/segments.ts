@@ -3,23 +3,21 @@
 import { assert } from '../../base/assert.ts'
 import { partitionPoint } from '../../base/binary-search.ts'
 import type { File } from '../../io/world.ts'
-import { offsetName, segmentSuffixes } from '../files/names.ts'
+import { type SegmentFileKind, segmentPath } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import { Segment, type SegmentContent, type SegmentStore } from './segment.ts'
 import { SegmentIndex } from './segment-index.ts'
 
-export type SegmentsOptions = Pick<LogContext, 'disk' | 'files' | 'directory' | 'settings' | 'onEvent'>
-
 export class Segments implements SegmentStore {
-  readonly #options: SegmentsOptions
+  readonly #context: LogContext
   readonly #list: Segment[] = []
   /** The segment that receives new batches; null if the next batch begins a new segment. */
   active: Segment | null = null
   /** How often cleaned segments have taken the place of others. */
   replacements = 0
 
-  constructor(options: SegmentsOptions) {
-    this.#options = options
+  constructor(context: LogContext) {
+    this.#context = context
   }
 
   get list(): readonly Segment[] {
@@ -36,27 +34,27 @@ export class Segments implements SegmentStore {
     return bytes
   }
 
-  path(baseOffset: number, kind: keyof typeof segmentSuffixes): string {
-    return `${this.#options.directory}/${offsetName(baseOffset, segmentSuffixes[kind])}`
+  path(baseOffset: number, kind: SegmentFileKind): string {
+    return segmentPath(this.#context.directory, baseOffset, kind)
   }
 
   get indexIntervalBytes(): number {
-    return this.#options.settings().indexIntervalBytes
+    return this.#context.settings().indexIntervalBytes
   }
 
   openBatches(baseOffset: number): File {
-    return this.#options.files.open(this.path(baseOffset, 'batches'), 'create')
+    return this.#context.files.open(this.path(baseOffset, 'batches'), 'create')
   }
 
   openIndex(baseOffset: number, isNew: boolean): SegmentIndex {
-    const { disk, files } = this.#options
+    const { disk, files } = this.#context
     const path = this.path(baseOffset, 'index')
     if (isNew) disk.remove(path)
     return new SegmentIndex(files.open(path, 'create'), baseOffset, isNew)
   }
 
   indexRebuilt({ baseOffset, file }: Segment, why: string): void {
-    const { directory, onEvent } = this.#options
+    const { directory, onEvent } = this.#context
     const message = `the index of ${file.path} did not match its segment and was rebuilt: ${why}`
     onEvent({ level: 'warn', event: 'log.index.rebuilt', message, folder: directory, baseOffset, why })
   }
@@ -141,8 +139,8 @@ export class Segments implements SegmentStore {
 
   /** Deletes the files of a segment that was never on the list. @throws Faulted */
   removeFiles(baseOffset: number): void {
-    this.#options.disk.remove(this.path(baseOffset, 'batches'))
-    this.#options.disk.remove(this.path(baseOffset, 'index'))
+    this.#context.disk.remove(this.path(baseOffset, 'batches'))
+    this.#context.disk.remove(this.path(baseOffset, 'index'))
   }
 
   close(): void {

@@ -8,20 +8,12 @@
 import { assert } from '../../base/assert.ts'
 import { BoundedMap } from '../../base/maps.ts'
 import type { AbortedTransaction } from '../log.ts'
+import type { LogParts } from '../log-parts.ts'
 import { scanFile } from '../segment/scan.ts'
 import { damaged, type Segment } from '../segment/segment.ts'
-import type { Segments } from '../segment/segments.ts'
-import type { ControlEntries } from './control-entries.ts'
-import type { ProducerSnapshots, TransactionSummary } from './producer-snapshots.ts'
+import type { TransactionSummary } from './producer-snapshots.ts'
 import type { EndedTransaction } from './producers.ts'
 import { Producers } from './producers.ts'
-
-export interface AbortedIndexOptions {
-  readonly producers: Pick<Producers, 'transactions'>
-  readonly snapshots: ProducerSnapshots
-  readonly segments: Segments
-  readonly controlEntries: () => ControlEntries
-}
 
 /** The number of segments whose rebuilt summaries are kept in memory. */
 const rebuiltMax = 16
@@ -30,7 +22,7 @@ const unlimited = { producerExpirationMs: Infinity, producersMax: Infinity }
 const still = { now: () => 0, monotonic: () => 0 }
 
 export class AbortedIndex {
-  readonly #options: AbortedIndexOptions
+  readonly #parts: LogParts
   /** The rebuilt summaries by segment, oldest first. `end` is the segment's end at that time: the active one grows. */
   readonly #rebuilt = new BoundedMap<
     Segment,
@@ -38,13 +30,13 @@ export class AbortedIndex {
   >(rebuiltMax)
   #truncations = 0
 
-  constructor(options: AbortedIndexOptions) {
-    this.#options = options
+  constructor(parts: LogParts) {
+    this.#parts = parts
   }
 
   /** See `Log.abortedTransactions`. */
   find(from: number, to: number): readonly AbortedTransaction[] | Promise<readonly AbortedTransaction[]> {
-    const { transactions } = this.#options.producers
+    const { transactions } = this.#parts.producers
     if (from >= transactions.aborted.from) return begunBelow(to, transactions.abortedBetween(from, Infinity))
     const truncations = this.#truncations
     return this.#search(from, to).then((found) =>
@@ -53,15 +45,16 @@ export class AbortedIndex {
   }
 
   async #search(from: number, to: number): Promise<readonly AbortedTransaction[]> {
-    const { producers, snapshots, controlEntries } = this.#options
+    const { producers, snapshots, controlLog } = this.#parts
+    const { controlEntries } = controlLog
     const { transactions } = producers
     const found: EndedTransaction[] = []
     let next = from
     while (next < transactions.aborted.from) {
       // Skip what retention has deleted since the caller chose the range, which may be all of it.
-      next = Math.max(next, controlEntries().base.offset)
+      next = Math.max(next, controlEntries.base.offset)
       if (next >= transactions.aborted.from) break
-      let part = snapshots.transactionsAbove(next, controlEntries())
+      let part = snapshots.transactionsAbove(next, controlEntries)
       if (part === null || part.aborted.from > next) part = await this.#rebuild(next)
       if (part === null) continue
       for (const transaction of part.aborted.list)
@@ -83,7 +76,7 @@ export class AbortedIndex {
    * deleted meanwhile. @throws Faulted
    */
   #rebuild(offset: number): Promise<TransactionSummary | null> {
-    const { segments } = this.#options
+    const { segments } = this.#parts
     const last = segments.holding(offset)
     assert(last !== undefined && last.endOffset > offset, 'the log holds what is read')
     const known = this.#rebuilt.get(last)
@@ -99,11 +92,12 @@ export class AbortedIndex {
   }
 
   async #replay(read: readonly Segment[], last: Segment): Promise<TransactionSummary> {
-    const { snapshots, controlEntries } = this.#options
+    const { snapshots, controlLog } = this.#parts
+    const { controlEntries } = controlLog
     // What is appended to the last segment from here on is not part of the summary.
     const { endOffset, bytes: lastBytes } = last
-    const snapshot = snapshots.newest(last.baseOffset, controlEntries())
-    const from = snapshot?.offset ?? controlEntries().base.offset
+    const snapshot = snapshots.newest(last.baseOffset, controlEntries)
+    const from = snapshot?.offset ?? controlEntries.base.offset
     const producers = new Producers(unlimited, still)
     producers.restore(snapshot?.entries ?? [], from, { from, list: [] })
     for (const segment of read) {
@@ -111,7 +105,6 @@ export class AbortedIndex {
       const { problem } = await scanFile(segment, {
         ...segment.locate(Math.max(from, segment.baseOffset)),
         fileSize: segment === last ? lastBytes : segment.bytes,
-        misplaced: () => null,
         onBatch: (bytes, at) => producers.append(bytes, at),
       })
       if (problem !== null) throw damaged(segment.file.path, problem.position, problem.detail)

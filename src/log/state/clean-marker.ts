@@ -17,16 +17,18 @@
  *                             int64 first append ms, int64 last append ms,
  *     producers and aborted transactions at the end, see producer-snapshots.ts
  */
-import { Malformed } from '../../base/bytes.ts'
+
 import { Writer } from '../../base/writer.ts'
 import { cleanName } from '../files/names.ts'
+import { overwriteFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
+import type { SegmentSummary } from '../segment/summary.ts'
 import {
   decodeAborted,
+  decodeChecked,
   decodeProducers,
   encodeAborted,
   encodeProducers,
-  readChecked,
   withChecksum,
 } from './producer-snapshots.ts'
 import type { AbortedTransactions, ProducerEntry } from './producers.ts'
@@ -44,30 +46,19 @@ export interface CleanState {
   readonly aborted: AbortedTransactions
 }
 
-export interface CleanSegment {
-  readonly baseOffset: number
-  readonly endOffset: number
-  readonly bytes: number
-  readonly maxTimestamp: number
-  readonly firstAppendMs: number
-  readonly lastAppendMs: number
-}
-
-/** Lets `CleanMarker` request a sync of the log's directory after deleting the marker file. */
-interface DirectoryChanges {
-  markDirectoryDirty(): void
-}
+export type CleanSegment = SegmentSummary & { readonly firstAppendMs: number }
 
 /** Removes and writes the clean marker of one open log. */
 export class CleanMarker {
   readonly #context: LogContext
-  readonly #durability: DirectoryChanges
+  readonly #onRemoved: () => void
   /** Whether the marker is there, so that nothing has changed since it was written. */
   exists: boolean
 
-  constructor(context: LogContext, durability: DirectoryChanges, exists: boolean) {
+  /** @param onRemoved requests a sync of the log's directory */
+  constructor(context: LogContext, onRemoved: () => void, exists: boolean) {
     this.#context = context
-    this.#durability = durability
+    this.#onRemoved = onRemoved
     this.exists = exists
   }
 
@@ -75,7 +66,7 @@ export class CleanMarker {
   remove(): void {
     if (!this.exists) return
     this.exists = false
-    this.#durability.markDirectoryDirty()
+    this.#onRemoved()
     this.#context.disk.remove(`${this.#context.directory}/${cleanName}`)
   }
 
@@ -85,12 +76,7 @@ export class CleanMarker {
    * @throws Faulted if the file cannot be written
    */
   write(state: CleanState): void {
-    const file = this.#context.files.open(`${this.#context.directory}/${cleanName}`, 'create')
-    try {
-      file.write(encode(state), 0)
-    } finally {
-      file.close()
-    }
+    overwriteFile(this.#context, `${this.#context.directory}/${cleanName}`, encode(state))
     this.exists = true
   }
 }
@@ -117,9 +103,7 @@ function encode(state: CleanState): Buffer[] {
 
 /** Returns null if the marker is damaged or of an unknown version. The log is then checked. */
 export function decodeCleanMarker(bytes: Buffer): CleanState | null {
-  const reader = readChecked(bytes, version)
-  if (reader === null) return null
-  try {
+  return decodeChecked(bytes, version, (reader) => {
     const offset = reader.int64('end offset')
     const position = reader.int64('end position')
     const controlLogBytes = reader.int64('journal bytes')
@@ -136,8 +120,5 @@ export function decodeCleanMarker(bytes: Buffer): CleanState | null {
     }
     const producers = decodeProducers(reader)
     return { offset, position, controlLogBytes, segments, producers, aborted: decodeAborted(reader) }
-  } catch (error) {
-    if (error instanceof Malformed) return null
-    throw error
-  }
+  })
 }

@@ -19,13 +19,12 @@
  * A truncation appends an entry instead of shortening the file, so a crash always leaves a prefix of the control log.
  */
 
-import { assert } from '../../base/assert.ts'
-import { putInt64 } from '../../base/big-endian.ts'
 import { Reader } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { UpgradeRequired } from '../../base/errors.ts'
 import { incarnationOf } from '../../base/member.ts'
-import { putUuid, zeroUuid } from '../../base/uuid.ts'
+import { zeroUuid } from '../../base/uuid.ts'
+import { Writer } from '../../base/writer.ts'
 import type { Base, ControlEntry, PlacedControlEntry } from '../log.ts'
 import type { ManifestState } from './manifest.ts'
 import {
@@ -53,9 +52,6 @@ const kinds = {
 } as const
 /** Size and checksum of the body. */
 const prefixSize = 8
-/** The size of the fields that begin most entries: kind (1 byte), offset (8), position (8) and epoch (4). */
-const bodyHeaderSize = 21
-const diskSize = 16
 
 type VotersControlEntry = Extract<ControlEntry, { kind: 'voters' }>
 
@@ -74,28 +70,10 @@ export function needsLevel4(controlEntry: ControlEntry): boolean {
 }
 
 export function encodeEntry(entry: ControlLogRecord): Buffer {
-  const bytes = Buffer.alloc(prefixSize + bodySize(entry))
-  const body = bytes.subarray(prefixSize)
-  switch (entry.kind) {
-    case 'truncate':
-      body.writeUInt8(kinds.truncate, 0)
-      putInt64(body, 1, entry.position)
-      break
-    case 'base':
-      body.writeUInt8(kinds.base, 0)
-      writeBodyHeader(body, entry.base)
-      putInt64(body, bodyHeaderSize, entry.base.start)
-      break
-    case 'controlEntry':
-      body.writeUInt8(kindOf(entry.placed.controlEntry), 0)
-      writeBodyHeader(body, entry.placed)
-      writeControlEntry(body, entry.placed.controlEntry)
-      break
-    case 'committed':
-      body.writeUInt8(kinds.committed, 0)
-      encodeManifestState(entry.manifest).copy(body, 1)
-      break
-  }
+  const writer = new Writer()
+  writeBody(writer, entry)
+  const body = writer.toBuffer()
+  const bytes = Buffer.concat([Buffer.alloc(prefixSize), body])
   bytes.writeUInt32BE(body.length, 0)
   bytes.writeUInt32BE(crc32c(body), 4)
   return bytes
@@ -114,72 +92,49 @@ export function decodeEntry(bytes: Buffer, at: number): { entry: ControlLogRecor
   return { entry: decodeBody(new Reader(body)), next: at + prefixSize + size }
 }
 
-function kindOf(controlEntry: ControlEntry): number {
-  return controlEntry.kind === 'voters' && needsLevel4(controlEntry)
-    ? kinds.members
-    : kinds[controlEntry.kind]
-}
-
-function bodySize(entry: ControlLogRecord): number {
-  if (entry.kind === 'truncate') return 9
-  if (entry.kind === 'base') return bodyHeaderSize + 8
-  if (entry.kind === 'committed') return 1 + encodeManifestState(entry.manifest).length
-  const { controlEntry } = entry.placed
-  if (controlEntry.kind === 'manifest')
-    return bodyHeaderSize + encodeManifestControlEntry(controlEntry).length
-  if (controlEntry.kind === 'epochStart') return bodyHeaderSize + 4
-  if (controlEntry.kind === 'logStart') return bodyHeaderSize + 8
-  const members = controlEntry.voters.length + controlEntry.outgoing.length
-  if (needsLevel4(controlEntry)) return bodyHeaderSize + 8 + 8 * members
-  return bodyHeaderSize + 6 + 4 * members + diskSize * (controlEntry.disks?.length ?? 0)
-}
-
-function writeBodyHeader(body: Buffer, header: { offset: number; position: number; epoch: number }): void {
-  putInt64(body, 1, header.offset)
-  putInt64(body, 9, header.position)
-  body.writeInt32BE(header.epoch, 17)
-}
-
-function writeControlEntry(body: Buffer, controlEntry: ControlEntry): void {
-  switch (controlEntry.kind) {
-    case 'epochStart':
-      body.writeInt32BE(controlEntry.leaderId, bodyHeaderSize)
-      break
-    case 'logStart':
-      putInt64(body, bodyHeaderSize, controlEntry.offset)
-      break
-    case 'manifest':
-      encodeManifestControlEntry(controlEntry).copy(body, bodyHeaderSize)
-      break
-    case 'voters':
-      if (needsLevel4(controlEntry)) writeMembers(body, controlEntry)
-      else writeVoters(body, controlEntry)
-      break
+function writeBody(body: Writer, entry: ControlLogRecord): void {
+  if (entry.kind === 'controlEntry') writeControlEntry(body, entry.placed)
+  else if (entry.kind === 'base') {
+    writeHeader(body, kinds.base, entry.base)
+    body.int64(entry.base.start)
+  } else {
+    body.int8(kinds[entry.kind])
+    if (entry.kind === 'truncate') body.int64(entry.position)
+    else body.raw(encodeManifestState(entry.manifest))
   }
 }
 
-function writeVoters(body: Buffer, { voters, outgoing, disks = [] }: VotersControlEntry): void {
-  let at = bodyHeaderSize
-  for (const ids of [voters, outgoing]) {
-    at = body.writeUInt16BE(ids.length, at)
-    for (const id of ids) at = body.writeInt32BE(id, at)
-  }
-  at = body.writeUInt16BE(disks.length, at)
-  for (const disk of disks) {
-    assert(putUuid(body, at, disk === '' ? zeroUuid : disk), 'a disk is known by a uuid')
-    at += diskSize
-  }
+function writeHeader(body: Writer, kind: number, { offset, position, epoch }: Omit<Base, 'start'>): void {
+  body.int8(kind)
+  body.int64(offset)
+  body.int64(position)
+  body.int32(epoch)
 }
 
-function writeMembers(body: Buffer, { voters, outgoing, revision }: VotersControlEntry): void {
-  let at = body.writeInt32BE(revision, bodyHeaderSize)
-  for (const members of [voters, outgoing]) {
-    at = body.writeUInt16BE(members.length, at)
-    for (const member of members) {
-      putInt64(body, at, member)
-      at += 8
-    }
-  }
+function writeControlEntry(body: Writer, placed: PlacedControlEntry): void {
+  const { controlEntry } = placed
+  const hasMembers = controlEntry.kind === 'voters' && needsLevel4(controlEntry)
+  writeHeader(body, hasMembers ? kinds.members : kinds[controlEntry.kind], placed)
+  if (controlEntry.kind === 'epochStart') body.int32(controlEntry.leaderId)
+  else if (controlEntry.kind === 'logStart') body.int64(controlEntry.offset)
+  else if (controlEntry.kind === 'manifest') body.raw(encodeManifestControlEntry(controlEntry))
+  else if (hasMembers) writeMembers(body, controlEntry)
+  else writeVoters(body, controlEntry)
+}
+
+function writeList<T>(body: Writer, list: readonly T[], write: (one: T) => void): void {
+  body.uint16(list.length)
+  for (const one of list) write(one)
+}
+
+function writeVoters(body: Writer, { voters, outgoing, disks = [] }: VotersControlEntry): void {
+  for (const ids of [voters, outgoing]) writeList(body, ids, (id) => body.int32(id))
+  writeList(body, disks, (disk) => body.uuid(disk === '' ? zeroUuid : disk))
+}
+
+function writeMembers(body: Writer, { voters, outgoing, revision }: VotersControlEntry): void {
+  body.int32(revision)
+  for (const members of [voters, outgoing]) writeList(body, members, (member) => body.int64(member))
 }
 
 function readList<T>(body: Reader, field: string, read: (field: string) => T): T[] {

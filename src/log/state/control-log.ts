@@ -5,14 +5,15 @@
  * The file is compacted when most of its entries have no effect any more: a new file is written and synced under
  * another name, and then renamed. Entries that are appended meanwhile are copied.
  */
+
 import { AssertionFailed } from '../../base/assert.ts'
 import { Malformed, sizeOf } from '../../base/bytes.ts'
 import { Faulted } from '../../base/errors.ts'
-import type { Disk, File } from '../../io/world.ts'
-import type { FilePool } from '../files/file-pool.ts'
+import type { File } from '../../io/world.ts'
 import { journalName, temporarySuffix } from '../files/names.ts'
 import { readExistingFile, readWholeFile } from '../files/whole-file.ts'
 import type { NewStart, PlacedControlEntry } from '../log.ts'
+import type { LogFiles } from '../log-context.ts'
 import { ControlEntries } from './control-entries.ts'
 import { type ControlLogRecord, decodeEntry, encodeEntry } from './control-log-format.ts'
 import type { ManifestState } from './manifest.ts'
@@ -20,15 +21,9 @@ import type { ManifestState } from './manifest.ts'
 /** A control log file of at most this size is never compacted. */
 const compactBytesMin = 4096
 
-export interface ControlLogOptions {
-  readonly disk: Disk
-  readonly files: FilePool
-  readonly directory: string
-}
-
 export class ControlLog {
   readonly controlEntries: ControlEntries
-  readonly #options: ControlLogOptions
+  readonly #options: LogFiles
   readonly #path: string
   #file: File
   /** The size of all complete entries in the file. After a crash, a partly written entry may follow them. */
@@ -44,7 +39,7 @@ export class ControlLog {
   #isDirty: boolean
 
   private constructor(
-    options: ControlLogOptions,
+    options: LogFiles,
     controlEntries: ControlEntries,
     bytes: number,
     readonly tornBytes: number,
@@ -69,7 +64,7 @@ export class ControlLog {
    * @param fileNames the files in the directory, if the caller has listed them
    * @throws Faulted if the file cannot be read or holds an invalid entry
    */
-  static load(options: ControlLogOptions, fileNames: readonly string[] = []): ControlLog {
+  static load(options: LogFiles, fileNames: readonly string[] = []): ControlLog {
     const path = `${options.directory}/${journalName}`
     const bytes = fileNames.includes(journalName)
       ? readExistingFile(options, path)

@@ -7,27 +7,21 @@
  * The newest is kept. A damaged one is reported and renamed to `*.damaged`, so that an operator can examine
  * it.
  */
+
 import { assert } from '../../base/assert.ts'
 import { putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { UpgradeRequired } from '../../base/errors.ts'
-import type { Disk } from '../../io/world.ts'
-import type { OnLogEvent } from '../events.ts'
-import type { FilePool } from '../files/file-pool.ts'
 import { imageSuffix, offsetName } from '../files/names.ts'
 import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { Images } from '../log.ts'
+import type { LogContext, LogFiles } from '../log-context.ts'
 
 const magic = 0x4c47494d
 const version = 1
 const headerSize = 25
 
-interface ImageFilesOptions {
-  readonly disk: Disk
-  readonly files: FilePool
-  readonly directory: string
-  readonly onEvent: OnLogEvent
-}
+type ImageFilesOptions = LogFiles & Pick<LogContext, 'onEvent'>
 
 interface ImageId {
   readonly offset: number

@@ -19,7 +19,6 @@ export function rebuildProducers(parts: LogParts, queued: Iterable<Buffer>, end:
     const { problem } = scanFileNow(segment, {
       ...segment.locate(Math.max(from, segment.baseOffset)),
       fileSize: segment.bytes,
-      misplaced: () => null,
       onBatch: (bytes, at) => producers.append(bytes, at),
     })
     if (problem !== null) throw damaged(segment.file.path, problem.position, problem.detail)

@@ -20,14 +20,15 @@
  * Offset and epoch together identify one history of the log. A snapshot that a truncation deleted and a crash
  * brought back does not match the log any more, and is ignored.
  */
+
 import { Malformed, Reader } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { OutOfResources } from '../../base/errors.ts'
 import { Writer } from '../../base/writer.ts'
-import type { Disk, File } from '../../io/world.ts'
-import type { FilePool } from '../files/file-pool.ts'
-import { offsetName, offsetsIn, snapshotSuffix } from '../files/names.ts'
+import type { File } from '../../io/world.ts'
+import { offsetsIn, snapshotPath, snapshotSuffix } from '../files/names.ts'
 import { readWholeFile } from '../files/whole-file.ts'
+import type { LogFiles } from '../log-context.ts'
 import type { ControlEntries } from './control-entries.ts'
 import type { ProducerEntry, SequencedBatch } from './producers.ts'
 import {
@@ -57,9 +58,7 @@ export interface TransactionSummary {
 }
 
 export class ProducerSnapshots {
-  readonly #disk: Disk
-  readonly #files: FilePool
-  readonly #directory: string
+  readonly #log: LogFiles
   readonly #transactions: Transactions
   /** A cache of the summary that `transactionsAbove` has read last. */
   #summary: TransactionSummary | null = null
@@ -72,15 +71,8 @@ export class ProducerSnapshots {
   /** The base offset of the log, as far as it is durable. */
   #base: number
 
-  constructor(
-    options: { disk: Disk; files: FilePool; directory: string },
-    transactions: Transactions,
-    names: readonly string[],
-    base: number,
-  ) {
-    this.#disk = options.disk
-    this.#files = options.files
-    this.#directory = options.directory
+  constructor(log: LogFiles, transactions: Transactions, names: readonly string[], base: number) {
+    this.#log = log
     this.#transactions = transactions
     this.#offsets = offsetsIn(names, snapshotSuffix)
     this.#base = base
@@ -248,7 +240,7 @@ export class ProducerSnapshots {
 
   #write(offset: number, pieces: readonly Buffer[]): void {
     this.#summary = null
-    const file = this.#files.open(this.#path(offset), 'create')
+    const file = this.#log.files.open(this.#path(offset), 'create')
     this.#unsynced.get(offset)?.close()
     this.#unsynced.set(offset, file)
     file.write(pieces, 0)
@@ -262,16 +254,16 @@ export class ProducerSnapshots {
     this.#unsynced.get(offset)?.close()
     this.#unsynced.delete(offset)
     this.#syncing.delete(offset)
-    this.#disk.remove(this.#path(offset))
+    this.#log.disk.remove(this.#path(offset))
   }
 
   #read(offset: number): ProducerSnapshot | null {
     if (!this.#offsets.includes(offset)) return null
-    return decodeSnapshot(readWholeFile({ disk: this.#disk, files: this.#files }, this.#path(offset)))
+    return decodeSnapshot(readWholeFile(this.#log, this.#path(offset)))
   }
 
   #path(offset: number): string {
-    return `${this.#directory}/${offsetName(offset, snapshotSuffix)}`
+    return snapshotPath(this.#log.directory, offset)
   }
 }
 
@@ -326,30 +318,28 @@ export function withChecksum(content: readonly Buffer[]): Buffer[] {
   return [crc, ...content]
 }
 
-/**
- * Returns a reader of what follows the checksum and the version; null if the content is damaged or has another version.
- */
-export function readChecked(bytes: Buffer, version: number): Reader | null {
+/** Decodes what follows the checksum and the version. Returns null if the content is damaged or has another version. */
+export function decodeChecked<T>(bytes: Buffer, version: number, decode: (reader: Reader) => T): T | null {
   if (bytes.length < 5 || bytes.readUInt32BE(0) !== crc32c(bytes.subarray(4))) return null
   const reader = new Reader(bytes, 4)
-  return reader.int8('version') === version ? reader : null
+  try {
+    return reader.int8('version') === version ? decode(reader) : null
+  } catch (error) {
+    if (error instanceof Malformed) return null
+    throw error
+  }
 }
 
 /** Returns null if the snapshot is damaged or of an unknown version. */
 export function decodeSnapshot(bytes: Buffer): ProducerSnapshot | null {
-  const reader = readChecked(bytes, version)
-  if (reader === null) return null
-  try {
+  return decodeChecked(bytes, version, (reader) => {
     const offset = reader.int64('offset')
     const epoch = reader.int32('epoch')
     const entries = decodeProducers(reader)
     const appendMs = reader.remaining > 0 ? reader.int64('last append') : -1
     const aborted = decodeAborted(reader)
     return { offset, epoch, entries, lastAppendMs: appendMs < 0 ? undefined : appendMs, aborted }
-  } catch (error) {
-    if (error instanceof Malformed) return null
-    throw error
-  }
+  })
 }
 
 /** Reads the aborted transactions. The field is absent if none was ever aborted. @throws Malformed */

@@ -10,22 +10,16 @@
  *
  *     value: int64 offset, int64 position, int64 time of the last append (missing at feature level 1)
  */
+
 import { int64At, putInt64 } from '../../base/big-endian.ts'
 import { Faulted } from '../../base/errors.ts'
-import type { Disk } from '../../io/world.ts'
-import type { FilePool } from '../files/file-pool.ts'
 import { barrierName } from '../files/names.ts'
 import { TwoSlotFile } from '../files/two-slot-file.ts'
+import type { LogFiles } from '../log-context.ts'
 
 export interface DurableEnd {
   readonly offset: number
   readonly position: number
-}
-
-export interface RecoveryPointOptions {
-  readonly disk: Disk
-  readonly files: FilePool
-  readonly directory: string
 }
 
 const level1Bytes = 16
@@ -42,7 +36,7 @@ export class RecoveryPoint {
    * @param fileNames the files in the directory, if the caller has listed them
    * @throws Faulted 'bytes' when the file is damaged
    */
-  constructor(options: RecoveryPointOptions, fileNames?: readonly string[]) {
+  constructor(options: LogFiles, fileNames?: readonly string[]) {
     const path = `${options.directory}/${barrierName}`
     this.#slots = new TwoSlotFile(
       { disk: options.disk, files: options.files, path },
