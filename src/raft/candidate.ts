@@ -75,6 +75,10 @@ export class Candidate<Entries> implements Role<Entries> {
     if (!this.#preVote) this.#countVote(this.#state.id, true, nowMs)
   }
 
+  connectionLost(peer: number): void {
+    this.#state.restores.connectionLost(peer)
+  }
+
   logDurable(): void {}
   sendPending(): void {}
 

@@ -1,9 +1,14 @@
 import { assert } from '../base/assert.ts'
-import { FollowerLag, type FollowerSync } from './follower-lag.ts'
 import { isVoter } from './membership.ts'
 import type { AppendRequest, EpochRange, HeartbeatRequest, InstallRequest, Message } from './message.ts'
 import type { Role, Transitions } from './role.ts'
 import type { State } from './state.ts'
+
+/**
+ * 'complete': the follower has every entry that it knows to be committed. 'behind': it lacks some, but keeps up.
+ * 'out-of-sync': its high watermark may be arbitrarily old, or the member is no follower.
+ */
+export type FollowerSync = 'complete' | 'behind' | 'out-of-sync'
 
 /** Follows the leader of its epoch, or waits for one.  @source Raft 5.2, 5.3 */
 export class Follower<Entries> implements Role<Entries> {
@@ -12,6 +17,8 @@ export class Follower<Entries> implements Role<Entries> {
   readonly #transitions: Transitions
   #leaderId: number
   #heardMs: number
+  /** Whether the leader was heard since this role began, and since the last loss of a connection. */
+  #isLeaderKnown = false
   #deadlineMs: number
   /** The randomized election timeout, chosen once per leader; 0 until the leader's first message. */
   #electionDelayMs = 0
@@ -68,9 +75,6 @@ export class Follower<Entries> implements Role<Entries> {
   }
   get deadlineMs(): number {
     return this.#state.mayCampaign && !this.#isQuiescent ? this.#deadlineMs : Infinity
-  }
-  get isQuiescent(): boolean {
-    return this.#isQuiescent
   }
   /** This member has given the leader its own quiesce promise. */
   get hasQuiescePromise(): boolean {
@@ -175,6 +179,13 @@ export class Follower<Entries> implements Role<Entries> {
     this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + (this.#state.random() * electionTimeoutMs) / 4)
   }
 
+  connectionLost(peer: number): void {
+    // A quiescent follower has the whole log, so no restore of a peer can hide anything from it.
+    if (this.#isQuiescent) return
+    this.#state.restores.connectionLost(peer)
+    this.#isLeaderKnown = false
+  }
+
   sessionEnded(): void {
     this.#hasQuiescePromise = false
   }
@@ -199,7 +210,8 @@ export class Follower<Entries> implements Role<Entries> {
   #leaderHeard(from: number, nowMs: number): void {
     if (from !== this.#leaderId) this.#state.output.statusMayChange = true
     this.#leaderId = from
-    this.#state.restores.leaderKnown()
+    if (!this.#isLeaderKnown) this.#state.restores.leaderKnown()
+    this.#isLeaderKnown = true
     this.#heardMs = nowMs
     this.#electionDelayMs ||= this.#state.electionDelayMs()
     this.#deadlineMs = nowMs + this.#electionDelayMs
@@ -369,6 +381,38 @@ export class Follower<Entries> implements Role<Entries> {
       this.#lag.update(state.highWatermark, this.#leaderHighWatermark, this.#heardMs)
     if (state.isNonElectable !== isNonElectable || this.#lag.keepsUp !== keepsUp)
       state.output.statusMayChange = true
+  }
+}
+
+/** Tracks whether a follower reaches each high watermark of its leader within `lagMsMax` of hearing of it. */
+export class FollowerLag {
+  readonly #lagMsMax: number
+  #keepsUp = false
+  /** A high watermark of the leader that is not reached yet, and when it was heard of; -1 for none. */
+  #target = -1
+  #targetMs = 0
+
+  constructor(lagMsMax: number) {
+    this.#lagMsMax = lagMsMax
+  }
+
+  /** False until the follower has caught up for the first time. */
+  get keepsUp(): boolean {
+    return this.#keepsUp
+  }
+
+  update(highWatermark: number, leaderHighWatermark: number, nowMs: number): void {
+    if (highWatermark >= leaderHighWatermark) {
+      this.#keepsUp = true
+      this.#target = -1
+      return
+    }
+    const isReached = highWatermark >= this.#target
+    if (this.#target >= 0)
+      this.#keepsUp = nowMs - this.#targetMs < this.#lagMsMax && (isReached || this.#keepsUp)
+    if (!isReached) return
+    this.#target = leaderHighWatermark
+    this.#targetMs = nowMs
   }
 }
 

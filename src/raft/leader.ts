@@ -63,7 +63,7 @@ export class Leader<Entries> implements Role<Entries> {
   readonly #transitions: Transitions
   readonly #replication: Replication<Entries>
   readonly #heartbeats: Heartbeats<Entries>
-  readonly #transfer: LeadershipTransfer<Entries>
+  #transfer: LeadershipTransfer<Entries> | null = null
   /** The log position of this epoch's first entry (Raft's no-op entry); Infinity until that entry is appended. */
   #epochStart = Infinity
   /**
@@ -79,6 +79,8 @@ export class Leader<Entries> implements Role<Entries> {
    */
   #followersFrom: { readonly position: number; readonly isCommitted: boolean } | null = null
   #isIdle = false
+  /** Whether a request to confirm the leadership is waiting for its result. */
+  #awaitsConfirmation = false
   #nowMs: number
 
   constructor(state: State<Entries>, transitions: Transitions, nowMs: number) {
@@ -86,7 +88,6 @@ export class Leader<Entries> implements Role<Entries> {
     this.#transitions = transitions
     this.#replication = new Replication(state)
     this.#heartbeats = new Heartbeats(state, this.#replication, nowMs)
-    this.#transfer = new LeadershipTransfer(state, this.#replication)
     this.#nowMs = nowMs
     // Add the followers before appending the epoch's first entry. Replication to each follower then starts at the old
     // end of the leader's log, where the follower's log probably ends too.
@@ -101,7 +102,7 @@ export class Leader<Entries> implements Role<Entries> {
     return this.#state.id
   }
   get deadlineMs(): number {
-    return Math.min(this.#heartbeats.dueMs, this.#transfer.deadlineMs)
+    return Math.min(this.#heartbeats.dueMs, this.#transfer?.deadlineMs ?? Infinity)
   }
   /**
    * Whether this leader is the only voter and has no followers or pending requests. A proposal then needs no message to
@@ -128,7 +129,7 @@ export class Leader<Entries> implements Role<Entries> {
    * therefore has the whole log and can take over at once.
    */
   get acceptsProposals(): boolean {
-    return !this.#transfer.isActive && this.#state.isVoter
+    return this.#transfer === null && this.#state.isVoter
   }
 
   /** The members that receive the log. */
@@ -215,7 +216,7 @@ export class Leader<Entries> implements Role<Entries> {
       this.#transitions.follow(epoch, -1, nowMs)
       return
     }
-    this.#transfer.tick(nowMs)
+    if (this.#transfer !== null && nowMs >= this.#transfer.deadlineMs) this.#setTransfer(null)
     this.#heartbeats.send(nowMs)
   }
 
@@ -234,6 +235,7 @@ export class Leader<Entries> implements Role<Entries> {
   confirmLeadership(readIndexId: number, nowMs: number): void {
     this.#nowMs = nowMs
     this.#isIdle = false
+    this.#awaitsConfirmation = true
     this.#heartbeats.confirmLeadership(readIndexId)
   }
 
@@ -269,6 +271,7 @@ export class Leader<Entries> implements Role<Entries> {
 
   connectionLost(peer: number): void {
     this.#replication.connectionLost(peer)
+    this.#state.restores.connectionLost(peer)
   }
 
   sendPending(): void {
@@ -277,7 +280,7 @@ export class Leader<Entries> implements Role<Entries> {
     if (this.needsEpochStart && isReplicated) this.#epochStart = this.#state.appendEpochStart()
     if (!this.#maybeChangeVoters()) return
     this.#maybeUpdateFollowers()
-    this.#heartbeats.confirmPending(this.#nowMs)
+    if (this.#awaitsConfirmation) this.#awaitsConfirmation = this.#heartbeats.confirmPending(this.#nowMs)
     // A leader that is the only voter does not save its new epoch in the hard state. It must commit the epoch's first
     // entry before sending any entries. Otherwise, after a crash, it could reuse the epoch for different entries.
     if (this.#isEpochStartCommitted || !this.#isCommittedFromStart) this.#replication.sendPending(this.#nowMs)
@@ -326,7 +329,15 @@ export class Leader<Entries> implements Role<Entries> {
 
   transferLeadership(to: number, nowMs: number): void {
     // Do not transfer during a change of voters, which the next leader would have to complete (R-34).
-    if (this.voterChange === 'none') this.#transfer.begin(to, nowMs)
+    if (this.voterChange !== 'none') return
+    if (this.#replication.progressOf(to) === undefined || !this.#state.membership.voters.includes(to)) return
+    this.#setTransfer(new LeadershipTransfer(this.#state, this.#replication, to, nowMs))
+    this.#transfer?.advanced(to)
+  }
+
+  #setTransfer(transfer: LeadershipTransfer<Entries> | null): void {
+    this.#transfer = transfer
+    this.#state.output.statusMayChange = true
   }
 
   /** Steps down, and tells `successor` to campaign at once. */
@@ -348,7 +359,7 @@ export class Leader<Entries> implements Role<Entries> {
     const { catchingUp } = this.#state
     if (catchingUp.size > 0 && reply.durable >= (catchingUp.get(from) ?? Infinity)) catchingUp.delete(from)
     this.#maybeCommit()
-    this.#transfer.advanced(from)
+    this.#transfer?.advanced(from)
   }
 
   #conflict(from: number, reply: Conflict, nowMs: number): void {

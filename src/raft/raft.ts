@@ -39,8 +39,7 @@
 import { assert } from '../base/assert.ts'
 import { Candidate } from './candidate.ts'
 import type { Event } from './event.ts'
-import { Follower } from './follower.ts'
-import type { FollowerSync } from './follower-lag.ts'
+import { Follower, type FollowerSync } from './follower.ts'
 import { Leader, type LeaderView } from './leader.ts'
 import type { PlacedMembership } from './membership.ts'
 import type { AppendRequest, InstallRequest, Message, VoteRequest } from './message.ts'
@@ -287,9 +286,7 @@ export class Raft<Entries> {
         this.#quiescentRole?.sessionEnded()
         break
       case 'connectionLost':
-        if (role instanceof Leader) role.connectionLost(event.peer)
-        // A quiescent follower has the whole log, so no restore of a peer can hide anything from it.
-        if (!(role instanceof Follower && role.isQuiescent)) this.#state.restores.connectionLost(event.peer)
+        role.connectionLost(event.peer)
         break
       case 'trimmed':
         assert(event.position <= this.highWatermark, 'only committed entries are trimmed')

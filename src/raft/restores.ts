@@ -47,7 +47,7 @@ export class RestoreGuard {
   leaderKnown(): void {
     this.#isRestarted = false
     this.#hasRestartedElector = false
-    if (this.#disconnected.size > 0) this.#disconnected.clear()
+    this.#disconnected.clear()
   }
 
   connectionLost(peer: number): void {

@@ -17,6 +17,8 @@ export interface Role<Entries> {
   tick(nowMs: number): void
   /** Handles a message, whose epoch the caller has already checked. */
   receive(from: number, message: Message<Entries>, nowMs: number): void
+  /** Called when the connection to `peer` has broken, so that messages to it may be lost. */
+  connectionLost(peer: number): void
   /** Called when the durable position of the log has risen. */
   logDurable(): void
   /** Sends the messages that the events since the last call have made due, so that they are batched. */

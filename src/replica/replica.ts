@@ -11,7 +11,7 @@
 import type { Faulted, Refused } from '../base/errors.ts'
 import type { LogMaintenance, LogView } from '../log/log.ts'
 import type { ManifestChange } from '../log/state/manifest.ts'
-import type { FollowerSync } from '../raft/follower-lag.ts'
+import type { FollowerSync } from '../raft/follower.ts'
 import type { Membership } from '../raft/membership.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { FollowerLag } from '../../src/raft/follower-lag.ts'
+import { FollowerLag } from '../../src/raft/follower.ts'
 
 t.test("a follower keeps up while it reaches each of the leader's high watermarks in time", async (t) => {
   const lag = new FollowerLag(100)
