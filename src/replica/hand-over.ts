@@ -30,7 +30,7 @@ export class HandOver implements TurnWatcher {
     this.#context = context
     this.#space = space
     this.#voterChanges = changes
-    this.#slowLeader = slow && new SlowLeader(slow, context.raft, context.host)
+    this.#slowLeader = slow && new SlowLeader(slow, context)
   }
 
   transferTo(to: number): void {

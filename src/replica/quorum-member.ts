@@ -18,7 +18,7 @@ import type { AppendRequest, Message } from '../raft/message.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { Status } from '../raft/ready.ts'
 import { batchSize } from '../records/batch.ts'
-import type { AckLevel } from './acknowledgements.ts'
+import { type AckLevel, type OnSettled, Waiters } from './acknowledgements.ts'
 import type { LivenessEvent } from './broker-heartbeats.ts'
 import { Diverged } from './diverged.ts'
 import { HandOver } from './hand-over.ts'
@@ -37,7 +37,6 @@ import { replicationStatus } from './replication-status.ts'
 import { type KeepTail, Restores } from './restores.ts'
 import type { SlowLeaderSettings } from './slow-leader.ts'
 import { describeVoters, VoterChanges } from './voter-changes.ts'
-import { type OnSettled, Waiters } from './waiters.ts'
 
 export interface QuorumMemberOptions extends MemberResources, DriverOptions {
   readonly keepTail: KeepTail | undefined

@@ -39,6 +39,9 @@ export interface DriverOptions {
   readonly settings: ReplicaSettings
 }
 
+/** The shortest interval between two writes of the watermark file. A replica also writes the file when it closes. */
+const watermarkIntervalMs = 5000
+
 export class RaftDriver {
   readonly sync: LogSync
   readonly hardStates: HardStateWriter
@@ -54,6 +57,7 @@ export class RaftDriver {
   /** The high watermark and the status that Raft has reported in this event-loop turn; -1 and null if unchanged. */
   #newHighWatermark = -1
   #newStatus: Status | null = null
+  #watermarkDueMs = -Infinity
 
   constructor(context: MemberContext, space: ReplicaSpace, options: DriverOptions) {
     const { log, raft } = context
@@ -141,7 +145,10 @@ export class RaftDriver {
   processReady(nowMs: number): boolean {
     try {
       this.#drainReady()
-      if (this.#options.watermarkFile.takeDue(nowMs)) this.storeHighWatermark()
+      if (nowMs >= this.#watermarkDueMs) {
+        this.#watermarkDueMs = nowMs + watermarkIntervalMs
+        this.storeHighWatermark()
+      }
     } catch (error) {
       this.#context.fail(error)
       return false

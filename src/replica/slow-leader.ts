@@ -5,12 +5,10 @@
  *
  * Each sample times one log position twice: until it is durable on the leader, and until the first other voter reports
  * it as durable. The second time includes a round trip. If the process was paused, or all disks are slow, both times
- * are long and the leader stays. A leader takes one sample per heartbeat, and samples continuously only after a slow
- * sample.
+ * are long and the leader stays. A leader takes one sample at each heartbeat that finds unsynced entries, and samples
+ * continuously only after a slow sample.
  */
-import type { Raft } from '../raft/raft.ts'
-import type { LogEntries } from './log-entries.ts'
-import type { MemberHost } from './member-host.ts'
+import type { MemberContext } from './member-context.ts'
 
 export interface SlowLeaderSettings {
   /** A mean time from append to durable above this is slow, if another voter is far faster. */
@@ -41,23 +39,23 @@ interface Sample {
 
 export class SlowLeader {
   readonly #settings: SlowLeaderSettings
-  readonly #raft: Raft<LogEntries>
-  readonly #host: Pick<MemberHost, 'nowMs'>
+  readonly #context: MemberContext
   #sample: Sample | null = null
   #epoch = -1
-  #windowEndsMs = 0
+  /** The current window: its end, the number of its samples, and the sums of both times. */
+  #window = { endsMs: 0, samples: 0, ownMs: 0, otherMs: 0 }
   #slowWindows = 0
   /** The other voter that most recently was the first to report a sampled position as durable. */
   #fastest = -1
-  /** The samples of this window: how many, and the sums of both times. */
-  #samples = 0
-  #ownMs = 0
-  #otherMs = 0
 
-  constructor(settings: SlowLeaderSettings, raft: Raft<LogEntries>, host: Pick<MemberHost, 'nowMs'>) {
+  constructor(settings: SlowLeaderSettings, context: MemberContext) {
     this.#settings = settings
-    this.#raft = raft
-    this.#host = host
+    this.#context = context
+  }
+
+  /** Whether a sample was slow, in the current window or in the slow windows just before it. */
+  get #isSuspect(): boolean {
+    return this.#window.samples + this.#slowWindows > 0
   }
 
   /**
@@ -68,27 +66,26 @@ export class SlowLeader {
    * - 'fast', if there is no reason to keep measuring.
    */
   endTurn(): Successor | 'fast' | 'undecided' {
-    const raft = this.#raft
+    const { raft, host } = this.#context
     if (!raft.isReady || raft.membership.voters.length === 1) return 'fast'
     if (raft.epoch !== this.#epoch) this.#startEpoch(raft.epoch)
     const sample = this.#sample
-    if (sample === null && raft.durablePosition === raft.endPosition) return 'undecided'
-    const nowMs = this.#host.nowMs()
+    if (sample === null && raft.durablePosition === raft.endPosition) return this.#isSuspect ? 'undecided' : 'fast'
+    const nowMs = host.nowMs()
     if (sample === null) this.#sample = { position: raft.endPosition, sinceMs: nowMs, first: null }
     else if (this.#updateSample(sample, nowMs) === 'fast') return 'fast'
-    return (nowMs >= this.#windowEndsMs ? this.#endWindow(nowMs) : null) ?? 'undecided'
+    return (nowMs >= this.#window.endsMs ? this.#endWindow(nowMs) : null) ?? 'undecided'
   }
 
   #startEpoch(epoch: number): void {
     this.#epoch = epoch
     this.#sample = null
     this.#slowWindows = 0
-    this.#windowEndsMs = this.#host.nowMs() + this.#settings.windowMs
-    this.#resetSums()
+    this.#startWindow(this.#context.host.nowMs())
   }
 
   #updateSample(sample: Sample, nowMs: number): 'fast' | 'undecided' {
-    const raft = this.#raft
+    const { raft } = this.#context
     const afterMs = nowMs - sample.sinceMs
     if (sample.first === null) {
       const voter = raft.membership.voters.find(
@@ -98,30 +95,30 @@ export class SlowLeader {
     }
     if (raft.durablePosition < sample.position) return 'undecided'
     this.#sample = null
-    if (this.#samples + this.#slowWindows === 0 && afterMs < this.#settings.slowMs) return 'fast'
+    if (!this.#isSuspect && afterMs < this.#settings.slowMs) return 'fast'
     this.#addSample(afterMs, sample.first)
     return 'undecided'
   }
 
   /** `first` is null when no other voter was faster. */
   #addSample(ownMs: number, first: Sample['first']): void {
-    this.#samples++
-    this.#ownMs += ownMs
-    this.#otherMs += first?.afterMs ?? ownMs
+    this.#window.samples++
+    this.#window.ownMs += ownMs
+    this.#window.otherMs += first?.afterMs ?? ownMs
     if (first !== null) this.#fastest = first.voter
   }
 
   #endWindow(nowMs: number): Successor | null {
     const settings = this.#settings
-    this.#windowEndsMs = nowMs + settings.windowMs
     const sample = this.#sample
     const first = sample?.first ?? null
     // A sync that is still running counts with the time that it has taken so far.
     if (sample !== null && first !== null) this.#addSample(nowMs - sample.sinceMs, first)
-    if (this.#samples === 0) return null
-    const ownMs = this.#ownMs / this.#samples
-    const otherMs = this.#otherMs / this.#samples
-    this.#resetSums()
+    const ended = this.#window
+    this.#startWindow(nowMs)
+    if (ended.samples === 0) return null
+    const ownMs = ended.ownMs / ended.samples
+    const otherMs = ended.otherMs / ended.samples
     const isSlow = ownMs >= settings.slowMs && ownMs >= factor * otherMs
     this.#slowWindows = isSlow ? this.#slowWindows + 1 : 0
     if (this.#slowWindows < settings.windows || this.#fastest === -1) return null
@@ -132,9 +129,7 @@ export class SlowLeader {
     }
   }
 
-  #resetSums(): void {
-    this.#samples = 0
-    this.#ownMs = 0
-    this.#otherMs = 0
+  #startWindow(nowMs: number): void {
+    this.#window = { endsMs: nowMs + this.#settings.windowMs, samples: 0, ownMs: 0, otherMs: 0 }
   }
 }

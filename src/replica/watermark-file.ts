@@ -15,8 +15,6 @@ import type { Disk } from '../io/world.ts'
 import type { FilePool } from '../log/files/file-pool.ts'
 
 const slotSize = 12
-/** The shortest interval between two writes. The member also writes it when it closes. */
-const everyMs = 5000
 
 export class WatermarkFile {
   readonly #disk: Disk
@@ -24,7 +22,6 @@ export class WatermarkFile {
   readonly #path: string
   #slot = 0
   #stored = 0
-  #storedMs = -Infinity
 
   constructor(options: { disk: Disk; files: FilePool; directory: string }) {
     this.#disk = options.disk
@@ -44,13 +41,6 @@ export class WatermarkFile {
       if (isSound) this.#stored = Math.max(this.#stored, int64At(bytes, at + 4))
     }
     return this.#stored
-  }
-
-  /** Returns whether it is time to store the high watermark again. Returns true at most once every `everyMs`. */
-  takeDue(nowMs: number): boolean {
-    if (nowMs - this.#storedMs < everyMs) return false
-    this.#storedMs = nowMs
-    return true
   }
 
   /** Stores nothing when the disk is full or no descriptor is left. @throws Faulted */
