@@ -12,11 +12,11 @@ export class Deadlines<Item> {
   readonly #deadlines = new Map<Item, number>()
   readonly #alarm: Alarm
 
-  constructor(options: { clock: Clock; grainMs: number; onDue: (item: Item) => void }) {
-    this.#clock = options.clock
-    this.#grainMs = options.grainMs
-    this.#onDue = options.onDue
-    this.#alarm = new Alarm(options.clock, options.clock, () => this.#fire())
+  constructor(clock: Clock, grainMs: number, onDue: (item: Item) => void) {
+    this.#clock = clock
+    this.#grainMs = grainMs
+    this.#onDue = onDue
+    this.#alarm = new Alarm(clock, clock, () => this.#fire())
   }
 
   /** Sets the deadline of an item, or replaces it. */

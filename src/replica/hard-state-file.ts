@@ -25,24 +25,14 @@ export interface CopyTarget {
   readonly position: number
 }
 
-export interface HardStateFileOptions {
-  readonly disk: Disk
-  readonly files: FilePool
-  readonly directory: string
-}
-
 export class HardStateFile {
   readonly #slots: TwoSlotFile
 
   /**
    * @throws Faulted when the file is damaged, because without its stored vote this replica could vote twice in an epoch
    */
-  constructor(options: HardStateFileOptions) {
-    this.#slots = new TwoSlotFile({
-      disk: options.disk,
-      files: options.files,
-      path: `${options.directory}/vote`,
-    })
+  constructor({ disk, files, directory }: { disk: Disk; files: FilePool; directory: string }) {
+    this.#slots = new TwoSlotFile({ disk, files, path: `${directory}/vote` })
   }
 
   /** Returns the stored epoch and vote. The epoch is 0 if nothing was ever stored. */

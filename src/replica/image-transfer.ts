@@ -20,6 +20,8 @@ import { membershipsIn } from './log-summary.ts'
 /** An image, and where a log that follows it begins. */
 type LoadedImage = Omit<InstallRequest, 'type' | 'epoch' | 'at' | 'chunk'> & { readonly image: Buffer }
 
+/** The largest image that a follower accepts. */
+const imageBytesMax = 1_073_741_824
 const noBytes = Buffer.alloc(0)
 
 export class ImageSender {
@@ -98,15 +100,10 @@ function positionBefore(log: Log, offset: number): number {
 }
 
 export class ImageReceiver {
-  readonly #bytesMax: number
   /** The most recently received chunk, which identifies the snapshot that is being received. */
   #last: InstallRequest | null = null
   #image = noBytes
   #received = 0
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax
-  }
 
   /**
    * Adds a chunk to the snapshot. Repeated and out-of-order chunks are ignored. If the complete snapshot is damaged,
@@ -114,7 +111,7 @@ export class ImageReceiver {
    */
   receive(install: InstallRequest): 'incomplete' | 'complete' | 'damaged' | 'too large' {
     const { position, size, crc, at, chunk } = install
-    if (size > this.#bytesMax) return 'too large'
+    if (size > imageBytesMax) return 'too large'
     const last = this.#last
     if (last === null || last.position !== position || last.size !== size || last.crc !== crc) {
       this.#image = Buffer.allocUnsafeSlow(size)

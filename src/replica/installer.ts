@@ -12,25 +12,18 @@ import { deletablePosition } from './log-trimmer.ts'
 import type { MemberContext } from './member-context.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
-/** The size limits, in bytes, for one chunk of a Raft snapshot and for the whole snapshot. */
-export interface ImageLimits {
-  readonly chunkBytes: number
-  readonly bytesMax: number
-}
-
 export class Installer {
   readonly #context: MemberContext
   readonly #space: ReplicaSpace
   readonly #chunkBytes: number
   readonly #sender: ImageSender
-  readonly #receiver: ImageReceiver
+  readonly #receiver = new ImageReceiver()
 
-  constructor(context: MemberContext, space: ReplicaSpace, limits: ImageLimits) {
+  constructor(context: MemberContext, space: ReplicaSpace, chunkBytes: number) {
     this.#context = context
     this.#space = space
-    this.#chunkBytes = limits.chunkBytes
+    this.#chunkBytes = chunkBytes
     this.#sender = new ImageSender(context.log, context.raft.membershipAt(0))
-    this.#receiver = new ImageReceiver(limits.bytesMax)
   }
 
   /**

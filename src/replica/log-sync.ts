@@ -128,9 +128,8 @@ export class LogSync implements SyncTask {
 
   /** Runs the last sync, after all background work has ended. */
   async close(): Promise<void> {
-    const log = this.#log
-    this.#state = 'closed'
-    if (log.durablePosition < log.endPosition) await this.#run()
+    this.stop()
+    if (this.#log.durablePosition < this.#log.endPosition) await this.#run()
   }
 
   #isDue(): boolean {

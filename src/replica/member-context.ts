@@ -31,21 +31,14 @@ export interface TurnWatcher {
   endTurn(): boolean
 }
 
-export interface MemberResources {
+export type MemberResources = Pick<MemberContext, 'name' | 'hasMachine' | 'host' | 'log' | 'raft' | 'requiredFiles'>
+
+export class MemberContext {
   readonly name: string
   /**
    * Whether a state machine is built from this log. A follower that needs deleted entries must then be sent a snapshot
    * of the machine's state.
    */
-  readonly hasMachine: boolean
-  readonly host: MemberHost
-  readonly log: Log
-  readonly raft: Raft<LogEntries>
-  readonly requiredFiles: RequiredFiles
-}
-
-export class MemberContext implements MemberResources {
-  readonly name: string
   readonly hasMachine: boolean
   readonly host: MemberHost
   readonly log: Log

@@ -67,10 +67,7 @@ export interface HostedMember {
   /** When the member needs its next tick, in monotonic ms; Infinity for never. */
   readonly deadlineMs: number
   tick(nowMs: number): void
-  /**
-   * Makes the batches that a leader has appended in memory visible to readers of the log. If more work is needed, the
-   * replica asks the host to call `processReady`.
-   */
+  /** See `RaftDriver.stageProposals`. */
   stageProposals(): void
   /** Whether a caller waits until its batch is written (`acks=1`). */
   readonly awaitsWrite: boolean

@@ -23,7 +23,7 @@ import type { LivenessEvent } from './broker-heartbeats.ts'
 import { Diverged } from './diverged.ts'
 import { HandOver } from './hand-over.ts'
 import type { HardStateFile } from './hard-state-file.ts'
-import { type ImageLimits, Installer } from './installer.ts'
+import { Installer } from './installer.ts'
 import { areBatchesIntact, type LogEntries } from './log-entries.ts'
 import { LogTrimmer } from './log-trimmer.ts'
 import { MemberContext, type MemberNotice, type MemberResources } from './member-context.ts'
@@ -40,7 +40,8 @@ import { describeVoters, VoterChanges } from './voter-changes.ts'
 
 export interface QuorumMemberOptions extends MemberResources, DriverOptions {
   readonly keepTail: KeepTail | undefined
-  readonly images: ImageLimits
+  /** The size of one chunk of a Raft snapshot. */
+  readonly chunkBytes: number
   /** When to hand over leadership because of a slow disk; null: never. */
   readonly slowLeader: SlowLeaderSettings | null
 }
@@ -83,7 +84,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#hardStateFile = options.hardStateFile
     this.#driver = new RaftDriver(context, this.space, options)
     this.#trimmer = new LogTrimmer(context, this.#driver, this.space)
-    this.#installer = new Installer(context, this.space, options.images)
+    this.#installer = new Installer(context, this.space, options.chunkBytes)
     this.#restores = new Restores(context, this.#driver, options.keepTail)
     this.#voterChanges = new VoterChanges(context)
     this.#handOver = new HandOver(context, this.space, this.#voterChanges, options.slowLeader)

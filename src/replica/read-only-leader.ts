@@ -10,7 +10,7 @@
  * partition ends only if its log has no records above the high watermark.
  * @source KIP-207
  */
-import type { MemberContext, TurnWatcher } from './member-context.ts'
+import type { MemberContext } from './member-context.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
 /**
@@ -23,13 +23,11 @@ export function watchUntilReady(context: MemberContext, space: ReplicaSpace, onR
   // Wait for one election timeout before checking disk space. A new leader has no in-sync followers yet, so a single
   // full disk would make it seem that no majority can store records.
   const dueMs = host.nowMs() + raft.electionTimeoutMs
-  const watcher: TurnWatcher = {
-    endTurn: () => {
-      if (raft.role !== 'leader' || raft.epoch !== epoch || raft.isReady) return false
-      if (host.nowMs() < dueMs || !space.lacksMajority) return true
-      onReadOnly()
-      return false
-    },
+  const endTurn = (): boolean => {
+    if (raft.role !== 'leader' || raft.epoch !== epoch || raft.isReady) return false
+    if (host.nowMs() < dueMs || !space.lacksMajority) return true
+    onReadOnly()
+    return false
   }
-  context.watchTurns(watcher)
+  context.watchTurns({ endTurn })
 }

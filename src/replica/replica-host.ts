@@ -16,7 +16,7 @@ import type { Clock, Disk, Random } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
 import type { Log } from '../log/log.ts'
 import type { Message } from '../raft/message.ts'
-import type { PeerLiveness, RaftSettings } from '../raft/options.ts'
+import type { PeerLiveness, RaftOptions, RaftSettings, RestoreGuardOptions } from '../raft/options.ts'
 import { Raft } from '../raft/raft.ts'
 import { BrokerHeartbeats, type LivenessEvent } from './broker-heartbeats.ts'
 import { Deadlines } from './deadlines.ts'
@@ -42,29 +42,16 @@ import { SyncQueue } from './sync-queue.ts'
 import { Ticker } from './ticker.ts'
 import { WatermarkFile } from './watermark-file.ts'
 
-export interface HostSettings {
+/** The limits for the appends to one follower of one partition; see `RaftSettings`. */
+const defaultLimits = { appendBytesMax: 1_048_576, inflightBytesMax: 8_388_608, inflightAppendsMax: 64 }
+
+export interface HostSettings extends Omit<RaftSettings, keyof typeof defaultLimits>, Partial<typeof defaultLimits> {
   /** The interval of the timer: a fraction of `heartbeatMs`. */
   readonly tickMs: number
-  readonly electionTimeoutMs: number
-  readonly heartbeatMs: number
-  /** Lets replicas vote right after a start, without waiting an election timeout. Set it if no leader can exist. */
-  readonly votesAtStart?: boolean
-  /** Makes leaders tell each follower about new commits at most once per heartbeat interval. */
-  readonly limitsCommitNotifications?: boolean
   /** The most disk syncs, of logs and of Raft votes, that may run at the same time. */
   readonly syncsInFlightMax: number
-  /** The size of one append to a follower, approximately. Default: 1 MiB. */
-  readonly appendBytesMax?: number
-  /** The limit for bytes that one follower of one partition has not acknowledged. Default: 8 MiB. */
-  readonly inflightBytesMax?: number
-  /** The largest image that a follower accepts. Default: 1 GiB. */
-  readonly imageBytesMax?: number
-  /** The limit for appends that one follower of one partition has not acknowledged. Default: 64. */
-  readonly inflightAppendsMax?: number
   /** When to hand over leadership because of a slow disk. Default: never. */
   readonly slowLeader?: SlowLeaderSettings
-  /** The limit for replicas that are not open yet and for which vote requests are kept. Default: 10,000. */
-  readonly earlyVotesMax?: number
 }
 
 export interface HostOptions {
@@ -81,7 +68,7 @@ export interface HostOptions {
   readonly onEvent: (event: ReplicaEvent) => void
 }
 
-export interface OpenOptions {
+export interface OpenOptions extends Pick<RaftOptions<LogEntries>, 'divergedEpoch' | 'isNonElectable' | 'mayStartOver'>, Partial<Pick<RestoreGuardOptions, 'isRestarted' | 'epochFloor'>> {
   /** The name of the replica, which is the same on every member of the quorum. */
   readonly name: string
   /** Default: 0. */
@@ -109,13 +96,6 @@ export interface OpenOptions {
    * The record of files that must exist. Without it a replica that has lost its directory is mistaken for a new one.
    */
   readonly requiredFiles?: RequiredFiles
-  /** See `RaftOptions` for these three. */
-  readonly divergedEpoch?: number
-  readonly isNonElectable?: boolean
-  readonly mayStartOver?: boolean
-  /** See `RestoreGuardOptions` for these two. */
-  readonly isRestarted?: boolean
-  readonly epochFloor?: number | undefined
   /** Saves a copy of records that may have been committed, before a new leader makes this replica truncate them. */
   readonly keepTail?: KeepTail
   readonly settings: ReplicaSettings
@@ -123,6 +103,9 @@ export interface OpenOptions {
 
 /** The files with Raft votes are written only at elections, so a few file descriptors are enough for all replicas. */
 const hardStateFilesOpenMax = 8
+
+/** The limit for replicas that are not open yet and for which vote requests are kept. */
+const earlyVotesMax = 10_000
 
 /**
  * `acks=1` waits for whichever file has a batch first. Writing a few segments is faster than a commit round of the
@@ -173,30 +156,11 @@ export class ReplicaHost implements MemberHost {
     this.throttle = options.throttle ?? null
     this.clock = world.clock
     this.syncs = new SyncQueue(settings.syncsInFlightMax, world.clock)
-    this.#raftSettings = {
-      electionTimeoutMs: settings.electionTimeoutMs,
-      heartbeatMs: settings.heartbeatMs,
-      votesAtStart: settings.votesAtStart === true,
-      limitsCommitNotifications: settings.limitsCommitNotifications === true,
-      appendBytesMax: settings.appendBytesMax ?? 1_048_576,
-      inflightBytesMax: settings.inflightBytesMax ?? 8_388_608,
-      inflightAppendsMax: settings.inflightAppendsMax ?? 64,
-    }
+    this.#raftSettings = { ...defaultLimits, ...settings }
     this.#files = new FilePool({ disk: world.disk, openMax: hardStateFilesOpenMax })
-    this.#earlyVotes = new EarlyVotes({
-      replicasMax: settings.earlyVotesMax ?? 10_000,
-      keepMs: settings.electionTimeoutMs,
-    })
-    this.#delayedSyncs = new Deadlines({
-      clock: world.clock,
-      grainMs: settings.tickMs,
-      onDue: (member) => member.syncDue(),
-    })
-    this.#delayedReads = new Deadlines({
-      clock: world.clock,
-      grainMs: settings.tickMs,
-      onDue: (member) => this.markDirty(member),
-    })
+    this.#earlyVotes = new EarlyVotes({ replicasMax: earlyVotesMax, keepMs: settings.electionTimeoutMs })
+    this.#delayedSyncs = new Deadlines(world.clock, settings.tickMs, (member) => member.syncDue())
+    this.#delayedReads = new Deadlines(world.clock, settings.tickMs, (member) => this.markDirty(member))
     this.#brokerHeartbeats = new BrokerHeartbeats({
       random: world.random,
       everyMs: settings.heartbeatMs,
@@ -249,7 +213,7 @@ export class ReplicaHost implements MemberHost {
         isRestarted: options.isRestarted ?? false,
         wallMs: () => world.clock.now(),
         epochFloor: options.epochFloor,
-        isConnected: (peer) => this.#options.isConnected?.(brokerOf(peer)) === true,
+        isConnected: (peer) => this.isConnected(brokerOf(peer)),
         runOf: (peer) => this.#options.runOf?.(brokerOf(peer)),
         removalPosition: () => removalPositionOf(log),
       },
@@ -265,10 +229,7 @@ export class ReplicaHost implements MemberHost {
       requiredFiles: options.requiredFiles ?? untracked,
       diskOf: options.diskOf,
       keepTail: options.keepTail,
-      images: {
-        chunkBytes: this.#raftSettings.appendBytesMax,
-        bytesMax: this.#options.settings.imageBytesMax ?? 1_073_741_824,
-      },
+      chunkBytes: this.#raftSettings.appendBytesMax,
       hasMachine,
       settings,
       slowLeader: this.#options.settings.slowLeader ?? null,

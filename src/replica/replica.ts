@@ -1,12 +1,7 @@
 /**
  * A replica is one member of a Raft group (a *quorum*). It consists of the consensus core (src/raft), its log
  * (src/log), and its stored epoch and vote. A group with one replica takes exactly the same code path.
- *
- * All members of a broker share one `ReplicaHost`. `propose`, messages and finished I/O mark a member
- * as dirty, and at the end of the turn the host processes every dirty member: one write per log, one
- * sync per log for everything that arrived meanwhile (group commit), one list of messages per peer. A
- * finished sync is one more event for the core; then the high watermark rises, and the callers that
- * wait for it are called back.
+ * replica-host.ts schedules the replicas of a broker, and raft-driver.ts describes the steps of a write.
  */
 import type { Faulted, Refused } from '../base/errors.ts'
 import type { LogMaintenance, LogView } from '../log/log.ts'
