@@ -31,7 +31,10 @@ export interface TurnWatcher {
   endTurn(): boolean
 }
 
-export type MemberResources = Pick<MemberContext, 'name' | 'hasMachine' | 'host' | 'log' | 'raft' | 'requiredFiles'>
+export type MemberResources = Pick<
+  MemberContext,
+  'name' | 'hasMachine' | 'host' | 'log' | 'raft' | 'requiredFiles'
+>
 
 export class MemberContext {
   readonly name: string

@@ -45,7 +45,9 @@ import { WatermarkFile } from './watermark-file.ts'
 /** The limits for the appends to one follower of one partition; see `RaftSettings`. */
 const defaultLimits = { appendBytesMax: 1_048_576, inflightBytesMax: 8_388_608, inflightAppendsMax: 64 }
 
-export interface HostSettings extends Omit<RaftSettings, keyof typeof defaultLimits>, Partial<typeof defaultLimits> {
+export interface HostSettings
+  extends Omit<RaftSettings, keyof typeof defaultLimits>,
+    Partial<typeof defaultLimits> {
   /** The interval of the timer: a fraction of `heartbeatMs`. */
   readonly tickMs: number
   /** The most disk syncs, of logs and of Raft votes, that may run at the same time. */
@@ -68,7 +70,9 @@ export interface HostOptions {
   readonly onEvent: (event: ReplicaEvent) => void
 }
 
-export interface OpenOptions extends Pick<RaftOptions<LogEntries>, 'divergedEpoch' | 'isNonElectable' | 'mayStartOver'>, Partial<Pick<RestoreGuardOptions, 'isRestarted' | 'epochFloor'>> {
+export interface OpenOptions
+  extends Pick<RaftOptions<LogEntries>, 'divergedEpoch' | 'isNonElectable' | 'mayStartOver'>,
+    Partial<Pick<RestoreGuardOptions, 'isRestarted' | 'epochFloor'>> {
   /** The name of the replica, which is the same on every member of the quorum. */
   readonly name: string
   /** Default: 0. */
@@ -192,7 +196,8 @@ export class ReplicaHost implements MemberHost {
     const raft = new Raft<LogEntries>({
       id: memberOf(nodeId, incarnation),
       memberships: membershipsOf(log, { voters, outgoing: [], revision: 0 }),
-      membershipsIn: ({ controlEntries }) => (controlEntries.length === 0 ? noItems : membershipsIn(controlEntries)),
+      membershipsIn: ({ controlEntries }) =>
+        controlEntries.length === 0 ? noItems : membershipsIn(controlEntries),
       hardState: hardStateFile.read(),
       log: logStateOf(log),
       // Ignore the stored high watermark with flush.messages above 1: a power failure may have lost committed entries.

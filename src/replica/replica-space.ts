@@ -15,6 +15,7 @@
 import { Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
 import { localStartOf, type ManifestState, uploadedEnd } from '../log/state/manifest.ts'
+import type { LeaderView } from '../raft/leader.ts'
 import { members } from '../raft/membership.ts'
 import type { AppendRequest } from '../raft/message.ts'
 import { reachedByMajority } from '../raft/quorum.ts'
@@ -60,13 +61,17 @@ export class ReplicaSpace {
 
   /** Whether a record can be committed only with the help of a voter that is out of space. */
   get lacksMajority(): boolean {
-    const { raft } = this.#context
+    const { raft, log, host } = this.#context
+    const isAnyDiskFull = log.writeStall !== null || host.outOfSpace.size > 0
+    return isAnyDiskFull && raft.leader !== null && this.#needsFullVoter(raft.leader)
+  }
+
+  #needsFullVoter(leader: LeaderView): boolean {
+    const { membership, id } = this.#context.raft
     const isStalled = this.#context.log.writeStall !== null
-    if (raft.leader === null || (!isStalled && this.#context.host.outOfSpace.size === 0)) return false
-    const { membership, id } = raft
     const hasSpace = (voter: number): boolean => (voter === id ? !isStalled : this.hasSpace(voter))
     if (members(membership).every(hasSpace)) return false
-    const inSync = raft.leader.inSyncVoters(this.#context.host.nowMs())
+    const inSync = leader.inSyncVoters(this.#context.host.nowMs())
     // The core does not say whether the outgoing voters of a joint membership are in sync.
     const keepsUp = (voter: number): boolean => inSync.includes(voter) || !membership.voters.includes(voter)
     return reachedByMajority(membership, (voter) => Number(hasSpace(voter) && keepsUp(voter))) === 0
@@ -80,7 +85,10 @@ export class ReplicaSpace {
     const { writeStall } = this.#context.log
     if (writeStall !== null)
       return new Refused('KAFKA_STORAGE_ERROR', `${partition} cannot be written now: ${writeStall.message}`)
-    if (mayUseReserve || !this.lacksMajority) return null
+    return mayUseReserve || !this.lacksMajority ? null : this.#tooFewWithSpace(partition)
+  }
+
+  #tooFewWithSpace(partition: string): Refused {
     const full = members(this.#context.raft.membership).filter((voter) => !this.hasSpace(voter))
     return new Refused(
       'KAFKA_STORAGE_ERROR',

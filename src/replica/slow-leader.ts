@@ -70,7 +70,8 @@ export class SlowLeader {
     if (!raft.isReady || raft.membership.voters.length === 1) return 'fast'
     if (raft.epoch !== this.#epoch) this.#startEpoch(raft.epoch)
     const sample = this.#sample
-    if (sample === null && raft.durablePosition === raft.endPosition) return this.#isSuspect ? 'undecided' : 'fast'
+    if (sample === null && raft.durablePosition === raft.endPosition)
+      return this.#isSuspect ? 'undecided' : 'fast'
     const nowMs = host.nowMs()
     if (sample === null) this.#sample = { position: raft.endPosition, sinceMs: nowMs, first: null }
     else if (this.#updateSample(sample, nowMs) === 'fast') return 'fast'
