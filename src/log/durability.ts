@@ -3,14 +3,16 @@
  * them, and then advances the recovery point. The caller ensures that syncs do not overlap (see DiskQueue). `WalTail`
  * copies entries above the recovery point to the write-ahead log.
  */
+
 import { OutOfResources } from '../base/errors.ts'
 import * as batch from '../records/batch.ts'
-import { logNameOf } from './files/names.ts'
+import { logNameOf, parentOf } from './files/names.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogPositions } from './positions.ts'
 import type { Recovered } from './recovery/recovery.ts'
 import type { Segment } from './segment/segment.ts'
 import type { DurableEnd } from './state/recovery-point.ts'
+import type { WalRecord } from './wal/frames.ts'
 import { WalRun, type WriteAheadLog } from './wal/write-ahead-log.ts'
 
 export class Durability {
@@ -186,18 +188,14 @@ export class Durability {
   }
 
   async #syncParent(): Promise<void> {
-    const { disk, directory } = this.#context
-    await disk.syncFolder(directory.slice(0, directory.lastIndexOf('/')))
+    await this.#context.disk.syncFolder(parentOf(this.#context.directory))
     this.#isParentDirty = false
   }
 }
 
 /** Consecutive batches that are appended to one segment, with no Raft control entry between them. */
-export interface SegmentWrite {
-  readonly batches: readonly Buffer[]
+export interface SegmentWrite extends WalRecord {
   readonly bytes: number
-  readonly appendedMs: number
-  readonly position: number
   readonly endPosition: number
   /** The CRC of the batch that precedes this write. `WalTail.copy` sets it. */
   previousCrc: number

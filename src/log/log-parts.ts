@@ -1,10 +1,11 @@
+import { Faulted } from '../base/errors.ts'
 import { Durability } from './durability.ts'
 import { DiskQueue } from './files/disk-queue.ts'
+import { syncFailedName } from './files/names.ts'
 import type { LogContext } from './log-context.ts'
 import { LogPositions } from './positions.ts'
 import type { Recovered } from './recovery/recovery.ts'
 import { CleanMarker } from './state/clean-marker.ts'
-import { logFaulted } from './state/sync-failed.ts'
 
 /** The components of an open log, shared by all code that changes the log. */
 export interface LogParts
@@ -31,4 +32,23 @@ export function createLogParts(context: LogContext, recovered: Recovered, onProg
   const cleanMarker = new CleanMarker(context, () => durability.markDirectoryDirty(), isClean)
   // biome-ignore format: the names of the interface; a spread would take a tenth of the time that a log needs to open
   return { context, controlLog, segments, producers, snapshots, recoveryPoint, positions, diskQueue, durability, cleanMarker, onProgress }
+}
+
+/**
+ * Reports the first fault of a log, after which it accepts no further write, and leaves a file that tells the next
+ * process. The file is not synced: after a loss of power the next opening reads what is on the disk, and needs no
+ * warning.
+ */
+function logFaulted({ disk, directory, onEvent }: LogContext, { message }: Faulted): void {
+  onEvent({
+    level: 'error',
+    event: 'log.faulted',
+    message: `${directory}: ${message}; nothing is written to this log any more`,
+    folder: directory,
+  })
+  try {
+    disk.open(`${directory}/${syncFailedName}`, 'create').close()
+  } catch (error) {
+    if (!(error instanceof Faulted)) throw error
+  }
 }

@@ -5,6 +5,7 @@
 import { assert } from '../base/assert.ts'
 import { Faulted, OutOfResources } from '../base/errors.ts'
 import * as batch from '../records/batch.ts'
+import { syncFailedName } from './files/names.ts'
 import type { ControlEntry, NewStart } from './log.ts'
 import type { LogParts } from './log-parts.ts'
 import { deleteObsolete } from './obsolete-segments.ts'
@@ -13,7 +14,6 @@ import { resetFiles } from './reset.ts'
 import { hasPassedSegmentMs } from './segment/roll.ts'
 import { ProducerCheckpoints, type SyncKind } from './state/producer-checkpoints.ts'
 import { rebuildProducers } from './state/producer-replay.ts'
-import { forgetFailedSync } from './state/sync-failed.ts'
 import { sealActive, writeSnapshot } from './tail/active-segment.ts'
 import { UnwrittenTail } from './tail/tail.ts'
 import { noFiles } from './tail/truncations.ts'
@@ -58,7 +58,7 @@ export class LogWriter {
     if (obsolete.length > 0) writeSnapshot(this.#parts, positions.endOffset, null)
     await this.sync('background')
     if (this.tail.writeStall !== null) throw this.tail.writeStall
-    forgetFailedSync(context)
+    context.disk.remove(`${context.directory}/${syncFailedName}`)
     for (const baseOffset of obsolete) segments.removeFiles(baseOffset)
   }
 

@@ -5,12 +5,13 @@
  * Adjacent empty batches are merged, except where every replica needs a batch boundary: at a Raft control entry, at an
  * epoch change, and at the first batch that the log retains.
  */
+
 import { sizeOf } from '../../base/bytes.ts'
-import type { Disk, File } from '../../io/world.ts'
+import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { emptyBatch, emptyBatchOffsetsMax } from '../../records/empty-batch.ts'
-import type { FilePool } from '../files/file-pool.ts'
 import { cleanedSuffix } from '../files/names.ts'
+import type { LogFiles } from '../log-context.ts'
 import { type AppendTimes, Segment, type SegmentStore } from '../segment/segment.ts'
 import { SegmentIndex } from '../segment/segment-index.ts'
 import type { Segments } from '../segment/segments.ts'
@@ -19,9 +20,7 @@ import type { ControlEntries } from '../state/control-entries.ts'
 /** Sync after this many bytes, because one sync of a whole segment would block the disk for other logs for seconds. */
 const syncBytes = 16 * 1024 * 1024
 
-export interface CleanedSegmentOptions {
-  readonly disk: Disk
-  readonly files: FilePool
+export interface CleanedSegmentOptions extends LogFiles {
   readonly segments: Segments
   readonly controlEntries: ControlEntries
   readonly baseOffset: number
@@ -113,8 +112,9 @@ export class CleanedSegment implements SegmentStore {
     this.#isInPlace = true
   }
 
-  /** Deletes the files. */
-  discard(): void {
+  /** Deletes the files, unless the segment has replaced others in the log. */
+  discardIfUnused(): void {
+    if (this.#options.segments.list.includes(this.segment)) return
     this.segment.close()
     this.#options.disk.remove(this.#temporaryPath('batches'))
     this.#options.disk.remove(this.#temporaryPath('index'))

@@ -194,7 +194,7 @@ export class CleaningRound {
       this.totals.bytesAfter += bytesAfter
       this.totals.recordsRemoved += cleaner.recordsRemoved
     } finally {
-      if (!segments.list.includes(cleaned.segment)) cleaned.discard()
+      cleaned.discardIfUnused()
     }
   }
 

@@ -76,7 +76,7 @@ export async function copyWithoutDeleted(
     if (!(await swap.replace([source], cleaned, markers))) throw new LogChanged()
     return bytes - cleaned.segment.bytes
   } finally {
-    if (!segments.list.includes(cleaned.segment)) cleaned.discard()
+    cleaned.discardIfUnused()
   }
 }
 

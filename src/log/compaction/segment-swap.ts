@@ -105,8 +105,8 @@ export class SegmentSwap {
 
   /**
    * Updates the aborted transactions in the producer snapshots for the cleaned segment [from, end). A consumer that is
-   * told of an aborted transaction expects its marker; if compaction had removed that, the consumer would skip all later
-   * records of the producer. The snapshots are durable after `snapshots.sync`. @throws Faulted
+   * told of an aborted transaction expects its marker; if compaction had removed that, the consumer would skip all
+   * later records of the producer. The snapshots are durable after `snapshots.sync`. @throws Faulted
    */
   #updateSnapshots(from: number, end: number, { aborted, removedMarkers }: CleanedMarkers): void {
     const { snapshots, producers, controlLog } = this.#parts

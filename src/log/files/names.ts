@@ -75,6 +75,10 @@ export function offsetsInSwapName(name: string): { baseOffset: number; endOffset
   return match === null ? null : { baseOffset: Number(match[1]), endOffset: Number(match[2]) }
 }
 
+export function parentOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/'))
+}
+
 /** The name of a log among those of its broker. */
 export function logNameOf(directory: string): string {
   return directory.slice(directory.lastIndexOf('/') + 1)

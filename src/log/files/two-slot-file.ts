@@ -7,12 +7,14 @@
  * The file is created atomically. Hence two damaged slots mean that the disk lost data: opening fails instead
  * of reporting that there is no value.
  */
+
 import { assert } from '../../base/assert.ts'
 import { int64At, putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { Faulted } from '../../base/errors.ts'
 import type { Disk, File } from '../../io/world.ts'
 import type { FilePool } from './file-pool.ts'
+import { parentOf } from './names.ts'
 import { replaceWholeFile } from './whole-file.ts'
 
 const slotSize = 512
@@ -120,8 +122,4 @@ export class TwoSlotFile {
     this.#value = Buffer.from(slot.subarray(headerSize, headerSize + slot.readUInt16BE(12)))
     this.#file = file
   }
-}
-
-function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf('/'))
 }

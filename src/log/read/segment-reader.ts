@@ -28,6 +28,14 @@ export interface ReadableLog {
   readonly controlEntries: Pick<ControlEntries, 'epochOf' | 'epochEnd'>
 }
 
+/** A read in the thread pool, which starts at the batch that holds `offset`. */
+interface DiskRead {
+  readonly segment: Segment
+  readonly offset: number
+  /** The log's truncations when the segment was looked up. */
+  readonly truncations: number
+}
+
 /** The log was truncated while it was read, so the read starts over. Never leaves src/log. */
 export class StaleRead extends Error {
   override name = 'StaleRead'
@@ -65,7 +73,7 @@ export class SegmentReader {
   ): ReadSlice | Promise<ReadSlice> {
     if (truncations !== this.#log.truncations) throw new StaleRead()
     return (
-      this.readCached(segment, offset, limits) ?? this.#readFromDisk(segment, offset, limits, truncations)
+      this.readCached(segment, offset, limits) ?? this.#readFromDisk({ segment, offset, truncations }, limits)
     )
   }
 
@@ -108,15 +116,11 @@ export class SegmentReader {
    * Reads in the thread pool. A read that runs into damage is repeated with ever smaller limits, down to one batch, so
    * that only a read that starts at the damage fails.
    */
-  async #readFromDisk(
-    segment: Segment,
-    offset: number,
-    limits: FetchLimits,
-    truncations: number,
-  ): Promise<ReadSlice> {
+  async #readFromDisk(read: DiskRead, limits: FetchLimits): Promise<ReadSlice> {
+    const { segment } = read
     for (let tried = limits; ; ) {
       try {
-        const slice = await this.#readVerified(segment, offset, tried, truncations)
+        const slice = await this.#readVerified(read, tried)
         return tried === limits ? slice : { ...slice, mayContinue: false }
       } catch (error) {
         if (!isDamage(error) || segment.isRemoved || tried.maxBytes === 0) throw error
@@ -125,50 +129,36 @@ export class SegmentReader {
     }
   }
 
-  async #readVerified(
-    segment: Segment,
-    offset: number,
-    limits: FetchLimits,
-    truncations: number,
-  ): Promise<ReadSlice> {
+  async #readVerified(read: DiskRead, limits: FetchLimits): Promise<ReadSlice> {
+    const { segment, offset, truncations } = read
     const floor = segment.floorOfOffset(offset)
     let slice: ReadSlice
     try {
-      slice = await this.#readFrom(segment, floor, offset, limits, truncations)
+      slice = await this.#readFrom(read, floor, limits)
     } catch (error) {
       if (truncations !== this.#log.truncations) throw new StaleRead()
       if (segment.isRemoved || floor.position === 0 || !isDamage(error)) throw error
       // Rebuild the index, which may be wrong, and retry. If the batches are damaged, `rebuildIndex` throws.
       segment.rebuildIndex(error.message)
-      slice = await this.#readFrom(segment, segment.floorOfOffset(offset), offset, limits, truncations)
+      slice = await this.#readFrom(read, segment.floorOfOffset(offset), limits)
     }
     segment.verify(slice, this.#log.controlEntries)
     return slice
   }
 
-  async #readFrom(
-    segment: Segment,
-    floor: OffsetPosition,
-    offset: number,
-    limits: FetchLimits,
-    truncations: number,
-  ): Promise<ReadSlice> {
+  async #readFrom(read: DiskRead, floor: OffsetPosition, limits: FetchLimits): Promise<ReadSlice> {
+    const { segment, offset } = read
     const { maxBytes } = limits
-    let cursor = await this.#load(
-      segment,
-      floor,
-      this.#bytesWorthReading(segment, floor, maxBytes),
-      truncations,
-    )
+    let cursor = await this.#load(read, floor, this.#bytesWorthReading(segment, floor, maxBytes))
     cursor.skipTo(offset)
     while (cursor.isAtEnd) {
-      cursor = await this.#load(segment, cursor.release(), maxBytes, truncations)
+      cursor = await this.#load(read, cursor.release(), maxBytes)
       cursor.skipTo(offset)
     }
     const slice = sliceAt(cursor, segment, limits, maxBytes, maxBytes)
     if (slice !== null) return slice
     const { batchSize } = cursor
-    cursor = await this.#load(segment, cursor.release(), batchSize, truncations)
+    cursor = await this.#load(read, cursor.release(), batchSize)
     const whole = sliceAt(cursor, segment, limits, maxBytes, maxBytes)
     if (whole !== null) return whole
     const problem = `a batch of ${batchSize} bytes where ${cursor.bytesLeft} are left`
@@ -187,12 +177,7 @@ export class SegmentReader {
   }
 
   /** Reads `bytes` bytes and a margin, starting at the batch at `from`. @throws Faulted, StaleRead */
-  async #load(
-    segment: Segment,
-    from: OffsetPosition,
-    bytes: number,
-    truncations: number,
-  ): Promise<BatchCursor> {
+  async #load({ segment, truncations }: DiskRead, from: OffsetPosition, bytes: number): Promise<BatchCursor> {
     const buffer = this.#bufferFor(segment, from.position, bytes)
     const got = await segment.readAsync(buffer, from.position)
     this.#context.pageCache.add(got)

@@ -175,7 +175,7 @@ class SegmentReader {
   async *#fromWal(tail: OfflineTail): AsyncGenerator<FoundBatch, 'complete' | 'flushed', void> {
     const { nextBaseOffset = Infinity } = this.#segment
     if (this.#position === 0 || this.#offset >= nextBaseOffset) return 'complete'
-    const batches = tail.after({ offset: this.#offset, epoch: this.#epoch, lastCrc: this.#lastCrc })
+    const batches = tail({ offset: this.#offset, epoch: this.#epoch, lastCrc: this.#lastCrc })
     let next = await batches.next()
     for (; next.done !== true; next = await batches.next()) {
       if (this.#offset >= nextBaseOffset) return 'complete'

@@ -25,6 +25,14 @@ export interface OfflineWalOptions {
   readonly resolve?: ((path: string) => string) | undefined
 }
 
+/**
+ * Yields the batches that a start would replay after the given last batch of a segment. Returns 'flushed' if a running
+ * broker has moved some of them to the segment meanwhile, so that the caller has to continue there. @throws Faulted
+ */
+export type OfflineTail = (last: SegmentEnd) => AsyncGenerator<WalBatch, 'complete' | 'flushed', void>
+
+type SegmentEnd = Omit<LogEnd, 'position'>
+
 export class OfflineWal {
   /** Why a write-ahead log could not be read, by its data directory. */
   readonly faults = new Map<string, Faulted>()
@@ -60,7 +68,8 @@ export class OfflineWal {
     const walFiles = dataDir === null ? null : await this.open(dataDir)
     const name = basename(this.#resolve(directory))
     if (walFiles?.isHeldBy(name) !== true) return null
-    return new OfflineTail({ disk: this.#disk, files: this.#files, directory }, walFiles, name)
+    const log = { disk: this.#disk, files: this.#files, directory }
+    return (last) => batchesAfter(last, log, walFiles, name)
   }
 
   /** Whether `directory` has a log that was not closed cleanly, and was then taken away from its write-ahead log. */
@@ -82,51 +91,39 @@ export class OfflineWal {
   }
 }
 
-export class OfflineTail {
-  readonly #log: LogFiles
-  readonly #walFiles: WalFiles
-  readonly #name: string
-
-  constructor(log: LogFiles, walFiles: WalFiles, name: string) {
-    this.#log = log
-    this.#walFiles = walFiles
-    this.#name = name
+async function* batchesAfter(
+  last: SegmentEnd,
+  log: LogFiles,
+  walFiles: WalFiles,
+  name: string,
+): ReturnType<OfflineTail> {
+  try {
+    for (const chunk of continuationOf(logEndAt(last, log), await walFiles.recordsOf(name))) {
+      if (walFiles.forgetFreed()) return 'flushed'
+      yield* chunk
+    }
+  } catch (error) {
+    if (error instanceof Faulted && walFiles.forgetFreed()) return 'flushed'
+    throw error
   }
+  return walFiles.forgetFreed() ? 'flushed' : 'complete'
+}
 
-  /**
-   * Yields the batches that a start would replay after the given last batch of a segment. Returns 'flushed' if a running
-   * broker has moved some of them to the segment meanwhile, so that the caller has to continue there. @throws Faulted
-   */
-  async *after(last: Omit<LogEnd, 'position'>): AsyncGenerator<WalBatch, 'complete' | 'flushed', void> {
-    const walFiles = this.#walFiles
-    try {
-      for (const chunk of continuationOf(this.#endAt(last), await walFiles.recordsOf(this.#name))) {
-        if (walFiles.forgetFreed()) return 'flushed'
-        yield* chunk
+/**
+ * Completes the log end `last` with its Raft log index (`position`) and leader epoch. Both come from the file that
+ * holds the Raft entries that are not records. If that file is missing or damaged, `position` is null.
+ */
+function logEndAt(last: SegmentEnd, log: LogFiles): LogEnd {
+  try {
+    const { bytes, controlEntries } = ControlLog.load(log)
+    if (bytes > 0)
+      return {
+        ...last,
+        position: controlEntries.positionOf(last.offset),
+        epoch: controlEntries.epochAt(last.offset),
       }
-    } catch (error) {
-      if (error instanceof Faulted && walFiles.forgetFreed()) return 'flushed'
-      throw error
-    }
-    return walFiles.forgetFreed() ? 'flushed' : 'complete'
+  } catch (error) {
+    if (!isDamage(error)) throw error
   }
-
-  /**
-   * Completes the log end `last` with its Raft log index (`position`) and leader epoch. Both come from the file that
-   * holds the Raft entries that are not records. If that file is missing or damaged, `position` is null.
-   */
-  #endAt(last: Omit<LogEnd, 'position'>): LogEnd {
-    try {
-      const { bytes, controlEntries } = ControlLog.load(this.#log)
-      if (bytes > 0)
-        return {
-          ...last,
-          position: controlEntries.positionOf(last.offset),
-          epoch: controlEntries.epochAt(last.offset),
-        }
-    } catch (error) {
-      if (!isDamage(error)) throw error
-    }
-    return { ...last, position: null }
-  }
+  return { ...last, position: null }
 }

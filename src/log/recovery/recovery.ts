@@ -134,7 +134,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
     return recovered
   }
   if (controlLog.loadedEnd <= (recoveryPoint?.durable.position ?? 0)) controlLog.markDurable()
-  const scanned = repair(context, { fileNames, end, checked, controlLog, snapshots, segments })
+  const scanned = repair(context, recovered, fileNames, checked, end)
   const isAlways = isInWal || fileNames.includes(names.syncFailedName)
   for (const segment of scanned) rewriteInPlace(segment, syncedOffset, isAlways)
   if (controlLog.isDirty) controlLog.rewriteInPlace()
@@ -182,17 +182,12 @@ function higherOf(durable: DurableEnd | null, base: DurableEnd): DurableEnd | nu
 /** Brings the files in line with the intact part of the log. Returns the segments that were scanned. */
 function repair(
   context: LogContext,
-  state: {
-    fileNames: readonly string[]
-    end: number
-    checked: CheckResult
-    controlLog: ControlLog
-    snapshots: ProducerSnapshots
-    segments: Segments
-  },
+  { controlLog, snapshots, segments }: Recovered,
+  fileNames: readonly string[],
+  checked: CheckResult,
+  end: number,
 ): Segment[] {
   const { disk, directory, onEvent } = context
-  const { fileNames, end, checked, controlLog, snapshots, segments } = state
   for (const name of fileNames) {
     if (name === names.cleanName || name.endsWith(names.temporarySuffix)) disk.remove(`${directory}/${name}`)
   }

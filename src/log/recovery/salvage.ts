@@ -407,7 +407,7 @@ class Salvage {
       clock.now(),
     )
     await disk.syncFolder(directory)
-    await disk.syncFolder(directory.slice(0, directory.lastIndexOf('/')))
+    await disk.syncFolder(names.parentOf(directory))
   }
 
   /** Creates the file `target` atomically, from the bytes [from, to) of `path`. */

@@ -168,8 +168,8 @@ export class SegmentIndex {
   }
 
   /**
-   * Removes truncated entries from the file, which needs no disk space. If it returns true, entries were removed and the
-   * caller must sync the file, because recovery trusts index entries below the recovery point. @throws Faulted
+   * Removes truncated entries from the file, which needs no disk space. If it returns true, entries were removed and
+   * the caller must sync the file, because recovery trusts index entries below the recovery point. @throws Faulted
    */
   trim(): boolean {
     if (this.#tailFlushed >= 0) return false

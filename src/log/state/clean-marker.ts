@@ -26,7 +26,8 @@ import type { SegmentSummary } from '../segment/summary.ts'
 import {
   decodeAborted,
   decodeChecked,
-  decodeProducers,
+  decodeList,
+  decodeProducer,
   encodeAborted,
   encodeProducers,
   withChecksum,
@@ -107,18 +108,15 @@ export function decodeCleanMarker(bytes: Buffer): CleanState | null {
     const offset = reader.int64('end offset')
     const position = reader.int64('end position')
     const controlLogBytes = reader.int64('journal bytes')
-    const segments: CleanSegment[] = []
-    for (let left = reader.uint32('count'); left > 0; left--) {
-      segments.push({
-        baseOffset: reader.int64('base offset'),
-        endOffset: reader.int64('end offset'),
-        bytes: reader.int64('bytes'),
-        maxTimestamp: reader.nearest64('max timestamp'),
-        firstAppendMs: reader.nearest64('first append'),
-        lastAppendMs: reader.nearest64('last append'),
-      })
-    }
-    const producers = decodeProducers(reader)
+    const segments = decodeList(reader, () => ({
+      baseOffset: reader.int64('base offset'),
+      endOffset: reader.int64('end offset'),
+      bytes: reader.int64('bytes'),
+      maxTimestamp: reader.nearest64('max timestamp'),
+      firstAppendMs: reader.nearest64('first append'),
+      lastAppendMs: reader.nearest64('last append'),
+    }))
+    const producers = decodeList(reader, decodeProducer)
     return { offset, position, controlLogBytes, segments, producers, aborted: decodeAborted(reader) }
   })
 }

@@ -185,19 +185,16 @@ export class ControlLog {
    * @throws Faulted if a file cannot be read, written or synced
    */
   async compact(): Promise<void> {
-    const { disk, files } = this.#options
-    const path = `${this.#path}${temporarySuffix}`
-    disk.remove(path)
-    const file = files.open(path, 'create')
+    const file = this.#createTemporary()
     try {
-      await this.#replaceBy(file, path)
+      await this.#replaceBy(file)
     } catch (error) {
       file.close()
       throw error
     }
   }
 
-  async #replaceBy(file: File, path: string): Promise<void> {
+  async #replaceBy(file: File): Promise<void> {
     this.write()
     const entries = this.#compactedEntries()
     file.write(entries, 0)
@@ -216,7 +213,7 @@ export class ControlLog {
       if (!this.hasPending) nonEpochControlEntries = this.#nonEpochControlEntries
       await file.sync()
     }
-    this.#replaceFile(file, path, bytes)
+    this.#replaceFile(file, bytes)
     this.#durableNonEpochControlEntries = nonEpochControlEntries
   }
 
@@ -226,7 +223,6 @@ export class ControlLog {
    * @throws Faulted if the new file cannot be written or synced
    */
   async reset({ offset, position, epoch, start, voters, manifest }: NewStart): Promise<void> {
-    const { disk, files } = this.#options
     const base = { offset, position, epoch, start }
     // The leader does not send the position of the `voters` entry. Any position before the new log's start will do.
     const placed = { controlEntry: voters, offset: Math.max(0, offset - 1), position: position - 1, epoch }
@@ -235,9 +231,7 @@ export class ControlLog {
       encodeEntry({ kind: 'controlEntry', placed }),
       ...manifestEntries(manifest),
     ]
-    const path = `${this.#path}${temporarySuffix}`
-    disk.remove(path)
-    const file = files.open(path, 'create')
+    const file = this.#createTemporary()
     try {
       file.write(entries, 0)
       await file.sync()
@@ -245,18 +239,24 @@ export class ControlLog {
       file.close()
       throw error
     }
-    this.#replaceFile(file, path, sizeOf(entries))
+    this.#replaceFile(file, sizeOf(entries))
     this.#durableNonEpochControlEntries = this.#nonEpochControlEntries
     this.#isDirty = false
     this.#pending = [] // a full disk may have left unwritten entries of the old log
     this.controlEntries.reset(base, placed, manifest)
   }
 
-  #replaceFile(file: File, path: string, bytes: number): void {
+  #createTemporary(): File {
+    const path = `${this.#path}${temporarySuffix}`
+    this.#options.disk.remove(path)
+    return this.#options.files.open(path, 'create')
+  }
+
+  #replaceFile(file: File, bytes: number): void {
     const { disk, files } = this.#options
     file.close()
     this.#file.close()
-    disk.rename(path, this.#path)
+    disk.rename(file.path, this.#path)
     this.#file = files.open(this.#path, 'write')
     this.#bytes = bytes
   }

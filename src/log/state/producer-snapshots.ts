@@ -31,12 +31,7 @@ import { readWholeFile } from '../files/whole-file.ts'
 import type { LogFiles } from '../log-context.ts'
 import type { ControlEntries } from './control-entries.ts'
 import type { ProducerEntry, SequencedBatch } from './producers.ts'
-import {
-  type AbortedTransactions,
-  type EndedTransaction,
-  noneAborted,
-  type Transactions,
-} from './producers.ts'
+import { type AbortedTransactions, noneAborted, type Transactions } from './producers.ts'
 
 const version = 1
 
@@ -335,7 +330,7 @@ export function decodeSnapshot(bytes: Buffer): ProducerSnapshot | null {
   return decodeChecked(bytes, version, (reader) => {
     const offset = reader.int64('offset')
     const epoch = reader.int32('epoch')
-    const entries = decodeProducers(reader)
+    const entries = decodeList(reader, decodeProducer)
     const appendMs = reader.remaining > 0 ? reader.int64('last append') : -1
     const aborted = decodeAborted(reader)
     return { offset, epoch, entries, lastAppendMs: appendMs < 0 ? undefined : appendMs, aborted }
@@ -346,25 +341,23 @@ export function decodeSnapshot(bytes: Buffer): ProducerSnapshot | null {
 export function decodeAborted(reader: Reader): AbortedTransactions {
   if (reader.remaining === 0) return noneAborted
   const from = reader.int64('from')
-  const list: EndedTransaction[] = []
-  for (let left = reader.uint32('count'); left > 0; left--) {
-    list.push({
-      producerId: reader.int64('producer id'),
-      firstOffset: reader.int64('first offset'),
-      markerOffset: reader.int64('marker offset'),
-    })
-  }
+  const list = decodeList(reader, () => ({
+    producerId: reader.int64('producer id'),
+    firstOffset: reader.int64('first offset'),
+    markerOffset: reader.int64('marker offset'),
+  }))
   return { from, list }
 }
 
-/** @throws Malformed */
-export function decodeProducers(reader: Reader): ProducerEntry[] {
-  const entries: ProducerEntry[] = []
-  for (let left = reader.uint32('count'); left > 0; left--) entries.push(decodeProducer(reader))
-  return entries
+/** Reads a uint32 count, and then as many items. @throws Malformed */
+export function decodeList<T>(reader: Reader, decode: (reader: Reader) => T): T[] {
+  const list: T[] = []
+  for (let left = reader.uint32('count'); left > 0; left--) list.push(decode(reader))
+  return list
 }
 
-function decodeProducer(reader: Reader): ProducerEntry {
+/** @throws Malformed */
+export function decodeProducer(reader: Reader): ProducerEntry {
   const producerId = reader.int64('producer id')
   const producerEpoch = reader.int16('producer epoch')
   const batches: SequencedBatch[] = []

@@ -6,7 +6,7 @@
  *
  * Each frame is a region with counted references. Regions are freed oldest first, so a reference to one also keeps
  * all later ones. Only commit rounds and the writes to segments hold references: readers get copies, so that a slow
- * socket can neither hold the ring up nor see memory that was reused.
+ * socket can neither hold the ring up nor see memory that was reused. `Flusher` starts those writes to segments.
  */
 import { assert } from '../../base/assert.ts'
 import type { BufferPool } from '../../base/buffer-pool.ts'
