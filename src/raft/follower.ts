@@ -17,8 +17,6 @@ export class Follower<Entries> implements Role<Entries> {
   readonly #transitions: Transitions
   #leaderId: number
   #heardMs: number
-  /** Whether the leader was heard since this role began, and since the last loss of a connection. */
-  #isLeaderKnown = false
   #deadlineMs: number
   /** The randomized election timeout, chosen once per leader; 0 until the leader's first message. */
   #electionDelayMs = 0
@@ -181,9 +179,7 @@ export class Follower<Entries> implements Role<Entries> {
 
   connectionLost(peer: number): void {
     // A quiescent follower has the whole log, so no restore of a peer can hide anything from it.
-    if (this.#isQuiescent) return
-    this.#state.restores.connectionLost(peer)
-    this.#isLeaderKnown = false
+    if (!this.#isQuiescent) this.#state.restores.connectionLost(peer)
   }
 
   sessionEnded(): void {
@@ -210,8 +206,7 @@ export class Follower<Entries> implements Role<Entries> {
   #leaderHeard(from: number, nowMs: number): void {
     if (from !== this.#leaderId) this.#state.output.statusMayChange = true
     this.#leaderId = from
-    if (!this.#isLeaderKnown) this.#state.restores.leaderKnown()
-    this.#isLeaderKnown = true
+    this.#state.restores.leaderKnown()
     this.#heardMs = nowMs
     this.#electionDelayMs ||= this.#state.electionDelayMs()
     this.#deadlineMs = nowMs + this.#electionDelayMs

@@ -143,17 +143,14 @@ export class Heartbeats<Entries> {
 
   /**
    * Confirms leadership if a majority has replied to the current round of heartbeats. Then starts a new round if newer
-   * requests are waiting for a confirmation. Only one such round runs at a time (R-24). Returns whether any request is
-   * still waiting.
+   * requests are waiting for a confirmation. Only one such round runs at a time (R-24).
    */
-  confirmPending(nowMs: number): boolean {
+  confirmPending(nowMs: number): void {
     this.#maybeConfirm()
-    if (!this.#isConfirming && this.#readIndexId > this.#round.readIndexId) {
-      this.#round = { readIndexId: this.#readIndexId, sentMs: this.#sentMs + roundStepMs }
-      this.send(nowMs)
-      this.#maybeConfirm()
-    }
-    return this.#isConfirming
+    if (this.#isConfirming || this.#readIndexId <= this.#round.readIndexId) return
+    this.#round = { readIndexId: this.#readIndexId, sentMs: this.#sentMs + roundStepMs }
+    this.send(nowMs)
+    this.#maybeConfirm()
   }
 
   get #isConfirming(): boolean {

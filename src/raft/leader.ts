@@ -79,8 +79,6 @@ export class Leader<Entries> implements Role<Entries> {
    */
   #followersFrom: { readonly position: number; readonly isCommitted: boolean } | null = null
   #isIdle = false
-  /** Whether a request to confirm the leadership is waiting for its result. */
-  #awaitsConfirmation = false
   #nowMs: number
 
   constructor(state: State<Entries>, transitions: Transitions, nowMs: number) {
@@ -235,7 +233,6 @@ export class Leader<Entries> implements Role<Entries> {
   confirmLeadership(readIndexId: number, nowMs: number): void {
     this.#nowMs = nowMs
     this.#isIdle = false
-    this.#awaitsConfirmation = true
     this.#heartbeats.confirmLeadership(readIndexId)
   }
 
@@ -280,7 +277,7 @@ export class Leader<Entries> implements Role<Entries> {
     if (this.needsEpochStart && isReplicated) this.#epochStart = this.#state.appendEpochStart()
     if (!this.#maybeChangeVoters()) return
     this.#maybeUpdateFollowers()
-    if (this.#awaitsConfirmation) this.#awaitsConfirmation = this.#heartbeats.confirmPending(this.#nowMs)
+    this.#heartbeats.confirmPending(this.#nowMs)
     // A leader that is the only voter does not save its new epoch in the hard state. It must commit the epoch's first
     // entry before sending any entries. Otherwise, after a crash, it could reuse the epoch for different entries.
     if (this.#isEpochStartCommitted || !this.#isCommittedFromStart) this.#replication.sendPending(this.#nowMs)

@@ -47,7 +47,7 @@ export class RestoreGuard {
   leaderKnown(): void {
     this.#isRestarted = false
     this.#hasRestartedElector = false
-    this.#disconnected.clear()
+    if (this.#disconnected.size > 0) this.#disconnected.clear()
   }
 
   connectionLost(peer: number): void {

@@ -1,12 +1,14 @@
 /**
  * What the consensus core has to know of a log: its configurations, its epochs, and how far it is durable.
  */
+import { noItems } from '../base/short-list.ts'
 import type { Log, PlacedControlEntry } from '../log/log.ts'
 import type { EpochStart, LogStateAtOpen } from '../raft/log-state.ts'
 import type { Membership, PlacedMembership } from '../raft/membership.ts'
 
 /** Returns the sets of voters that these log entries define, in log order. */
 export function membershipsIn(controlEntries: readonly PlacedControlEntry[]): PlacedMembership[] {
+  if (controlEntries.length === 0) return noItems
   const memberships: PlacedMembership[] = []
   for (const { controlEntry, position } of controlEntries) {
     if (controlEntry.kind !== 'voters') continue

@@ -11,7 +11,6 @@
 import { assert } from '../base/assert.ts'
 import { retainAll } from '../base/buffer-pool.ts'
 import { brokerOf, incarnationOf, memberOf } from '../base/member.ts'
-import { noItems } from '../base/short-list.ts'
 import type { Clock, Disk, Random } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
 import type { Log } from '../log/log.ts'
@@ -196,8 +195,7 @@ export class ReplicaHost implements MemberHost {
     const raft = new Raft<LogEntries>({
       id: memberOf(nodeId, incarnation),
       memberships: membershipsOf(log, { voters, outgoing: [], revision: 0 }),
-      membershipsIn: ({ controlEntries }) =>
-        controlEntries.length === 0 ? noItems : membershipsIn(controlEntries),
+      membershipsIn: ({ controlEntries }) => membershipsIn(controlEntries),
       hardState: hardStateFile.read(),
       log: logStateOf(log),
       // Ignore the stored high watermark with flush.messages above 1: a power failure may have lost committed entries.

@@ -5,8 +5,8 @@
  *
  * Each sample times one log position twice: until it is durable on the leader, and until the first other voter reports
  * it as durable. The second time includes a round trip. If the process was paused, or all disks are slow, both times
- * are long and the leader stays. A leader takes one sample at each heartbeat that finds unsynced entries, and samples
- * continuously only after a slow sample.
+ * are long and the leader stays. A leader takes one sample per heartbeat, and samples continuously only after a slow
+ * sample.
  */
 import type { MemberContext } from './member-context.ts'
 
@@ -70,8 +70,7 @@ export class SlowLeader {
     if (!raft.isReady || raft.membership.voters.length === 1) return 'fast'
     if (raft.epoch !== this.#epoch) this.#startEpoch(raft.epoch)
     const sample = this.#sample
-    if (sample === null && raft.durablePosition === raft.endPosition)
-      return this.#isSuspect ? 'undecided' : 'fast'
+    if (sample === null && raft.durablePosition === raft.endPosition) return 'undecided'
     const nowMs = host.nowMs()
     if (sample === null) this.#sample = { position: raft.endPosition, sinceMs: nowMs, first: null }
     else if (this.#updateSample(sample, nowMs) === 'fast') return 'fast'
