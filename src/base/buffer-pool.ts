@@ -135,7 +135,8 @@ export function retainAll(all: readonly Buffer[]): void {
 }
 
 export function releaseAll(all: readonly Buffer[]): void {
-  for (const bytes of all) release(bytes)
+  // Callers pass arrays of several kinds, for which `for...of` would allocate an iterator.
+  for (let at = 0; at < all.length; at++) release(all[at] as Buffer)
 }
 
 function roundedUp(bytes: number): number {
