@@ -35,9 +35,9 @@ export function createLogParts(context: LogContext, recovered: Recovered, onProg
 }
 
 /**
- * Reports the first fault of a log, after which it accepts no further write, and leaves a file that tells the next
- * process. The file is not synced: after a loss of power the next opening reads what is on the disk, and needs no
- * warning.
+ * Reports the first fault of a log, after which the log accepts no further write. Also creates a marker file, which
+ * tells the next process that the page cache may hold data that never reached the disk. The marker is not synced,
+ * because a loss of power empties the page cache too.
  */
 function logFaulted({ disk, directory, onEvent }: LogContext, { message }: Faulted): void {
   onEvent({

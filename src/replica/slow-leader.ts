@@ -42,7 +42,7 @@ export class SlowLeader {
   readonly #context: MemberContext
   #sample: Sample | null = null
   #epoch = -1
-  /** The current window: its end, the number of its samples, and the sums of both times. */
+  /** The current window: its end, its number of samples, and their total times on the leader and on the other voter. */
   #window = { endsMs: 0, samples: 0, ownMs: 0, otherMs: 0 }
   #slowWindows = 0
   /** The other voter that most recently was the first to report a sampled position as durable. */

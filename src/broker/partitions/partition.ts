@@ -125,7 +125,7 @@ export class Partition {
   /** Records below this offset are not deferred, because some of them could not be sent as announced. */
   #deferrableFrom = 0
   #settings: TopicSettings
-  /** Derived from `#settings` for the first batch, so that followers and idle partitions do not hold them. */
+  /** The rules are derived from `#settings` at first use, so that followers and idle partitions spend no memory. */
   #topicRules: TopicRules | null = null
   isClosed = false
 

@@ -62,7 +62,7 @@ export const replicaEntries: readonly LayoutEntry[] = [
   ['compacted-offset', 'log/compaction', false, 'yes', 'How far the log is compacted. Without it, the log is compacted again.'],
   ['removal-offset', 'log/compaction', false, 'yes', 'How far tombstones may have been removed, by which a restored follower is recognized.'],
   ['<offset>-<end offset>.swap', 'log/compaction', true, 'no', 'A compacted segment that is about to replace others. The next start completes that.'],
-  ['sync-failed', 'log/state', false, 'no', 'A sync has failed, so the next start writes again what it may have lost.'],
+  ['sync-failed', 'log', false, 'no', 'A sync has failed, so the next start writes again what it may have lost.'],
   ['salvaging', 'log/recovery', true, 'no', 'A repair is changing the log. An interrupted one is repeated.'],
   ['*.cut', 'log/recovery', true, ifUnneeded, 'A segment that recovery or a repair has set aside.'],
   ['*.image.damaged', 'log/state', false, 'yes', 'A corrupt image, kept for examination.'],

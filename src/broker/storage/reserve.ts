@@ -150,7 +150,7 @@ function succeeds(action: () => void): boolean {
   }
 }
 
-/** All calls of `noise` share this memory, because V8 marks its whole heap for every 30 MB or so of new buffers. */
+/** All calls of `noise` share this memory, because about 30 MB of new buffers trigger a full garbage collection. */
 let noiseMemory = new Int32Array(0)
 
 /**

@@ -127,7 +127,7 @@ export class CleanedSegment implements SegmentStore {
     this.#pending.push(emptyBatch(removed.from, removed.end, removed.epoch))
   }
 
-  // The `SegmentStore`, which keeps the files under temporary names until they are moved into place
+  // The members below implement `SegmentStore`. They keep the files under temporary names until `moveInPlace`.
 
   get indexIntervalBytes(): number {
     return this.#options.segments.indexIntervalBytes

@@ -1,7 +1,7 @@
 /**
- * Measures a run of batches from the indexes alone, so that a response can announce its size before it is read. Such an
- * extent stays readable after the log has lost its batches: it is then read by position from the pinned files, without
- * the log and its indexes.
+ * An *extent* is a run of batches that is measured from the indexes alone, so that a response can announce its size
+ * before the batches are read. The extent stays readable after the log has deleted its segments: it is then read by
+ * position from the pinned files, without the log and its indexes.
  */
 
 import { assert } from '../../base/assert.ts'
