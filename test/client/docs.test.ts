@@ -10,6 +10,7 @@ import { lograftFor, runPage } from '../docs/page-shell.ts'
 import { startBroker } from '../support/process-cluster.ts'
 import { environment } from '../support/processes.ts'
 import { until } from '../support/until.ts'
+import { entryPointsOf } from '../upgrade/programs/declarations.ts'
 import { blocksOf } from './pages.ts'
 import { RegistryServer } from './schema-registry-server.ts'
 
@@ -63,6 +64,8 @@ t.test('the examples in docs/client.md', async (t) => {
     tsBuildInfoFile: null,
     declaration: false,
     sourceMap: false,
+    // The declarations that package.json names exist only after packing.
+    paths: Object.fromEntries(Object.entries(entryPointsOf(root)).map(([name, file]) => [name, [file]])),
   }
   const config = { extends: '../../tsconfig.json', compilerOptions, include: ['*.mts'] }
   writeFileSync(join(directory, 'tsconfig.json'), JSON.stringify(config))
