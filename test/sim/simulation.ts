@@ -13,6 +13,7 @@
  * The same plan gives the same trace, byte for byte, because the seed decides time, order and randomness.
  */
 
+import { setImmediate } from 'node:timers/promises'
 import { partitionName, type TopicPartition } from '../../client/base/partition.ts'
 import { loadRemoteTier } from '../../src/broker/tiering.ts'
 import { ProcessClock } from '../../src/testkit/world/process-clock.ts'
@@ -121,6 +122,8 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
   } catch (error) {
     onUncaught(error)
   } finally {
+    // Node reports unhandled rejections only at the end of a turn, and the last ones belong to this run too.
+    await setImmediate()
     process.off('unhandledRejection', onUncaught)
     stateChecker.detach()
     simulation?.end()

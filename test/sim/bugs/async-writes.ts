@@ -65,7 +65,7 @@ export const asyncWriteBugs: readonly Bug[] = [
   {
     name: 'a truncation ignores a write in progress',
     caughtBy: /must hold: (truncated batches are replaced after their write|the unflushed batches end with)/,
-    seed: 0,
+    seed: 5,
     scenario: (plan) => withoutWal(asyncWrites(isolatedLeaders(plan))),
     edits: [
       edit('log/log-writer', "tail.flushStatus !== 'done' || mustSync", 'mustSync'),

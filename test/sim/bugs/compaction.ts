@@ -22,7 +22,7 @@ export const compactionBugs: readonly Bug[] = [
   {
     name: 'compaction removes tombstones that an offline replica lacks',
     caughtBy: /^table-resurrected:/,
-    seed: 2,
+    seed: 3,
     scenario: missedTombstones,
     edits: [ignoreOfflineReplicas],
   },

@@ -69,7 +69,7 @@ export const jobBugs: readonly Bug[] = [
   {
     name: 'the waiting jobs of a failed write are not sent again',
     caughtBy: /^queue-(lost|redelivered):/,
-    seed: 2,
+    seed: 4,
     scenario: withJobs({}, attacks('__consumer_offsets', 'kill', 500, 200), { partitions: 3 }),
     edits: [edit('broker/share/delivery', 'counters.failedStateWrites++;', 'waiting.confirm();')],
   },
@@ -123,8 +123,16 @@ export const jobBugs: readonly Bug[] = [
   {
     name: 'a dead letter is written before the failure of its job is stored',
     caughtBy: /^dead-letter-accepted:/,
-    seed: 0,
-    scenario: withJobs({ delays: 'none' }, attacks(jobsTopic, 'isolate'), { deliveryLimit: 2 }),
+    seed: 2,
+    // The coordinator pauses, so that failures are not stored. Then the queue's leader crashes and forgets them.
+    scenario: withJobs(
+      { delays: 'none' },
+      [
+        ...attacks('__consumer_offsets', 'pause'),
+        ...attacks(jobsTopic, 'kill', 700, 200).map((fault) => ({ ...fault, atMs: fault.atMs + 60 })),
+      ],
+      { deliveryLimit: 5 },
+    ),
     edits: [edit(archiver, 'await writer.commit();', '')],
   },
   {

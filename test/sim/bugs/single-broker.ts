@@ -100,7 +100,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'the high watermark includes uncommitted records',
     caughtBy: /was called out of range|^hw-regress /,
-    seed: 3,
+    seed: 6,
     faults: powerFailures,
     plant: getter(QuorumMember.prototype, 'highWatermark', function () {
       return this.log.offsetAt(this.log.writtenPosition)
@@ -167,7 +167,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'a failed sync is retried',
     caughtBy: violations.lostAtRestart,
-    seed: 4,
+    seed: 5,
     faults: failedSyncs,
     plant: method(
       FilePool.prototype,
@@ -199,7 +199,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are removed before the decision is durable',
     caughtBy: /^final reading: .* no leader/,
-    seed: 18,
+    seed: 32,
     faults: powerFailures,
     scenario: withConfigs({ 'retention.bytes': '3000' }),
     plant: () => {

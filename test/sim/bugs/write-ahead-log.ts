@@ -39,7 +39,7 @@ export const writeAheadLogBugs: readonly Bug[] = [
   {
     name: 'a commit round confirms the records of the next one',
     caughtBy: violations.lostAtRestart,
-    seed: 4,
+    seed: 8,
     scenario: busyBroker(256),
     edits: [edit('log/wal/write-ahead-log', 'run.committed(end)', 'run.committed(run.end)')],
   },

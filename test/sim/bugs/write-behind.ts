@@ -89,8 +89,8 @@ export const writeBehindBugs: readonly Bug[] = [
     ],
   },
   {
-    name: 'a reader gets the memory of the ring instead of a copy',
-    caughtBy: violations.wrongBytes,
+    name: 'a reader gets the unflushed batches instead of a copy',
+    caughtBy: /each reference is released once|released buffer/,
     seed: 0,
     scenario: (plan) => smallRing(isolatedLeaders(plan)),
     edits: [
