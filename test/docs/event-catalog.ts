@@ -154,7 +154,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
   },
   'Producers, transactions and groups': {
     'produce.refused': ['debug', 'A batch was rejected. The producer has received the error.'],
-    'produce.sequence.missing': ['info', 'An idempotent producer has skipped sequence numbers, so batches that it sent or gave up are not in the log.', "Look for failed sends in the producer's log."],
+    'produce.sequence.missing': ['info', "An idempotent producer's batch arrived while its earlier batches are not in the log.", 'None after a failover: the producer resends them. Otherwise look for its failed sends.'],
     'produce.thread.failed': ['warn', 'A thread that validates batches has failed, and the event loop has taken over its batches.', "If it repeats, check the broker's memory."],
     'produce.validation.failed': ['error', 'A batch was rejected because the broker could not validate it, usually for lack of memory.', "Check the broker's memory."],
     'share.dead.letter.failed': ['error', 'The dead letters of a share group cannot be written. The broker retries, and the partition stops delivering once they fill `share.partition.max.record.locks`. At most once a minute for each group.', 'Correct the cause in the message. See [dead letters](dead-letters.md#when-dead-letters-cannot-be-written).'],
