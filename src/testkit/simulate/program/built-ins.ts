@@ -26,11 +26,13 @@ function copyExports(module: object, target: object): object {
   return target
 }
 
-function functionsOf(owner: object): Map<string, unknown> {
-  const values = Object.getOwnPropertyNames(owner).map(
-    (key) => [key, Object.getOwnPropertyDescriptor(owner, key)?.value] as const,
-  )
-  return new Map(values.filter(([, value]) => typeof value === 'function'))
+type Properties = Readonly<Record<string, PropertyDescriptor>>
+
+const propertiesOf = (owner: object): Properties => Object.getOwnPropertyDescriptors(owner)
+
+/** A former getter does not count as replaced, because Node turns its lazy exports into values at their first use. */
+function isPatch({ value }: PropertyDescriptor, original: PropertyDescriptor | undefined): boolean {
+  return typeof value === 'function' && original?.get === undefined && original?.value !== value
 }
 
 const languageClasses = [Object, Function, Array, String, Number, BigInt, Date, Promise, Error]
@@ -38,8 +40,8 @@ const languageClasses = [Object, Function, Array, String, Number, BigInt, Date, 
 /** Undoes the patches of a run's programs when it ends, such as those of a logger or of instrumentation. */
 export class SharedBuiltIns {
   readonly #overrides: Overrides
-  /** The original functions of each built-in object, for detecting patches. */
-  readonly #originals = new Map<object, { readonly name: string; readonly functions: Map<string, unknown> }>()
+  /** The original properties of each built-in object, for detecting patches. */
+  readonly #originals = new Map<object, { readonly name: string; readonly properties: Properties }>()
 
   constructor(overrides: Overrides) {
     this.#overrides = overrides
@@ -66,15 +68,15 @@ export class SharedBuiltIns {
    * would undo these patches.
    */
   get patches(): string[] {
-    return [...this.#originals].flatMap(([owner, { name, functions }]) =>
-      [...functionsOf(owner)].flatMap(([key, value]) =>
-        functions.get(key) === value ? [] : `${name}.${key}`,
+    return [...this.#originals].flatMap(([owner, { name, properties }]) =>
+      Object.entries(propertiesOf(owner)).flatMap(([key, property]) =>
+        isPatch(property, properties[key]) ? `${name}.${key}` : [],
       ),
     )
   }
 
   #remember(owner: object, name: string): void {
-    this.#originals.set(owner, { name, functions: functionsOf(owner) })
+    this.#originals.set(owner, { name, properties: propertiesOf(owner) })
   }
 
   /**
