@@ -401,7 +401,7 @@ export class LocalBroker implements Broker {
       neighbors: () => [...opened.host.neighbors()].filter((id) => this.isAlive(id)),
     })
     this.retention = new Retention({
-      clock, agreedClock: this.agreedClock, loopBudget, settings, partitions, queueHolds: this.#queueHolds, onEvent,
+      clock, agreedClock: this.agreedClock, loopBudget, settings, image, partitions, queueHolds: this.#queueHolds, onEvent,
       maintainObjects: (partition) => opened.remoteTier?.maintain(partition),
     })
     this.logCleaner = new LogCleaner({

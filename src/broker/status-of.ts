@@ -46,7 +46,7 @@ function topicStatus(broker: Broker, { name, id, placements }: Topic, traffic: T
     }
     const { replica, settings } = partition
     status.partitions++
-    status.bytes += replica.log.sizeBytes
+    status.bytes += replica.log.diskBytes
     if (!replica.isReady) continue
     status.led++
     if (!isInternalTopic(name)) {

@@ -84,6 +84,8 @@ export interface LogView {
   readonly needsSync: boolean
   /** Size of all segments. */
   readonly sizeBytes: number
+  /** Size of all files, to within 16 KiB. It may read the directory, so it is meant for reports. */
+  readonly diskBytes: number
   /** Size of the batches that are not in a segment yet. */
   readonly queuedBytes: number
   /** Size of the batches that are not in the file of their segment yet. */
@@ -227,6 +229,12 @@ export interface LogMaintenance {
    * snapshot. If `isIdle`, writes the clean-shutdown marker. A failure sets `fault` instead of throwing.
    */
   shortenRecovery(isIdle: boolean): Promise<void>
+  /**
+   * Frees expired producer states, and removes them and redundant copies from the files. It does no I/O unless a segment
+   * has rolled or many states have expired. A failed write sets `fault` instead of throwing.
+   * @param highWatermark no snapshot above it is rewritten
+   */
+  cleanProducers(highWatermark: number): Promise<void>
 }
 
 /** The writable interface of a log. Its only user is the replica, or a tool while the broker is stopped. */

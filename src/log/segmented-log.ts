@@ -11,6 +11,7 @@ import type {
   CompactionResult,
 } from './compaction/options.ts'
 import { SegmentSwap } from './compaction/segment-swap.ts'
+import { DirectoryUsage } from './directory-usage.ts'
 import type { LogEvent } from './events.ts'
 import type { FilePool } from './files/file-pool.ts'
 import { logNameOf } from './files/names.ts'
@@ -28,6 +29,7 @@ import { AbortedIndex } from './state/aborted-index.ts'
 import type { ControlEntries } from './state/control-entries.ts'
 import { ImageFiles } from './state/images.ts'
 import type { ManifestState } from './state/manifest.ts'
+import { ProducerCleaner } from './state/producer-cleaner.ts'
 import type { ProducerMemory } from './state/producer-memory.ts'
 import { encodeSnapshot } from './state/producer-snapshots.ts'
 import type { Producers } from './state/producers.ts'
@@ -126,6 +128,8 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   readonly #reader: LogReader
   readonly #aborted: AbortedIndex
   readonly #compaction: LogCompaction
+  readonly #usage: DirectoryUsage
+  readonly #producerCleaner: ProducerCleaner
   #walFiles: WalFiles | null = null
   #closing: Promise<void> | null = null
 
@@ -148,6 +152,8 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     this.#aborted = new AbortedIndex(this.#parts)
     this.#reader = new LogReader(this, context)
     this.#compaction = new LogCompaction(this, recovered.fileNames, context)
+    this.#usage = new DirectoryUsage(this.#parts)
+    this.#producerCleaner = new ProducerCleaner(this.#parts, this.writer.tail, this.#usage)
   }
 
   /** Replays what the log lacks, and takes part in checkpoints from now on. @throws Faulted */
@@ -204,6 +210,12 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
       if (!(error instanceof Faulted)) throw error
     }
     this.onWritten()
+  }
+
+  async cleanProducers(highWatermark: number): Promise<void> {
+    if (this.#closing !== null || this.fault !== null) return
+    await this.#producerCleaner.clean(highWatermark)
+    if (this.fault !== null) this.onWritten()
   }
 
   get needsSync(): boolean {
@@ -278,6 +290,10 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
 
   get sizeBytes(): number {
     return this.segments.bytes
+  }
+
+  get diskBytes(): number {
+    return this.sizeBytes + this.#usage.overheadBytes
   }
 
   get queuedBytes(): number {

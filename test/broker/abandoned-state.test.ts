@@ -2,12 +2,16 @@
 /** State that clients have abandoned stays bounded, and does not stop the clients that are alive. */
 import t, { type Test } from 'tap'
 import { type ErrorName, errorCode } from '../../src/base/error-codes.ts'
+import { sumOf } from '../../src/base/sum.ts'
 import { AlterShareGroupOffsets } from '../../src/protocol/apis/alter-share-group-offsets.ts'
 import { ConsumerGroupHeartbeat } from '../../src/protocol/apis/consumer-group-heartbeat.ts'
+import { DescribeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts'
 import { JoinGroup } from '../../src/protocol/apis/join-group.ts'
 import { OffsetCommit } from '../../src/protocol/apis/offset-commit.ts'
+import { Produce } from '../../src/protocol/apis/produce.ts'
 import { ShareGroupHeartbeat } from '../../src/protocol/apis/share-group-heartbeat.ts'
 import { SyncGroup } from '../../src/protocol/apis/sync-group.ts'
+import { batchAt } from '../log/fixture.ts'
 import { Node } from '../support/node.ts'
 import { commit, floodSettings, floods, untilRefused, width } from './floods.ts'
 import { TransactionalProducer } from './transactions/producer.ts'
@@ -123,4 +127,34 @@ t.test('abandoned long transactional ids leave space for transactions', async (t
       .then((error) => errorCode(error as ErrorName))
   t.equal((await node.inTime(untilRefused(node, init, 300))).error, 'POLICY_VIOLATION')
   t.equal(await floods['open transactions']!(node, 0), 0)
+})
+
+t.test('producer states count as size, and leave the disk of an idle partition', async (t) => {
+  const settings = { 'producer.id.expiration.ms': 120_000, 'log.retention.check.interval.ms': 20_000 }
+  const node = await Node.start(t, { settings })
+  const directory = node.directoryOf(
+    await node.createTopic('events', 1, { 'segment.bytes': '4096', 'retention.bytes': '20000' }),
+  )
+  for (let producerId = 0; producerId < 500; producerId++) {
+    const records = [
+      batchAt(0, 0, { producerId, producerEpoch: 0, baseSequence: 0, timestamp: node.clock.now() }),
+    ]
+    await node.ask(Produce, {
+      acks: -1,
+      timeoutMs: 1000,
+      topicData: [{ name: 'events', partitionData: [{ index: 0, records }] }],
+    })
+  }
+  const stored = () =>
+    sumOf(node.mount.list(directory), (name) => node.mount.stat(`${directory}/${name}`)?.size ?? 0)
+  for (const [min, max] of [
+    [80_000, 105_000],
+    [20_000, 32_000],
+  ] as const) {
+    await node.clock.advance(100_000)
+    t.ok(stored() > min && stored() < max, `${stored()} bytes are stored`)
+    const { results } = await node.ask(DescribeLogDirs, { topics: [{ topic: 'events', partitions: [0] }] })
+    const unreported = stored() - (results[0]?.topics[0]?.partitions[0]?.partitionSize ?? 0)
+    t.ok(unreported >= 0 && unreported < 16_384, `${unreported} bytes are not reported`)
+  }
 })

@@ -170,13 +170,15 @@ export class FakeReplica implements Replica {
   }
   get log(): Log {
     const { start, end } = this
+    const sizeBytes = this.batches.reduce((sum, { length }) => sum + length, 0)
     return {
       directory: 'memory',
       start,
       end,
       manifest: this.manifest,
       writeStall: null,
-      sizeBytes: this.batches.reduce((sum, { length }) => sum + length, 0),
+      sizeBytes,
+      diskBytes: sizeBytes,
       producers: {
         check: () => this.verdict,
         checkMarker: () => 'append',

@@ -74,7 +74,7 @@ export class UsageReports {
     const replicas = Array.from(partitions.all(), ({ topic, index, replica, producedBytes }) => ({
       topicId: topic.id,
       index,
-      bytes: replica.log.sizeBytes,
+      bytes: replica.log.diskBytes,
       producedBytes,
     }))
     try {

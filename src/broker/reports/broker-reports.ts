@@ -218,7 +218,7 @@ export class BrokerReports implements ClusterReports {
           epoch: partition.replica.epoch,
           logStart: partition.start,
           highWatermark: partition.highWatermark,
-          bytes: partition.replica.log.sizeBytes,
+          bytes: partition.replica.log.diskBytes,
           remoteBytes: remoteBytesOf(partition),
         }))
       if (partitions.length > 0 || records > 0)
@@ -230,7 +230,7 @@ export class BrokerReports implements ClusterReports {
   #logBytes(): number {
     return [...this.#broker.image.topics.all()]
       .flatMap((topic) => this.#replicasOf(topic))
-      .reduce((bytes, { replica }) => bytes + replica.log.sizeBytes, 0)
+      .reduce((bytes, { replica }) => bytes + replica.log.diskBytes, 0)
   }
 
   #replicasOf({ id, placements }: Topic) {

@@ -2,7 +2,7 @@
  * Applies retention by time and size: advances the log start of the partitions that this broker leads. A partition with
  * prompt retention is checked after each change and at its next deadline, and all are checked once in every
  * `log.retention.check.interval.ms`. The logs of machines are trimmed below their images instead
- * (executor/image-writer.ts).
+ * (executor/image-writer.ts). The same checks clean the producer states, on followers too.
  */
 
 import { Faulted, Refused } from '../../base/errors.ts'
@@ -20,6 +20,8 @@ import {
   retentionStart,
   segmentsOfBothTiers,
 } from '../../log/retention.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import type { AgreedClock } from '../clocks/agreed-clock.ts'
 import { type PartitionTime, SegmentAges } from '../clocks/segment-ages.ts'
@@ -38,6 +40,7 @@ export interface RetentionOptions {
   readonly agreedClock: Pick<AgreedClock, 'rangeOf' | 'reportJump' | 'onChanged'>
   readonly loopBudget: LoopBudget
   readonly settings: Settings
+  readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'all' | 'onConfigured'>
   readonly queueHolds: Pick<QueueHolds, 'checkFinished'>
   /** Makes the leader of a tiered partition remove expired objects, and list those of its first index object. */
@@ -134,6 +137,7 @@ export class Retention extends BackgroundLoop {
     for (const partition of this.#options.partitions.all()) {
       await this.#options.loopBudget.yieldIfSpent()
       if (this.scope.isCancelled) return
+      await this.#cleanProducers(partition)
       const watched = this.#watched.get(partition)
       if (watched === undefined || !isServing(partition)) continue
       this.#checkProducers(partition)
@@ -178,6 +182,8 @@ export class Retention extends BackgroundLoop {
     if (partition.isClosed) this.#watched.delete(partition)
     if (partition.isClosed || this.scope.isCancelled || watched.deletion !== null) return
     const { replica, settings } = partition
+    // Neither deletions nor a shutdown wait for the cleaning, which ends when its log closes.
+    void this.#cleanProducers(partition)
     ages.observe(segmentsOfBothTiers(replica.log), partition.highWatermark, this.#presentOf(partition))
     try {
       // Close the segment that a snapshot has cut, so that the next snapshot can delete it.
@@ -254,6 +260,11 @@ export class Retention extends BackgroundLoop {
         'the limit, or lower producer.id.expiration.ms',
       partition: name,
     })
+  }
+
+  #cleanProducers({ replica }: Partition): Promise<void> {
+    const mayRewrite = isEnabled(this.#options.image, 'partialProducerSnapshots')
+    return replica.maintenance.cleanProducers(mayRewrite ? replica.highWatermark : 0)
   }
 }
 

@@ -42,7 +42,7 @@ function describe(broker: Broker, held: readonly (readonly [string, readonly Par
       name,
       partitions: partitions.map(({ index, replica }) => ({
         partitionIndex: index,
-        partitionSize: replica.log.sizeBytes,
+        partitionSize: replica.log.diskBytes,
         offsetLag: Math.max(0, replica.highWatermark - replica.log.end),
         isFutureKey: false,
       })),

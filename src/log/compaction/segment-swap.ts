@@ -12,6 +12,7 @@
 import * as names from '../files/names.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { Segment } from '../segment/segment.ts'
+import type { ProducerSnapshot } from '../state/producer-snapshots.ts'
 import type { AbortedTransactions } from '../state/producers.ts'
 import type { CleanedSegment } from './cleaned-segment.ts'
 import type { SegmentCleaner } from './segment-cleaner.ts'
@@ -72,7 +73,7 @@ export class SegmentSwap {
         diskQueue.guardSync(() => this.#parts.cleanMarker.remove())
         const { baseOffset, endOffset } = cleaned.segment
         if (this.openProducersAt(baseOffset) !== null) {
-          diskQueue.guardSync(() => this.#updateSnapshots(baseOffset, endOffset, markers))
+          await diskQueue.guard(() => this.#updateSnapshots(baseOffset, endOffset, markers))
           await diskQueue.guard(() => snapshots.sync())
         }
         diskQueue.guardSync(() =>
@@ -108,7 +109,11 @@ export class SegmentSwap {
    * told of an aborted transaction expects its marker; if compaction had removed that, the consumer would skip all
    * later records of the producer. The snapshots are durable after `snapshots.sync`. @throws Faulted
    */
-  #updateSnapshots(from: number, end: number, { aborted, removedMarkers }: CleanedMarkers): void {
+  async #updateSnapshots(
+    from: number,
+    end: number,
+    { aborted, removedMarkers }: CleanedMarkers,
+  ): Promise<void> {
     const { snapshots, producers, controlLog } = this.#parts
     const { controlEntries } = controlLog
     // Remove the snapshots inside the range: one may list a transaction as open whose marker is gone, so that it would
@@ -122,10 +127,18 @@ export class SegmentSwap {
       const list = known.list.filter(({ markerOffset }) => !removedMarkers.has(markerOffset))
       const snapshot = snapshots.newest(offset, controlEntries)
       if (snapshot?.offset === offset && (!reachesFar || list.length < known.list.length))
-        snapshots.replace({ ...snapshot, aborted: { ...known, list } })
+        await this.#replaceSnapshot({ ...snapshot, aborted: { ...known, list } })
       if (removedMarkers.size === 0) break
     }
     producers.transactions.forgetAborted(removedMarkers)
+  }
+
+  /** A snapshot up to the recovery point may be the only complete one, so a crash must not tear it. */
+  async #replaceSnapshot(snapshot: ProducerSnapshot): Promise<void> {
+    const { snapshots, recoveryPoint, durability } = this.#parts
+    if (snapshot.offset > recoveryPoint.durable.offset) return snapshots.replace(snapshot)
+    await snapshots.replaceAtomically(snapshot)
+    await durability.syncDirectory()
   }
 
   #mayReplace(sources: readonly Segment[], cleaned: Segment): boolean {

@@ -12,7 +12,7 @@ export const temporarySuffix = '.tmp'
 /** What is added to the names of a segment that compaction is writing. */
 export const cleanedSuffix = `.cleaned${temporarySuffix}`
 /** `<base offset>-<end offset>.swap`: a cleaned segment that is being put in place of those in that range. */
-const swapSuffix = '.swap'
+export const swapSuffix = '.swap'
 /** A segment that recovery has renamed because only an operator may delete it. */
 export const setAsideSuffix = '.cut'
 export const journalName = 'journal'

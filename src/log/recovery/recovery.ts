@@ -84,7 +84,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const snapshot =
     clean !== null
       ? { offset: clean.offset, entries: clean.producers, aborted: clean.aborted }
-      : snapshots.newest(durableEnd?.offset ?? base.offset, controlEntries)
+      : snapshots.restorable(durableEnd?.offset ?? base.offset, controlEntries)
   if (snapshot !== null) producers.restore(snapshot.entries, snapshot.offset, snapshot.aborted)
 
   const checker = new SegmentChecker({

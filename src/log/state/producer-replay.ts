@@ -11,7 +11,7 @@ import { type ProducerEntry, Producers } from './producers.ts'
 export function rebuildProducers(parts: LogParts, queued: Iterable<Buffer>, end: number): void {
   const { producers, snapshots, segments } = parts
   const { controlEntries } = parts.controlLog
-  const snapshot = snapshots.newest(end, controlEntries)
+  const snapshot = snapshots.restorable(end, controlEntries)
   const from = snapshot?.offset ?? segments.list[0]?.baseOffset ?? controlEntries.base.offset
   producers.restore(snapshot?.entries ?? [], from, snapshot?.aborted)
   for (const segment of segments.list) {

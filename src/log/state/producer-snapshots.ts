@@ -3,18 +3,18 @@
  * `<offset>.producers` holds the states at that offset and is written when a segment is sealed there, and at a
  * producer checkpoint (producer-checkpoints.ts). The clean marker has the states at the end of the log.
  *
- * The last two snapshots are kept, and so is the snapshot at the start of each segment. Once the earlier segments are
- * deleted, that snapshot is the only reliable source of their producer states: a later snapshot may be truncated, or
- * may lie above the recovery point.
+ * The last two snapshots are kept, and so is the snapshot at the start of each segment. Large snapshots of older
+ * segments are made *partial* (producer-cleaner.ts): they keep only the states with an open transaction, and the other
+ * states follow from the next complete snapshot.
  *
  *     uint32 crc32c of the rest, uint8 version, int64 offset, int32 epoch before it, uint32 count, entries,
- *     int64 last append ms (-1 unknown), aborted transactions
+ *     int64 last append ms (-1 unknown), aborted transactions, int8 1 if partial
  *     entry: int64 producer id, int16 epoch, int64 last offset, int64 used ms, int32 coordinator epoch,
  *            int64 transaction start, uint8 count, batches
  *     batch: int32 first sequence, int32 last sequence, int64 base offset, int64 last offset, int64 timestamp
  *     aborted transactions: int64 from, uint32 count, each: int64 producer id, int64 first offset, int64 marker
  *
- * The last two fields may be missing. The aborted transactions are those with a marker between `from` and the
+ * The last three fields may be missing. The aborted transactions are those with a marker between `from` and the
  * snapshot's offset: the snapshots of all segments together are the log's index of them (aborted-index.ts).
  *
  * Offset and epoch together identify one history of the log. A snapshot that a truncation deleted and a crash
@@ -26,12 +26,12 @@ import { crc32c } from '../../base/crc32c.ts'
 import { OutOfResources } from '../../base/errors.ts'
 import { Writer } from '../../base/writer.ts'
 import type { File, RemoveOptions } from '../../io/world.ts'
-import { offsetsIn, snapshotPath, snapshotSuffix } from '../files/names.ts'
-import { readWholeFile } from '../files/whole-file.ts'
+import { offsetsIn, snapshotPath, snapshotSuffix, temporarySuffix } from '../files/names.ts'
+import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { LogFiles } from '../log-context.ts'
 import type { ControlEntries } from './control-entries.ts'
 import type { ProducerEntry, SequencedBatch } from './producers.ts'
-import { type AbortedTransactions, noneAborted, type Transactions } from './producers.ts'
+import { type AbortedTransactions, entriesBelow, noneAborted, type Transactions } from './producers.ts'
 
 const version = 1
 
@@ -42,6 +42,8 @@ export interface ProducerSnapshot {
   /** When the broker last appended to the segment that ends here. */
   readonly lastAppendMs?: number | undefined
   readonly aborted?: AbortedTransactions
+  /** Whether `entries` has only the producers with an open transaction. */
+  readonly isPartial?: boolean
 }
 
 /** What a snapshot says about transactions. */
@@ -65,6 +67,8 @@ export class ProducerSnapshots {
   #mayPrune = true
   /** The base offset of the log, as far as it is durable. */
   #base: number
+  /** Rises whenever a file is written or deleted. */
+  revision = 0
 
   constructor(log: LogFiles, transactions: Transactions, names: readonly string[], base: number) {
     this.#log = log
@@ -75,7 +79,7 @@ export class ProducerSnapshots {
 
   /**
    * The newest intact snapshot at or below `offset` that matches the epochs of the log; null if there is
-   * none. Epochs below the base are not known any more, so there every snapshot matches.
+   * none. Epochs below the base are not known any more, so there every snapshot matches. It may be partial.
    */
   newest(offset: number, controlEntries: Pick<ControlEntries, 'base' | 'epochAt'>): ProducerSnapshot | null {
     for (const candidate of this.#offsets.toReversed()) {
@@ -86,6 +90,47 @@ export class ProducerSnapshots {
         return snapshot
     }
     return null
+  }
+
+  /**
+   * As `newest`, for restoring all producer states. If a partial snapshot cannot be completed, an older one is returned,
+   * so that the caller finds the producers in the batches.
+   */
+  restorable(
+    offset: number,
+    controlEntries: Pick<ControlEntries, 'base' | 'epochAt'>,
+  ): ProducerSnapshot | null {
+    let snapshot = this.newest(offset, controlEntries)
+    if (snapshot?.isPartial === true) snapshot = this.#completed(snapshot) ?? snapshot
+    while (snapshot?.isPartial === true && snapshot.offset > controlEntries.base.offset)
+      snapshot = this.newest(snapshot.offset - 1, controlEntries)
+    return snapshot
+  }
+
+  /**
+   * Adds the states of the next complete snapshot, as they were at the partial one; null if there is none. That snapshot
+   * need not match the log, because a truncation above the partial one does not change the batches below it.
+   */
+  #completed(partial: ProducerSnapshot): ProducerSnapshot | null {
+    for (const offset of this.#offsets) {
+      const later = offset > partial.offset ? this.#read(offset) : null
+      if (later === null || later.isPartial === true || later.epoch < partial.epoch) continue
+      const open = new Set(partial.entries.map(({ producerId }) => producerId))
+      const entries = entriesBelow(later.entries, partial.offset)
+        .filter(({ producerId }) => !open.has(producerId))
+        .concat(partial.entries)
+        .sort((a, b) => a.lastOffset - b.lastOffset)
+      return { ...partial, entries, isPartial: false }
+    }
+    return null
+  }
+
+  /** The offsets of the snapshots in [from, to] whose files have at least `bytesMin` bytes. @throws Faulted */
+  largeBetween(from: number, to: number, bytesMin: number): number[] {
+    return this.#offsets.filter(
+      (offset) =>
+        offset >= from && offset <= to && (this.#log.disk.stat(this.#path(offset))?.size ?? 0) >= bytesMin,
+    )
   }
 
   /** Whether there is an intact snapshot with this offset and epoch. */
@@ -155,6 +200,24 @@ export class ProducerSnapshots {
   }
 
   /**
+   * Replaces a snapshot so that a crash leaves the old or the new one. Call it inside `diskQueue.enqueue`, for a
+   * snapshot at or below the recovery point, which nothing else can then delete. The new content is durable once the
+   * caller has synced the directory. @throws Faulted
+   */
+  async replaceAtomically(snapshot: ProducerSnapshot): Promise<void> {
+    const path = this.#path(snapshot.offset)
+    // The sync closes the old file.
+    await this.sync()
+    try {
+      await replaceWholeFile(this.#log, path, encodeSnapshot(snapshot))
+    } catch (error) {
+      if (error instanceof OutOfResources) this.#log.disk.remove(`${path}${temporarySuffix}`)
+      throw error
+    }
+    this.#changed()
+  }
+
+  /**
    * Rewrites the snapshots at and above `recoveryPoint`, because after a failed fsync the kernel may treat unwritten
    * pages as clean. Deletes damaged snapshots, so that `prune` does not keep them instead of intact ones.
    * @throws Faulted
@@ -214,9 +277,16 @@ export class ProducerSnapshots {
     for (const other of this.#offsets.filter((other) => other > from && other < end)) this.#remove(other)
   }
 
-  /** Deletes the snapshots above `offset`, because the log was truncated to there. */
+  /**
+   * Deletes the snapshots above `offset`, because the log was truncated to there. If the last remaining snapshot is
+   * partial, it takes over their states. @throws Faulted
+   */
   removeAbove(offset: number): void {
+    if (this.lastOffset <= offset) return
+    const last = this.#read(this.#newestBelow(offset) ?? -1)
+    const completed = last?.isPartial === true ? this.#completed(last) : null
     for (const other of this.#offsets.filter((other) => other > offset)) this.#remove(other)
+    if (completed !== null) this.replace(completed)
   }
 
   /**
@@ -235,7 +305,7 @@ export class ProducerSnapshots {
   }
 
   #write(offset: number, pieces: readonly Buffer[]): void {
-    this.#summary = null
+    this.#changed()
     const file = this.#log.files.open(this.#path(offset), 'create')
     this.#unsynced.get(offset)?.close()
     this.#unsynced.set(offset, file)
@@ -245,12 +315,17 @@ export class ProducerSnapshots {
   #remove(offset: number, options?: RemoveOptions): void {
     const index = this.#offsets.indexOf(offset)
     if (index < 0) return
-    this.#summary = null
+    this.#changed()
     this.#offsets.splice(index, 1)
     this.#unsynced.get(offset)?.close()
     this.#unsynced.delete(offset)
     this.#syncing.delete(offset)
     this.#log.disk.remove(this.#path(offset), options)
+  }
+
+  #changed(): void {
+    this.#summary = null
+    this.revision++
   }
 
   #read(offset: number): ProducerSnapshot | null {
@@ -270,10 +345,11 @@ export function encodeSnapshot(snapshot: ProducerSnapshot): Buffer[] {
   writer.int64(snapshot.offset)
   writer.int32(snapshot.epoch)
   encodeProducers(writer, snapshot.entries)
-  const { lastAppendMs, aborted = noneAborted } = snapshot
-  const hasAborted = aborted.from > 0 || aborted.list.length > 0
+  const { lastAppendMs, aborted = noneAborted, isPartial = false } = snapshot
+  const hasAborted = isPartial || aborted.from > 0 || aborted.list.length > 0
   if (lastAppendMs !== undefined || hasAborted) writer.int64(Math.round(lastAppendMs ?? -1))
   if (hasAborted) encodeAborted(writer, aborted)
+  if (isPartial) writer.int8(1)
   return withChecksum(writer.finish())
 }
 
@@ -334,7 +410,8 @@ export function decodeSnapshot(bytes: Buffer): ProducerSnapshot | null {
     const entries = decodeList(reader, decodeProducer)
     const appendMs = reader.remaining > 0 ? reader.int64('last append') : -1
     const aborted = decodeAborted(reader)
-    return { offset, epoch, entries, lastAppendMs: appendMs < 0 ? undefined : appendMs, aborted }
+    const isPartial = reader.remaining > 0 && reader.int8('partial') === 1
+    return { offset, epoch, entries, lastAppendMs: appendMs < 0 ? undefined : appendMs, aborted, isPartial }
   })
 }
 

@@ -120,6 +120,15 @@ export class Producers implements ProducerStates {
     this.evictDownTo(0)
   }
 
+  /** Frees the expired states without waiting for an append. `rollBack` does not undo this. */
+  evictExpired(): void {
+    const nowMs = this.#nowMs()
+    for (const entry of this.#entries.values()) {
+      if (this.#isExpired(entry, nowMs)) this.#entries.delete(entry.producerId)
+      else if (entry.transactionStart < 0) return
+    }
+  }
+
   /** Evicts the least recently used states, except open transactions. `rollBack` does not undo this. */
   evictDownTo(size: number): void {
     for (const entry of this.#entries.values()) {
@@ -222,19 +231,8 @@ export class Producers implements ProducerStates {
     return this.#entries.values()
   }
 
-  /**
-   * The entries as they were at `offset`. A producer that has begun a new epoch since is left out, because it will not
-   * send those batches again.
-   */
   entriesBelow(offset: number): ProducerEntry[] {
-    return [...this.#entries.values()].flatMap((entry) => {
-      if (entry.lastOffset < offset) return [entry]
-      const batches = entry.batches.filter((one) => one.lastOffset < offset)
-      const last = batches.at(-1)
-      if (last === undefined) return []
-      const transactionStart = entry.transactionStart < offset ? entry.transactionStart : -1
-      return [{ ...entry, batches, lastOffset: last.lastOffset, transactionStart }]
-    })
+    return entriesBelow([...this.#entries.values()], offset)
   }
 
   /** Replaces all entries by those of a snapshot at `offset`. */
@@ -434,6 +432,21 @@ export class Transactions {
     for (const [producerId, firstOffset] of open.toSorted(([, a], [, b]) => a - b))
       this.#open.set(producerId, firstOffset)
   }
+}
+
+/**
+ * The entries as they were at `offset`. A producer that has begun a new epoch since is left out, because it will not
+ * send those batches again.
+ */
+export function entriesBelow(entries: readonly ProducerEntry[], offset: number): ProducerEntry[] {
+  return entries.flatMap((entry) => {
+    if (entry.lastOffset < offset) return [entry]
+    const batches = entry.batches.filter((one) => one.lastOffset < offset)
+    const last = batches.at(-1)
+    if (last === undefined) return []
+    const transactionStart = entry.transactionStart < offset ? entry.transactionStart : -1
+    return [{ ...entry, batches, lastOffset: last.lastOffset, transactionStart }]
+  })
 }
 
 function checkSequence(entry: ProducerEntry, bytes: Buffer): SequenceVerdict {

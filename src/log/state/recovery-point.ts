@@ -57,6 +57,11 @@ export class RecoveryPoint {
     return this.#durable
   }
 
+  /** The offset below which no power loss can move the recovery point. */
+  get syncedOffset(): number {
+    return this.#synced.offset
+  }
+
   /** Whether the file exists. It does not before the log's first sync, when nothing was acknowledged yet. */
   get exists(): boolean {
     return this.#slots.value !== null

@@ -78,6 +78,8 @@ export const featureLevels = {
   quietConnections: quietConnectionsLevel,
   /** Only the controllers sample the history of the cluster, and other brokers read it from them. */
   sharedHistory: 6,
+  /** The producer snapshots of older segments keep only their open transactions. */
+  partialProducerSnapshots: 7,
 } as const
 
 export type Feature = keyof typeof featureLevels
