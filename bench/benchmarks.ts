@@ -11,6 +11,7 @@ import { limits } from './limits/limits.ts'
 import { restart } from './limits/restart.ts'
 import { retention } from './limits/retention.ts'
 import { load } from './load.ts'
+import { memory } from './memory/memory.ts'
 import { micro } from './micro/micro.ts'
 import { migrate } from './migrate.ts'
 import { queues } from './queues/queues.ts'
@@ -27,6 +28,7 @@ const all = {
   start,
   restart,
   retention,
+  memory,
   client,
   kafkajs,
   queues,

@@ -38,6 +38,7 @@ import { WorkerThread } from './io/worker-thread.ts'
 import { Workers } from './io/workers.ts'
 import type { Net, World } from './io/world.ts'
 import { PageCache } from './log/read/page-cache.ts'
+import { IndexCache } from './log/segment/index-cache.ts'
 import { Diverged } from './replica/diverged.ts'
 import { BrokerAuthentication } from './security/authentication/broker-authentication.ts'
 import { ConfiguredUsers } from './security/authentication/configured-users.ts'
@@ -53,6 +54,7 @@ import {
 import { ConfiguredPeerPort } from './server/peer-port.ts'
 import { serverLoad } from './server/request-metrics.ts'
 import { Server } from './server/server.ts'
+import { Spool } from './server/spool.ts'
 import { type ClientRuntime, Gateway } from './services/gateway/gateway.ts'
 import type { HttpContext } from './services/http/context.ts'
 import type { HttpPort, ListenHttp } from './services/http/http-port.ts'
@@ -187,8 +189,6 @@ const loopWindowMs = 60_000
  * because other programs use the cache, too.
  */
 const pageCacheBytesMax = 1024 * 1024 * 1024
-/** The default limit, as a fraction of the memory, for the ring and for the buffer pool each. */
-const cacheShare = 1 / 16
 /** The share of the shutdown timeout that transferring leadership may take. */
 const handOverShare = 0.5
 
@@ -285,19 +285,19 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
   const cores = Math.floor(availableParallelism() / brokersOnHost)
   settings.fitToHeap(heapLimit())
   const { files, connections } = descriptors(settings)
+  const freeBuffersMax = settings.bufferShare('free buffers', memoryBytes)
   world.buffers.configure({
-    bytesMax: settings.getWithin('lograft.buffers.bytes.max', memoryBytes * cacheShare),
+    bytesMax: freeBuffersMax,
     sizeMin: knobs.pooledBytesMin,
   })
   let retire: () => void = () => {}
   const retired = new Promise<void>((resolve) => {
     retire = resolve
   })
-  const ringBytes = Math.max(
-    knobs.ringBytesMin,
-    settings.getWithin('lograft.tail.bytes.max', memoryBytes * cacheShare),
-  )
+  const ringBytes = Math.max(knobs.ringBytesMin, settings.bufferShare('newest batches', memoryBytes))
   const pageCache = new PageCache(Math.min(pageCacheBytesMax, memoryBytes / 4))
+  const producers = producerMemory({ settings, clock: world.clock, onEvent })
+  const indexes = new IndexCache(settings.bufferShare('segment indexes', memoryBytes))
   const workers = new Workers(world)
   const schemas = new SharedSchemaStore(onEvent)
   const peer = new ConfiguredPeerPort(options, world, hostname())
@@ -315,7 +315,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     openFilesMax: files,
     memoryBytes,
     brokersOnHost,
-    logMemory: { ringBytes, pageCache, producers: producerMemory({ settings, clock: world.clock, onEvent }) },
+    logMemory: { ringBytes, pageCache, producers, indexes },
     schemas,
     recompressionThread:
       options.world === undefined
@@ -358,7 +358,10 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     if (peerPort !== null) await peer.secure(broker, peerPort, configured, addressOverrides)
     await authentication.open(configured)
     await http?.secure({ authenticator: authentication.authenticator, authorizer: broker.authorizer })
+    const spool = new Spool({ world, dataDir, space: broker.space, onEvent })
+    await spool.clear()
     const server = new Server(broker, {
+      spool,
       handlers: options.embedding?.handlers,
       resources: { memoryBytes, connectionsMax: connections },
       authentication,
@@ -415,6 +418,16 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
       clock: world.clock,
       workers,
       figures,
+      memoryUses: () => ({
+        ...server.memoryUses,
+        ...broker.memoryUses(),
+        'newest batches': { bytes: broker.replicas.ringBytes, bytesMax: ringBytes },
+        'free buffers': { bytes: world.buffers.freeBytes, bytesMax: freeBuffersMax },
+        'segment indexes': indexes,
+        'producer states': { bytes: producers.bytes, bytesMax: settings.heapShare('producer states') },
+        schemas: { bytes: schemas.heapBytes, bytesMax: settings.heapShare('schemas') },
+      }),
+      spoolBytes: () => spool.bytes,
       requests: () => server.requests,
       quotas: server.quotas,
       syncs,

@@ -60,6 +60,13 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} is full
           description: Its partitions move to other replicas, or refuse producers until there is room. Delete topics or records, shorten a retention, or enlarge the disk.
+      - alert: LograftMemoryShareFilling
+        expr: lograft_memory_fill_ratio > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The memory for {{ $labels.use }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full'
+          description: At the limit, requests wait or are rejected, or idle state expires early. Remove what is unused, or give all brokers more memory.
       - alert: LograftErrors
         # A counter begins with its first event, which increase() does not see.
         expr: >-

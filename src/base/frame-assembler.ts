@@ -18,7 +18,9 @@ const freeBytesMax = 1024 * 1024
 const nothing = Buffer.alloc(0)
 
 export class FrameAssembler {
-  readonly #size: number
+  /** The size of the frame without its evicted bytes. */
+  #size: number
+  #evictedBytes = 0
   readonly #firstBytes: number
   readonly #buffers: BufferPool
   #bytes: Buffer = nothing
@@ -36,7 +38,23 @@ export class FrameAssembler {
   }
 
   get receivedBytes(): number {
-    return this.#receivedBytes
+    return this.#evictedBytes + this.#receivedBytes
+  }
+
+  get allocatedBytes(): number {
+    return this.#bytes.length
+  }
+
+  /** See `FrameDecoder.evictPartial`. */
+  evict(store: (received: Buffer) => boolean): number {
+    const bytes = this.#receivedBytes
+    if (bytes === 0 || !store(this.#bytes.subarray(0, bytes))) return 0
+    release(this.#bytes)
+    this.#bytes = nothing
+    this.#size -= bytes
+    this.#evictedBytes += bytes
+    this.#receivedBytes = 0
+    return bytes
   }
 
   get isComplete(): boolean {
@@ -50,7 +68,7 @@ export class FrameAssembler {
 
   /** Where the socket should read the next bytes of the stream to; null: anywhere. */
   get readInto(): Buffer | null {
-    if (this.#size - this.#receivedBytes < freeBytesMin) return null
+    if (this.#size - this.#receivedBytes < freeBytesMin || this.#evictedBytes > 0) return null
     this.#reserve(1)
     return this.#bytes.subarray(this.#receivedBytes, this.#receivedBytes + freeBytesMax)
   }

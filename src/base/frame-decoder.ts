@@ -66,6 +66,19 @@ export abstract class FrameDecoder {
       : this.#prefixBytes + this.#assembler.receivedBytes
   }
 
+  /** The memory of the frame that has arrived in part. */
+  get allocatedBytes(): number {
+    return this.#assembler?.allocatedBytes ?? 0
+  }
+
+  /**
+   * Offers what has arrived of a frame to `store`, and frees its memory if that returns true. `nextFrame` then returns
+   * only the rest of the frame. Returns how many bytes were evicted.
+   */
+  evictPartial(store: (received: Buffer) => boolean): number {
+    return this.#assembler?.evict(store) ?? 0
+  }
+
   /**
    * The next frame without its prefix, of exactly its size; null until it is complete. The caller takes over
    * the reference to its memory.

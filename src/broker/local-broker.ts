@@ -10,6 +10,7 @@ import { Faulted } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import { uuidOf } from '../base/uuid.ts'
 import type { Listener } from '../config/listeners.ts'
+import { type MemoryUses, unused } from '../config/memory-budget.ts'
 import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import { TaskScope } from '../io/task-scope.ts'
@@ -532,6 +533,28 @@ export class LocalBroker implements Broker {
       mayLead: (id) => this.membership.leadership.mayLead(id),
       onEvent: this.#options.onEvent,
     })
+  }
+
+  /** The shares of the memory budget that the parts of this broker keep. */
+  memoryUses() {
+    const { executor } = this.#opened.clusterLog
+    return {
+      'compaction keys': this.logCleaner.memoryUse,
+      'tiered downloads': this.remoteTier?.reader.memoryUse ?? unused,
+      'tiered uploads': this.remoteTier?.uploadsUse ?? unused,
+      partitions: this.controller.partitionsUse,
+      'transactional ids': this.#transactionsTopic.idsUse,
+      transactions: this.#transactionsTopic.memoryUse('transactions'),
+      'committed offsets': this.#groups.memoryUse('committed offsets'),
+      'group members': this.#groups.memoryUse('group members'),
+      ACLs: executor.memoryUse('ACLs'),
+      users: executor.memoryUse('users'),
+      quotas: executor.memoryUse('quotas'),
+      configs: executor.memoryUse('configs'),
+      'fetch sessions': this.fetchSessions.memoryUse,
+      'share sessions': this.shareGroups.sessionsUse,
+      'waiting records': this.shareGroups.waitingUse,
+    } satisfies Partial<MemoryUses>
   }
 
   partition(topicId: string, index: number): Partition | undefined {

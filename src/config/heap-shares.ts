@@ -1,28 +1,9 @@
-/**
- * How the JavaScript heap is divided among the kinds of state that clients create. Each kind has a share of its own,
- * so that a flood of one does not lock out the others. Together they leave a quarter of the heap for requests, for
- * the garbage collector, and for the copy that loading an image makes.
- */
-export const heapShares = {
-  partitions: 1 / 5,
-  'producer states': 1 / 8,
-  'transactional ids': 1 / 8,
-  /** The partitions of open transactions, and the text of long transactional ids. */
-  transactions: 1 / 64,
-  /** Also groups themselves, and the delivery state of share groups. */
-  'committed offsets': 1 / 12,
-  'group members': 1 / 24,
-  // A broker holds the next four twice: in the controller's machine and in its image of the cluster.
-  ACLs: 1 / 32,
-  users: 1 / 128,
-  quotas: 1 / 128,
-  configs: 1 / 128,
-  schemas: 1 / 24,
-  'fetch sessions': 1 / 64,
-  'share sessions': 1 / 64,
-  /** Delayed records of share groups, and those that back off. They are mostly in buffers, outside the heap itself. */
-  'waiting records': 1 / 16,
-} as const
+import { memoryBudget } from './memory-budget.ts'
+
+/** The fraction of the JavaScript heap for each kind of state that clients create. */
+export const heapShares = Object.fromEntries(
+  Object.entries(memoryBudget.heap).map(([kind, { fraction }]) => [kind, fraction]),
+) as Readonly<Record<keyof typeof memoryBudget.heap, number>>
 
 export type StateKind = keyof typeof heapShares
 

@@ -2,11 +2,13 @@
  * The settings in force. Values come as text from the configuration file, the environment, flags and
  * AlterConfigs, and are checked against table.ts. Reading the file and the environment is up to the caller.
  */
+
 import { editDistance } from '../base/edit-distance.ts'
 import { isIgnoredValue } from './earlier-values.ts'
 import { heapShares, type StateKind } from './heap-shares.ts'
 import { isKafkaOnly, kafkaOnlyFault, kafkaOnlyTlsFault } from './kafka-settings.ts'
 import { defaultKnobs, type Knobs } from './knobs.ts'
+import { type BufferShareName, memoryBudget } from './memory-budget.ts'
 import { retiredSettings } from './retired-settings.ts'
 import { type Row, unlimited } from './row.ts'
 import { parseScopedName, type ScopedName, scopedName } from './scoped-names.ts'
@@ -233,6 +235,13 @@ export class Settings {
   /** The bytes of the heap that one kind of state may take. */
   heapShare(kind: StateKind): number {
     return Math.min(this.#heapBytes, this.knobs.heapBytesMax) * heapShares[kind]
+  }
+
+  /** The bytes that one use of buffers may take, in a broker that may use `memoryBytes`. */
+  bufferShare(name: BufferShareName, memoryBytes: number): number {
+    const share = memoryBudget.process[name]
+    const bytes = Math.floor(memoryBytes * share.fraction)
+    return 'setting' in share ? this.getWithin(share.setting, bytes) : bytes
   }
 
   /** As `get`, but a default is lowered to `most`, for what depends on the machine. */

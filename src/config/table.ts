@@ -246,14 +246,14 @@ export const table = {
   ),
   'lograft.requests.bytes.max': int(
     268_435_456,
-    'Memory for requests in progress, in bytes. Beyond it the broker stops reading from sockets. The default is lowered to an eighth of ' +
+    'Memory for requests in progress, in bytes. Beyond it the broker stops reading large requests. The default is lowered to an eighth of ' +
       'the memory that the process may use.',
     { min: 1_048_576 },
   ),
   'lograft.responses.bytes.max': int(
     268_435_456,
-    'Memory for responses that are being read from disk or wait for slow clients, in bytes. Beyond it a fetch reads one batch at a ' +
-      'time. The default is lowered to an eighth of the memory that the process may use.',
+    'Memory for responses that are being read from disk or wait for slow clients, in bytes. Beyond it fetches get fewer records, or ' +
+      'wait. The default is lowered to an eighth of the memory that the process may use.',
     { min: 1_048_576 },
   ),
   'lograft.connection.stalled.ms': int(

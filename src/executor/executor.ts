@@ -20,6 +20,7 @@ import type { ErrorName } from '../base/error-codes.ts'
 import { messageOf, OutOfResources, Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { StateKind } from '../config/heap-shares.ts'
+import type { MemoryUse } from '../config/memory-budget.ts'
 import { WaitList } from '../io/waiting.ts'
 import type { Clock } from '../io/world.ts'
 import { type EncodedChange, encodeDecision } from '../machines/encoded-decision.ts'
@@ -34,6 +35,7 @@ import { LazyTimer } from './lazy-timer.ts'
 import { MachineState, type StateFollower } from './machine-state.ts'
 import { PendingEvents } from './pending-events.ts'
 import { StateLimits } from './state-limits.ts'
+import { StateSizes } from './state-sizes.ts'
 import { runInTurns } from './steps.ts'
 
 export interface ExecutorSettings extends ImageSettings {
@@ -92,6 +94,7 @@ export class Executor<
   readonly #replica: Replica
   readonly #state: MachineState<State, Change>
   readonly #images: ImageWriter
+  readonly #sizes = new StateSizes()
   readonly #limits: StateLimits
   #limitReportedMs = Number.NEGATIVE_INFINITY
   readonly #callers = new Callers<Replies[keyof Replies]>()
@@ -152,6 +155,16 @@ export class Executor<
   /** This member leads and its state is complete: commands are decided. */
   get isReady(): boolean {
     return this.#phase === 'serving'
+  }
+
+  /** What one kind of state takes, on a leader or a follower. */
+  memoryUse(kind: StateKind): MemoryUse {
+    const { clock, settings } = this.#options
+    const measure = (): number => this.#machine.footprint?.measure(this.#state.value, kind) ?? 0
+    return {
+      bytes: this.#sizes.of(kind, clock.monotonic(), measure),
+      bytesMax: settings.bytesMaxOf?.(kind) ?? Infinity,
+    }
   }
 
   /** Why the executor neither serves nor follows any more; null unless it has failed. */

@@ -39,11 +39,21 @@ export interface RequestContext {
    * whatever it was granted.
    */
   readonly reserve: (bytes: number) => number
+  /** Returns null unless the memory for responses is short. */
+  readonly memoryShortage?: (() => MemoryShortage | null) | undefined
   /**
    * Transfers the caller's references to these buffers to the response, which contains them. They are
    * released when it has been sent (base/buffer-pool.ts).
    */
   readonly transfer: (buffers: readonly Buffer[]) => void
+}
+
+/** The limits on a response while memory is short (server/response-memory.ts). */
+export interface MemoryShortage {
+  /** How many bytes the response should hold in memory at most. */
+  readonly windowBytes: number
+  /** To be awaited before a large batch is read into memory. Resolves with false if no memory became free in time. */
+  admitBatch(): true | Promise<boolean>
 }
 
 /** The result of a request that gets no response (acks=0). */

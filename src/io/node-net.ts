@@ -18,6 +18,9 @@ const lookup = sharedLookup((host, options, callback) => dns.lookup(host, option
  */
 const sharedBytes = Buffer.allocUnsafeSlow(256 * 1024)
 
+/** What an accepted socket buffers before `write` returns false. Each slow client holds it, and Node 22 has 64 KiB. */
+export const highWaterBytes = 16 * 1024
+
 export class SharedRead {
   onData: (chunk: Buffer) => void = () => {}
   readInto: () => Buffer | null = () => null
@@ -54,7 +57,7 @@ function adopted(accepted: net.Socket): ReadSocket {
   if (!hasOnread || typeof handle?.useUserBuffer !== 'function') return readByEvents(accepted)
   inner._handle = null
   const reader = new SharedRead()
-  const options = { handle, onread: reader }
+  const options = { handle, onread: reader, writableHighWaterMark: highWaterBytes }
   return { socket: new net.Socket(options as net.SocketConstructorOpts), reader }
 }
 

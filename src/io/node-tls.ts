@@ -3,7 +3,7 @@ import type { X509Certificate } from 'node:crypto'
 import { isIP, type Socket } from 'node:net'
 import { setImmediate } from 'node:timers'
 import { checkServerIdentity, connect, type SecureContext, TLSSocket } from 'node:tls'
-import { NodeConnection, readByEvents, type SharedRead } from './node-net.ts'
+import { highWaterBytes, NodeConnection, readByEvents, type SharedRead } from './node-net.ts'
 import { runtime } from './runtime.ts'
 import type { Connection } from './world.ts'
 
@@ -62,7 +62,14 @@ export function acceptTls(
   const { socket, reader } = plain.release()
   socket.unshift(firstBytes)
   const [requestCert, rejectUnauthorized] = [clientAuth !== 'none', clientAuth === 'required']
-  const secure = new TLSSocket(socket, { isServer: true, secureContext, requestCert, rejectUnauthorized })
+  const options = {
+    isServer: true,
+    secureContext,
+    requestCert,
+    rejectUnauthorized,
+    highWaterMark: highWaterBytes,
+  }
+  const secure = new TLSSocket(socket, options)
   readAsBefore(secure, socket, reader)
   flushAlerts(secure)
   observe(secure, 'secure', reader, observer, (certificate) => {

@@ -1,4 +1,5 @@
 import { releaseAll } from '../base/buffer-pool.ts'
+import { sizeOf } from '../base/bytes.ts'
 import { Deque } from '../base/deque.ts'
 import type { Connection } from './world.ts'
 
@@ -14,6 +15,8 @@ export class SendQueue {
   isSocketFull = false
   /** The bytes that the socket has not been given yet. */
   queuedBytes = 0
+  /** The size of the pooled buffers that are not released yet, including their bytes that were sent. */
+  referencedBytes = 0
   #writtenBytes = 0
   readonly #buffers = new Deque<Buffer>()
   /** References to pooled memory, each with the value of `#writtenBytes` after its last byte. */
@@ -35,13 +38,20 @@ export class SendQueue {
       this.#buffers.push(buffer)
       this.queuedBytes += buffer.length
     }
-    if (references.length > 0) this.#unsent.push({ references, until: this.#writtenBytes + this.queuedBytes })
+    if (references.length > 0) this.#reference(references, this.#writtenBytes + this.queuedBytes)
   }
 
-  /** Writes as much as the socket accepts. */
-  flush(partBytes: number): void {
-    while (!this.isSocketFull && this.queuedBytes > 0)
-      this.isSocketFull = !this.connection.write(this.#take(Math.min(partBytes, this.queuedBytes)))
+  /**
+   * Writes as much as the socket accepts.
+   * @param pinnedBytesMax a part of a larger buffer is copied, so that a full socket does not keep that buffer alive
+   */
+  flush(partBytes: number, pinnedBytesMax = Infinity): void {
+    while (!this.isSocketFull && this.queuedBytes > 0) {
+      this.isSocketFull = !this.connection.write(
+        this.#take(Math.min(partBytes, this.queuedBytes), pinnedBytesMax),
+      )
+      if (this.queuedBytes > 0) this.#releaseSent()
+    }
     this.#releaseSent()
   }
 
@@ -50,12 +60,29 @@ export class SendQueue {
     this.#releaseSent()
   }
 
-  /** Releases nothing, because a broken socket may still read the buffers. They are garbage-collected instead. */
-  close(): void {
+  /**
+   * Removes and returns what the socket has not been given. It releases nothing, because the socket may still read
+   * the same memory, which is garbage-collected instead.
+   */
+  takeQueued(): Buffer[] {
+    const buffers = [...this.#buffers]
     this.#buffers.clear()
     this.#unsent.clear()
-    this.queuedBytes = 0
+    this.queuedBytes = this.referencedBytes = 0
+    return buffers
+  }
+
+  close(): void {
+    this.takeQueued()
     this.isSocketFull = false
+  }
+
+  #reference(references: readonly Buffer[], until: number): void {
+    const unsent = this.#unsent
+    // A copied part is sent before the rest of its response, and must not wait for that to be released.
+    if (until < (unsent.first?.until ?? 0)) unsent.unshift({ references, until })
+    else unsent.push({ references, until })
+    this.referencedBytes += sizeOf(references)
   }
 
   /** Counts the bytes sent instead of waiting for an idle socket: with TLS, the last write is always still pending. */
@@ -63,11 +90,13 @@ export class SendQueue {
     const unsent = this.#unsent
     if (unsent.size === 0) return
     const sentBytes = this.#writtenBytes - this.connection.pendingBytes
-    for (; unsent.first !== undefined && unsent.first.until <= sentBytes; unsent.shift())
+    for (; unsent.first !== undefined && unsent.first.until <= sentBytes; unsent.shift()) {
+      this.referencedBytes -= sizeOf(unsent.first.references)
       releaseAll(unsent.first.references)
+    }
   }
 
-  #take(bytes: number): Buffer[] {
+  #take(bytes: number, pinnedBytesMax: number): Buffer[] {
     this.queuedBytes -= bytes
     this.#writtenBytes += bytes
     const part: Buffer[] = []
@@ -77,11 +106,13 @@ export class SendQueue {
       part.push(next.length > left ? next.subarray(0, left) : next)
       left -= next.length
     }
-    if (part.length === 1 || bytes > joinedBytesMax) return part
+    const pinsTooMuch =
+      pinnedBytesMax < Infinity && part.some(({ buffer }) => buffer.byteLength > pinnedBytesMax)
+    if (!pinsTooMuch && (part.length === 1 || bytes > joinedBytesMax)) return part
     const joined = this.allocate(bytes)
     let at = 0
     for (const buffer of part) at += buffer.copy(joined, at)
-    this.#unsent.push({ references: [joined], until: this.#writtenBytes })
+    this.#reference([joined], this.#writtenBytes)
     return [joined]
   }
 }

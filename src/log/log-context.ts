@@ -4,6 +4,7 @@ import type { OnLogEvent } from './events.ts'
 import type { FilePool } from './files/file-pool.ts'
 import type { LogSettings } from './log.ts'
 import type { PageCache } from './read/page-cache.ts'
+import type { IndexCache } from './segment/index-cache.ts'
 import type { SharedSpace } from './shared-space.ts'
 import type { ProducerMemory } from './state/producer-memory.ts'
 import type { WriteAheadLog } from './wal/write-ahead-log.ts'
@@ -32,6 +33,8 @@ export interface LogContext extends LogFiles {
   readonly space?: SharedSpace | undefined
   /** The broker's limit for producer states. Without it only `producersMax` bounds them. */
   readonly producerMemory?: ProducerMemory | undefined
+  /** The broker's limit for indexes. Without it they stay in memory once they are read. */
+  readonly indexCache?: IndexCache | undefined
   /** The broker's write-ahead log. Without it every write needs a sync of its segment. */
   readonly wal?: WriteAheadLog | undefined
 }

@@ -118,7 +118,7 @@ export interface LogView {
    * indexed batch at or after `offset`. null when there is none, below `cleanOffset`, after a fault, and when too many
    * files are pinned. The caller releases it.
    */
-  pinExtent(offset: number, limits: Omit<FetchLimits, 'minOne'>): PinnedExtent | null
+  pinExtent(offset: number, limits: ExtentLimits): PinnedExtent | null
   /**
    * The largest run of indexed batches in one segment that begins at `offset`. null unless it can be sent without
    * being read. `boundOffset` must be committed. @throws Faulted
@@ -400,6 +400,11 @@ export interface IndexedExtent {
   readonly isCached: boolean
 }
 
+export interface ExtentLimits extends Omit<FetchLimits, 'minOne'> {
+  /** Makes the extent begin with the batch that holds the offset, whatever its size. That takes a read of headers. */
+  readonly minOne?: boolean
+}
+
 /** An extent that stays readable for `pinnedMsMax` after the log has deleted its segments or was closed. */
 export interface PinnedExtent {
   readonly extent: IndexedExtent
@@ -410,6 +415,8 @@ export interface PinnedExtent {
    * @throws Faulted when the batches were overwritten, or the time has passed
    */
   read(offset: number, bytesRead: number, maxBytes: number): Promise<ReadBatches>
+  /** Reads exactly `length` bytes of one batch, from `bytesRead` into the extent, and verifies nothing. @throws Faulted */
+  readBytes(bytesRead: number, length: number): Promise<Buffer>
   /** Does nothing the second time. */
   release(): void
 }

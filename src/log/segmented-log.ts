@@ -22,6 +22,7 @@ import { LogWriter } from './log-writer.ts'
 import { LogReader } from './read/log-reader.ts'
 import { PageCache } from './read/page-cache.ts'
 import { type Recovered, recover } from './recovery/recovery.ts'
+import type { IndexCache } from './segment/index-cache.ts'
 import type { Segment } from './segment/segment.ts'
 import type { Segments } from './segment/segments.ts'
 import type { SharedSpace } from './shared-space.ts'
@@ -42,6 +43,7 @@ export interface LogMemory {
   /** Estimates what the system's page cache holds. */
   readonly pageCache: PageCache
   readonly producers?: ProducerMemory
+  readonly indexes?: IndexCache
 }
 
 export interface OpenLogOptions {
@@ -94,6 +96,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     space: options.space,
     wal: options.wal,
     producerMemory: options.memory?.producers,
+    indexCache: options.memory?.indexes,
   }
   let log: SegmentedLog | undefined
   try {
@@ -362,7 +365,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     return this.#reader.read(offset, limits)
   }
 
-  pinExtent(offset: number, limits: Omit<face.FetchLimits, 'minOne'>): face.PinnedExtent | null {
+  pinExtent(offset: number, limits: face.ExtentLimits): face.PinnedExtent | null {
     try {
       return offset < this.cleanOffset ? null : this.#reader.pinExtent(offset, limits)
     } catch (error) {

@@ -1,6 +1,8 @@
 /** Reads the remote tier for all partitions of a broker, which share one cache and its limits. */
+
 import { type Faulted, Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
+import type { MemoryUse } from '../config/memory-budget.ts'
 import type { Settings } from '../config/settings.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
 import { type ObjectStore, StoreFaulted } from '../io/object-store.ts'
@@ -20,12 +22,11 @@ export interface RemoteReaderOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-/** The largest share of the process's memory that the chunks may take. */
-const memoryShare = 1 / 8
 const eventIntervalMs = 60_000
 
 export class RemoteReader implements RemoteLogs {
   readonly #url: string
+  readonly #chunksBytesMax: number
   readonly #context: RemoteReadContext
   readonly #events: EventLimiter<BrokerEvent>
   readonly #counts = { downloads: 0, downloadedBytes: 0, failedReads: 0, damagedReads: 0 }
@@ -34,7 +35,11 @@ export class RemoteReader implements RemoteLogs {
   #isClosed = false
 
   constructor({ store, world: { clock, buffers }, settings, memoryBytes, onEvent }: RemoteReaderOptions) {
-    const chunksBytesMax = Math.min(settings.knobs.remoteCacheBytes, memoryBytes * memoryShare)
+    const chunksBytesMax = Math.min(
+      settings.knobs.remoteCacheBytes,
+      settings.bufferShare('tiered downloads', memoryBytes),
+    )
+    this.#chunksBytesMax = chunksBytesMax
     const bytesPerSecond = (): number => settings.get('remote.log.manager.fetch.max.bytes.per.second')
     const get: ObjectStore['get'] = async (key, into, position) => {
       this.#counts.downloads++
@@ -51,6 +56,10 @@ export class RemoteReader implements RemoteLogs {
       readAhead: new ReadAhead({ clock, bytesMax: () => Math.min(chunksBytesMax / 2, bytesPerSecond()) }),
       refusalOf: (partition, fault) => this.#refusalOf(partition, fault),
     }
+  }
+
+  get memoryUse(): MemoryUse {
+    return { bytes: this.#context.cache.bytes, bytesMax: this.#chunksBytesMax }
   }
 
   get metrics(): RemoteReadMetrics {

@@ -1,5 +1,7 @@
 /** Composes the remote tier of one broker. Only a broker with `remote.log.storage.system.enable` loads this. */
+
 import type { BrokerEvent } from '../base/event.ts'
+import type { MemoryUse } from '../config/memory-budget.ts'
 import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { ObjectStore } from '../io/object-store.ts'
@@ -51,8 +53,6 @@ export interface TieredCluster
   readonly members: StoreUsers
 }
 
-/** The largest share of the process's memory that the objects of large uploads take. */
-const memoryShare = 1 / 8
 const sampleKeysMax = 8
 /** The rounds after a start come sooner than the interval, so that an old or copied data directory is noticed early. */
 const firstRoundMs = 1000
@@ -67,6 +67,7 @@ export class RemoteTier {
   readonly #totals = { uploadedBytes: 0, uploadedObjects: 0, removedObjects: 0 }
   #cluster: TieredCluster | null = null
   #uploads: Uploads | null = null
+  #budget: UploadBudget | null = null
 
   /** @throws Refused INVALID_CONFIG */
   static async open(options: RemoteTierOptions): Promise<RemoteTier> {
@@ -97,6 +98,11 @@ export class RemoteTier {
     this.#scope = new TaskScope(options.world.clock)
   }
 
+  /** undefined before `start`. */
+  get uploadsUse(): MemoryUse | undefined {
+    return this.#budget?.memoryUse
+  }
+
   start(cluster: TieredCluster): void {
     const { world, loopBudget, settings, memoryBytes, onEvent } = this.#options
     const scope = this.#scope
@@ -106,10 +112,11 @@ export class RemoteTier {
       scope,
       objectBytesMax: Math.min(
         settings.knobs.remoteObjectBytesMax,
-        Math.floor((memoryBytes * memoryShare) / largeUploadsMax),
+        Math.floor(settings.bufferShare('tiered uploads', memoryBytes) / largeUploadsMax),
       ),
       bytesPerSecond: () => settings.get('remote.log.manager.copy.max.bytes.per.second'),
     })
+    this.#budget = budget
     const { store } = this
     const { clusterId, members } = cluster
     const report = (event: BrokerEvent): void => {

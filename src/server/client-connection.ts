@@ -17,11 +17,12 @@ import type { BrokerEvent } from '../base/event.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import type { Listener } from '../config/listeners.ts'
 import { ProduceOrder, type ProducerConnection } from '../handlers/produce-order.ts'
-import { unknownSoftware } from '../handlers/request-context.ts'
+import { type MemoryShortage, unknownSoftware } from '../handlers/request-context.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { Connection } from '../io/world.ts'
 import type { SaslListener } from '../security/authentication/sasl-listener.ts'
 import type { Caller, Dispatch, EncodedResponse, Route } from './dispatch.ts'
+import { IncomingRequest } from './incoming-request.ts'
 import type { Limits } from './limits.ts'
 import type { QuotaLedger } from './quotas/quota-ledger.ts'
 import { Throttle } from './quotas/throttle.ts'
@@ -30,9 +31,10 @@ import { InvalidRequestFrame, RequestFrameDecoder } from './request-frame-decode
 import type { RequestBudget, RequestMemory, WaitingReader } from './request-memory.ts'
 import type { RequestMetrics } from './request-metrics.ts'
 import { type PendingRequest, type PipelinedCount, RequestPipeline } from './request-pipeline.ts'
-import type { ResponseMemory } from './response-queue.ts'
+import type { ResponseMemory } from './response-memory.ts'
 import { ResponseStream } from './response-stream.ts'
 import { SaslSession, type SessionContext } from './session.ts'
+import type { Spool } from './spool.ts'
 import { TurnShare } from './turn-share.ts'
 
 /** What all connections of a listener share. */
@@ -44,6 +46,7 @@ export interface ListenerContext extends SessionContext {
   readonly requestMemory: RequestMemory
   readonly responseMemory: ResponseMemory
   readonly readLines: ReadLines
+  readonly spool: Spool
   readonly pipelined: PipelinedCount
   readonly loopBudget: LoopBudget
   report(event: BrokerEvent): void
@@ -63,6 +66,8 @@ const discardedBytesMax = 1024 * 1024
 /** Responses up to this size are written even when the turn's budget is spent: writing costs less than waiting. */
 const shortBytes = 64 * 1024
 const prefixBytes = 4
+/** A connection whose requests are smaller than this is read even while request memory is full. */
+const smallRequestBytes = 16 * 1024
 
 export class ClientConnection implements Caller, ProducerConnection, WaitingReader {
   readonly id: string
@@ -80,6 +85,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   readonly #dispatch: Pick<Dispatch, 'route' | 'run'>
   readonly #memory: RequestBudget
   readonly #decoder: RequestFrameDecoder
+  readonly #incoming: IncomingRequest
   readonly #responses: ResponseStream
   readonly #pipeline: RequestPipeline
   readonly #share: TurnShare
@@ -89,6 +95,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   #isReading = true
   /** The bytes that this connection has charged to `#memory`. */
   #requestBytes = 0
+  #lastFrameBytes = 0
   /**
    * The part of `#requestBytes` in frames that handlers still read. They count even after the connection has closed.
    */
@@ -118,6 +125,11 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     this.#dispatch = this.#session ?? listener.dispatch
     this.#memory = this.#session?.memory ?? listener.requestMemory
     this.#decoder = new RequestFrameDecoder(listener.limits.frameBytesMax, listener.buffers, this.#session)
+    this.#incoming = new IncomingRequest(this.#decoder, listener, {
+      charge: (bytes) => this.#charge(bytes),
+      onLoaded: () => this.#startRequests(),
+      onFailure: (error) => this.#fail(error, null),
+    })
     this.#pipeline = new RequestPipeline(
       {
         requestsMax: listener.limits.connectionRequestsMax,
@@ -148,9 +160,29 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
    * pipelined requests have small responses and reserve nothing.
    */
   readonly reserve = (bytes: number): number => {
-    const granted = this.#state.kind === 'closed' ? 0 : this.#listener.responseMemory.reserve(bytes)
-    this.#reservedBytes += granted
+    if (this.#state.kind === 'closed') return 0
+    const { granted, charged } = this.#listener.responseMemory.reserve(bytes)
+    this.#reservedBytes += charged
     return granted
+  }
+
+  readonly memoryShortage = (): MemoryShortage | null => {
+    const { isShort, isFull } = this.#listener.responseMemory
+    if (!isShort && !isFull) return null
+    return { windowBytes: this.#responses.windowBytes, admitBatch: () => this.#admitBatch() }
+  }
+
+  /** A request gives up its reservation while it waits, or the waiting requests would keep each other out. */
+  #admitBatch(): true | Promise<boolean> {
+    const memory = this.#listener.responseMemory
+    const bytes = this.#reservedBytes
+    const admit = (): true => {
+      this.reserve(bytes)
+      return true
+    }
+    this.#releaseReserved()
+    if (memory.admitsBatch) return admit()
+    return memory.untilAdmitted().then((isAdmitted) => isAdmitted && this.#state.kind !== 'closed' && admit())
   }
 
   /** Closes the connection when the requests in progress are complete. No other request starts. */
@@ -197,6 +229,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
       return
     }
     if (state.kind !== 'open' || !this.#pipeline.isEmpty || stalledSinceMs !== null) return
+    if (this.#incoming.phase === 'complete' || this.#incoming.phase === 'loading') return
     if (this.#decoder.partialBytes > 0) this.#checkPartial(nowMs)
     else if (nowMs - this.#lastActiveMs > limits.idleMs) {
       this.#report('debug', 'connection.idle', `idle for ${limits.idleMs} ms`)
@@ -225,13 +258,20 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
       return
     }
     this.#lastActiveMs = this.#listener.clock.monotonic()
-    this.#requestBytes += chunk.length
-    this.#memory.take(chunk.length)
+    this.#charge(chunk.length)
     if (this.#enforceSessionLimits(this.#lastActiveMs)) return
     this.#share.countRead(chunk.length)
     this.#decoder.push(chunk)
     this.#startRequests()
     this.#decoder.copyRemainder()
+    // A client that has not authenticated must not write to the disk.
+    if (this.#session?.isReady !== false) this.#incoming.maybeSpool(this.#lastActiveMs)
+  }
+
+  #charge(bytes: number): void {
+    this.#requestBytes += bytes
+    if (bytes >= 0) this.#memory.take(bytes)
+    else this.#memory.release(-bytes)
   }
 
   #startRequests(): void {
@@ -252,7 +292,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   }
 
   #decodeNext(): { frame: Buffer; route: Route } | null {
-    const frame = this.#decoder.next()
+    const frame = this.#incoming.next()
     return frame === null ? null : { frame, route: this.#dispatch.route(frame) }
   }
 
@@ -272,6 +312,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   #start(frame: Buffer, route: Route): void {
     const { clock, metrics } = this.#listener
     const startedMs = clock.monotonic()
+    this.#lastFrameBytes = frame.length
     const request = this.#pipeline.start(route, prefixBytes + frame.length)
     try {
       const response = this.#dispatch.run(frame, route, this)
@@ -335,7 +376,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   }
 
   #releaseReserved(): void {
-    this.#listener.responseMemory.used -= this.#reservedBytes
+    this.#listener.responseMemory.release(this.#reservedBytes)
     this.#reservedBytes = 0
   }
 
@@ -398,18 +439,33 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   #updateReading(): void {
     if (this.#state.kind === 'closed') return
     // A connection that waits for its next turn keeps its place in the line for memory.
-    const mayRead = this.#wantsMore() && this.#memory.mayRead(this) && !this.#share.isWaiting
-    const isReading = this.#state.kind === 'ended' || mayRead
+    const mayRead = this.#wantsMore() && this.#hasMemory() && !this.#share.isWaiting
+    if (mayRead && this.#incoming.phase === 'complete') {
+      this.#incoming.load()
+      this.#memory.leave(this)
+    }
+    const isReading = this.#state.kind === 'ended' || (mayRead && this.#incoming.phase !== 'loading')
     if (isReading === this.#isReading) return
     this.#isReading = isReading
     if (isReading) this.#connection.resume()
     else this.#connection.pause()
   }
 
+  /** Heartbeats, fetches and small records never wait in line behind large requests. */
+  #hasMemory(): boolean {
+    const isSmall =
+      Math.max(this.#lastFrameBytes, this.#requestBytes) < smallRequestBytes &&
+      this.#incoming.phase === 'in memory'
+    if (!isSmall) return this.#memory.mayRead(this)
+    this.#memory.leave(this)
+    return true
+  }
+
   #wantsMore(): boolean {
     // A muted connection is read until its next request begins, to notice a client that leaves.
     const isHeld = this.#nextRequest !== null || (this.throttle.isMuted && this.#decoder.partialBytes > 0)
-    const isFree = this.#state.kind === 'open' && !isHeld && !this.#isBlocked()
+    const isFree =
+      this.#state.kind === 'open' && !isHeld && this.#incoming.phase !== 'loading' && !this.#isBlocked()
     // While request memory is full, a connection with requests in progress stays out of the line for memory: completing
     // its requests frees some.
     if (isFree && (this.#pipeline.isEmpty || !this.#memory.isFull)) return true
@@ -422,6 +478,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     this.#pipeline.drop()
     this.#releaseReserved()
     this.#responses.close()
+    this.#incoming.close()
     this.#share.close()
     this.throttle.close()
     this.#session?.close()

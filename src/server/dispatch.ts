@@ -26,6 +26,7 @@ export interface Caller {
   readonly id: string
   readonly origin: RequestOrigin
   readonly reserve: RequestContext['reserve']
+  readonly memoryShortage?: RequestContext['memoryShortage']
   readonly software: RequestContext['software']
   readonly produceOrder: RequestContext['produceOrder']
   readonly throttle?: Pick<Throttle, 'meter'>
@@ -119,6 +120,7 @@ export class Dispatch {
       arrivedMs: broker.world.clock.now(),
       quota: meter ?? noQuota,
       reserve: caller.reserve,
+      memoryShortage: caller.memoryShortage,
       transfer: (buffers) => void references.push(...buffers),
     }
     // The request has the type that the handler expects, since both belong to the same API.

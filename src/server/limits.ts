@@ -1,4 +1,5 @@
 /** The limits that server.ts lists. Only those on connections change at run time. Sizes are in bytes, times in ms. */
+import { memoryShares } from '../config/memory-budget.ts'
 import type { Settings } from '../config/settings.ts'
 
 export interface Limits {
@@ -31,21 +32,21 @@ export interface ProcessResources {
   readonly connectionsMax: number
 }
 
-/** The share of the process's memory that caps three defaults: one request, all requests, and all responses. */
-const memoryShare = 1 / 8
-
 export function limitsOf(settings: Settings, { memoryBytes, connectionsMax }: ProcessResources): Limits {
   const { knobs } = settings
   return {
-    frameBytesMax: settings.getWithin('socket.request.max.bytes', memoryBytes * memoryShare),
+    frameBytesMax: settings.getWithin(
+      'socket.request.max.bytes',
+      memoryBytes * memoryShares.requests.fraction,
+    ),
     frameTimeoutMs,
     connectionRequestsMax: knobs.connectionRequestsMax,
     pipelinedRequestsMax: settings.get('queued.max.requests'),
     connectionTurnRequestsMax: knobs.connectionTurnRequestsMax,
     connectionTurnBytesMax: knobs.connectionTurnBytesMax,
-    requestBytesMax: settings.getWithin('lograft.requests.bytes.max', memoryBytes * memoryShare),
+    requestBytesMax: settings.bufferShare('requests', memoryBytes),
     connectionOutboundBytesMax: knobs.connectionOutboundBytesMax,
-    responseBytesMax: settings.getWithin('lograft.responses.bytes.max', memoryBytes * memoryShare),
+    responseBytesMax: settings.bufferShare('responses', memoryBytes),
     stalledMs: settings.get('lograft.connection.stalled.ms'),
     idleMs: settings.get('connections.max.idle.ms'),
     get connectionsMax() {

@@ -9,20 +9,28 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 export interface ReadLines {
   readonly cached: ReadSlots
   readonly disk: ReadSlots
+  /** While memory is short, the reads for clients that are not known to be fast. Thousands of them may wait. */
+  readonly small: ReadSlots
 }
 
 /** Cached reads run on the event loop. Those from the disk get half of Node's thread pool, which leaves threads for syncs. */
 export function readLinesOf(budget: Pick<LoopBudget, 'nextTurn'>): ReadLines {
-  return { cached: new ReadSlots(budget, 1), disk: new ReadSlots(budget, 2) }
+  return { cached: new ReadSlots(budget, 1), disk: new ReadSlots(budget, 2), small: new ReadSlots(budget, 1) }
 }
+
+/**
+ * In descending order. Of the reads for new clients the newest runs first, so that a burst of slow clients does not
+ * delay those that come after it. The others run in order of arrival.
+ */
+export type ReadPriority = 'usual' | 'newClient' | 'slowClient'
 
 /** Must not reject. */
 type Read = () => Promise<void>
 
 class ReadSlots {
   readonly #budget: Pick<LoopBudget, 'nextTurn'>
-  /** In order of arrival. A connection has one entry at most. */
-  readonly #waiting: Read[] = []
+  /** A connection has at most one read of a response, and one of a request. */
+  readonly #waiting: Record<ReadPriority, Read[]> = { usual: [], newClient: [], slowClient: [] }
   #free: number
 
   constructor(budget: Pick<LoopBudget, 'nextTurn'>, slots: number) {
@@ -30,14 +38,19 @@ class ReadSlots {
     this.#free = slots
   }
 
-  run(read: Read): void {
-    this.#waiting.push(read)
+  run(read: Read, priority: ReadPriority = 'usual'): void {
+    this.#waiting[priority].push(read)
     if (this.#free > 0) void this.#occupySlot()
+  }
+
+  #next(): Read | undefined {
+    const { usual, newClient, slowClient } = this.#waiting
+    return usual.shift() ?? newClient.pop() ?? slowClient.shift()
   }
 
   async #occupySlot(): Promise<void> {
     this.#free--
-    for (let read = this.#waiting.shift(); read !== undefined; read = this.#waiting.shift()) {
+    for (let read = this.#next(); read !== undefined; read = this.#next()) {
       await read()
       await this.#budget.nextTurn()
     }

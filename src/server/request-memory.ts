@@ -1,8 +1,9 @@
 /**
  * The size of the requests in progress over all connections, with one bound. Above the bound connections stop
- * reading and wait in line. Only the first in line continues reading until its request is complete, because
- * incomplete requests could otherwise fill the memory and wait for each other forever. So the bound may be
- * exceeded by one request, and by one read of each socket (1 MiB at most).
+ * reading and wait in line, except those that send small requests (client-connection.ts). Incomplete requests could
+ * fill the memory and wait for each other forever. So they move to the spool (incoming-request.ts), and in case that fails, the
+ * first in line continues reading while complete requests take less than half of the memory. The bound may be
+ * exceeded by that half, by one request, and by one read of each socket (1 MiB at most).
  *
  * All connections in line are notified while memory is free. Notifying only as many as fit into it would
  * block the line when one of them has nothing to read.
@@ -14,11 +15,17 @@ export interface WaitingReader {
 
 export type RequestBudget = Pick<RequestMemory, 'isFull' | 'take' | 'release' | 'mayRead' | 'leave'>
 
+/** A request that is incomplete for this long comes from a slow client. */
+const slowMs = 1000
+
 export class RequestMemory {
+  /** The memory that is allocated for requests which have arrived in part. */
+  incompleteBytes = 0
   readonly #bytesMax: number
   /** The readers that wait for memory, in order of arrival. */
   readonly #waiting = new Set<WaitingReader>()
   #used = 0
+  #isNotifying = false
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
@@ -30,6 +37,11 @@ export class RequestMemory {
 
   get isFull(): boolean {
     return this.#used >= this.#bytesMax
+  }
+
+  /** Whether an incomplete request of this age has to leave the memory. Those of slow clients leave first. */
+  shouldSpool(ageMs: number): boolean {
+    return this.incompleteBytes > this.#bytesMax * (ageMs >= slowMs ? 1 / 2 : 3 / 4)
   }
 
   take(bytes: number): void {
@@ -48,7 +60,7 @@ export class RequestMemory {
       return true
     }
     this.#waiting.add(reader)
-    return this.#first() === reader
+    return this.#first() === reader && this.#used - this.incompleteBytes < this.#bytesMax / 2
   }
 
   /** Removes a reader from the line, when it has closed or does not want to read at present. */
@@ -63,10 +75,14 @@ export class RequestMemory {
 
   /** Notifies the first reader, and the next ones as long as each gets memory and leaves the line. */
   #notifyWaiting(): void {
+    // A notified reader may leave the line, and recursing for thousands of them would overflow the stack.
+    if (this.#isNotifying) return
+    this.#isNotifying = true
     let notified: WaitingReader | undefined
     for (let first = this.#first(); first !== undefined && first !== notified; first = this.#first()) {
       notified = first
       first.readAgain()
     }
+    this.#isNotifying = false
   }
 }

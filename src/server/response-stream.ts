@@ -2,25 +2,36 @@
  * The responses of one connection, some parts of which are not in memory yet. Whenever the socket has taken all that
  * came before, the next piece is read and passed to the `ResponseQueue`. So a client holds one piece, however large its
  * response is and however slowly it reads, and the few buffers in use come from the pool. Where possible, a piece
- * goes from its file straight to the socket.
+ * goes from its file straight to the socket. What is in memory can become such a part too, by moving to the spool.
  */
 import { type BufferPool, releaseAll } from '../base/buffer-pool.ts'
 import { sizeOf } from '../base/bytes.ts'
-import { type DeferredBytes, isInMemory, type Piece, type ResponsePart } from '../io/deferred-bytes.ts'
+import {
+  type DeferredBytes,
+  discardAll,
+  isInMemory,
+  type Piece,
+  type ResponsePart,
+} from '../io/deferred-bytes.ts'
 import type { Clock, Connection, RawSocket } from '../io/world.ts'
 import type { ReadLines } from './read-slots.ts'
-import { type ResponseMemory, ResponseQueue } from './response-queue.ts'
+import { type ResponseMemory, type StalledResponses, windowBytesMin } from './response-memory.ts'
+import { ResponseQueue } from './response-queue.ts'
+import type { Spool } from './spool.ts'
 
 /** The size of one read. With 1 MiB, the default limit of consumers, each partition of a fetch takes one. */
 const pieceBytes = 1024 * 1024
-/** The size of one read while the memory for responses is full. */
-const smallPieceBytes = 64 * 1024
+/** Fewer bytes in a row are not worth a read from the spool. */
+const evictedBytesMin = 1024
+/** A client is served until its socket is full or it proves fast, so it waits in line once and not for each piece. */
+const priorities = { 'keeping up': 'usual', unknown: 'newClient', slow: 'slowClient' } as const
 
 export interface StreamContext {
   readonly clock: Pick<Clock, 'monotonic'>
   readonly buffers: BufferPool
   readonly responseMemory: ResponseMemory
   readonly readLines: ReadLines
+  readonly spool: Pick<Spool, 'evict'>
 }
 
 export interface StreamOwner {
@@ -39,19 +50,19 @@ interface Section {
   unreadBytes: number
 }
 
-export class ResponseStream {
+export class ResponseStream implements StalledResponses {
   readonly #queue: ResponseQueue
   readonly #context: StreamContext
   readonly #owner: StreamOwner
   /** The connection's socket, which is idle only when the queue is empty too. */
   readonly #socket: RawSocket | undefined
-  /** What cannot be queued yet. The first section has unread bytes, and its buffers are in the queue. */
-  readonly #sections: Section[] = []
+  /** What cannot be queued yet. Except during an eviction, the first section has unread bytes and no buffers. */
+  #sections: Section[] = []
   /** The size of `#sections`: in buffers, which count against the memory for responses, and unread. */
   #heldBytes = 0
   #unreadBytes = 0
   /** 'reading' includes the wait for a slot. */
-  #state: 'idle' | 'reading' | 'closed' = 'idle'
+  #state: 'idle' | 'reading' | 'evicting' | 'closed' = 'idle'
 
   constructor(connection: Connection, context: StreamContext, owner: StreamOwner) {
     this.#queue = new ResponseQueue(connection, context.responseMemory, context.buffers)
@@ -76,6 +87,11 @@ export class ResponseStream {
     return this.#queue.stalledSinceMs
   }
 
+  /** See `ResponseQueue.windowBytes`. */
+  get windowBytes(): number {
+    return this.#queue.windowBytes
+  }
+
   /** Queues responses. @param references the pooled memory in `chunks`, released when the socket has sent it */
   add(chunks: readonly ResponsePart[], references: readonly Buffer[]): void {
     if (this.#sections.length === 0 && chunks.every(isInMemory)) {
@@ -98,11 +114,50 @@ export class ResponseStream {
   /** Writes as much as the socket accepts, and starts a read if that was everything in memory. */
   flush(nowMs: number): void {
     this.#queue.flush(nowMs)
+    const { responseMemory, readLines } = this.#context
+    if (this.#isEvictable) responseMemory.addStalled(this)
+    else responseMemory.removeStalled(this)
     const next = this.#sections[0]?.deferred
     if (next == null || this.#state !== 'idle' || this.#queue.stalledSinceMs !== null) return
     this.#state = 'reading'
     const { isCached } = next
-    this.#context.readLines[isCached ? 'cached' : 'disk'].run(() => this.#sendPiece(isCached))
+    const { pace } = this.#queue
+    const send = () => this.#sendPiece(isCached)
+    if (responseMemory.isShort && pace !== 'fast') readLines.small.run(send, priorities[pace])
+    else readLines[isCached ? 'cached' : 'disk'].run(send)
+  }
+
+  /** Replaces the buffers that the socket has not been given by deferred parts. They stay if the spool fails. */
+  async evict(): Promise<void> {
+    if (!this.#isEvictable) return
+    this.#state = 'evicting'
+    const queued = this.#queue.takeQueued()
+    this.#hold(sizeOf(queued))
+    this.#sections.unshift({ buffers: queued, references: [], deferred: null, unreadBytes: 0 })
+    const large = new Set<Section>()
+    for (const section of this.#sections) {
+      // The socket may still read this memory, so it is garbage-collected instead of released.
+      section.references = []
+      const bytes = sizeOf(section.buffers)
+      if (bytes >= evictedBytesMin) large.add(section)
+      else if (bytes > 0) section.buffers = [Buffer.concat(section.buffers)]
+    }
+    const runs = [...large].map(({ buffers }) => buffers)
+    const evicted = (runs.length > 0 ? await this.#context.spool.evict(runs) : null) ?? []
+    if (this.#isClosed) {
+      discardAll(evicted)
+      return
+    }
+    this.#sections = this.#sections.flatMap((section) => {
+      const deferred = large.has(section) ? evicted.shift() : undefined
+      if (deferred === undefined) return [section]
+      this.#hold(-deferred.length)
+      this.#unreadBytes += deferred.length
+      section.buffers = []
+      return [{ buffers: [], references: [], deferred, unreadBytes: deferred.length }, section]
+    })
+    this.#advance()
+    this.#continue()
   }
 
   /** To be called when the socket has sent everything that was written to it. */
@@ -113,6 +168,7 @@ export class ResponseStream {
   /** Drops all responses. */
   close(): void {
     this.#state = 'closed'
+    this.#context.responseMemory.removeStalled(this)
     for (const { deferred } of this.#sections) deferred?.discard()
     this.#sections.length = this.#unreadBytes = 0
     this.#hold(-this.#heldBytes)
@@ -123,23 +179,33 @@ export class ResponseStream {
     return this.#state === 'closed'
   }
 
+  get #isEvictable(): boolean {
+    return (
+      this.#state === 'idle' &&
+      this.stalledSinceMs !== null &&
+      this.#queue.queuedBytes + this.#heldBytes > windowBytesMin / 2
+    )
+  }
+
   async #sendPiece(isCached: boolean): Promise<void> {
-    const memory = this.#context.responseMemory
     try {
       // Small parts share a write. Each read may have the full size, so that no part is split just to fill a piece.
-      for (let bytes = 0; bytes < pieceBytes / 2; ) {
+      for (let bytes = 0; bytes < Math.min(pieceBytes, this.windowBytes) / 2; ) {
         const [section] = this.#sections
         if (section?.deferred?.isCached !== isCached) break
         const { bytes: size, unsent } = await this.#read(section, section.deferred)
         bytes += size
         const isSocketFull = unsent.length > 0 && sizeOf(unsent) < size
-        if (isSocketFull || this.stalledSinceMs !== null || memory.isFull) break
+        if (isSocketFull || this.stalledSinceMs !== null) break
       }
     } catch (error) {
       if (!this.#isClosed) this.#owner.onFailure(error)
       return
     }
-    if (this.#isClosed) return
+    if (!this.#isClosed) this.#continue()
+  }
+
+  #continue(): void {
     this.#state = 'idle'
     this.flush(this.#context.clock.monotonic())
     this.#owner.onProgress()
@@ -148,19 +214,21 @@ export class ResponseStream {
   /** Moves the next piece of the first section to the socket or the queue. Its memory is reserved during the read. */
   async #read(section: Section, deferred: DeferredBytes): Promise<Piece> {
     const memory = this.#context.responseMemory
-    const reserved = memory.reserve(Math.min(pieceBytes, section.unreadBytes))
+    const bytesMax = Math.min(pieceBytes, this.windowBytes)
+    const { charged } = memory.reserve(Math.min(bytesMax, section.unreadBytes))
     try {
-      const piece = await deferred.next(Math.max(reserved, smallPieceBytes), this.#socket)
+      const piece = await deferred.next(bytesMax, this.#socket)
       if (this.#isClosed) releaseAll(piece.unsent)
       else {
         section.unreadBytes -= piece.bytes
         this.#unreadBytes -= piece.bytes
+        this.#queue.countSent(piece.bytes - sizeOf(piece.unsent))
         this.#queue.add(piece.unsent, piece.unsent)
         this.#advance()
       }
       return piece
     } finally {
-      memory.used -= reserved
+      memory.release(charged)
     }
   }
 
@@ -183,6 +251,6 @@ export class ResponseStream {
 
   #hold(bytes: number): void {
     this.#heldBytes += bytes
-    this.#context.responseMemory.used += bytes
+    this.#context.responseMemory.countQueued(bytes)
   }
 }

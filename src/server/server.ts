@@ -18,11 +18,10 @@
  * | all pipelined requests    | queued.max.requests + the first of each   | their sockets are not read     |
  * | a connection, in one turn | connectionTurnRequestsMax, ~BytesMax      | it continues in the next turn  |
  * | a turn of the event loop  | turnMsMax, 4 MiB                          | requests wait for the next     |
- * | all requests in progress  | lograft.requests.bytes.max + one request  | sockets are not read           |
+ * | all requests in progress  | lograft.requests.bytes.max                | see request-memory.ts          |
  * | responses to one client   | connectionOutboundBytesMax + one response | its requests wait              |
- * | all responses             | lograft.responses.bytes.max               | a fetch holds one batch, and   |
- * |                           |                                           | a slow client has one response |
- * | reads of deferred records | 1 cached and 2 from disk, in one turn     | connections wait in line       |
+ * | all responses             | lograft.responses.bytes.max               | see response-memory.ts         |
+ * | reads of deferred records | 1 cached, 2 from disk, 1 for slow clients | connections wait in line       |
  * | a client that stalls      | lograft.connection.stalled.ms             | it is disconnected             |
  *
  * The HTTP port and the registry connect through the gateway, within the process or forwarded by a peer. Their
@@ -40,6 +39,7 @@ import type { Broker } from '../broker/broker.ts'
 import { clientAuthOf } from '../config/exposure.ts'
 import { httpListenerName } from '../config/http-listener.ts'
 import { type Listener, usesSasl, usesTls } from '../config/listeners.ts'
+import type { MemoryUses } from '../config/memory-budget.ts'
 import type { ApiHandler } from '../handlers/handler.ts'
 import { apiHandlers } from '../handlers/table.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
@@ -62,10 +62,12 @@ import { QuotaLedger } from './quotas/quota-ledger.ts'
 import { readLinesOf } from './read-slots.ts'
 import { RequestMemory } from './request-memory.ts'
 import { type ApiMetrics, type QuotaMetrics, RequestMetrics } from './request-metrics.ts'
-import { ResponseMemory } from './response-queue.ts'
+import { ResponseMemory } from './response-memory.ts'
+import type { Spool } from './spool.ts'
 import { WaitingConnections } from './waiting-connections.ts'
 
 export interface ServerOptions {
+  readonly spool: Spool
   /** The APIs that are served; by default all of them. */
   readonly handlers?: readonly ApiHandler[] | undefined
   /** Required for listeners that use SASL. */
@@ -106,7 +108,7 @@ export class Server {
   #isClosing = false
   readonly #whenEmpty = new WaitList()
 
-  constructor(broker: Broker, options: ServerOptions = {}) {
+  constructor(broker: Broker, options: ServerOptions) {
     const { handlers = apiHandlers, resources = unlimitedResources, addressOverrides = new Map() } = options
     const { clock } = broker.world
     const limits = limitsOf(broker.settings, resources)
@@ -129,7 +131,8 @@ export class Server {
       quotas: new QuotaLedger(broker.image.quotas, clock, (event) => broker.event(event)),
       requestMemory: new RequestMemory(limits.requestBytesMax),
       unauthenticatedBytes: { used: 0 },
-      responseMemory: new ResponseMemory(limits.responseBytesMax),
+      responseMemory: new ResponseMemory(limits.responseBytesMax, clock),
+      spool: options.spool,
       readLines: readLinesOf(broker.loopBudget),
       pipelined: { count: 0 },
       loopBudget: broker.loopBudget,
@@ -188,6 +191,14 @@ export class Server {
     return {
       requestBytes: this.#context.requestMemory.used,
       outboundBytes: this.#context.responseMemory.used,
+    }
+  }
+
+  get memoryUses(): Pick<MemoryUses, 'requests' | 'responses'> {
+    const { requestMemory, responseMemory, limits } = this.#context
+    return {
+      requests: { bytes: requestMemory.used, bytesMax: limits.requestBytesMax },
+      responses: { bytes: responseMemory.used, bytesMax: limits.responseBytesMax },
     }
   }
 

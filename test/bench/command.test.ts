@@ -70,6 +70,7 @@ const cases: readonly Case[] = [
   { args: ['start', '--only', 'one'], metric: 'start, ms', columns: 3, skip: kafkaJars.skip },
   { args: ['restart', '--only', 'log'], metric: 'start after kill -9, ms', columns: 1 },
   { args: ['retention', '--only', 'start'], metric: 'files per partition', columns: 1 },
+  { args: ['memory', '--only', 'week'], metric: 'peak MB', columns: 1 },
   { args: ['client', '--only', 'batched-1024,consume-1024'], metric: 'records/s', columns: 3 },
   { args: ['kafkajs', '--only', 'batched,each-message'], metric: 'messages/s', columns: 3 },
   { args: ['queues'], metric: 'jobs/s', columns: 5, skip: bullmqSkip },

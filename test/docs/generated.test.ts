@@ -9,6 +9,7 @@ import { eventCatalog } from './event-catalog.ts'
 import { eventsInSource } from './event-scan.ts'
 import { eventsPage } from './events-page.ts'
 import { httpPage } from './http-page.ts'
+import { memoryPage } from './memory-page.ts'
 import { metricsPage } from './metrics-page.ts'
 import { settingsPage } from './settings-page.ts'
 import { testKitPage } from './test-kit-page.ts'
@@ -22,6 +23,7 @@ const pages = {
   'data-directory.md': dataDirectoryPage,
   'events.md': eventsPage,
   'http.md': httpPage,
+  'memory.md': memoryPage,
   'metrics.md': metricsPage,
   'settings.md': settingsPage,
   'testing.md': testKitPage,

@@ -7,7 +7,9 @@ import { NodeClock } from '../../src/io/node-clock.ts'
 import { NodeNet } from '../../src/io/node-net.ts'
 import type { Connection } from '../../src/io/world.ts'
 import { Channel } from '../../src/peers/channel.ts'
-import { ResponseMemory, ResponseQueue } from '../../src/server/response-queue.ts'
+import { ResponseMemory } from '../../src/server/response-memory.ts'
+import { ResponseQueue } from '../../src/server/response-queue.ts'
+import { ManualClock } from '../server/world.ts'
 import { PoisonedBuffers } from '../support/poisoned-buffers.ts'
 
 const host = '127.0.0.1'
@@ -52,7 +54,7 @@ t.test('responses are sent unchanged to a slow client', async (t) => {
   const { near, far } = await pair(t)
   far.pause()
   const buffers = new PoisonedBuffers()
-  const outbound = new ResponseQueue(near, new ResponseMemory(2 ** 30), buffers)
+  const outbound = new ResponseQueue(near, new ResponseMemory(2 ** 30, new ManualClock()), buffers)
   near.onDrain = () => {
     outbound.drained(clock.monotonic())
     outbound.flush(clock.monotonic())

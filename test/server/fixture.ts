@@ -17,12 +17,17 @@ import type { AnyApi, RequestInput, ResponseOf } from '../../src/protocol/notati
 import { BrokerAuthentication } from '../../src/security/authentication/broker-authentication.ts'
 import { addressOverridesOf } from '../../src/server/connection-counts.ts'
 import { Server } from '../../src/server/server.ts'
+import { Spool } from '../../src/server/spool.ts'
+import { SimDisk } from '../../src/testkit/world/sim-disk.ts'
 import { PoisonedBuffers } from '../support/poisoned-buffers.ts'
 import { type SettingValues, settingsOf } from '../support/settings.ts'
 import { ManualClock, MemoryNet } from './world.ts'
 
 export interface Fixture<N extends Net = MemoryNet, C extends Clock = ManualClock> {
   readonly server: Server
+  readonly spool: Spool
+  readonly disk: SimDisk
+  readonly space: { spareBytes: number }
   readonly net: N
   readonly clock: C
   readonly events: BrokerEvent[]
@@ -70,11 +75,19 @@ export async function startServer(
   await authentication.open([listener])
   const resolve = async (host: string) => (host === 'client.test' ? ['10.0.0.1'] : [])
   const addressOverrides = await addressOverridesOf(held, resolve, () => {})
-  const server = new Server(broker, { handlers, authentication, addressOverrides })
+  const disk = new SimDisk()
+  const space = { spareBytes: Infinity, take: () => {} }
+  const spool = new Spool({
+    world: { ...broker.world, disk: disk.mount() },
+    dataDir: '/data',
+    space,
+    onEvent: (event) => broker.event(event),
+  })
+  const server = new Server(broker, { handlers, spool, authentication, addressOverrides })
   const { port } = await server.listen(listener)
   const { net, clock } = world
   const client = async () => new Client(await net.connect({ host: '127.0.0.1', port, timeoutMs: 5000 }))
-  return { server, net, clock, events, image, authentication, client }
+  return { server, spool, disk, space, net, clock, events, image, authentication, client }
 }
 
 /** Frames are read in their order of arrival. */

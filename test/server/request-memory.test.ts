@@ -24,6 +24,7 @@ t.test(
   async (t) => {
     const memory = new RequestMemory(100)
     memory.take(100)
+    memory.incompleteBytes = 100
     const [first, second, third] = [
       new ReadingConnection(memory),
       new ReadingConnection(memory),
@@ -55,8 +56,10 @@ t.test('incomplete requests that fill the memory do not wait for each other fore
     receive(): void {
       memory.take(10)
       this.bytes += 10
+      memory.incompleteBytes += 10
       if (this.bytes === 80) {
         whole++
+        memory.incompleteBytes -= 80
         memory.leave(this)
         memory.release(80)
       } else this.isReading = memory.mayRead(this)

@@ -2,7 +2,9 @@
 import t from 'tap'
 import { BufferPool, unpooledBuffers } from '../../src/base/buffer-pool.ts'
 import type { Connection } from '../../src/io/world.ts'
-import { ResponseMemory, ResponseQueue } from '../../src/server/response-queue.ts'
+import { ResponseMemory } from '../../src/server/response-memory.ts'
+import { ResponseQueue } from '../../src/server/response-queue.ts'
+import { ManualClock } from './world.ts'
 
 const answerBytes = 8 * 1024 * 1024
 
@@ -22,7 +24,7 @@ class Socket implements Pick<Connection, 'write' | 'pendingBytes'> {
 
 function sendTo(delaysMs: (n: number) => number): Socket {
   const socket = new Socket()
-  const memory = new ResponseMemory(answerBytes)
+  const memory = new ResponseMemory(8 * answerBytes, new ManualClock())
   const queue = new ResponseQueue(socket as unknown as Connection, memory, unpooledBuffers)
   const answer = Buffer.alloc(answerBytes)
   for (let at = 0; at < answerBytes; at += 4) answer.writeUInt32BE(at, at)
@@ -56,7 +58,11 @@ t.test('a slow client gets small parts, so that its progress can be seen', async
 t.test('small responses are joined, in memory that is released when the socket has sent them', (t) => {
   const socket = new Socket()
   const buffers = new BufferPool({ bytesMax: 2 ** 20, sizeMin: 4096 })
-  const queue = new ResponseQueue(socket as unknown as Connection, new ResponseMemory(answerBytes), buffers)
+  const queue = new ResponseQueue(
+    socket as unknown as Connection,
+    new ResponseMemory(answerBytes, new ManualClock()),
+    buffers,
+  )
   const send = (text: string) => {
     queue.add([Buffer.from(text), Buffer.alloc(10_000, text)], [])
     queue.flush(0)

@@ -5,9 +5,9 @@ import type { DeferredBytes } from '../../src/io/deferred-bytes.ts'
 import { WaitList } from '../../src/io/waiting.ts'
 import type { Connection } from '../../src/io/world.ts'
 import { readLinesOf } from '../../src/server/read-slots.ts'
-import { ResponseMemory } from '../../src/server/response-queue.ts'
+import { ResponseMemory } from '../../src/server/response-memory.ts'
 import { ResponseStream } from '../../src/server/response-stream.ts'
-import { turns } from './world.ts'
+import { ManualClock, turns } from './world.ts'
 
 const KiB = 1024
 
@@ -22,11 +22,12 @@ class FullSocket implements Pick<Connection, 'write' | 'pendingBytes'> {
 }
 
 function listener(memoryBytes: number) {
-  const memory = new ResponseMemory(memoryBytes)
+  const memory = new ResponseMemory(memoryBytes, new ManualClock())
   const context = {
     clock: { monotonic: () => 0 },
     buffers: unpooledBuffers,
     responseMemory: memory,
+    spool: { evict: async () => null },
     readLines: readLinesOf({ nextTurn: () => turns(1) }),
   }
   const respond = (...parts: DeferredBytes[]) => {
@@ -58,18 +59,15 @@ function onDisk(length: number, read: () => Promise<void> = async () => {}): Def
   }
 }
 
-t.test('a piece is no larger than the free memory', async (t) => {
-  const { memory, respond } = listener(700 * KiB)
-  respond(onDisk(200 * KiB), onDisk(4096 * KiB))
-  await turns(3)
-  t.equal(memory.used, 700 * KiB)
-})
-
-t.test('concurrent reads share the free memory, and each gets at least 64 KiB', async (t) => {
-  const { memory, respond } = listener(1200 * KiB)
-  for (let i = 0; i < 4; i++) respond(onDisk(4096 * KiB))
-  await turns(5)
-  t.equal(memory.used, (1200 + 2 * 64) * KiB)
+t.test('once a quarter of the memory waits for clients, each further one gets 16 KiB', async (t) => {
+  const { memory, respond } = listener(8192 * KiB)
+  for (let i = 0; i < 10; i++) respond(onDisk(4096 * KiB))
+  await turns()
+  t.equal(
+    memory.used,
+    (2 * (1024 + 16) + 8 * 16) * KiB,
+    'the first two hold a piece, and a copy of one window',
+  )
 })
 
 t.test('a read that fails or outlives its connection returns its memory', async (t) => {
@@ -82,4 +80,21 @@ t.test('a read that fails or outlives its connection returns its memory', async 
   disk.resolveAll()
   await turns(3)
   t.equal(memory.used, 0)
+})
+
+t.test('while memory is short, a new client is served before those that were slow', async (t) => {
+  const { memory, respond } = listener(4096 * KiB)
+  memory.countQueued(1024 * KiB)
+  const served: string[] = []
+  const respondTo = (name: string) => respond(onDisk(4096 * KiB, async () => void served.push(name)))
+  const slow = ['a', 'b', 'c'].map(respondTo)
+  await turns()
+  for (const stream of slow) {
+    stream.drained(1000)
+    stream.flush(1000)
+  }
+  respondTo('new')
+  await turns()
+  t.strictSame(served.slice(0, 3), ['a', 'c', 'b'], 'the newest of the waiting new clients is first')
+  t.strictSame(served.slice(3), ['a', 'new', 'b', 'c'])
 })

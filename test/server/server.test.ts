@@ -294,7 +294,8 @@ t.test('responses in progress and those that wait leave less room for others', a
       granted.push(reserve(2_000_000))
       return { errorCode: 0, assignment: Buffer.alloc(800_000) }
     })
-    const { client } = await startServer([big], limits)
+    const { client, space } = await startServer([big], limits)
+    space.spareBytes = 0
     for (const one of [await client(), await client(), await client()]) {
       one.pause()
       one.ask(SyncGroup, 3, sync(1))
@@ -317,6 +318,7 @@ t.test('responses in progress and those that wait leave less room for others', a
     await turns()
     t.same(granted, [800_000, 248_576, 0])
     calls[0]?.resolve({ errorCode: 0, groups: [] })
+    calls[2]?.resolve({ errorCode: 0, groups: [] })
     calls[1]?.reject(new Error('it failed'))
     await turns()
     one.ask(ListGroups, 4, {})

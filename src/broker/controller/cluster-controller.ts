@@ -5,6 +5,7 @@
 import { Refused } from '../../base/errors.ts'
 import { countHosts } from '../../base/hosts.ts'
 import { uuidOf } from '../../base/uuid.ts'
+import type { MemoryUse } from '../../config/memory-budget.ts'
 import type { Settings } from '../../config/settings.ts'
 import { checkTieredConfigs, isTiered } from '../../config/tiered-configs.ts'
 import type { Clock, Random } from '../../io/world.ts'
@@ -301,6 +302,13 @@ export class ClusterController implements Controller {
   #unreachable(): number[] {
     const { image, peers, fullDisks } = this.#options
     return [...image.brokers.keys()].filter((id) => !peers.isAlive(id) || fullDisks.has(id))
+  }
+
+  get partitionsUse(): MemoryUse {
+    return {
+      bytes: this.#options.image.topics.partitions * partitionBytes,
+      bytesMax: this.#partitionsMax() * partitionBytes,
+    }
   }
 
   #partitionsMax(): number {

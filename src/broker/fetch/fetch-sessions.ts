@@ -4,6 +4,7 @@
  * @source KIP-227
  */
 
+import type { MemoryUse } from '../../config/memory-budget.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { World } from '../../io/world.ts'
 import type { FetchSession } from './fetch-session.ts'
@@ -44,6 +45,17 @@ export class FetchSessions {
   constructor(world: Pick<World, 'clock' | 'random'>, settings: Settings) {
     this.#world = world
     this.#settings = settings
+  }
+
+  get #partitionsMax(): number {
+    return this.#settings.getWithin(
+      'lograft.fetch.session.partitions.max',
+      this.#settings.heapShare('fetch sessions') / partitionBytes,
+    )
+  }
+
+  get memoryUse(): MemoryUse {
+    return { bytes: this.#partitions * partitionBytes, bytesMax: this.#partitionsMax * partitionBytes }
   }
 
   get metrics(): FetchSessionMetrics {
@@ -109,13 +121,7 @@ export class FetchSessions {
   #evictToFit({ size, isCacheable }: FetchSession): boolean {
     if (!isCacheable) return false
     let excessSlots = this.#slots.size + 1 - this.#settings.get('max.incremental.fetch.session.cache.slots')
-    let excessPartitions =
-      this.#partitions +
-      size -
-      this.#settings.getWithin(
-        'lograft.fetch.session.partitions.max',
-        this.#settings.heapShare('fetch sessions') / partitionBytes,
-      )
+    let excessPartitions = this.#partitions + size - this.#partitionsMax
     const fits = (): boolean => excessSlots <= 0 && excessPartitions <= 0
     if (fits()) return true
     const victims: Slot[] = []

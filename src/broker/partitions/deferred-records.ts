@@ -8,6 +8,7 @@
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { DeferredBytes, Piece } from '../../io/deferred-bytes.ts'
+import { EvictedBytes } from '../../io/evicted-bytes.ts'
 import type { RawSocket } from '../../io/world.ts'
 import type {
   FetchLimits,
@@ -28,6 +29,11 @@ export interface RecordSource {
   onUnfit(cause: unknown): void
 }
 
+/** A piece may exceed its limit by this much, rather than have its batch read twice. */
+const slackBytes = 4096
+/** A caller that accepts pieces of this size is not short of memory, and gets whole batches. */
+const ampleBytes = 1024 * 1024
+
 export class DeferredRecords implements DeferredBytes {
   readonly length: number
   readonly isCached: boolean
@@ -37,6 +43,8 @@ export class DeferredRecords implements DeferredBytes {
   #offset: number
   #bytesLeft: number
   #followsEmptyBatch = false
+  /** The batch before `#offset`, while it is sent in several pieces. */
+  #largeBatch: EvictedBytes | null = null
 
   /** @param preceding the batches that the response has just before the extent */
   constructor(source: RecordSource, pinned: PinnedExtent, preceding: readonly Buffer[]) {
@@ -51,6 +59,38 @@ export class DeferredRecords implements DeferredBytes {
   }
 
   async next(bytesMax: number, socket: RawSocket | undefined): Promise<Piece> {
+    if (this.#largeBatch === null) {
+      const start = this.length - this.#bytesLeft
+      const piece = await this.#nextBatches(bytesMax, socket)
+      if (piece.bytes <= bytesMax + slackBytes || bytesMax >= ampleBytes) {
+        this.#releaseIfRead()
+        return piece
+      }
+      this.#largeBatch = this.#evict(piece.unsent, start)
+    }
+    return await this.#largeBatch.next(bytesMax)
+  }
+
+  /** Frees a batch that has passed all checks of a read, so that a slow client holds only a piece of it. */
+  #evict(batch: readonly Buffer[], start: number): EvictedBytes {
+    const evicted = new EvictedBytes(batch, {
+      isCached: this.isCached,
+      read: (at, length) => this.#pinned.readBytes(start + at, length),
+      release: () => {
+        this.#largeBatch = null
+        this.#releaseIfRead()
+      },
+    })
+    releaseAll(batch)
+    return evicted
+  }
+
+  #releaseIfRead(): void {
+    if (this.#bytesLeft === 0) this.#pinned.release()
+  }
+
+  /** The result exceeds `bytesMax` only if it is a single batch, none of which has been sent. */
+  async #nextBatches(bytesMax: number, socket: RawSocket | undefined): Promise<Piece> {
     const maxBytes = Math.min(bytesMax, this.#bytesLeft)
     const limits = { boundOffset: this.#endOffset, maxBytes, minOne: true, isRelayed: true }
     try {
@@ -128,7 +168,6 @@ export class DeferredRecords implements DeferredBytes {
     const hasAnnouncedSize =
       nextOffset === this.#endOffset ? this.#bytesLeft === 0 : bytes > 0 && this.#bytesLeft > 0
     if (!hasAnnouncedSize) this.#reject(piece, 'have changed')
-    if (this.#bytesLeft === 0) this.#pinned.release()
     return piece
   }
 

@@ -6,6 +6,7 @@
 
 import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import type { MemoryUse } from '../../config/memory-budget.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
@@ -51,7 +52,6 @@ const shortageBackoffs = 4
  * roll itself uses a few disk blocks.
  */
 const urgentRollBytesMin = 16_384
-const memoryShare = 1 / 16
 /** The throttle accumulates shorter delays, because a timer for each would cost more than the delay itself. */
 const pauseMsMin = 10
 
@@ -69,6 +69,7 @@ export class LogCleaner extends BackgroundLoop {
   /** The offset of the malformed batch that was reported last, so that later rounds do not report it again. */
   readonly #reportedMalformed = new WeakMap<Partition, number>()
   readonly #horizonClocks = new WeakMap<Partition, HorizonClock>()
+  #keyMapBytes = 0
   #bytesRemoved = 0
   #recordsRemoved = 0
   #dirtyRatioMax = 0
@@ -200,9 +201,16 @@ export class LogCleaner extends BackgroundLoop {
     })
   }
 
+  get memoryUse(): MemoryUse {
+    return {
+      bytes: this.#keyMapBytes,
+      bytesMax: this.#options.settings.bufferShare('compaction keys', this.#options.memoryBytes),
+    }
+  }
+
   /** Runs one round of compaction on a partition. Resolves with whether anything was compacted. */
   async #clean(partition: Partition): Promise<boolean> {
-    const { clock, loopBudget, settings, memoryBytes, recompressionThread, onEvent } = this.#options
+    const { clock, loopBudget, recompressionThread, onEvent } = this.#options
     const { name, replica } = partition
     const startMs = clock.monotonic()
     const { deleteRetentionMs } = partition.settings
@@ -215,7 +223,10 @@ export class LogCleaner extends BackgroundLoop {
         expiryTimeOf,
         deleteRetentionMs,
         removalOffset: this.#options.removalOffsets.of(partition).offset,
-        keyMapBytesMax: settings.getWithin('log.cleaner.dedupe.buffer.size', memoryBytes * memoryShare),
+        keyMapBytesMax: this.memoryUse.bytesMax,
+        onKeyMap: (bytes) => {
+          this.#keyMapBytes = bytes
+        },
         budget: loopBudget,
         thread: recompressionThread,
         throttle: { wait: (bytes) => this.#throttle(bytes) },
@@ -242,6 +253,8 @@ export class LogCleaner extends BackgroundLoop {
       if (!(error instanceof Faulted || error instanceof Refused)) throw error
       if (error instanceof Faulted && !partition.isClosed) this.#compactionFailed(partition, error)
       return false
+    } finally {
+      this.#keyMapBytes = 0
     }
   }
 

@@ -2,6 +2,8 @@
 
 import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import type { StateKind } from '../../config/heap-shares.ts'
+import { type MemoryUse, sumOfParts } from '../../config/memory-budget.ts'
 import type { Settings } from '../../config/settings.ts'
 import { Executor } from '../../executor/executor.ts'
 import type { Clock } from '../../io/world.ts'
@@ -73,6 +75,12 @@ export abstract class MachineTopic<
   #publish(executor: Executor<State, Command, Change, Volatile, Replies>, partition: Partition): void {
     this.executors[partition.index] = executor
     if (executor.isReady) this.serves(executor, partition)
+  }
+
+  /** What one kind of state takes in the partitions that are open here. @param partBytesMax replaces the limit of each */
+  memoryUse(kind: StateKind, partBytesMax?: number): MemoryUse {
+    const parts = [...this.#running.values()].map(({ executor }) => executor.memoryUse(kind))
+    return sumOfParts(parts.map(({ bytes, bytesMax }) => ({ bytes, bytesMax: partBytesMax ?? bytesMax })))
   }
 
   /** Stops the machine of a partition whose replica is about to be closed. */

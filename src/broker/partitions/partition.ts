@@ -18,6 +18,7 @@ import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { DeferredBytes } from '../../io/deferred-bytes.ts'
 import type {
   AbortedTransaction,
+  ExtentLimits,
   FetchLimits,
   PinnedExtent,
   ReadBatches,
@@ -483,11 +484,11 @@ export class Partition {
    */
   deferrableExtent(
     offset: number,
-    { maxBytes, boundOffset }: { maxBytes: number; boundOffset: number },
+    { maxBytes, boundOffset, minOne = false }: ExtentLimits,
   ): PinnedExtent | null {
     const { log, highWatermark } = this.replica
     if (this.#settings.isCompacted || offset < this.#deferrableFrom) return null
-    return log.pinExtent(offset, { maxBytes, boundOffset: Math.min(boundOffset, highWatermark) })
+    return log.pinExtent(offset, { maxBytes, minOne, boundOffset: Math.min(boundOffset, highWatermark) })
   }
 
   /** @param preceding the batches that the response has just before the extent */

@@ -1,8 +1,10 @@
 /** The share sessions of this broker, and the deliveries in the partitions that it leads. */
+
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { sumOf } from '../../base/sum.ts'
 import { groupConfigOf, type ShareConfig } from '../../config/group-settings.ts'
+import type { MemoryUse } from '../../config/memory-budget.ts'
 import type { Settings } from '../../config/settings.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
 import type { Clock, Random } from '../../io/world.ts'
@@ -78,6 +80,17 @@ export class ShareGroups implements DeliveryHost {
     }
   }
 
+  get waitingUse(): MemoryUse {
+    return this.#waitingLimit.memoryUse
+  }
+
+  get sessionsUse(): MemoryUse {
+    return {
+      bytes: this.#sessionPartitions() * sessionPartitionBytes,
+      bytesMax: this.#settings.heapShare('share sessions'),
+    }
+  }
+
   configOf(groupId: string): ShareConfig {
     const configs = this.#image.groupConfigs.get(groupId) ?? noConfigs
     const config = this.#configs.get(configs) ?? groupConfigOf(this.#settings, configs).share
@@ -118,12 +131,17 @@ export class ShareGroups implements DeliveryHost {
     throw refusal
   }
 
+  #sessionPartitions(): number {
+    let partitions = 0
+    for (const one of this.#sessions.values()) partitions += one.partitions.size
+    return partitions
+  }
+
   #sizeRefusal(session: ShareSession): Refused | null {
     const partitionsMax = this.sessionPartitionsMax
     if (session.partitions.size > partitionsMax)
       return new Refused('INVALID_REQUEST', `a share session can have at most ${partitionsMax} partitions`)
-    let partitions = 0
-    for (const one of this.#sessions.values()) partitions += one.partitions.size
+    const partitions = this.#sessionPartitions()
     if (partitions * sessionPartitionBytes <= this.#settings.heapShare('share sessions')) return null
     return new Refused(
       'SHARE_SESSION_LIMIT_REACHED',

@@ -4,6 +4,7 @@
  *
  * Counting the records visits every share partition, so a count is reused for a second, unless many were added since.
  */
+import type { MemoryUse } from '../../config/memory-budget.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Clock } from '../../io/world.ts'
 import type { WaitingChanges } from '../../machines/share-state/state.ts'
@@ -34,6 +35,10 @@ export class WaitingLimit {
     )
     this.#clock = options.clock
     this.#count = count
+  }
+
+  get memoryUse(): MemoryUse {
+    return { bytes: this.#count() * recordBytes, bytesMax: this.recordsMax * recordBytes }
   }
 
   /** How many waiting records a share partition may have, now that these changes are stored. */

@@ -30,6 +30,7 @@ export const brokerEntries: readonly LayoutEntry[] = [
   ['accept-loss-<topic id>-<index>', 'an operator', false, 'yes', 'Lets a replica continue without what it has lost. The next start acts on it and removes it.'],
   ['clock', 'broker/clocks', true, 'yes', 'The time when the broker last ran, by which it notices a jump of the clock.'],
   ['reserve/<number>', 'broker/storage', false, 'yes', 'Holds disk space for the writes that free a full disk. Its content has no meaning.'],
+  ['spool/<number>', 'server', false, 'yes', 'A part of a request or response of a slow client, while memory is short. A start removes it.'],
   ['object-store', 'remote/stores', false, 'yes', 'The address of the object store that has last worked.'],
   ['wal/<generation>-<id>.wal', 'log/wal', true, 'no', 'The write-ahead log: copies of small writes to all partitions, until a checkpoint has synced their segments.'],
   ['wal-in-use/<generation>-<id>.wal', 'log/wal', true, 'no', 'An empty marker. The broker does not start without the file of this name in `wal/`.'],

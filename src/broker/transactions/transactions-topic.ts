@@ -2,8 +2,10 @@
  * Runs a transactions machine on each partition of the internal topic __transaction_state that is open here. Where this
  * broker leads, it passes each prepared transaction to `Completions`, which writes the markers.
  */
+
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import type { MemoryUse } from '../../config/memory-budget.ts'
 import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { TransactionVolatile } from '../../machines/transactions/apply.ts'
 import type { TransactionChange } from '../../machines/transactions/changes.ts'
@@ -40,6 +42,10 @@ export class TransactionsTopic extends MachineTopic<
     this.#options = options
     this.#events = limitEvents(options)
     this.#completions = completions
+  }
+
+  get idsUse(): MemoryUse {
+    return this.memoryUse('transactional ids', this.#idsMax * transactionalIdBytes)
   }
 
   protected override createMachine(partitions: number): TransactionsMachine {

@@ -28,6 +28,7 @@ import type { Topic } from '../../machines/cluster/state.ts'
 import { type Fetch, fetchSessionEpoch } from '../../protocol/apis/fetch.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import type { RequestContext } from '../handler.ts'
+import type { MemoryShortage } from '../request-context.ts'
 import type { FetchPlan } from './fetch-plan.ts'
 import type { FetchStatus } from './fetch-status.ts'
 import { LeaderHints, type NodeEndpoint } from './leader-hints.ts'
@@ -52,6 +53,7 @@ export interface ResponseLimits {
   readonly bytes: number
   /** Of the records that are in memory until the response is sent. */
   readonly heldBytes: number
+  readonly shortage: MemoryShortage | null
 }
 
 /** The records that were read from one partition. */
@@ -89,6 +91,8 @@ const turnBytes = 1024 * 1024
 const partBytes = 2 * 1024 * 1024
 /** A response is nearly full when its free space is less than this fraction of the bytes that it has. */
 const nearlyFullShare = 1 / 4
+/** A generous estimate of the heap that a deferred extent takes, with its pins. */
+const extentHeapBytes = 4096
 
 export class FetchResponse {
   readonly #context: RequestContext
@@ -106,6 +110,8 @@ export class FetchResponse {
   #heldBytes = 0
   /** Whether a partition has had the chance to fill the rest of the nearly full response. */
   #isToppedUp = false
+  /** Whether a large batch may be read into memory. A response waits for that only once. */
+  #admission: boolean | Promise<boolean> | undefined
   /** The extents that were pinned for this response, and those among them that it contains. */
   readonly #pinned: PinnedExtent[] = []
   readonly #deferred = new Set<PinnedExtent>()
@@ -204,7 +210,9 @@ export class FetchResponse {
     // Use the bounds that `#prepare` captured, when this broker was known to serve the partition.
     const boundOffset =
       this.#isolation === 'read_committed' ? response.lastStableOffset : response.highWatermark
+    const needsAdmission = this.#needsAdmission(availableBytes, partitionMaxBytes)
     if (partition.isRemote(fetchOffset)) {
+      if (needsAdmission && !(await this.#admitBatch())) return 0
       const limits = { maxBytes: this.#holdable(maxBytes), minOne: this.#bytes === 0, boundOffset }
       let read: RemoteBatches
       try {
@@ -219,6 +227,7 @@ export class FetchResponse {
       return await this.#readPartition(partition, local, response, availableBytes)
     }
     let pinned = this.#extentToDefer(partition, fetchOffset, { maxBytes, boundOffset }, availableBytes)
+    if (pinned === null && needsAdmission && !(await this.#admitBatch())) return 0
     const freeBytes = this.#holdable(this.#bytesLeft)
     if (pinned === null && freeBytes < availableBytes && freeBytes < this.#bytes * nearlyFullShare) {
       // Only the first such partition may fill the remaining space. Less than a batch is free after it, so a read of
@@ -236,7 +245,7 @@ export class FetchResponse {
       // Return the records that were read before the error, if any. The next fetch gets the error.
       if (records.bytes === 0) return this.#readFailed(partition, fetchOffset, response, error)
     }
-    if (records.nextOffset !== pinned?.extent.offset) pinned = null
+    if (pinned !== null && records.nextOffset !== Math.max(fetchOffset, pinned.extent.offset)) pinned = null
     const extent = pinned?.extent
     const bytes = records.bytes + (extent?.bytes ?? 0)
     if (bytes > 0 && this.#isolation === 'read_committed') {
@@ -266,6 +275,19 @@ export class FetchResponse {
     return !serviceListeners.includes(this.#context.listener)
   }
 
+  /** Whether memory is short, and a read may return a large first batch, to which no limit applies. */
+  #needsAdmission(availableBytes: number, partitionMaxBytes: number): boolean {
+    if (this.#limits.shortage === null || this.#bytes > 0) return false
+    return (
+      availableBytes >= Math.min(partitionMaxBytes, this.#context.broker.settings.knobs.fetchDeferredBytesMin)
+    )
+  }
+
+  #admitBatch(): boolean | Promise<boolean> {
+    this.#admission ??= this.#limits.shortage?.admitBatch() ?? true
+    return this.#admission
+  }
+
   get #bytesLeft(): number {
     return this.#limits.bytes - this.#bytes
   }
@@ -286,7 +308,11 @@ export class FetchResponse {
     const bytes = Math.min(availableBytes, limits.maxBytes)
     const immediateBytes = Math.min(fetchImmediateBytes, this.#limits.heldBytes)
     if (bytes < fetchDeferredBytesMin || this.#heldBytes + bytes <= immediateBytes) return null
-    const pinned = this.#isRelayed ? partition.deferrableExtent(offset, limits) : null
+    if (!this.#isRelayed) return null
+    const { shortage } = this.#limits
+    if (shortage !== null && this.#deferred.size * extentHeapBytes >= shortage.windowBytes) return null
+    const minOne = shortage !== null && this.#bytes === 0
+    const pinned = partition.deferrableExtent(offset, { ...limits, minOne })
     if (pinned === null) return null
     this.#pinned.push(pinned)
     return pinned.extent.bytes >= fetchDeferredBytesMin ? pinned : null

@@ -96,8 +96,10 @@ async function serve(request: Request, context: RequestContext, session: FetchSe
     // Limit the read to the reservation only when memory is short, because `availableBytes` is estimated from the
     // sparse index and may be too low.
     const needed = Math.min(heldMax, plan.availableBytes)
+    const shortage = context.memoryShortage?.() ?? null
     const granted = context.reserve(needed)
-    const limits = { bytes: limit, heldBytes: granted < needed ? granted : heldMax }
+    const heldBytes = Math.min(granted < needed ? granted : heldMax, shortage?.windowBytes ?? Infinity)
+    const limits = { bytes: limit, heldBytes, shortage }
     return await new FetchResponse(request, context, plan, limits).read(session)
   } finally {
     session.endFetch()

@@ -78,7 +78,7 @@ export class ShareFetchPlan {
           continue
         }
         isOver ||= waitMs() <= 0 || this.#isUrgent
-        const acquired = isOver || this.#hasMinBytes() ? await this.#acquire() : []
+        const acquired = isOver || this.#hasMinBytes() ? await this.#acquire(confirm) : []
         await Promise.all([confirm(), ...acquired.map((one) => this.#deliver(one, proven))])
         if (acquired.length > 0 || isOver || this.#isUrgent) return true
         const woken = await this.#wait(waitMs())
@@ -152,7 +152,14 @@ export class ShareFetchPlan {
     })
   }
 
-  async #acquire(): Promise<Acquired[]> {
+  async #acquire(confirm: () => Promise<unknown>): Promise<Acquired[]> {
+    const admission = this.#context.memoryShortage?.()?.admitBatch() ?? true
+    if (admission !== true) {
+      // Neither other members nor the acknowledgements of this one wait for its memory.
+      for (const { partition } of this.#sources) partition.unclaim(this)
+      const [isAdmitted] = await Promise.all([admission, confirm()])
+      if (!isAdmitted) return []
+    }
     const acquired: Acquired[] = []
     const left = { records: this.#limits.maxRecords, bytes: this.#limits.maxBytes }
     for (const source of this.#sources) {

@@ -36,6 +36,10 @@ export class OffsetMap {
     this.#offsets = new Float64Array(this.#slots)
   }
 
+  get bytes(): number {
+    return this.#slots * bytesPerSlot
+  }
+
   /** The offset of the key in [from, end) of `bytes`; -1 when the map does not have it. */
   get(bytes: Buffer, from: number, end: number): number {
     return this.#offsets[this.#find(bytes, from, end)]! - 1

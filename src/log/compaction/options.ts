@@ -52,6 +52,8 @@ export interface CompactionOptions extends CompactionLimits {
   readonly removalOffset?: number
   /** The most memory for the map of keys, 32 bytes for each (`log.cleaner.dedupe.buffer.size`). */
   readonly keyMapBytesMax: number
+  /** Called with the size of that map when it is allocated. */
+  readonly onKeyMap?: (bytes: number) => void
   readonly budget: Pick<LoopBudget, 'yieldIfSpent'>
   /** The worker thread for large batches. Without it they too are compressed and decompressed on the event loop. */
   readonly thread?: Pick<WorkerThread<RecompressionTask, RecompressionOutcome>, 'run'> | undefined

@@ -5,7 +5,14 @@
 
 import { release, releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import type { FetchLimits, FileRecords, PinnedExtent, ReadBatches, RecordPlace } from '../log.ts'
+import type {
+  ExtentLimits,
+  FetchLimits,
+  FileRecords,
+  PinnedExtent,
+  ReadBatches,
+  RecordPlace,
+} from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { ReadSlice } from './batch-cursor.ts'
@@ -116,9 +123,9 @@ export class LogReader {
   }
 
   /** See Log.pinExtent. @throws Faulted */
-  pinExtent(offset: number, { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>): PinnedExtent | null {
+  pinExtent(offset: number, { boundOffset, maxBytes, minOne = false }: ExtentLimits): PinnedExtent | null {
     const { start, readableEnd } = this.#log
-    const limits = { boundOffset: Math.min(boundOffset, readableEnd), maxBytes }
+    const limits = { boundOffset: Math.min(boundOffset, readableEnd), maxBytes, minOne }
     if (offset < start || offset >= limits.boundOffset) return null
     const extent = extentIn(this.#log, offset, limits, this.#segmentReader)
     if (extent === null || !this.#context.files.mayPin(extent.spans.map(({ segment }) => segment.file)))

@@ -12,7 +12,13 @@ import * as batch from '../../records/batch.ts'
 import type { FilePin } from '../files/file-pool.ts'
 import type { FetchLimits, IndexedExtent, PinnedExtent, ReadBatches } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
-import { contentProblem, damaged, headerProblem, type Segment } from '../segment/segment.ts'
+import {
+  contentProblem,
+  damaged,
+  headerProblem,
+  type OffsetPosition,
+  type Segment,
+} from '../segment/segment.ts'
 import type { ReadableLog, SegmentReader } from './segment-reader.ts'
 
 /** Whole batches between two positions of a segment. */
@@ -30,21 +36,22 @@ interface LocatedExtent extends IndexedExtent {
 export function extentIn(
   { segments, controlEntries }: Pick<ReadableLog, 'segments' | 'controlEntries'>,
   offset: number,
-  { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>,
+  { boundOffset, maxBytes, minOne }: FetchLimits,
   reader: Pick<SegmentReader, 'isCached'>,
 ): LocatedExtent | null {
   const { list } = segments
   let index = segments.indexOf(offset)
   const first = list[index]
   if (first === undefined) return null
-  const floor = first.floorOfOffset(offset)
-  const from = floor.offset === offset ? floor : first.entryAfter(offset)
+  const floor = minOne ? first.locate(offset) : first.floorOfOffset(offset)
+  const from = minOne || floor.offset === offset ? floor : first.entryAfter(offset)
   const bytesBefore = from.position - floor.position
   const spans: FileSpan[] = []
   let bytes = 0
   let nextOffset = from.offset
   for (let segment = first, { position } = from; ; position = 0) {
-    const to = segment.lastBoundary(position + maxBytes - bytesBefore - bytes, boundOffset)
+    let to = segment.lastBoundary(position + Math.max(0, maxBytes - bytesBefore - bytes), boundOffset)
+    if (minOne && bytes === 0 && to.position <= position) to = batchEnd(segment, position, boundOffset) ?? to
     if (to.position > position) {
       spans.push({ segment, start: position, end: to.position })
       bytes += to.position - position
@@ -64,6 +71,14 @@ export function extentIn(
     spans,
     isCached: reader.isCached(first, from.position),
   }
+}
+
+/** Where the batch at `position` ends; null if that is beyond the bound or the segment. @throws Faulted */
+function batchEnd(segment: Segment, position: number, boundOffset: number): OffsetPosition | null {
+  const header = Buffer.allocUnsafe(batch.batchHeaderSize)
+  if (segment.read(header, position) < header.length) return null
+  const end = { offset: batch.nextOffset(header, 0), position: position + batch.batchSize(header, 0) }
+  return end.offset <= boundOffset && end.position <= segment.bytes ? end : null
 }
 
 export class PinnedSegments implements PinnedExtent {
@@ -112,10 +127,7 @@ export class PinnedSegments implements PinnedExtent {
     const { span, pin, position } = this.#locate(bytesRead)
     const load = async (length: number): Promise<Buffer> => {
       const buffer = this.#buffers.take(Math.min(length, span.end - position))
-      // A segment may have its last batches in memory, but flushes them before it closes its file.
-      const got = await (span.segment.unflushed === null
-        ? pin.read(buffer, position)
-        : span.segment.readAsync(buffer, position))
+      const got = await readPinned(span.segment, pin, buffer, position)
       if (got < batch.batchHeaderSize) throw damaged(span.segment.file.path, position, `${got} bytes`)
       return buffer.subarray(0, got)
     }
@@ -138,6 +150,14 @@ export class PinnedSegments implements PinnedExtent {
     return { batches: [buffer.subarray(0, bytes)], bytes, nextOffset }
   }
 
+  async readBytes(bytesRead: number, length: number): Promise<Buffer> {
+    const { span, pin, position } = this.#locate(bytesRead)
+    const buffer = this.#buffers.take(length)
+    const got = await readPinned(span.segment, pin, buffer, position)
+    if (got < length) throw damaged(span.segment.file.path, position, `${got} bytes`)
+    return buffer
+  }
+
   release(): void {
     this.#expiry?.cancel()
     for (const { pin } of this.#spans) pin.release()
@@ -156,6 +176,10 @@ export class PinnedSegments implements PinnedExtent {
     return this.#epochs.find(({ endOffset }) => offset < endOffset)?.epoch ?? this.extent.lastEpoch
   }
 }
+
+/** A segment may have its last batches in memory, but flushes them before it closes its file. */
+const readPinned = (segment: Segment, pin: FilePin, into: Buffer, position: number): Promise<number> =>
+  segment.unflushed === null ? pin.read(into, position) : segment.readAsync(into, position)
 
 const hasWholeBatch = (buffer: Buffer, at: number): boolean =>
   at + batch.batchHeaderSize <= buffer.length && at + batch.batchSize(buffer, at) <= buffer.length

@@ -18,6 +18,7 @@
  * Full blocks are written as they fill; the last one stays in memory until `flush`. A search goes through the
  * first entries of all blocks, which are in memory, and then through one block, which stays in memory until
  * the next one is read. So a segment of 1 GiB has 16 KiB of index in memory, and a small one next to nothing.
+ * The `IndexCache` bounds the sum: an index that it unloads is read again at its next use, as after a start.
  *
  * The index is a cache. Readers check the header of the batch that an entry leads to. A block's checksum is seeded with
  * the segment's base offset and the number of the block, so a block in the wrong place counts as damaged.
@@ -26,6 +27,7 @@ import { int64At, putInt32, putInt64, uint32At } from '../../base/big-endian.ts'
 import { partitionPoint } from '../../base/binary-search.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { File } from '../../io/world.ts'
+import type { CachedIndex, IndexCache } from './index-cache.ts'
 
 export const indexEntryBytes = 16
 /** A relative offset in the index is a uint32, but Kafka's clients and tools read it as an int32. */
@@ -34,6 +36,8 @@ export const relativeOffsetMax = 0x7fffffff
 const blockEntries = 512
 const crcSize = 4
 const blockSize = blockEntries * indexEntryBytes + crcSize
+/** The heap that the buffer objects of a loaded index take. */
+const overheadBytes = 512
 const noEntries = Buffer.alloc(0)
 
 /** Reads one column of the entry that begins `at`. */
@@ -47,10 +51,17 @@ export class IndexDamaged extends Error {
   override name = 'IndexDamaged'
 }
 
+/** The log of an index. */
+export interface IndexOwner {
+  readonly indexCache: IndexCache | undefined
+  readonly active: { readonly baseOffset: number } | null
+}
+
 /** Every method that reads entries may throw IndexDamaged. */
-export class SegmentIndex {
+export class SegmentIndex implements CachedIndex {
   readonly file: File
   readonly #baseOffset: number
+  #owner: IndexOwner | null = null
   #isLoaded: boolean
   /** Number of full blocks, which are in the file. */
   #blocks = 0
@@ -69,6 +80,34 @@ export class SegmentIndex {
     this.file = file
     this.#baseOffset = baseOffset
     this.#isLoaded = isNew
+  }
+
+  /** Makes the index count against the cache of its log. */
+  ownedBy(owner: IndexOwner): this {
+    this.#owner = owner
+    this.#updateCache()
+    return this
+  }
+
+  unload(): void {
+    this.#cached = noEntries
+    this.#cachedBlock = -1
+    // The active segment keeps its last block, because an append must not depend on a read.
+    if (this.#tailFlushed !== this.#tailCount || this.#owner?.active?.baseOffset === this.#baseOffset) return
+    this.#tail = this.#firstEntries = noEntries
+    this.#blocks = this.#tailCount = this.#tailFlushed = 0
+    this.#isLoaded = false
+  }
+
+  close(): void {
+    this.#owner?.indexCache?.delete(this)
+    this.#owner = null
+    this.file.close()
+  }
+
+  #updateCache(): void {
+    const bytes = this.#tail.length + this.#firstEntries.length + this.#cached.length
+    if (bytes > 0) this.#owner?.indexCache?.set(this, bytes + overheadBytes)
   }
 
   get count(): number {
@@ -108,6 +147,7 @@ export class SegmentIndex {
   }
 
   #valueOf(column: Column, entry: number): number {
+    this.#load()
     return column(this.#blockOf(entry), (entry % blockEntries) * indexEntryBytes)
   }
 
@@ -118,6 +158,7 @@ export class SegmentIndex {
     if (block !== this.#cachedBlock) {
       this.#cached = this.#read(block, blockEntries)
       this.#cachedBlock = block
+      this.#updateCache()
     }
     return this.#cached
   }
@@ -203,6 +244,7 @@ export class SegmentIndex {
 
   /** Writes the entries that are only in memory. @throws Faulted */
   flush(): void {
+    this.#updateCache()
     if (!this.#isLoaded || this.#tailFlushed === this.#tailCount) return
     this.#write(this.#tail.subarray(0, this.#tailCount * indexEntryBytes))
     this.#tailFlushed = this.#tailCount
@@ -237,6 +279,7 @@ export class SegmentIndex {
     }
     this.#tailFlushed = this.#tailCount
     this.#isLoaded = true
+    this.#updateCache()
   }
 
   #addFirstEntry(block: number, entries: Buffer): void {
@@ -246,7 +289,7 @@ export class SegmentIndex {
   }
 
   #readIfIntact(block: number, count: number): Buffer | null {
-    const bytes = Buffer.allocUnsafe(count * indexEntryBytes + crcSize)
+    const bytes = Buffer.allocUnsafeSlow(count * indexEntryBytes + crcSize)
     const got = this.file.read(bytes, block * blockSize)
     const entries = bytes.subarray(0, count * indexEntryBytes)
     return got === bytes.length && bytes.readUInt32BE(entries.length) === this.#crc(entries, block)

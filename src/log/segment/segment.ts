@@ -426,7 +426,7 @@ export class Segment implements SegmentSummary {
       this.#damage = damaged(this.file.path, totals.bytes, problem)
       throw this.#damage
     }
-    this.index.file.close()
+    this.index.close()
     this.#openedIndex = this.#store.openIndex(this.baseOffset, true)
     entries.forEach(this.#addEntry)
     this.#totals = totals
@@ -436,7 +436,7 @@ export class Segment implements SegmentSummary {
 
   close(): void {
     this.file.close()
-    this.index.file.close()
+    this.index.close()
   }
 
   /** Walks the batch headers from `from` to the batch that holds `offset`. */

@@ -5,10 +5,11 @@ import { partitionPoint } from '../../base/binary-search.ts'
 import type { File, RemoveOptions } from '../../io/world.ts'
 import { type SegmentFileKind, segmentPath } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
+import type { IndexCache } from './index-cache.ts'
 import { Segment, type SegmentContent, type SegmentStore } from './segment.ts'
-import { SegmentIndex } from './segment-index.ts'
+import { type IndexOwner, SegmentIndex } from './segment-index.ts'
 
-export class Segments implements SegmentStore {
+export class Segments implements SegmentStore, IndexOwner {
   readonly #context: LogContext
   readonly #list: Segment[] = []
   /** The segment that receives new batches; null if the next batch begins a new segment. */
@@ -42,6 +43,10 @@ export class Segments implements SegmentStore {
     return this.#context.settings().indexIntervalBytes
   }
 
+  get indexCache(): IndexCache | undefined {
+    return this.#context.indexCache
+  }
+
   openBatches(baseOffset: number): File {
     return this.#context.files.open(this.path(baseOffset, 'batches'), 'create')
   }
@@ -50,7 +55,7 @@ export class Segments implements SegmentStore {
     const { disk, files } = this.#context
     const path = this.path(baseOffset, 'index')
     if (isNew) disk.remove(path)
-    return new SegmentIndex(files.open(path, 'create'), baseOffset, isNew)
+    return new SegmentIndex(files.open(path, 'create'), baseOffset, isNew).ownedBy(this)
   }
 
   indexRebuilt({ baseOffset, file }: Segment, why: string): void {
@@ -65,6 +70,7 @@ export class Segments implements SegmentStore {
     assert(last === undefined || last.baseOffset < baseOffset, 'no two segments have the same files')
     assert(last === undefined || last.endOffset <= baseOffset, 'segments ascend')
     const segment = new Segment(baseOffset, this, content)
+    content?.index?.ownedBy(this)
     this.#list.push(segment)
     return segment
   }
@@ -127,6 +133,7 @@ export class Segments implements SegmentStore {
     assert(cleaned.baseOffset === sources[0]?.baseOffset, 'a cleaned segment begins where the old ones did')
     assert(cleaned.endOffset === sources.at(-1)?.endOffset, 'a cleaned segment ends where the old ones did')
     this.#list.splice(this.#list.indexOf(sources[0]), sources.length, cleaned)
+    cleaned.index.ownedBy(this)
     this.replacements++
   }
 

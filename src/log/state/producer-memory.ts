@@ -27,6 +27,12 @@ export class ProducerMemory {
     this.#onEviction = onEviction
   }
 
+  get bytes(): number {
+    let states = 0
+    for (const { size } of this.#logs.values()) states += size
+    return states * producerStateBytes
+  }
+
   added(directory: string, log: EvictableProducers, states: number): void {
     this.#logs.set(directory, log)
     this.#states += states

@@ -12,7 +12,8 @@ const topicBytes = 500
 const partitionBytes = 200
 
 export const transactionsFootprint: Footprint<TransactionsState, TransactionCommand, TransactionChange> = {
-  measure({ transactions }) {
+  measure({ transactions }, kind) {
+    if (kind === 'transactional ids') return transactions.size * transactionalIdBytes
     let bytes = 0
     for (const [id, { partitions }] of transactions) bytes += longIdBytes(id) + addedBytes(partitions)
     return bytes

@@ -1,4 +1,5 @@
 /** Limits the memory and the bandwidth that the uploads of a broker take. */
+import type { MemoryUse } from '../../config/memory-budget.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
@@ -26,17 +27,27 @@ export class UploadBudget {
   /** The bytes of earlier uploads that the rate limit had not allowed yet at `#debtMs`. */
   #debt = 0
   #debtMs = 0
+  #uploadingBytes = 0
 
   constructor(options: UploadBudgetOptions) {
     this.objectBytesMax = options.objectBytesMax
     this.#options = options
   }
 
+  get memoryUse(): MemoryUse {
+    return { bytes: this.#uploadingBytes, bytesMax: largeUploadsMax * this.objectBytesMax }
+  }
+
   /** Runs an upload of about `bytes` when the limits allow it, or at once after the scope is cancelled. */
   run<Result>(bytes: number, upload: () => Promise<Result>): Promise<Result> {
     const paced = async (): Promise<Result> => {
       await this.#line.run(() => this.#charge(bytes))
-      return await upload()
+      this.#uploadingBytes += bytes
+      try {
+        return await upload()
+      } finally {
+        this.#uploadingBytes -= bytes
+      }
     }
     return bytes > this.objectBytesMax * smallShare ? this.#large.run(paced) : paced()
   }

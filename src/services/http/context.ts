@@ -3,6 +3,7 @@
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Figures } from '../../broker/figures.ts'
 import type { BrokerStatus, ClusterReports, HostStatus } from '../../broker/status.ts'
+import type { MemoryUses } from '../../config/memory-budget.ts'
 import type { DurationHistogram } from '../../io/duration-histogram.ts'
 import type { EventCount } from '../../io/event-counter.ts'
 import type { Workers } from '../../io/workers.ts'
@@ -29,6 +30,8 @@ export interface HttpContext {
   /** For work that would stall the event loop. */
   readonly workers: Workers
   figures(): Figures
+  memoryUses(): MemoryUses
+  spoolBytes(): number
   requests(): readonly ApiMetrics[]
   authentications(): readonly AuthenticationCount[]
   readonly quotas: QuotaMetrics

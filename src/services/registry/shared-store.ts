@@ -29,6 +29,11 @@ export class SharedSchemaStore {
     this.#connected = { host, gateway }
   }
 
+  /** 0 until the registry is first used. */
+  get heapBytes(): number {
+    return this.#store?.state.heapBytes ?? 0
+  }
+
   get recordLevel(): RecordLevel {
     return (
       this.#connected?.host.recordLevel ?? {

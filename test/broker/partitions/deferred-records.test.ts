@@ -36,6 +36,7 @@ async function send(announced: Buffer[], found: Buffer[], preceding: Buffer[] = 
     extent,
     isInLog: () => true,
     read: async (offset: number) => read(offset),
+    readBytes: () => Promise.reject(new Error('small batches are sent whole')),
     release: () => {},
   }
   const records = new DeferredRecords({ name: 't-0', log, onUnfit }, pinned, preceding)

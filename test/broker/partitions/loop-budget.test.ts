@@ -8,6 +8,7 @@ import { Settings } from '../../../src/config/settings.ts'
 import { LoopBudget } from '../../../src/io/loop-budget.ts'
 import { NodeClock } from '../../../src/io/node-clock.ts'
 import { nodeWorld } from '../../../src/io/node-world.ts'
+import { emptyClusterState } from '../../../src/machines/cluster/state.ts'
 import { type DiskOperation, SimDisk } from '../../../src/testkit/world/sim-disk.ts'
 import { ManualClock } from '../../server/world.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
@@ -55,6 +56,7 @@ t.test('retention and scrubbing keep turns of the event loop short', async (t) =
       sweep === 'scrubber'
         ? new Scrubber({ ...options, clusterLog: replica })
         : new Retention({
+            image: emptyClusterState(),
             ...options,
             agreedClock,
             maintainObjects: () => {},

@@ -124,8 +124,8 @@ t.test(
     const { node } = await start(t, { settings: { 'lograft.responses.bytes.max': 1_048_576 } })
     const stalled = []
     for (let count = 0; count < 8; count++) stalled.push(await halfSent(node))
-    t.ok(node.broker.figures().outboundBytes >= 1_048_576)
-    t.ok(node.broker.figures().outboundBytes < 2_000_000, 'beyond the limit each holds a batch or two')
+    t.ok(node.broker.figures().outboundBytes >= 1_048_576 / 4, 'memory is short')
+    t.ok(node.broker.figures().outboundBytes < 1_048_576)
     t.strictSame(await fetchEnds(node), complete)
     await node.clock.advance(70_000)
     for (const { finish } of stalled) t.equal(await finish(), null, 'they are disconnected in the end')

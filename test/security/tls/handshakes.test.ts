@@ -8,7 +8,8 @@ import { NodeNet } from '../../../src/io/node-net.ts'
 import type { Connection } from '../../../src/io/world.ts'
 import { Handshakes, handshakeTimeoutMs } from '../../../src/security/tls/handshakes.ts'
 import { TlsContext } from '../../../src/security/tls/tls-context.ts'
-import { ResponseMemory, ResponseQueue } from '../../../src/server/response-queue.ts'
+import { ResponseMemory } from '../../../src/server/response-memory.ts'
+import { ResponseQueue } from '../../../src/server/response-queue.ts'
 import { ManualClock, turns } from '../../server/world.ts'
 import { CertificateAuthority } from '../../support/certificates.ts'
 import { isPoisoned, PoisonedBuffers } from '../../support/poisoned-buffers.ts'
@@ -119,7 +120,7 @@ t.test('a paused connection slows the client down, and a client that does not re
 t.test('the buffers of small responses are released, although a write never completes at once', async (t) => {
   const { socket, connection } = await pair(t)
   const pool = new PoisonedBuffers()
-  const queue = new ResponseQueue(connection, new ResponseMemory(Infinity), pool)
+  const queue = new ResponseQueue(connection, new ResponseMemory(Infinity, new ManualClock()), pool)
   const responses = [1, 2, 3].map((fill) => pool.take(100).fill(fill))
   for (const [index, response] of responses.entries()) {
     queue.add([response], [response])

@@ -1,6 +1,8 @@
 /** The metrics of requests, security, storage and the process. */
+
 import { readdirSync } from 'node:fs'
 import type { HttpContext } from '../context.ts'
+import { memoryMetrics } from './memory-metrics.ts'
 import { counter, gauge, histogram, type Metric, summary } from './metric.ts'
 
 type Metrics = readonly Metric<HttpContext>[]
@@ -184,19 +186,7 @@ export const processMetrics: Metrics = [
     'Events that this broker has reported, as in its log. Elections are replica.role.',
     ({ events }) => events().map(({ count, ...labels }) => [labels, count]),
   ),
-  gauge(
-    'lograft_memory_bytes',
-    ['use'],
-    'Memory for requests, responses and newest_batches.',
-    ({ figures }) => {
-      const { requestBytes, outboundBytes, tailBytes } = figures()
-      return [
-        [{ use: 'requests' }, requestBytes],
-        [{ use: 'responses' }, outboundBytes],
-        [{ use: 'newest_batches' }, tailBytes],
-      ]
-    },
-  ),
+  ...memoryMetrics,
   summary(
     'lograft_event_loop_delay_seconds',
     ['quantile'],

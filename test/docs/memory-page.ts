@@ -1,0 +1,76 @@
+/** docs/reference/memory.md, generated from the memory budget. */
+import assert from 'node:assert/strict'
+import {
+  type BufferShareName,
+  type MemoryShare,
+  memoryBudget,
+  shareLabel,
+} from '../../src/config/memory-budget.ts'
+import { settingsOf } from '../support/settings.ts'
+
+const MiB = 2 ** 20
+
+function table(
+  shares: Readonly<Record<string, MemoryShare>>,
+  bytesOf: (name: string, share: MemoryShare) => number,
+): string {
+  const rows = Object.entries(shares).map(([name, share]) => {
+    const { fraction, holds, whenFull, setting, isCache } = share
+    const use = `\`${shareLabel(name)}\`${isCache ? ' (cache)' : ''}`
+    const size = `1/${Math.round(1 / fraction)} | ${Math.round(bytesOf(name, share) / MiB)}`
+    return `| ${use} | ${holds} | ${size} | ${whenFull} | ${setting === undefined ? '' : `\`${setting}\``} |`
+  })
+  return `| use | holds | share | MiB | when it is full | setting |\n|---|---|---:|---:|---|---|\n${rows.join('\n')}`
+}
+
+export function memoryPage(): string {
+  const settings = settingsOf({})
+  const bufferShare = (name: string) => settings.bufferShare(name as BufferShareName, 1024 * MiB)
+  const heapShare = ({ fraction }: MemoryShare) => fraction * 512 * MiB
+  const bufferBytes = Object.keys(memoryBudget.process).reduce((sum, name) => sum + bufferShare(name), 0)
+  const stateBytes = Object.values(memoryBudget.heap).reduce((sum, share) => sum + heapShare(share), 0)
+  assert(bufferBytes + stateBytes < 944 * MiB, 'the shares leave 80 MiB for an idle broker')
+  return `# Memory
+
+<!-- written by \`npm run docs\` from src/config/memory-budget.ts -->
+
+A broker divides its memory into shares. The sizes on this page are for a broker with 1 GiB, of which 512 MiB are heap. A [setting](settings.md) that you
+set overrides its share; otherwise the setting's default caps the share. [Performance limits](performance.md#memory) has measurements.
+
+The [metrics](metrics.md) \`lograft_memory_bytes\` and \`lograft_memory_limit_bytes\` have a series for each share. The alert \`LograftMemoryShareFilling\`
+fires when \`lograft_memory_fill_ratio\` stays above 0.8 for five minutes. It ignores caches, which are full in normal operation.
+
+## Buffers
+
+These are shares of the memory that the process may use. The last two are empty without tiered storage.
+
+${table(memoryBudget.process, bufferShare)}
+
+## State
+
+These are shares of the JavaScript heap, and their use is estimated. [Operations](operations.md#memory) has further rules.
+
+${table(memoryBudget.heap, (_, share) => heapShare(share))}
+
+## The sum
+
+The buffers add up to ${Math.round(bufferBytes / MiB)} MiB and the state to ${Math.round(stateBytes / MiB)} MiB. Groups and transactions that are in use may
+[exceed their shares by half](operations.md#abandoned-state). The rest is for Node, garbage, connections, replication and the HTTP port.
+A container also counts the kernel's socket buffers, so allow for them with thousands of slow clients.
+
+## Slow clients
+
+| when | the broker |
+|---|---|
+| unread responses take a quarter of their share | sends records in pieces that follow each client's speed, down to 16 KiB. A slow consumer gets fewer partitions in each response |
+| responses take half of their share | moves unread bytes to the spool. This mainly concerns share groups, compacted topics and tiered records |
+| responses fill their share | lets a fetch of such records wait, and responds without them after five seconds |
+| incomplete requests take half of their share | moves those older than a second to the spool as they arrive; from three quarters, all of them |
+| requests fill their share | stops reading from connections whose last or current request has 16 KiB or more |
+
+The *spool* is the directory \`spool\` in the data directory, and \`lograft_spool_bytes\` is its size. It takes at most 8 GiB, and at most half of the
+free space beyond twice \`lograft.disk.free.bytes.min\`. If it cannot grow, the broker logs \`spool.unavailable\`, and large requests and fetches may wait for slow clients.
+
+Responses can exceed their share by a quarter, and by one piece for each connection. Requests can exceed theirs by half, by one request, and by one read of each socket.
+`
+}
