@@ -37,7 +37,16 @@ export async function listenOn(
       return ipv6
     } catch (error) {
       ipv6?.close()
-      if (left === 1 || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
+      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
+      if (left > 1) continue
+      if (ipv6 === null) throw error
+      await once(server.listen({ host: '::1', port }), 'listening')
+      process.emitWarning(
+        `port ${port} is taken on 127.0.0.1, so only [::1]:${port} is served. Clients that use IPv4 for ${host} ` +
+          'reach a different program: stop it, or choose a different port',
+        'LograftWarning',
+      )
+      return null
     }
   }
 }

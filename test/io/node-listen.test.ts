@@ -49,17 +49,21 @@ t.test(
   },
 )
 
-for (const host of ['127.0.0.1', '::1']) {
-  t.test(
-    `a port that is taken on ${host} is an error, and the other address stays free`,
-    { skip },
-    async (t) => {
-      const net = new NodeNet()
-      const taken = await net.listen({ host, port: 0 }, () => {})
-      const listen = () => net.listen({ host: 'localhost', port: taken.port }, () => {})
-      await t.rejects(listen(), /EADDRINUSE/)
-      await taken.close()
-      await t.resolves(listen().then((port) => port.close()))
-    },
-  )
-}
+t.test('a port that is taken on ::1 is an error, and 127.0.0.1 stays free', { skip }, async (t) => {
+  const net = new NodeNet()
+  const taken = await net.listen({ host: '::1', port: 0 }, () => {})
+  const listen = () => net.listen({ host: 'localhost', port: taken.port }, () => {})
+  await t.rejects(listen(), /EADDRINUSE/)
+  await taken.close()
+  await t.resolves(listen().then((port) => port.close()))
+})
+
+t.test('a port that is taken on 127.0.0.1 is served on ::1, with a warning', { skip }, async (t) => {
+  const net = new NodeNet()
+  const taken = await net.listen({ host: '127.0.0.1', port: 0 }, () => {})
+  const warned = once(process, 'warning')
+  const served = await net.listen({ host: 'localhost', port: taken.port }, (accepted) => accepted.destroy())
+  t.match(await warned, [{ message: /is taken on 127.0.0.1/ }])
+  await t.resolves(once(connect({ host: '::1', port: taken.port }).resume(), 'close'))
+  await Promise.all([taken.close(), served.close()])
+})
