@@ -156,7 +156,7 @@ export class Partition {
     this.#onDamaged = options.onDamaged ?? (() => {})
     this.#onEvent = options.onEvent
     this.#remoteReader = options.remoteReader
-    options.replica.maintenance.onCorruption = (fault) => this.#readFailed(fault)
+    options.replica.maintenance.onCorruption = (fault) => this.#readFailed(fault, true)
     this.#unsubscribe = options.replica.onChange(({ maintenance, highWatermark }) => {
       maintenance.producers.highWatermarkAdvanced(highWatermark)
       this.#appender.uncommitted?.countCommitted(this.replica)
@@ -599,7 +599,7 @@ export class Partition {
     }
   }
 
-  #readFailed(fault: Faulted): void {
+  #readFailed(fault: Faulted, isCorrupt = fault.source === 'bytes'): void {
     const { description, source } = fault
     const { topic, index } = this
     const remedy =
@@ -609,13 +609,13 @@ export class Partition {
           `${acceptLossName(keyOf(topic.id, index))} in the data directory and restart it ` +
           '(see "Corrupt bytes" in docs/recovery.md)'
         : '. Check the disk'
-    if (this.#reportUnreadable(description, remedy) && source === 'bytes') this.damaged(fault)
+    this.#reportUnreadable(description, remedy)
+    if (isCorrupt) this.damaged(fault)
   }
 
-  /** Returns false if the cause is reported already. */
-  #reportUnreadable(message: string, remedy: string): boolean {
+  #reportUnreadable(message: string, remedy: string): void {
     const { name, isClosed } = this
-    if (isClosed || message === this.#reportedFault) return false
+    if (isClosed || message === this.#reportedFault) return
     this.#reportedFault = message
     this.#onEvent({
       level: 'error',
@@ -623,6 +623,5 @@ export class Partition {
       message: `records of ${name} cannot be read, and consumers get an error: ${message}${remedy}`,
       partition: name,
     })
-    return true
   }
 }

@@ -127,7 +127,7 @@ export class SegmentReader {
         const slice = await this.#readVerified(read, tried)
         return tried === limits ? slice : { ...slice, mayContinue: false }
       } catch (error) {
-        if (!isDamage(error) || segment.isRemoved) throw error
+        if (!(isDamage(error) || isBadSector(error)) || segment.isRemoved) throw error
         segment.distrust(read.offset)
         if (tried !== limits && tried.maxBytes === 0) {
           this.#log.onCorruption(error)
@@ -249,4 +249,9 @@ function sliceAt(
   }
   if (batchSize > cursor.bytesLeft) return null
   return cursor.slice(Math.max(batchSize, bytesMax), Math.min(boundOffset, segment.endOffset), enoughBytes)
+}
+
+/** A disk reports a sector that it cannot read as EIO. So do Btrfs and ZFS for a block that fails their checksum. */
+function isBadSector(error: unknown): error is Faulted {
+  return error instanceof Faulted && (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EIO'
 }

@@ -1,4 +1,4 @@
-// @slow simulates six clusters
+// @slow simulates seven clusters
 /** Damage to batches that a running broker has written is found and repaired, and takes no partition offline (R-18). */
 import t from 'tap'
 import { clusterLog, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
@@ -38,6 +38,21 @@ t.test('each pass finds new damage, also in two of three replicas at once', (t) 
     await untilEvent(cluster, leader, 'partition.repaired')
     for (const id of others) flip(cluster, id, directory)
     for (const id of others) await untilEvent(cluster, id, 'partition.repaired')
+    t.strictSame(await cluster.consume(topic), all)
+  }),
+)
+
+t.test('a sector that stays unreadable is repaired, but one failed read is not', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    const { directory, leader } = await fill(cluster, 3)
+    const segment = `${cluster.directoryOf(leader, directory)}/${'0'.repeat(20)}.log`
+    let failuresLeft = 1
+    cluster.machine(leader).onDisk = ({ kind, path }) =>
+      kind === 'read' && path.endsWith(segment) && failuresLeft-- > 0 ? { code: 'EIO' } : undefined
+    await cluster.until(() => failuresLeft < -3)
+    t.strictSame(cluster.eventsOf(leader, 'partition.read.failed'), [])
+    failuresLeft = Infinity
+    await untilEvent(cluster, leader, 'partition.repaired')
     t.strictSame(await cluster.consume(topic), all)
   }),
 )
