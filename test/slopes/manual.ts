@@ -54,6 +54,16 @@ const clientGuide = [
   .filter((code) => !/^\/\/ (trace|msk)\.mjs/.test(code))
   .map((code) => code.replace('length: 1000', 'length: 10'))
 
+/** Stands in for `node:test`, which keeps the result of every test. */
+const inlineTest = `async function test(_, body) {
+  let after
+  await body({ after: (hook) => (after = hook) })
+  await after()
+}`
+const kitExample = blocksOf('testing.md', 'js')
+  .slice(0, 1)
+  .map((code) => code.replace(/^.*'node:test'$/m, inlineTest).replace(/^test\(/m, 'await test('))
+
 export const manual: Record<string, Operation> = {
   'client.md': examples(clientGuide, ['invoices']),
   'registry.md': examples(blocksOf('registry.md', 'js'), []),
@@ -62,6 +72,7 @@ export const manual: Record<string, Operation> = {
     retains: deletedTopics(2),
     steps: 2,
   },
+  'testing.md': { ...examples(kitExample, []), steps: 1 },
   'README.md': examples(blocksOf('../README.md', 'js'), []),
   'queues.md': {
     steps: 4,

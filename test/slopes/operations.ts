@@ -160,10 +160,12 @@ export const operations = {
       const queue = `${topic}-queue`
       await admin.createQueue(queue, { partitions: 1 })
       let handled = (): void => {}
-      const running = client.shareConsumer({ groupId: queue, topics: [queue] }).run(({ value }) => {
-        if (value === null) throw new RejectRecord('the job is empty')
-        handled()
-      })
+      const running = client
+        .shareConsumer({ groupId: queue, topics: [queue], onFailure() {} })
+        .run(({ value }) => {
+          if (value === null) throw new RejectRecord('the job is empty')
+          handled()
+        })
       running.catch(assert.ifError)
       return (value) =>
         Promise.all([

@@ -1,5 +1,4 @@
 // @slow measures three leaking brokers
-// @release
 // @units
 /** The short form of the slope tests finds leaks. */
 import t from 'tap'

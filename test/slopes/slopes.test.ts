@@ -1,5 +1,4 @@
 // @slow repeats each kind of work for minutes
-// @release
 // @units
 /** Steady work has a flat cost. See docs/internals/slopes.md. */
 import t from 'tap'

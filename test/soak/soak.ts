@@ -113,6 +113,7 @@ async function soak(workload: Workload): Promise<void> {
   print(`Steps: ${JSON.stringify(workload.steps)}`)
   print(`Each library has read all records: ${JSON.stringify(workload.ledger.written)}`)
   const problems = verdicts.flatMap(({ name, problems }) => problems.map((problem) => `${name}: ${problem}`))
+  problems.push(...workload.failures)
   if (problems.length > 0) throw new Error(problems.join('\n'))
 }
 

@@ -3,6 +3,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { inspect } from 'node:util'
 import { Client } from '../../client/client.ts'
 import { operations, start, withRetries } from '../slopes/operations.ts'
 import { kafkaJars } from '../support/java.ts'
@@ -15,11 +16,14 @@ const churnPauseMs = 15_000
 /** For operations that fill a bounded table for longer than the soak lasts. */
 const retainingPauseMs = 60_000
 const drainMs = 180_000
+const failuresMax = 1000
 
 export class Workload {
   readonly ledger = new Ledger()
   /** The completed steps of each task that writes. */
   readonly steps: Record<string, number> = {}
+  /** A failed step fails the soak only at its end, so that hours of samples are not lost. */
+  readonly failures: string[] = []
   readonly #cluster: ProcessCluster
   readonly #client: Client
   readonly #fail: (error: Error) => void
@@ -135,12 +139,18 @@ export class Workload {
     const run = async (): Promise<void> => {
       for (let steps = 1; !this.#isEnding; steps++) {
         this.#writing.add(name)
-        await step().finally(() => this.#writing.delete(name))
+        await step().catch((cause: unknown) => this.#stepFailed(new Error(`${name} has failed`, { cause })))
+        this.#writing.delete(name)
         this.steps[name] = steps
         await sleep(pauseMs)
       }
     }
-    run().catch((cause: unknown) => this.#fail(new Error(`${name} has failed`, { cause })))
+    run().catch(this.#fail)
+  }
+
+  #stepFailed(error: Error): void {
+    process.stdout.write(`${inspect(error)}\n`)
+    if (this.failures.push(error.message) === failuresMax) throw error
   }
 
   /** Starts a new process, and so a new producer, after each `records`. */
