@@ -172,6 +172,7 @@ export class FakeReplica implements Replica {
     const { start, end } = this
     const sizeBytes = this.batches.reduce((sum, { length }) => sum + length, 0)
     return {
+      cleanProducers: async () => {},
       directory: 'memory',
       start,
       end,
