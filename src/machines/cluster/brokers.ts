@@ -11,6 +11,7 @@ import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkNamedControllers, namedControllers } from './controllers.ts'
 import { featureLevels, isEnabled } from './features.ts'
+import { firstFreeProducerId } from './producer-id-ranges.ts'
 import { diskHistoryOf, registerDisk, replicasOn } from './replaced-disks.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 import { checkDynamic, storedBrokerConfig } from './stored-configs.ts'
@@ -166,7 +167,7 @@ export function alterBrokerConfigs(state: Readonly<ClusterState>, command: Comma
 export function allocateProducerIds(state: Readonly<ClusterState>, command: Command<'allocateProducerIds'>) {
   if (!(command.count >= 1))
     throw new Refused('INVALID_REQUEST', `a block cannot have ${command.count} producer ids`)
-  const first = state.nextProducerId
+  const first = firstFreeProducerId(state)
   const change: ClusterChange = { type: 'producerIdsAllocated', next: first + command.count }
   return { changes: [change], reply: { first, count: command.count } }
 }

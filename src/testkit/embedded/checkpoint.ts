@@ -8,6 +8,7 @@ import { hasMachine, transactionsTopicName } from '../../broker/partitions/inter
 import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
 import { nextTurn } from '../../io/waiting.ts'
 import { FilePool } from '../../log/files/file-pool.ts'
+import { firstFreeProducerId } from '../../machines/cluster/producer-id-ranges.ts'
 import { historyOf } from '../../machines/cluster/state.ts'
 import { HardStateFile } from '../../replica/hard-state-file.ts'
 import { checkArguments } from './check-options.ts'
@@ -162,7 +163,7 @@ export class SavedCluster {
 /** The members and producers of the checkpoint have left or moved on since. @throws Refused */
 async function forgetClients(view: ClusterView, nextProducerId: number): Promise<void> {
   const { broker: informed, instance } = view.informed
-  const count = nextProducerId - informed.image.nextProducerId
+  const count = nextProducerId - firstFreeProducerId(informed.image)
   if (count > 0)
     await instance.whileAlive(informed.membership.commands.execute({ type: 'allocateProducerIds', count }))
   for (const { broker, instance } of view.serving) await instance.whileAlive(forgetAt(broker))

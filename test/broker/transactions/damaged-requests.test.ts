@@ -18,7 +18,7 @@ import fc from '../../support/fast-check.ts'
 import { Node } from '../../support/node.ts'
 import { TransactionalProducer } from './producer.ts'
 
-const producer = { transactionalId: 'tx', producerId: 0, producerEpoch: 0 }
+const producer = { transactionalId: 'tx', producerId: -1, producerEpoch: 0 }
 const topics = [{ name: 'events', partitions: [0, 1] }]
 const marked = [{ name: 'events', partitionIndexes: [0, 1] }]
 
@@ -42,12 +42,18 @@ const requests: readonly (readonly [AnyApi, (version: number) => object])[] = [
     WriteTxnMarkers,
     () => ({
       markers: [
-        { producerId: 0, producerEpoch: 0, transactionResult: false, topics: marked, coordinatorEpoch: 0 },
+        {
+          producerId: producer.producerId,
+          producerEpoch: 0,
+          transactionResult: false,
+          topics: marked,
+          coordinatorEpoch: 0,
+        },
       ],
     }),
   ],
   [DescribeTransactions, () => ({ transactionalIds: ['tx'] })],
-  [ListTransactions, () => ({ stateFilters: ['Ongoing'], producerIdFilters: [0] })],
+  [ListTransactions, () => ({ stateFilters: ['Ongoing'], producerIdFilters: [producer.producerId] })],
 ]
 
 for (const [api, request] of requests) {
@@ -58,6 +64,7 @@ for (const [api, request] of requests) {
     const first = new TransactionalProducer(node, 2)
     await first.findCoordinator()
     t.equal(await first.init(), 'NONE')
+    producer.producerId = first.producerId
     t.equal(await first.produce('events', ['a']), 'NONE')
     const damage = fc.record({
       version: fc.integer({ min: api.min, max: api.max }),

@@ -3,6 +3,10 @@ import { formatMember } from '../../../src/base/member.ts'
 import { cluster } from '../../../src/machines/cluster/cluster.ts'
 import type { ClusterCommand } from '../../../src/machines/cluster/commands.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import {
+  firstFreeProducerId,
+  isFromBeforeRecovery,
+} from '../../../src/machines/cluster/producer-id-ranges.ts'
 import { type ClusterState, historyOf } from '../../../src/machines/cluster/state.ts'
 import { ask, uuid } from './decisions.ts'
 
@@ -204,8 +208,19 @@ t.test('leaders and replicas come out even over three brokers', async (t) => {
 t.test('producer ids never come twice', async (t) => {
   const state = formed()
   const allocate = () => ask(state, { type: 'allocateProducerIds', count: 1000 })
-  t.match(allocate(), { reply: { first: 0, count: 1000 } })
-  t.match(allocate(), { reply: { first: 1000, count: 1000 } })
+  const first = firstFreeProducerId(state)
+  t.match(allocate(), { reply: { first, count: 1000 } })
+  t.match(allocate(), { reply: { first: first + 1000, count: 1000 } })
+})
+
+t.test('new, upgraded and forked clusters issue different producer ids, and fence no producer', async (t) => {
+  for (const nextProducerId of [0, 75_003_000, 1e12]) {
+    const states = ['one', 'two', 'three'].map((clusterId) => ({ ...formed(), clusterId, nextProducerId }))
+    for (const state of states) ask(state, { type: 'allocateProducerIds', count: 1000 })
+    const billions = [{ nextProducerId }, ...states].map((state) => Math.floor(state.nextProducerId / 1e9))
+    t.equal(new Set(billions).size, 4)
+    t.notOk(states.some((state) => isFromBeforeRecovery(state, nextProducerId)))
+  }
 })
 
 t.test('settings of brokers: dynamic ones only', async (t) => {

@@ -159,7 +159,7 @@ async function storePlan(options: RestoreOptions, manifest: BackupManifest): Pro
       )
     }
     // Skip a random number of producer ids, so that two clusters restored from one backup do not issue the same ones.
-    const skipped = skippedProducerIds * (1 + random.below(1000))
+    const skipped = skippedProducerIds + random.below(100 * skippedProducerIds)
     const plan = { source, nodeId, clusterId: uuidOf(random.bytes(16)), skippedProducerIds: skipped }
     await replaceWholeFile(filesOf(world), `${dataDir}/${restorePlanName}`, [encodeDocument(plan)])
     await disk.syncFolder(dataDir)
