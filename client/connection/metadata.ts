@@ -6,6 +6,7 @@
  * error has put this partition or its leader in doubt. So a failure delays only the partitions that it concerns.
  */
 import { type ErrorName, errorName } from '../../src/base/error-codes.ts'
+import { BoundedMap } from '../../src/base/maps.ts'
 import { Metadata as MetadataApi } from '../../src/protocol/apis/metadata.ts'
 import type { ResponseOf } from '../../src/protocol/notation.ts'
 import { asKafkaError, BrokerRefused, expectNoError, KafkaError } from '../base/errors.ts'
@@ -79,6 +80,8 @@ const laggingMs = 3_000
 /** A topic stays in the cache for at least this long after its last use, however often the cache is refreshed. */
 const idleMsMin = 300_000
 
+const topicIdsRememberedMax = 100_000
+
 /**
  * The next refresh while one is in progress: it covers the names of all callers that arrive in the meantime.
  */
@@ -94,6 +97,8 @@ export class Metadata {
   readonly #settings: ClientSettings
   readonly #brokers: BrokerPool
   readonly #topics = new Map<string, CachedTopic>()
+  /** By topic id, the cluster that has last described the topic. It outlasts the topic's entry in the cache. */
+  readonly #clusterIds = new BoundedMap<string, string | null>(topicIdsRememberedMax)
   #controllerId = -1
   /** Monotonic milliseconds of the last refresh; -Infinity once the cache is known to be stale. */
   #fetchedAt = -Infinity
@@ -134,6 +139,11 @@ export class Metadata {
   /** The topic as a broker has last described it, however long ago. */
   lastKnownTopic(name: string): TopicMetadata | undefined {
     return this.#topics.get(name)?.topic
+  }
+
+  /** Whether the addresses have led to a different cluster, such as a standby, since this topic was last described. */
+  isOfFormerCluster(topicId: string): boolean {
+    return (this.#clusterIds.get(topicId) ?? this.clusterId) !== this.clusterId
   }
 
   /** Returns the cached leader of a partition; -1 when it is unknown. */
@@ -375,6 +385,7 @@ export class Metadata {
       const cached = this.#topics.get(name)
       const isLagging = cached !== undefined && now - cached.confirmedAt < laggingMs
       const topic = isLagging ? withLatestLeaders(cached.topic, received) : received
+      this.#clusterIds.set(topic.topicId, metadata.clusterId)
       this.#topics.set(name, {
         topic,
         lastUsed: cached?.lastUsed ?? now,

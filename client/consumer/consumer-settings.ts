@@ -88,7 +88,8 @@ export interface ConsumerOptions extends HandlerOptions {
    * again. 'none' makes it an error; a timestamp stands for the first record with it or a later one (KIP-1106).
    * Defaults to the value of `from` when that is beginning or end, else to 'none'; a topic that was created again is
    * then read from `from`, or from the beginning if that is an offset. Records that were already fetched are delivered
-   * first, unless an unclean election has removed them.
+   * first, unless an unclean election has removed them. If the address leads to a different cluster, such as a standby,
+   * a group continues at its committed offset there, unless this option is set to 'none'.
    */
   readonly offsetReset?: 'earliest' | 'latest' | 'none' | { readonly timestamp: number }
   /** isolation.level: 'read_committed' skips the records of aborted transactions, and waits for open ones. */

@@ -26,6 +26,15 @@ export function startInNewTopic(reader: PartitionReader, settings: ConsumerSetti
   return typeof first === 'number' ? 'beginning' : first
 }
 
+/**
+ * Where to continue in a different cluster without a committed offset. A standby has the same offsets, so its end would
+ * skip the records that have arrived since `former` has stopped.
+ */
+export function startInNewCluster(start: Position, former: PartitionReader): Position {
+  if (start !== 'end') return start
+  return former.hasPosition ? former.processed : (former.uncommittedStart ?? start)
+}
+
 export interface ResetListener {
   hasUnfinished(reader: PartitionReader): boolean
   failed(error: KafkaError): void
@@ -69,7 +78,8 @@ export class PositionResets {
   }
 
   /**
-   * Starts again with partitions whose topic was deleted and created again, which is another log (KIP-516).
+   * Starts again with partitions whose topic was deleted and created again, which is another log (KIP-516). If the
+   * cluster has changed too, the topic may be a copy, so the group's offset there comes first.
    * Returns false after a failure.
    */
   checkTopicIds(readers: readonly PartitionReader[]): boolean {
@@ -77,19 +87,26 @@ export class PositionResets {
     for (const reader of readers) {
       reader.topicId ??= metadata.cachedTopic(reader.topic)?.topicId ?? null
       if (!isOfDeletedTopic(reader, metadata)) continue
-      const what = `topic ${reader.topic} was deleted and created again`
-      const position = startInNewTopic(reader, this.#settings)
-      if (position === null) {
+      const hasSwitched = metadata.isOfFormerCluster(reader.topicId ?? '')
+      const what = hasSwitched
+        ? `topic ${reader.topic} is now served by a different cluster, ${metadata.clusterId}`
+        : `topic ${reader.topic} was deleted and created again`
+      const start = startInNewTopic(reader, this.#settings)
+      if (start === null) {
+        const owner = hasSwitched ? 'former cluster' : 'deleted topic'
         this.#listener.failed(
-          new NoOffset(`${what}, so the position in ${reader.name} belongs to the deleted topic`),
+          new NoOffset(`${what}, so the position in ${reader.name} belongs to the ${owner}`),
         )
         return false
       }
+      const position = hasSwitched ? startInNewCluster(start, reader) : start
+      const usesCommit = hasSwitched && this.#settings.groupId !== null && reader.firstStart === 'committed'
+      const where = `${usesCommit ? 'the committed offset, or else from ' : ''}${describePosition(position)}`
       settings.logger.warn(
         { topic: reader.topic, partition: reader.partition, position: reader.position },
-        `consumer: ${what}, so it reads ${reader.name} from ${describePosition(position)}`,
+        `consumer: ${what}, so it reads ${reader.name} from ${where}`,
       )
-      reader.seek(position)
+      reader.seek(usesCommit ? 'committed' : position)
       // A rebalance may come before the position is known.
       reader.uncommittedStart = position
       reader.committed = -1
