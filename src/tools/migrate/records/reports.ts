@@ -34,6 +34,11 @@ export class CopyProblem extends Error {
   }
 }
 
+/** The only advice that deletes records. Whatever the problem is, the source may no longer have them. */
+export const copyAgainAdvice =
+  'The target may have the only copy of its records: keep them, and leave the topic out with --exclude-topic. ' +
+  'To copy it anew, first save them with lograft consume --exit-at-end --json, and only then delete the topic in the target'
+
 /** Converts an authorization error to a `CopyProblem` that names the cluster and the missing permission. */
 export function needing<T>(side: 'source' | 'target', right: string, request: Promise<T>): Promise<T> {
   return request.catch((cause: unknown) => {

@@ -4,10 +4,9 @@ import { baseOffset, nextOffset } from '../../../records/batch.ts'
 import { findDifference, type LogPair, recordPairs } from './compare-records.ts'
 import type { OpenedLog } from './log-client.ts'
 import { type BatchOrigin, originOf, topicHashOf } from './origin.ts'
-import { CopyProblem } from './reports.ts'
+import { CopyProblem, copyAgainAdvice } from './reports.ts'
 
 const fetchBytesMax = 32 * 1024
-const remedy = 'Delete the topic in the target to copy it again'
 
 /**
  * Checks that the target's last batch matches the source. Earlier batches need no check, because every copier runs this
@@ -45,14 +44,12 @@ function verifyOrigin(last: Buffer, source: OpenedLog): BatchOrigin {
   const origin = originOf(last)
   if (origin === null) {
     const what = `the target has records that were not copied from the source; the last is at offset ${nextOffset(last, 0) - 1}`
-    const advice =
-      'If its producers have switched, leave the topic out with --exclude-topic. Otherwise delete it in the target, and run again'
-    throw new CopyProblem('foreign-records', `${what}. ${advice}`)
+    throw new CopyProblem('foreign-records', `${what}. ${copyAgainAdvice}`)
   }
   // Also accept the zero id: topics have no id before Kafka 2.8, and get their id when the cluster is upgraded.
   if ([source.topicId, zeroUuid].map(topicHashOf).includes(origin.topicHash)) return origin
   const what = "the source topic was re-created, or the target's records come from a different cluster"
-  throw new CopyProblem('source-recreated', `${what}. ${remedy}`)
+  throw new CopyProblem('source-recreated', `${what}. ${copyAgainAdvice}`)
 }
 
 /**
@@ -73,7 +70,7 @@ export async function verifyStart({ source, target }: LogPair, hasRecords: boole
   const retained = expiredMs > 0 ? await source.client.offsetAt(source, expiredMs) : source.start
   if (retained < 0 || retained >= target.start) return
   const what = `the target starts at offset ${target.start}, and the source has records from offset ${retained} on`
-  throw new CopyProblem('missing-records', `${what}. ${remedy}`)
+  throw new CopyProblem('missing-records', `${what}. ${copyAgainAdvice}`)
 }
 
 /**
@@ -94,5 +91,5 @@ async function lastBatch(log: OpenedLog): Promise<Buffer | null> {
 }
 
 function truncated(evidence: string): CopyProblem {
-  return new CopyProblem('source-truncated', `the source was truncated: ${evidence}. ${remedy}`)
+  return new CopyProblem('source-truncated', `the source was truncated: ${evidence}. ${copyAgainAdvice}`)
 }
