@@ -3,6 +3,7 @@ import { batch } from './batch/batch.ts'
 import type { Benchmark } from './benchmark.ts'
 import { brokers } from './brokers/brokers.ts'
 import { client } from './client/client.ts'
+import { cutover } from './cutover.ts'
 import { defaults } from './defaults/defaults.ts'
 import { failover } from './failover.ts'
 import { kafkajs } from './kafkajs/kafkajs.ts'
@@ -39,6 +40,7 @@ const all = {
   scale,
   tiered,
   migrate,
+  cutover,
   micro,
 }
 

@@ -84,6 +84,7 @@ const cases: readonly Case[] = [
   { args: ['limits', '--only', 'synced,fetch,start'], metric: 'MB/s', columns: 3 },
   { args: ['tiered', '--only', 'produce-1,backlog-latency,move,memory'], metric: 'seconds', columns: 2 },
   { args: ['migrate', '--only', 'few'], metric: 'MB/s', columns: 3, skip: kafkaJars.skip },
+  { args: ['cutover', '--only', 'million'], metric: 'peak MB', columns: 1 },
   { args: ['micro'], metric: 'proposal to a quorum of one, µs', columns: 1 },
 ]
 

@@ -1,11 +1,11 @@
 /** Compares the records of a partition in the source and the target, up to the target's end offset. */
 import { crc32c } from '../../../base/crc32c.ts'
-import { xxh32 } from '../../../base/xxh32.ts'
 import * as batch from '../../../records/batch.ts'
 import { type RecordView, readRecords } from '../../../records/records.ts'
 import { decompressedBytesMax } from './committed-batches.ts'
+import { hashOf, heldBy, KeyHistory } from './key-history.ts'
 import type { OpenedLog } from './log-client.ts'
-import { CopyProblem } from './reports.ts'
+import { CopyProblem, copyAgainAdvice } from './reports.ts'
 
 export interface LogPair {
   readonly source: OpenedLog
@@ -20,11 +20,8 @@ interface RecordPair {
 }
 
 const fetchBytesMax = 1024 * 1024
-/**
- * Limits the memory of `compareContents`, which collects the keys whose latest record is in only one cluster. When it
- * has this many keys, it rereads both logs to compare the last values of those keys, and starts a new set.
- */
-const doubtfulKeysMax = 250_000
+/** Limits the memory of `compareLastValues`. */
+const doubtfulKeysMax = 50_000
 
 /**
  * Checks that every record is in both clusters. A record may be missing from a compacted log if its key has the same
@@ -33,22 +30,45 @@ const doubtfulKeysMax = 250_000
  */
 export async function compareContents(logs: LogPair): Promise<void> {
   const from = Math.max(logs.source.start, logs.target.start)
-  /** The hashes of the keys whose latest record so far is in only one cluster. */
-  const doubtful = new Set<number>()
-  for await (const pairs of recordPairs(logs, from, fetchBytesMax, () => doubtful.size > 0)) {
-    const difference = await findDifference(logs, pairs)
-    if (difference !== null) throw new CopyProblem('different-records', difference)
-    for (const { source, target } of pairs) {
-      const key = (source ?? target)?.key
-      if (key == null) continue
-      if (source === undefined || target === undefined) doubtful.add(hashOf(key))
-      else if (doubtful.size > 0) doubtful.delete(hashOf(key))
-    }
-    if (doubtful.size < doubtfulKeysMax) continue
-    await compareLastValues(logs, from, doubtful)
-    doubtful.clear()
+  for await (const pairs of recordPairs(logs, from, fetchBytesMax)) {
+    await checkPairs(logs, pairs)
+    if (pairs.some(({ source, target }) => !source || !target)) return compareByKey(logs, from)
   }
-  if (doubtful.size > 0) await compareLastValues(logs, from, doubtful)
+}
+
+/** Compares logs that were compacted differently. Reads each of them once, unless a key seems to differ. */
+async function compareByKey(logs: LogPair, from: number): Promise<void> {
+  const history = new KeyHistory(logs.source.end - from)
+  try {
+    for await (const pairs of recordPairs(logs, from, fetchBytesMax, true)) {
+      await checkPairs(logs, pairs)
+      for (const { source, target } of pairs) {
+        const record = source ?? target
+        const holders = source && target ? heldBy.both : source ? heldBy.source : heldBy.target
+        if (record?.key != null) history.add(hashOf(record.key), holders, record.value === null)
+      }
+      await history.spill()
+    }
+    // A record that is too new to have been copied explains why the earlier records of its key are gone.
+    for await (const bytes of logs.source.client.batches(
+      logs.source,
+      logs.target.end,
+      Infinity,
+      fetchBytesMax,
+    )) {
+      for (const { key } of recordsOf(bytes)) if (key !== null) history.forget(hashOf(key))
+      await history.spill()
+    }
+    // A second read finds the offsets, and clears a key that was removed with its tombstone during the first read.
+    for await (const keys of history.differingKeys(doubtfulKeysMax)) await compareLastValues(logs, from, keys)
+  } finally {
+    await history.close()
+  }
+}
+
+async function checkPairs(logs: LogPair, pairs: readonly RecordPair[]): Promise<void> {
+  const difference = await findDifference(logs, pairs)
+  if (difference !== null) throw new CopyProblem('different-records', difference)
 }
 
 /**
@@ -68,19 +88,19 @@ export async function findDifference(logs: LogPair, pairs: readonly RecordPair[]
 /**
  * Reads both logs from offset `from` to the target's end offset, and pairs the records that have the same offset.
  * Yields the pairs of about one batch at a time. Batches that are equal in both logs are skipped without being
- * decompressed, unless `wantsEqual` returns true.
+ * decompressed, unless `wantsEqual` is set.
  */
 export async function* recordPairs(
   logs: LogPair,
   from: number,
   bytesMax: number,
-  wantsEqual = (): boolean => false,
+  wantsEqual = false,
 ): AsyncGenerator<RecordPair[], void> {
   const source = new RecordQueue(logs.source, from, logs.target.end, bytesMax)
   const target = new RecordQueue(logs.target, from, logs.target.end, bytesMax)
   while (!source.isAtEnd || !target.isAtEnd) {
     const [sourceBatch, targetBatch] = await Promise.all([source.nextBatch(), target.nextBatch()])
-    if (sourceBatch && targetBatch && !wantsEqual() && isSameBatch(sourceBatch, targetBatch)) continue
+    if (sourceBatch && targetBatch && !wantsEqual && isSameBatch(sourceBatch, targetBatch)) continue
     source.open(sourceBatch)
     target.open(targetBatch)
     const pairs: RecordPair[] = []
@@ -137,7 +157,7 @@ class RecordQueue {
 async function compareLastValues({ source, target }: LogPair, from: number, keys: ReadonlySet<number>) {
   const inTarget = await lastOffsets(target, from, target.end, keys)
   const inSource = await lastOffsets(source, from, Infinity, keys)
-  for (const key of keys) {
+  for (const key of new Set([...inSource.keys(), ...inTarget.keys()])) {
     const [sourceLast, targetLast] = [inSource.get(key) ?? -1, inTarget.get(key) ?? -1]
     const isSuperseded = (sourceLast < 0 ? -2 - sourceLast : sourceLast) >= target.end
     if (isSuperseded || Math.max(sourceLast, -1) === Math.max(targetLast, -1)) continue
@@ -146,21 +166,21 @@ async function compareLastValues({ source, target }: LogPair, from: number, keys
     throw new CopyProblem(
       'missed-tombstone',
       `the source has deleted the key of the record at offset ${targetLast}, and has removed the tombstone before it ` +
-        "was copied. Raise the source's delete.retention.ms, delete the topic in the target, and copy it again",
+        `was copied. Raise the source's delete.retention.ms. ${copyAgainAdvice}`,
     )
   }
 }
 
 /**
- * Maps each key hash in `keys` to the offset of that key's last record. If that record is a tombstone, the map holds
- * the negative number `-2 - offset` instead. This encoding avoids allocating an object for each key.
+ * Maps each key whose hash is in `keys` to the offset of its last record, or to `-2 - offset` for a tombstone. The map
+ * uses a longer hash, because two keys that are taken for one could appear to differ.
  */
 async function lastOffsets(log: OpenedLog, from: number, end: number, keys: ReadonlySet<number>) {
-  const offsets = new Map<number, number>()
+  const offsets = new Map<string, number>()
   for await (const bytes of log.client.batches(log, from, end, fetchBytesMax)) {
     for (const { key, value, offset } of recordsOf(bytes)) {
-      const hash = key === null ? -1 : hashOf(key)
-      if (offset < end && keys.has(hash)) offsets.set(hash, value === null ? -2 - offset : offset)
+      if (key === null || offset >= end || !keys.has(hashOf(key))) continue
+      offsets.set(`${hashOf(key)} ${crc32c(key)}`, value === null ? -2 - offset : offset)
     }
   }
   return offsets
@@ -168,9 +188,6 @@ async function lastOffsets(log: OpenedLog, from: number, end: number, keys: Read
 
 const recordsOf = (bytes: Buffer): RecordView[] =>
   readRecords(bytes, 0, { maxExpandedBytes: decompressedBytesMax })
-
-/** A 53-bit hash of a key. A collision can hide a difference, but never reports a false one. */
-const hashOf = (key: Buffer): number => (crc32c(key) >>> 11) * 2 ** 32 + (xxh32(key) >>> 0)
 
 /** Compares two batches, ignoring the leader epoch, the producer fields, and the fields that depend on them. */
 function isSameBatch(one: Buffer, other: Buffer): boolean {

@@ -45,7 +45,7 @@ const heldBytesMax = 12 * 1024 * 1024
 /** How many partitions may check their last copied batch at once. Each check holds one batch from each cluster. */
 const verificationsMax = 32
 /**
- * How many partitions may be compared record by record at once. Each comparison holds a table of record keys in memory,
+ * How many partitions may be compared record by record at once. Each comparison holds up to 16 MiB of key hashes,
  * and one fetch response from each cluster.
  */
 const comparisonsMax = 4

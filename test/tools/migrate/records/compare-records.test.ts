@@ -1,6 +1,8 @@
 // @slow
 import t from 'tap'
+import { sizeOf } from '../../../../src/base/bytes.ts'
 import { BatchBuilder } from '../../../../src/records/records.ts'
+import { LogClient } from '../../../../src/tools/migrate/records/log-client.ts'
 import { stampOrigin, topicHashOf } from '../../../../src/tools/migrate/records/origin.ts'
 import { until } from '../../../support/until.ts'
 import { compacted, compare, copierFor, copy, expectSame, first, startSides } from './fixture.ts'
@@ -27,6 +29,23 @@ t.test('compacted logs agree although either has superseded records or tombstone
   await copy(sides)
   await sides.to.clock.advance('2m')
   t.strictSame([await sides.target.offsets(), await compare(sides, 'contents')], [[3, 7, 9, 10], [null]])
+})
+
+t.test('logs that were compacted differently are read once', async (t) => {
+  const [keys, valueBytes] = [400, 10_000]
+  const sides = await startSides(t, { configs: compacted })
+  for (const letter of 'ab') {
+    const texts = Array.from({ length: keys }, (_, key) => `${key}=${letter.repeat(valueBytes)}`)
+    await sides.source.send(texts, 0, { batchBytesMax: 50_000, compression: 'none' })
+  }
+  await copy(sides)
+  await sides.to.clock.advance('2m')
+  t.equal((await sides.target.offsets()).length, keys)
+  const fetches = t.capture(LogClient.prototype, 'fetch', LogClient.prototype.fetch)
+  t.strictSame(await compare(sides, 'contents'), [null])
+  let bytes = 0
+  for (const call of fetches()) if ('returned' in call) bytes += sizeOf((await call.returned).batches)
+  t.equal(Math.round(bytes / (3 * keys * valueBytes)), 1)
 })
 
 t.test('batches with holes are copied as they are', async (t) => {
