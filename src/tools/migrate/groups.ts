@@ -20,6 +20,7 @@ import {
   type Remark,
   type Resource,
 } from './findings.ts'
+import { listSourceGroups } from './group-list.ts'
 import { type CopiedRange, type GroupOffset, planOffsets, type TargetGroup } from './offset-plan.ts'
 import type { NameSelection } from './selection.ts'
 import type { Side } from './side.ts'
@@ -64,8 +65,8 @@ export class Groups {
    * @throws SideError if the groups of a cluster cannot be listed
    */
   async read(topics: readonly string[]): Promise<GroupList> {
-    const [inSource, inTarget, queues] = await Promise.all([
-      listGroups(this.#source),
+    const [{ groups: inSource, gaps }, inTarget, queues] = await Promise.all([
+      listSourceGroups(this.#source, this.#selection),
       listGroups(this.#target),
       queuesAmong(this.#source, topics),
     ])
@@ -111,7 +112,7 @@ export class Groups {
       )
     return {
       pairs: found.filter((one) => 'source' in one),
-      remarks: [...found.filter((one) => 'message' in one), ...unmatched],
+      remarks: [...found.filter((one) => 'message' in one), ...unmatched, ...gaps],
     }
   }
 

@@ -39,6 +39,11 @@ export function findHidden(source: Side, topics: NameSelection, groups: NameSele
         `topics may be hidden: the user of the source needs Describe on the topic ${abridged(patterns.map((one) => `'${one}'`))}. ` +
           'Grant it, or select other topics with --topic or --exclude-topic',
       )
+    else if (acls === null && topics.wildcards.length > 0)
+      problems.push(
+        'topics may be hidden by ACLs: the user of the source needs Describe on the cluster to list those. ' +
+          'Grant it, or name each topic with --topic',
+      )
     if (acls === null && groups.wildcards.length > 0)
       problems.push(
         'groups may be hidden: the user of the source needs Describe on the cluster. ' +
@@ -72,9 +77,12 @@ async function hiddenTopicPatterns(
 ): Promise<string[]> {
   if (topics.wildcards.length === 0) return []
   const sampleOf = (pattern: string) => pattern.replace(/\*+/g, absentName)
+  const endings = topics.wildcards.map((pattern) => pattern.slice(pattern.indexOf('*')))
   const restricted = acls
     .filter(({ resourceName }) => resourceName !== aclWildcard)
-    .map(({ patternType, resourceName }) => (patternType === 'Prefixed' ? `${resourceName}*` : resourceName))
+    .flatMap(({ patternType, resourceName }) =>
+      patternType === 'Prefixed' ? endings.map((ending) => resourceName + ending) : resourceName,
+    )
     .filter((pattern) => topics.has(sampleOf(pattern)))
   const patterns = [...new Set([...topics.wildcards, ...restricted])]
   const { errors } = await source.callCluster('Describe on the topics', (cluster) =>

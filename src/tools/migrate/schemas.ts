@@ -12,6 +12,7 @@ import {
   forEachResource,
   type MigrationFinding,
   noteOn,
+  orProblem,
   problemWith,
   type Resource,
 } from './findings.ts'
@@ -55,13 +56,19 @@ export async function findSchemaChanges(source: Side, target: Side): Promise<Mig
     })
     return inTarget.has(name) ? [...(await interruptedImport(target, name)), ...findings] : findings
   })
-  const names = [...subjects, ...(await aliasesOf(source))]
+  const aliases = await orProblem(wholeRegistry, () => aliasesOf(source))
+  const names = [...subjects, ...aliases.filter((one) => typeof one === 'string')]
   const scopes = new Set(['', ...names.map((name) => joinSubject(contextOf(name))), ...names])
   const settings = await forEachResource([...scopes].map(resourceOf), async ({ name }) => [
     ...(await configChanges(source, target, name)),
     ...(await modeNotes(source, name)),
   ])
-  return [...versions, ...referencedFirst(missing).map((version) => importOf(target, version)), ...settings]
+  return [
+    ...versions,
+    ...referencedFirst(missing).map((version) => importOf(target, version)),
+    ...settings,
+    ...aliases.filter((one) => typeof one !== 'string'),
+  ]
 }
 
 const resourceOf = (name: string): Resource => (name === '' ? wholeRegistry : { kind: 'subject', name })
@@ -94,14 +101,14 @@ async function subjectsOf(side: Side): Promise<string[]> {
 }
 
 /**
- * Lists the subjects that are aliases, which only /schemas reveals. Returns none if the registry rejects the request.
+ * Lists the subjects that are aliases, which only /schemas reveals. Returns none if the registry lacks that feature.
  */
 async function aliasesOf(side: Side): Promise<string[]> {
   const path = `/schemas?aliases=true&latestOnly=true&subjectPrefix=${anyContext}`
   const schemas = await send<{ aliases?: string[] | null }[]>(side, 'GET', path).catch((error: unknown) => {
     const status =
       error instanceof SideError && error.cause instanceof RegistryFailed ? error.cause.status : 0
-    if (status >= 400 && status < 500) return []
+    if ([400, 404, 405, 422].includes(status)) return []
     throw error
   })
   return schemas.flatMap(({ aliases }) => aliases ?? [])
