@@ -39,15 +39,16 @@ const rank: { readonly [S in SettingSource]: number } = {
  * is set: `log.retention.ms` in the file overrides `log.retention.hours` on the command line.
  * @source the documentation of log.retention.ms and log.roll.ms
  */
-const coarserUnits: { readonly [N in SettingName]?: readonly (readonly [alias: string, factor: number])[] } =
-  {
-    'log.retention.ms': [
-      ['log.retention.minutes', 60_000],
-      ['log.retention.hours', 3_600_000],
-    ],
-    'log.roll.ms': [['log.roll.hours', 3_600_000]],
-    'log.roll.jitter.ms': [['log.roll.jitter.hours', 3_600_000]],
-  }
+export const coarserUnits: {
+  readonly [N in SettingName]?: readonly (readonly [alias: string, factor: number])[]
+} = {
+  'log.retention.ms': [
+    ['log.retention.minutes', 60_000],
+    ['log.retention.hours', 3_600_000],
+  ],
+  'log.roll.ms': [['log.roll.hours', 3_600_000]],
+  'log.roll.jitter.ms': [['log.roll.jitter.hours', 3_600_000]],
+}
 
 interface Alias {
   readonly setting: SettingName

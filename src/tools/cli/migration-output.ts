@@ -1,11 +1,12 @@
 /** Prints the findings, the progress and the result of `lograft migrate`. */
+import { type DefaultNote, isDefaultNote } from '../migrate/defaults.ts'
 import type { MigrationFinding } from '../migrate/findings.ts'
 import type { MigrationOutcome } from '../migrate/migration.ts'
 import { type MigrationProgress, RemainingTime } from '../migrate/progress.ts'
 import { CommandError } from './errors.ts'
 import { byteSize, count, duration } from './format.ts'
 import { StatusLine } from './status-line.ts'
-import { print, printJson } from './terminal.ts'
+import { print, printJson, printTable } from './terminal.ts'
 
 const logIntervalMs = 10_000
 const labels = { change: '', note: 'note: ', problem: 'problem: ' }
@@ -61,12 +62,24 @@ export class MigrationOutput {
     { records, bytes }: MigrationProgress,
   ): Promise<void> {
     const having = (type: MigrationFinding['type']) => findings.filter((finding) => finding.type === type)
-    const [changes, notes, problems] = [having('change'), having('note'), having('problem')]
-    for (const finding of [...changes, ...notes, ...problems]) await this.finding(finding)
+    const [changes, problems] = [having('change'), having('problem')]
+    const notes = having('note').filter((note) => !isDefaultNote(note))
+    const defaults = distinctDefaults(findings)
+    for (const finding of [...changes, ...notes]) await this.finding(finding)
+    await this.#printDefaults(defaults)
+    for (const problem of problems) await this.finding(problem)
     const agree = changes.length + problems.length === 0
     const extent = `${count(counts.topics, 'topic')}, ${count(counts.partitions, 'partition')}, ${count(counts.groups, 'group')}`
     await this.#print(
-      { type: 'result', agree, ...counts, records, bytes, notes: notes.length, problems: problems.length },
+      {
+        type: 'result',
+        agree,
+        ...counts,
+        records,
+        bytes,
+        notes: notes.length + defaults.length,
+        problems: problems.length,
+      },
       [
         ...(mode === 'copy' ? [`copied ${count(records, 'record')}, ${byteSize(bytes)}`] : []),
         ...(mode === 'plan' ? [`dry run of ${extent}: nothing was changed`] : []),
@@ -90,8 +103,30 @@ export class MigrationOutput {
     if (problems.length > 0) throw new CommandError(`stopped with ${count(problems.length, 'problem')}`)
   }
 
+  async #printDefaults(defaults: readonly DefaultNote[]): Promise<void> {
+    if (defaults.length === 0) return
+    this.clear()
+    if (this.#isJson) {
+      for (const note of defaults) await printJson(note)
+      return
+    }
+    await print(
+      `${labels.note}these defaults differ between the clusters, and broker settings are not copied:`,
+    )
+    await printTable(
+      ['DEFAULT', 'SOURCE', 'TARGET'],
+      defaults.map(({ name, source, target }) => [name, source, target]),
+    )
+  }
+
   #print(json: object, lines: string | readonly string[]): Promise<void> {
     this.clear()
     return this.#isJson ? printJson(json) : print(lines)
   }
+}
+
+/** A default is found twice if both the brokers and the topics that inherit it reveal it. */
+function distinctDefaults(findings: readonly MigrationFinding[]): DefaultNote[] {
+  const notes = new Map(findings.filter(isDefaultNote).map((note) => [`${note.name} ${note.message}`, note]))
+  return [...notes.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
 }

@@ -1,21 +1,30 @@
 /** Decides which configs a topic gets in the target. */
 import type { ConfigEntry } from '../../../client/client.ts'
 import { Refused } from '../../base/errors.ts'
+import { topicSettingDefaults } from '../../config/table.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
 
 type DescribedConfig = Pick<ConfigEntry, 'name' | 'value' | 'source' | 'isDefault'>
 
 export interface TargetTopic {
   /** The effective configs. For a topic that does not exist yet, these are the defaults. */
-  readonly configs: readonly Pick<ConfigEntry, 'name' | 'value'>[]
+  readonly configs: readonly Pick<ConfigEntry, 'name' | 'value' | 'source'>[]
   readonly replicationFactor: number
   readonly hasObjectStore: boolean
 }
 
+export interface ConfigDifference {
+  readonly name: string
+  readonly source: string
+  readonly target: string
+}
+
 export interface ConfigPlan {
   readonly changes: { readonly [name: string]: string }
-  /** One message for each config that is omitted or altered. */
+  /** One message for each config that is omitted or altered, or that only the target sets. */
   readonly notes: string[]
+  /** The configs that both topics inherit, with different values. */
+  readonly defaults: ConfigDifference[]
 }
 
 /** The configs for which a lower value makes a topic delete or reject more records. A negative value means no limit. */
@@ -41,29 +50,56 @@ const timestampDifference = 'message.timestamp.difference.max.ms'
 const timestampLimits = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
 
 /**
- * Chooses the topic configs to copy. Configs that are set on the source topic itself are copied. A value that the topic
- * inherits from its broker is copied in two cases:
+ * Chooses the topic configs to copy. Configs that are set on the source topic itself are always set, because an equal
+ * default of the target may change. A value that the topic inherits from its broker is copied in two cases:
  * - The config is in `semantics`.
  * - The target's value would delete or reject more records.
  */
 export function planConfigs(source: readonly DescribedConfig[], target: TargetTopic): ConfigPlan {
-  const present = new Map(target.configs.map(({ name, value }) => [name, value]))
+  const inTarget = new Map(target.configs.map((config) => [config.name, config]))
   const changes: { [name: string]: string } = {}
   const notes: string[] = []
-  for (const { name, value, source: origin, isDefault } of withTimestampLimits(source)) {
-    // Brokers older than Kafka 1.1 do not report where a value is set. Assume that the topic sets any non-default
-    // value.
-    const isOwn = origin === 'topic' || (origin === 'unknown' && !isDefault)
-    if (!isOwn && !semantics.has(name) && !(limits.has(name) && isHigher(value, present.get(name)))) continue
+  const defaults: ConfigDifference[] = []
+  for (const config of withTimestampLimits(source)) {
+    const { name, value } = config
+    const present = inTarget.get(name)?.value
+    const isSet = inTarget.get(name)?.source === 'topic'
+    const differs = value !== null && present != null && !isSameValue(name, value, present)
+    inTarget.delete(name)
+    if (differs && !isOwn(config) && !isSet) defaults.push({ name, source: value, target: present })
+    if (!isOwn(config) && !semantics.has(name) && !(limits.has(name) && isHigher(value, present))) {
+      if (differs && isSet) notes.push(`${keptConfig(name, present)}; the source's default is ${value}`)
+      continue
+    }
     const wanted = valueInTarget(name, value, target)
     if ('reason' in wanted) notes.push(`the config ${name} is not copied: ${wanted.reason}`)
     else {
       if (wanted.note !== undefined) notes.push(wanted.note)
-      if (!isSameValue(name, wanted.value, present.get(name))) changes[name] = wanted.value
+      if ((isOwn(config) && !isSet) || !isSameValue(name, wanted.value, present)) changes[name] = wanted.value
     }
   }
-  return { changes, notes }
+  for (const { name, value, source } of inTarget.values())
+    if (source === 'topic') notes.push(keptConfig(name, value))
+  return { changes, notes, defaults }
 }
+
+const keptConfig = (name: string, value: string | null): string =>
+  `only the target sets ${name}=${value}, and keeps it`
+
+/** Brokers older than Kafka 1.1 do not report where a value is set. There, any non-default value counts as the topic's. */
+const isOwn = ({ source, isDefault }: DescribedConfig): boolean =>
+  source === 'topic' || (source === 'unknown' && !isDefault)
+
+/** Whether the source withholds a value that the target's topic may need. */
+export const hidesConfigs = (source: readonly DescribedConfig[]): boolean =>
+  source.length === 0 ||
+  source.some(
+    (config) =>
+      config.value === null &&
+      (isOwn(config)
+        ? topicSettingDefaults.has(config.name)
+        : limits.has(config.name) || semantics.has(config.name)),
+  )
 
 function withTimestampLimits(configs: readonly DescribedConfig[]): DescribedConfig[] {
   const byName = new Map(configs.map((config) => [config.name, config]))
@@ -82,7 +118,7 @@ function isHigher(value: string | null, other: string | null | undefined): boole
   return value !== null && limitOf(value) > limitOf(other ?? '0')
 }
 
-function isSameValue(name: string, wanted: string, present: string | null | undefined): boolean {
+export function isSameValue(name: string, wanted: string, present: string | null | undefined): boolean {
   if (present === null || present === undefined) return false
   if (name === 'cleanup.policy') return String(wanted.split(',').sort()) === String(present.split(',').sort())
   return wanted === present || (wanted !== '' && present !== '' && Number(wanted) === Number(present))
@@ -107,6 +143,7 @@ function valueInTarget(
     return { value: topicConfigOf(name, value) }
   } catch (error) {
     if (!(error instanceof Refused)) throw error
-    return { reason: `its value is ${value}, and ${error.detail.replace(`setting '${name}'`, 'it')}` }
+    const reason = error.detail.replace(`setting '${name}'`, 'it').replace(`it '${value}'`, 'that')
+    return { reason: `its value is ${value}, and ${reason}` }
   }
 }

@@ -15,6 +15,7 @@ export interface Resource {
     | 'subject'
     | 'user'
     | 'quota'
+    | 'default'
     | 'cluster'
     | 'registry'
   /** The name of the resource; empty for the cluster and the registry. */

@@ -1,13 +1,18 @@
-/** Lists the resources of the source that a migration does not copy, such as users and quotas. */
+/** Lists the resources of the source that a migration does not copy, such as broker settings, users and quotas. */
+import { findDifferingDefaults } from './defaults.ts'
 import { noteOn, orProblem, type Remark, wholeCluster } from './findings.ts'
 import { nullOn, type Side } from './side.ts'
 
 /** Uses separate connections to the source, because an unanswered request would block the requests queued after it. */
 export async function findLeftBehind(source: Side, target: Side): Promise<Remark[]> {
   const results = await source.withOwnConnections((own) =>
-    Promise.all([users, quotas].map((list) => orProblem(wholeCluster, () => list(own, target)))),
+    Promise.all(
+      [findDifferingDefaults, users, quotas].map((list) =>
+        orProblem<Remark>(wholeCluster, () => list(own, target)),
+      ),
+    ),
   )
-  // If users or quotas cannot be listed, report a note instead of a problem: the clusters may still match.
+  // If these cannot be listed, report a note instead of a problem: the clusters may still match.
   return results
     .flat()
     .map((one) =>

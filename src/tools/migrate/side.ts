@@ -1,5 +1,11 @@
 /** The source or the target cluster of a migration. Its errors name the cluster and any missing permission. */
-import { type ErrorCode, KafkaError, RegistryFailed, type SchemaRegistry } from '../../../client/client.ts'
+import {
+  type ConfigEntry,
+  type ErrorCode,
+  KafkaError,
+  RegistryFailed,
+  type SchemaRegistry,
+} from '../../../client/client.ts'
 import { Admin, Cluster, Snapshots } from '../../../client/internal.ts'
 
 export class SideError extends Error {
@@ -89,11 +95,16 @@ export function nullOn<T>(codes: readonly ErrorCode[], request: Promise<T>): Pro
 export async function brokerSetting(side: Side, name: string): Promise<string | null> {
   const entries = await nullOn(
     ['CLUSTER_AUTHORIZATION_FAILED'],
-    side.call('DescribeConfigs on the cluster', async (admin) => {
-      const { controllerId, brokers } = await admin.describeCluster()
-      const id = controllerId >= 0 ? controllerId : brokers[0]?.nodeId
-      return admin.describeConfigs({ type: 'broker', name: String(id) }, [name])
-    }),
+    brokerSettings(side, 'DescribeConfigs on the cluster', [name]),
   )
   return entries?.[0]?.value ?? null
+}
+
+/** Describes the settings of the controller, by default all of them. */
+export function brokerSettings(side: Side, right: string, names?: readonly string[]): Promise<ConfigEntry[]> {
+  return side.call(right, async (admin) => {
+    const { controllerId, brokers } = await admin.describeCluster()
+    const id = controllerId >= 0 ? controllerId : brokers[0]?.nodeId
+    return admin.describeConfigs({ type: 'broker', name: String(id) }, names)
+  })
 }

@@ -4,7 +4,8 @@ import { partitionsOf, refused } from '../../../client/internal.ts'
 import { CreateTopics } from '../../protocol/apis/create-topics.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
-import { planConfigs, type TargetTopic } from './config-plan.ts'
+import { hidesConfigs, planConfigs, type TargetTopic } from './config-plan.ts'
+import { noteOnDefault } from './defaults.ts'
 import {
   changeTo,
   counted,
@@ -16,7 +17,7 @@ import {
   type Resource,
   wholeCluster,
 } from './findings.ts'
-import type { PartitionComparison, RecordCopier } from './records/record-copier.ts'
+import { copyAgainAdvice, type PartitionComparison, type RecordCopier } from './records/record-copier.ts'
 import type { NameSelection } from './selection.ts'
 import { brokerSetting, type Side } from './side.ts'
 
@@ -66,11 +67,12 @@ export async function listTopics(source: Side, target: Side, selection: NameSele
     .sort((a, b) => (a.name < b.name ? -1 : 1))
   const isOperational = ({ name, isInternal }: TopicMetadata) =>
     (isInternal || operationalTopics.includes(name)) && !selection.included.includes(name)
-  const snapshotted = new Set([...inSource.topics.keys()].filter(isSnapshotsTopic).map(topicOfSnapshots))
+  const names = [...inSource.topics.keys(), ...inSource.errors.keys()]
+  const snapshotted = new Set(names.filter(isSnapshotsTopic).map(topicOfSnapshots))
   const lacksRegistry = inSource.topics.has(schemasTopicName) && source.registry === null
   const migrated = selected.filter((topic) => !isOperational(topic))
   const migratedNames = new Set(migrated.map(({ name }) => name))
-  const unmatched = selection.unmatched([...inSource.topics.keys(), ...inSource.errors.keys()])
+  const unmatched = selection.unmatched(names)
   const isEmptySelection = !selection.isEverything && migrated.length + unmatched.length === 0
   return {
     pairs: migrated.map((topic) => ({
@@ -160,17 +162,20 @@ export async function findTopicChanges(
 ): Promise<MigrationFinding[]> {
   if (pairs.length === 0) return []
   const hasObjectStore = (await brokerSetting(context.target, 'remote.log.storage.system.enable')) !== 'false'
-  return forEachResource(pairs, async (pair): Promise<MigrationFinding[]> => {
+  const defaultNotes = new Map<string, Remark>()
+  const findings = await forEachResource(pairs, async (pair): Promise<MigrationFinding[]> => {
     if (hasSurplus(pair)) {
       const counts = `${pair.target?.partitions.length} partitions in the target, and ${pair.source.partitions.length} in the source`
-      return [problemWith(pair, `it has ${counts}. Delete it in the target, and run again`)]
+      return [problemWith(pair, `it has ${counts}. ${copyAgainAdvice}`)]
     }
     const sourceConfigs = await configsOf(context.source, pair.name)
+    if (hidesConfigs(sourceConfigs)) return [problemWith(pair, 'the source hides the values of its configs')]
     const present =
       pair.target === undefined
         ? await defaultsOf(context, pair)
         : { configs: await configsOf(context.target, pair.name), replicationFactor: replicasOf(pair.target) }
-    const { changes, notes } = planConfigs(sourceConfigs, { ...present, hasObjectStore })
+    const { changes, notes, defaults } = planConfigs(sourceConfigs, { ...present, hasObjectStore })
+    for (const note of defaults.map(noteOnDefault)) defaultNotes.set(`${note.name} ${note.message}`, note)
     if (present.replicationFactor < replicasOf(pair.source))
       notes.push(
         `its replication factor is ${present.replicationFactor} in the target, and ${replicasOf(pair.source)} in the source`,
@@ -182,6 +187,7 @@ export async function findTopicChanges(
       ...notes.map((text) => noteOn(pair, text)),
     ]
   })
+  return [...findings, ...defaultNotes.values()]
 }
 
 type Configs = { readonly [name: string]: string }
@@ -214,7 +220,12 @@ function defaultsOf(
       const request = { topics: [topic], timeoutMs: cluster.settings.requestTimeoutMs, validateOnly: true }
       const [row] = (await cluster.request('controller', CreateTopics, request)).topics
       if (row?.errorCode !== 0) throw refused(row?.errorCode ?? -1, `topic ${name}`, row?.errorMessage)
-      return { configs: row.configs ?? [], replicationFactor: row.replicationFactor }
+      const configs = (row.configs ?? []).map(({ name, value }) => ({
+        name,
+        value,
+        source: 'default' as const,
+      }))
+      return { configs, replicationFactor: row.replicationFactor }
     }),
   )
 }

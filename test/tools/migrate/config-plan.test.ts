@@ -1,5 +1,5 @@
 import t from 'tap'
-import { planConfigs, type TargetTopic } from '../../../src/tools/migrate/config-plan.ts'
+import { hidesConfigs, planConfigs, type TargetTopic } from '../../../src/tools/migrate/config-plan.ts'
 
 type Values = Record<string, string | null>
 
@@ -20,13 +20,16 @@ function plan(own: Values, inherited: Values = {}, present: Values = {}, target:
     ...entries(inherited).map((entry) => ({ ...entry, source: 'static' as const, isDefault: false })),
     ...entries(own).map((entry) => ({ ...entry, source: 'topic' as const, isDefault: false })),
   ]
-  const configs = entries({ ...defaults, ...present })
+  const configs = entries({ ...defaults, ...present }).map((entry) => ({
+    ...entry,
+    source: entry.name in present ? ('topic' as const) : ('default' as const),
+  }))
   return planConfigs(source, { configs, replicationFactor: 1, hasObjectStore: false, ...target })
 }
 
 t.test("a topic's own configs are copied, even if they delete more", async (t) => {
   const own = { 'retention.ms': '1000', 'message.timestamp.type': 'LogAppendTime' }
-  t.strictSame(plan(own), { changes: own, notes: [] })
+  t.strictSame(plan(own), { changes: own, notes: [], defaults: [] })
 })
 
 t.test(
@@ -39,7 +42,8 @@ t.test(
       'message.timestamp.after.max.ms': unlimited,
     }
     const harmless = { 'retention.ms': '1000', 'segment.bytes': '2048', 'flush.messages': unlimited }
-    t.strictSame(plan({}, { ...protective, ...harmless }), { changes: protective, notes: [] })
+    t.strictSame(plan({}, { ...protective, ...harmless }).changes, protective)
+    t.strictSame(plan({}, harmless).defaults, [{ name: 'retention.ms', source: '1000', target: '604800000' }])
   },
 )
 
@@ -58,6 +62,7 @@ t.test("Kafka 3's limit on timestamps becomes the two limits that replace it", a
   t.strictSame(plan({ 'message.timestamp.difference.max.ms': '5' }), {
     changes: { 'message.timestamp.before.max.ms': '5', 'message.timestamp.after.max.ms': '5' },
     notes: [],
+    defaults: [],
   })
 })
 
@@ -73,8 +78,26 @@ t.test('each config that is left out or lowered gets a note', async (t) => {
   const { changes, notes } = plan(own)
   t.strictSame(changes, { 'min.insync.replicas': '1' })
   t.match(notes, Object.keys(own))
+  t.match(notes[1], 'its value is true, and that is not supported')
   t.match(plan(own, {}, {}, { replicationFactor: 3, hasObjectStore: true }).changes, {
     'min.insync.replicas': '2',
     'remote.storage.enable': 'true',
   })
+})
+
+t.test("an own config is set although it equals the target's default", async (t) => {
+  t.strictSame(plan(defaults).changes, defaults)
+  t.strictSame(plan(defaults, {}, defaults).changes, {})
+})
+
+t.test('a config that only the target sets gets a note', async (t) => {
+  t.strictSame(plan({}, { 'retention.ms': '5' }, { 'retention.ms': '-1', 'lograft.queue': 'true' }).notes, [
+    "only the target sets retention.ms=-1, and keeps it; the source's default is 5",
+    'only the target sets lograft.queue=true, and keeps it',
+  ])
+})
+
+t.test('a hidden value counts only if the target needs it', async (t) => {
+  const hides = (name: string) => hidesConfigs([{ name, value: null, source: 'topic', isDefault: false }])
+  t.strictSame([hidesConfigs([]), hides('retention.ms'), hides('vendor.secret')], [true, true, false])
 })

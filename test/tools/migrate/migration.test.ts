@@ -101,7 +101,7 @@ t.test('no record is copied into a topic that still has its own cleanup policy',
   t.match(await migrate(sides), /problem: topic orders: .*POLICY_VIOLATION/)
   await sides.to.clock.advance('2m')
   sides.to.faults.clear()
-  t.equal(await migrate(sides), '')
+  t.notMatch(await migrate(sides), 'problem')
   t.strictSame(await sides.target.offsets(), [0, 1, 2])
 })
 
@@ -196,7 +196,9 @@ t.test('groups that may be hidden are a problem, unless the selection has no pat
     source: denying({ user: 'ANONYMOUS', deny: ['Describe'], cluster: true }),
   })
   await commit(sides.source, 'billing', 0)
-  const run = (groups: NameSelection) => migrate(sides, { copiesAcls: false, groups })
+  t.match(await migrate(sides, { copiesAcls: false }), /problem: cluster : topics may be hidden by ACLs/)
+  const topics = new NameSelection([topic])
+  const run = (groups: NameSelection) => migrate(sides, { copiesAcls: false, topics, groups })
   const output = await run(new NameSelection())
   t.match(output, /problem: cluster : groups may be hidden: .* source needs Describe on the cluster/)
   t.match(output, /note: .* source needs Describe on the cluster to list the SCRAM users/)
@@ -207,11 +209,54 @@ t.test('groups that may be hidden are a problem, unless the selection has no pat
 t.test('a topic that an ACL hides is a problem, unless it is not selected', async (t) => {
   const sides = await startSides(t, {
     source: denying({ user: 'ANONYMOUS', deny: ['All'], topic: 'secret' }),
+    target: denying(),
   })
   const run = (topics: NameSelection) => migrate(sides, { copiesAcls: false, topics })
   t.match(await run(new NameSelection()), /problem: cluster : topics may be hidden: .* the topic 'secret'/)
   t.equal(await run(new NameSelection(['ord*'])), '')
   t.equal(await run(new NameSelection([], ['secret'])), '')
+  const denials = await sides.source.admin.describeAcls({ permissionType: 'Deny' })
+  await sides.source.admin.createAcls(denials.map((acl) => ({ ...acl, patternType: 'Prefixed' })))
+  t.match(await run(new NameSelection(['*ers'])), "Describe on the topic 'secret*ers'")
+})
+
+t.test("every config can be a topic's own with the value of the default", async (t) => {
+  const sides = await startSides(t)
+  const resource = { type: 'topic', name: topic } as const
+  const copied = (await sides.source.admin.describeConfigs(resource)).filter(
+    ({ name }) => !/^remote|^local|throttled|restore/.test(name),
+  )
+  await sides.source.admin.alterConfigs(
+    resource,
+    Object.fromEntries(copied.map(({ name, value }) => [name, value])),
+  )
+  t.equal(await migrate(sides), '')
+  t.strictSame(
+    await sides.target.admin.describeConfigs(resource),
+    await sides.source.admin.describeConfigs(resource),
+  )
+})
+
+t.test('a user who may not read the broker settings still learns what the topics inherit', async (t) => {
+  const restricted = denying({ user: 'ANONYMOUS', deny: ['DescribeConfigs'], cluster: true })
+  const sides = await startSides(t, {
+    source: { ...restricted, settings: { 'log.retention.bytes': '5000' } },
+  })
+  const output = await migrate(sides, { copiesAcls: false })
+  t.match(output, 'note: default retention.bytes: 5000 in the source, and -1 in the target')
+  t.match(output, 'needs DescribeConfigs on the cluster to compare the defaults')
+})
+
+t.test('the advice for a topic that the source has lost keeps the only copy', async (t) => {
+  const sides = await startSides(t, { partitions: 2 })
+  await sides.source.send(['a'])
+  await migrate(sides)
+  for (const partitions of [1, 2]) {
+    await sides.source.admin.deleteTopics([topic])
+    await sides.source.admin.createTopics([{ name: topic, partitions }])
+    t.match(await migrate(sides), /problem: .*may have the only copy.*--exclude-topic.*first save/)
+  }
+  t.strictSame(await sides.target.offsets(), [0])
 })
 
 t.test('a list of users that gets no response does not delay the offsets', async (t) => {

@@ -66,6 +66,8 @@ t.test('a dry run changes nothing, a run copies everything, and a check finds wh
   await commit(from, 'billing', 'orders', 0, 1)
   const plan = await agree('--dry-run')
   t.match(plan, /^topic orders: create with 2 partitions, replication factor 3, .*retention.ms=-1/m)
+  t.match(plan, /^DEFAULT +SOURCE +TARGET$/m)
+  t.equal(plan.match(/^retention.ms +-1 +604800000$/gm)?.length, 1)
   t.match(plan, 'topic orders: copy 3 offsets\ngroup billing: commit 2 offsets\n')
   t.match(await migrate('--check'), { code: 1, stdout: /^problem: topic orders: it differs/ })
   t.strictSame(await topicsOf(to), [])
@@ -83,7 +85,7 @@ t.test('a dry run changes nothing, a run copies everything, and a check finds wh
     { topic: 'orders', partition: 0, offset: 2, leaderEpoch: -1, metadata: 'at 2' },
     { topic: 'orders', partition: 1, offset: 0, leaderEpoch: -1, metadata: 'at 0' },
   ])
-  t.equal(await agree('--check'), 'the source and the target agree: 1 topic, 2 partitions, 1 group\n')
+  t.match(await agree('--check'), /\nthe source and the target agree: 1 topic, 2 partitions, 1 group\n$/)
 
   await send(from, 'orders', 'd')
   await commit(from, 'billing', 'orders', 3)
