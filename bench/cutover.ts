@@ -16,7 +16,7 @@ interface Keys extends Scenario {
 const topic = 'table'
 const recordsPerSend = 10_000
 const pollMs = 1000
-const patienceMs = 900_000
+const patienceMs = 1_800_000
 /** Makes a process print its resource usage as its last line. */
 const usageHook = `data:text/javascript,process.on('exit', () => console.log(JSON.stringify(process.resourceUsage())))`
 

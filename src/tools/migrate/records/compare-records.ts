@@ -100,7 +100,11 @@ export async function* recordPairs(
   const target = new RecordQueue(logs.target, from, logs.target.end, bytesMax)
   while (!source.isAtEnd || !target.isAtEnd) {
     const [sourceBatch, targetBatch] = await Promise.all([source.nextBatch(), target.nextBatch()])
-    if (sourceBatch && targetBatch && !wantsEqual && isSameBatch(sourceBatch, targetBatch)) continue
+    if (sourceBatch && targetBatch && isSameBatch(sourceBatch, targetBatch)) {
+      if (wantsEqual)
+        yield recordsOf(targetBatch).map((one) => ({ offset: one.offset, source: one, target: one }))
+      continue
+    }
     source.open(sourceBatch)
     target.open(targetBatch)
     const pairs: RecordPair[] = []
@@ -201,6 +205,7 @@ function isSameBatch(one: Buffer, other: Buffer): boolean {
 }
 
 function isSameRecord(one: RecordView, other: RecordView): boolean {
+  if (one === other) return true
   return (
     one.timestamp === other.timestamp &&
     isSameBytes(one.key, other.key) &&
