@@ -4,7 +4,7 @@ import { coarserUnits } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
 import { type ConfigDifference, isSameValue } from './config-plan.ts'
 import { type MigrationFinding, noteOn, type Remark } from './findings.ts'
-import { brokerSettings, type Side } from './side.ts'
+import { controllerSettings, type Side } from './side.ts'
 
 /** A note that is a row in the table of defaults. */
 export type DefaultNote = Remark & ConfigDifference
@@ -43,7 +43,7 @@ const hidden = '(hidden)'
 /** @throws SideError if the settings of a cluster cannot be read */
 export async function findDifferingDefaults(source: Side, target: Side): Promise<DefaultNote[]> {
   const right = 'DescribeConfigs on the cluster to compare the defaults, such as those of access'
-  return differingDefaults(await brokerSettings(source, right), await brokerSettings(target, right))
+  return differingDefaults(await controllerSettings(source, right), await controllerSettings(target, right))
 }
 
 export function differingDefaults(source: Described, target: Described): DefaultNote[] {

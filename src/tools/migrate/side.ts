@@ -95,13 +95,17 @@ export function nullOn<T>(codes: readonly ErrorCode[], request: Promise<T>): Pro
 export async function brokerSetting(side: Side, name: string): Promise<string | null> {
   const entries = await nullOn(
     ['CLUSTER_AUTHORIZATION_FAILED'],
-    brokerSettings(side, 'DescribeConfigs on the cluster', [name]),
+    controllerSettings(side, 'DescribeConfigs on the cluster', [name]),
   )
   return entries?.[0]?.value ?? null
 }
 
 /** Describes the settings of the controller, by default all of them. */
-export function brokerSettings(side: Side, right: string, names?: readonly string[]): Promise<ConfigEntry[]> {
+export function controllerSettings(
+  side: Side,
+  right: string,
+  names?: readonly string[],
+): Promise<ConfigEntry[]> {
   return side.call(right, async (admin) => {
     const { controllerId, brokers } = await admin.describeCluster()
     const id = controllerId >= 0 ? controllerId : brokers[0]?.nodeId
