@@ -69,7 +69,7 @@ t.test('a dry run changes nothing, a run copies everything, and a check finds wh
   t.match(plan, /^DEFAULT +SOURCE +TARGET$/m)
   t.equal(plan.match(/^retention.ms +-1 +604800000$/gm)?.length, 1)
   t.match(plan, 'topic orders: copy 3 offsets\ngroup billing: commit 2 offsets\n')
-  t.match(await migrate('--check'), { code: 1, stdout: /^problem: topic orders: it differs/ })
+  t.match(await migrate('--check'), { code: 1, stdout: /^problem: topic orders: it differs/m })
   t.strictSame(await topicsOf(to), [])
 
   t.match(jsonLines(await migrate('--json')).at(-1), {
