@@ -457,10 +457,28 @@ export class PartitionReader {
     try {
       if (!batch.verifyCrc(bytes, at)) throw new Error('its checksum is wrong')
       this.#recordsEpoch = batch.leaderEpoch(bytes, at)
-      return !this.#isHidden(chunk, at)
+      if (!this.#isMisplaced(chunk, at)) return !this.#isHidden(chunk, at)
     } catch (cause) {
       throw this.#unreadable(bytes, at, cause)
     }
+    throw new KafkaError(
+      'CORRUPT_MESSAGE',
+      `the batch at offset ${this.delivered} of ${this.name} claims offset ${batch.baseOffset(bytes, at)}, and overlaps its neighbor`,
+      { advice: `seek to offset ${this.delivered} to fetch it again` },
+    )
+  }
+
+  /** No checksum covers the base offset, and a damaged one would make the consumer skip intact records. */
+  #isMisplaced({ bytes, batches, next }: Chunk, at: number): boolean {
+    const offset = batch.baseOffset(bytes, at)
+    if (offset === this.delivered) return false
+    const [before, after] = [batches[next - 1], batches[next + 1]]
+    if (before !== undefined && offset < batch.nextOffset(bytes, before)) return true
+    return (
+      offset > this.delivered &&
+      after !== undefined &&
+      batch.nextOffset(bytes, at) > batch.baseOffset(bytes, after)
+    )
   }
 
   #readRecords(bytes: Buffer, at: number): RecordView[] {

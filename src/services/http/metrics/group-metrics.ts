@@ -71,7 +71,7 @@ export const groupMetrics: readonly Metric<GroupTotals>[] = [
   gauge(
     'lograft_group_lag_records',
     ['group', 'topic'],
-    'Records that a group has not processed, in the partitions where it has an offset and whose leader responds. In a share group it includes delayed jobs.',
+    'Records that a group has not processed, in the partitions where it has an offset and whose leader responds. As in Kafka, it includes deleted records. In a share group it includes delayed jobs.',
     ({ lags }) => lags.filter(({ known }) => known > 0).map((series) => [series, series.lag]),
   ),
   gauge(
