@@ -20,9 +20,12 @@ export function readLinesOf(budget: Pick<LoopBudget, 'nextTurn'>): ReadLines {
 
 /**
  * In descending order. Of the reads for new clients the newest runs first, so that a burst of slow clients does not
- * delay those that come after it. The others run in order of arrival.
+ * delay those that come after it. The others run in order of arrival. So that none starves, each cycle of reads
+ * includes the oldest of both lower priorities.
  */
 export type ReadPriority = 'usual' | 'newClient' | 'slowClient'
+
+const cycleReads = 8
 
 /** Must not reject. */
 type Read = () => Promise<void>
@@ -32,6 +35,7 @@ class ReadSlots {
   /** A connection has at most one read of a response, and one of a request. */
   readonly #waiting: Record<ReadPriority, Read[]> = { usual: [], newClient: [], slowClient: [] }
   #free: number
+  #placeInCycle = 0
 
   constructor(budget: Pick<LoopBudget, 'nextTurn'>, slots: number) {
     this.#budget = budget
@@ -45,6 +49,9 @@ class ReadSlots {
 
   #next(): Read | undefined {
     const { usual, newClient, slowClient } = this.#waiting
+    this.#placeInCycle = (this.#placeInCycle + 1) % cycleReads
+    if (this.#placeInCycle === 0 && slowClient.length > 0) return slowClient.shift()
+    if (this.#placeInCycle === cycleReads / 2 && newClient.length > 0) return newClient.shift()
     return usual.shift() ?? newClient.pop() ?? slowClient.shift()
   }
 

@@ -25,3 +25,19 @@ t.test('however many connections wait, a turn has one cached read and two from t
   disk.resolveAll()
   t.strictSame(await nextTurn(), ['cached c', 'disk c', 'disk d'])
 })
+
+for (const busy of ['usual', 'newClient'] as const) {
+  t.test(`a steady stream of ${busy} reads starves no other`, async (t) => {
+    const { small } = readLinesOf({ nextTurn: async () => {} })
+    let left = 100
+    const repeat = async () => {
+      await Promise.resolve()
+      if (--left > 0) small.run(repeat, busy)
+    }
+    small.run(repeat, busy)
+    const others = (['newClient', 'slowClient'] as const).map(
+      (priority) => new Promise<number>((resolve) => small.run(async () => resolve(left), priority)),
+    )
+    for (const leftThen of await Promise.all(others)) t.ok(leftThen > 80)
+  })
+}
