@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import t, { type Test } from 'tap'
 import { sizeOf } from '../../src/base/bytes.ts'
 import { AlterShareGroupOffsets } from '../../src/protocol/apis/alter-share-group-offsets.ts'
+import { DeleteRecords } from '../../src/protocol/apis/delete-records.ts'
 import { Fetch } from '../../src/protocol/apis/fetch.ts'
 import { FindCoordinator } from '../../src/protocol/apis/find-coordinator.ts'
 import { ShareFetch } from '../../src/protocol/apis/share-fetch.ts'
@@ -125,6 +126,28 @@ t.test('without a spool, fetches of large batches wait for memory, and others do
   for (const response of await finish(slow))
     t.ok(sizeOf(response?.responses[0]?.partitions[0]?.records ?? []) > 400_000)
   t.strictSame(spooled(node), [])
+})
+
+t.test('a fetch whose topic is deleted while it waits for memory reports no storage error', async (t) => {
+  const { node } = await start(t)
+  await compact(node)
+  node.onDisk = ({ kind, path }) =>
+    kind === 'write' && path.includes('/spool/') ? { code: 'ENOSPC' } : undefined
+  const slow = await stall(node, fetchLarge)
+  await node.deleteTopic(topic)
+  const codes = (await finish(slow)).map((response) => response?.responses[0]?.partitions[0]?.errorCode)
+  t.strictSame(new Set(codes), new Set([0]))
+  t.strictSame([heldBytes(node), node.eventNames('error')], [0, []])
+})
+
+t.test('a slow consumer gets a large batch in which the log begins', async (t) => {
+  const { node } = await start(t)
+  const partitions = [{ partitionIndex: 0, offset: 2 }]
+  await node.inTime(node.ask(DeleteRecords, { topics: [{ name: topic, partitions }], timeoutMs: 1000 }))
+  const expected = await node.ask(Fetch, fetchFrom([2]), fetchVersion)
+  t.equal(expected.responses[0]?.partitions[0]?.logStartOffset, 2)
+  const slow = await stall(node, (client) => client.ask(Fetch, fetchVersion, fetchFrom([2])))
+  t.ok((await finish(slow)).every((response) => isDeepStrictEqual(response, expected)))
 })
 
 t.test('spooled responses are removed with their connections', async (t) => {

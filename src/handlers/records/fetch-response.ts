@@ -212,7 +212,7 @@ export class FetchResponse {
       this.#isolation === 'read_committed' ? response.lastStableOffset : response.highWatermark
     const needsAdmission = this.#needsAdmission(availableBytes, partitionMaxBytes)
     if (partition.isRemote(fetchOffset)) {
-      if (needsAdmission && !(await this.#admitBatch())) return 0
+      if (needsAdmission && !(await this.#admitBatch(partition))) return 0
       const limits = { maxBytes: this.#holdable(maxBytes), minOne: this.#bytes === 0, boundOffset }
       let read: RemoteBatches
       try {
@@ -227,7 +227,7 @@ export class FetchResponse {
       return await this.#readPartition(partition, local, response, availableBytes)
     }
     let pinned = this.#extentToDefer(partition, fetchOffset, { maxBytes, boundOffset }, availableBytes)
-    if (pinned === null && needsAdmission && !(await this.#admitBatch())) return 0
+    if (pinned === null && needsAdmission && !(await this.#admitBatch(partition))) return 0
     const freeBytes = this.#holdable(this.#bytesLeft)
     if (pinned === null && freeBytes < availableBytes && freeBytes < this.#bytes * nearlyFullShare) {
       // Only the first such partition may fill the remaining space. Less than a batch is free after it, so a read of
@@ -283,9 +283,10 @@ export class FetchResponse {
     )
   }
 
-  #admitBatch(): boolean | Promise<boolean> {
+  /** The partition may close during the wait. It then yields no records, and the next fetch gets the error. */
+  async #admitBatch(partition: Partition): Promise<boolean> {
     this.#admission ??= this.#limits.shortage?.admitBatch() ?? true
-    return this.#admission
+    return (await this.#admission) && partition.isReadable
   }
 
   get #bytesLeft(): number {
