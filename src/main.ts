@@ -359,7 +359,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     await authentication.open(configured)
     await http?.secure({ authenticator: authentication.authenticator, authorizer: broker.authorizer })
     const spool = new Spool({ world, dataDir, space: broker.space, onEvent })
-    await spool.clear()
+    spool.clear()
     const server = new Server(broker, {
       spool,
       handlers: options.embedding?.handlers,

@@ -257,6 +257,7 @@ const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/base/native.ts': ['node:module'],
   'src/peers/proof.ts': ['node:crypto'],
   'src/protocol/scram.ts': ['node:crypto'],
+  'src/server/spool-cipher.ts': ['node:crypto'],
   'src/records/gzip.ts': ['node:zlib'],
   'src/records/recompression-thread.ts': ['node:worker_threads'],
   'src/records/validation-thread.ts': ['node:worker_threads'],

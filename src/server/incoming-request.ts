@@ -5,10 +5,12 @@
 import { release } from '../base/buffer-pool.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { Faulted } from '../base/errors.ts'
+import { Produce } from '../protocol/apis/produce.ts'
 import type { ReadLines } from './read-slots.ts'
 import type { RequestFrameDecoder } from './request-frame-decoder.ts'
 import type { RequestMemory } from './request-memory.ts'
 import type { Spool, SpoolFile } from './spool.ts'
+import { applyKeystream, spoolKeyBytes } from './spool-cipher.ts'
 
 export interface IncomingRequestContext {
   readonly spool: Spool
@@ -28,6 +30,11 @@ export interface IncomingRequestOwner {
 interface Head {
   readonly file: SpoolFile
   crc: number
+  /**
+   * Encrypts the file, because a request may hold secrets such as a salted password. null for Produce, whose records
+   * the log stores unencrypted too.
+   */
+  key: Buffer | null
 }
 
 type IncomingRequestState =
@@ -39,6 +46,7 @@ type IncomingRequestState =
   | { readonly kind: 'closed' }
 
 const noBytes = Buffer.alloc(0)
+const isProduce = (start: Buffer): boolean => start.length >= 2 && start.readInt16BE(0) === Produce.key
 
 export class IncomingRequest {
   readonly #decoder: RequestFrameDecoder
@@ -89,7 +97,8 @@ export class IncomingRequest {
     if (this.#countedBytes === 0 || (state.kind !== 'in memory' && state.kind !== 'spooling')) return
     this.#sinceMs ??= nowMs
     if (!this.#context.requestMemory.shouldSpool(nowMs - this.#sinceMs)) return
-    const head = state.kind === 'spooling' ? state.head : { file: this.#context.spool.createFile(), crc: 0 }
+    const head =
+      state.kind === 'spooling' ? state.head : { file: this.#context.spool.createFile(), crc: 0, key: null }
     const bytes = this.#decoder.evictPartial((received) => this.#append(head, received))
     if (head.file.bytes === 0) head.file.remove()
     if (bytes === 0) return
@@ -114,14 +123,15 @@ export class IncomingRequest {
     this.#count(0)
   }
 
-  async #read({ file, crc }: Head, tail: Buffer): Promise<void> {
+  async #read({ file, crc, key }: Head, tail: Buffer): Promise<void> {
     if (this.phase !== 'loading') return
     const frame = this.#context.spool.buffers.take(file.bytes + tail.length)
     tail.copy(frame, file.bytes)
     release(tail)
     try {
-      if (crc32c(await file.read(frame.subarray(0, file.bytes), 0)) !== crc)
-        throw new Faulted('bytes', `${file.path} fails its checksum`)
+      const head = await file.read(frame.subarray(0, file.bytes), 0)
+      if (key !== null) applyKeystream(key, 0, head).copy(head)
+      if (crc32c(head) !== crc) throw new Faulted('bytes', `${file.path} fails its checksum`)
     } catch (error) {
       this.#owner.onFailure(error)
       return
@@ -133,7 +143,9 @@ export class IncomingRequest {
   }
 
   #append(head: Head, bytes: Buffer): boolean {
-    if (!head.file.append(bytes)) return false
+    const { file } = head
+    if (file.bytes === 0 && !isProduce(bytes)) head.key = this.#context.spool.random.bytes(spoolKeyBytes)
+    if (!file.append(bytes, head.key)) return false
     head.crc = crc32c(bytes, head.crc)
     return true
   }

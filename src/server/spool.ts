@@ -8,10 +8,11 @@ import { Faulted } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
 import { EvictedBytes, type FileCopy } from '../io/evicted-bytes.ts'
-import type { Disk, File, World } from '../io/world.ts'
+import type { Disk, File, Random, World } from '../io/world.ts'
+import { applyKeystream } from './spool-cipher.ts'
 
 export interface SpoolOptions {
-  readonly world: Pick<World, 'disk' | 'clock' | 'buffers'>
+  readonly world: Pick<World, 'disk' | 'clock' | 'buffers' | 'random'>
   readonly dataDir: string
   /** The disk space that the logs can do without (broker/storage/disk-space.ts). */
   readonly space: { readonly spareBytes: number; take(bytes: number): void }
@@ -26,22 +27,31 @@ export class Spool {
   bytes = 0
   readonly disk: Disk
   readonly buffers: BufferPool
+  readonly random: Random
   readonly directory: string
   readonly #space: SpoolOptions['space']
   readonly #events: EventLimiter<BrokerEvent>
   #serial = 0
 
-  constructor({ world: { disk, clock, buffers }, dataDir, space, onEvent }: SpoolOptions) {
+  constructor({ world: { disk, clock, buffers, random }, dataDir, space, onEvent }: SpoolOptions) {
     this.disk = disk
     this.buffers = buffers
+    this.random = random
     this.directory = `${dataDir}/spool`
     this.#space = space
     this.#events = new EventLimiter({ clock, onEvent, countMax: 1, intervalMs: eventIntervalMs })
   }
 
-  /** Removes the files that a crash has left. @throws Faulted */
-  async clear(): Promise<void> {
-    if (this.disk.stat(this.directory) !== null) await this.disk.removeFolder(this.directory)
+  /** Removes the files that a crash has left, and no others: the directory may be older than the broker's use of it. */
+  clear(): void {
+    const { disk, directory } = this
+    try {
+      if (disk.stat(directory) === null) return
+      for (const name of disk.list(directory))
+        if (/^[1-9]\d*$/.test(name)) disk.remove(`${directory}/${name}`)
+    } catch (error) {
+      this.failed(error)
+    }
   }
 
   /** The file appears on the disk with its first write. */
@@ -98,8 +108,8 @@ export class Spool {
       level: 'warn',
       event: 'spool.unavailable',
       message:
-        `slow clients fill the memory for requests or responses, and ${this.directory} cannot take their bytes: ` +
-        `${cause}. Large requests and fetches of other clients may wait. Free disk space, or add memory`,
+        `${this.directory} cannot take the bytes of slow clients: ${cause}. While they fill the memory, ` +
+        'large requests and fetches of other clients may wait. Free disk space, or add memory',
     })
   }
 }
@@ -114,13 +124,13 @@ export class SpoolFile {
     this.path = path
   }
 
-  /** Returns false if the caller has to keep the bytes in memory. */
-  append(buffer: Buffer): boolean {
+  /** Returns false if the caller has to keep the bytes in memory. @param key encrypts them, unless it is null */
+  append(buffer: Buffer, key: Buffer | null): boolean {
     if (!this.#spool.allocate(buffer.length)) return false
     let file: File | undefined
     try {
       file = this.#openToWrite()
-      file.write([buffer], this.bytes)
+      file.write([key === null ? buffer : applyKeystream(key, this.bytes, buffer)], this.bytes)
       this.bytes += buffer.length
       return true
     } catch (error) {

@@ -18,6 +18,7 @@ import { BrokerAuthentication } from '../../src/security/authentication/broker-a
 import { addressOverridesOf } from '../../src/server/connection-counts.ts'
 import { Server } from '../../src/server/server.ts'
 import { Spool } from '../../src/server/spool.ts'
+import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { SimDisk } from '../../src/testkit/world/sim-disk.ts'
 import { PoisonedBuffers } from '../support/poisoned-buffers.ts'
 import { type SettingValues, settingsOf } from '../support/settings.ts'
@@ -78,7 +79,7 @@ export async function startServer(
   const disk = new SimDisk()
   const space = { spareBytes: Infinity, take: () => {} }
   const spool = new Spool({
-    world: { ...broker.world, disk: disk.mount() },
+    world: { ...broker.world, disk: disk.mount(), random: new SeededRandom(1) },
     dataDir: '/data',
     space,
     onEvent: (event) => broker.event(event),

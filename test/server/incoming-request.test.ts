@@ -133,3 +133,11 @@ t.test('clients that leave or stop sending leave nothing behind', async (t) => {
   await clock.advance(35_000)
   t.strictSame(held(), [0, 0, 0])
 })
+
+t.test('a request that may hold secrets cannot be read from the spool', async (t) => {
+  const { disk, spool, sendUpTo } = await start()
+  await sendUpTo(300_000)
+  const files = spool.disk.list('/data/spool').map((name) => disk.bytesOf(`/data/spool/${name}`))
+  t.ok(files.length > 0)
+  t.notOk(files.some((bytes) => bytes.includes('slow ')))
+})
