@@ -277,14 +277,19 @@ export class ProducerSnapshots {
     for (const other of this.#offsets.filter((other) => other > from && other < end)) this.#remove(other)
   }
 
+  /** The last snapshot at or below `offset`, with the states of later ones; null unless it is partial. @throws Faulted */
+  completedBelow(offset: number): ProducerSnapshot | null {
+    if (this.lastOffset <= offset) return null
+    const last = this.#read(this.#newestBelow(offset) ?? -1)
+    return last?.isPartial === true ? this.#completed(last) : null
+  }
+
   /**
    * Deletes the snapshots above `offset`, because the log was truncated to there. If the last remaining snapshot is
    * partial, it takes over their states. @throws Faulted
    */
   removeAbove(offset: number): void {
-    if (this.lastOffset <= offset) return
-    const last = this.#read(this.#newestBelow(offset) ?? -1)
-    const completed = last?.isPartial === true ? this.#completed(last) : null
+    const completed = this.completedBelow(offset)
     for (const other of this.#offsets.filter((other) => other > offset)) this.#remove(other)
     if (completed !== null) this.replace(completed)
   }

@@ -83,6 +83,7 @@ export class Truncations {
     const { pending } = this
     const count = pending.length
     await diskQueue.guard(() => durability.lowerRecoveryPoint())
+    await diskQueue.guard(() => this.#completeLastSnapshot())
     if (pending.length !== count) return // the new truncation needs a lower recovery point
     for (const { truncateFiles } of pending) diskQueue.guardSync(truncateFiles)
     const mustSync = pending.some((truncation) => truncation.mustSync)
@@ -90,5 +91,19 @@ export class Truncations {
     pending.splice(0, count, { ...noFiles, mustSync })
     if (mustSync) await diskQueue.guard(() => durability.syncTruncations())
     pending.shift()
+  }
+
+  /** Makes the producer states durable in a snapshot that stays, because the only complete ones may be deleted next. */
+  async #completeLastSnapshot(): Promise<void> {
+    const { snapshots, recoveryPoint, durability } = this.#parts
+    const completed = snapshots.completedBelow(recoveryPoint.durable.offset)
+    if (completed === null) return
+    try {
+      await snapshots.replaceAtomically(completed)
+    } catch (error) {
+      // A full disk must not stop the truncation, which frees space. `removeAbove` then writes the snapshot.
+      if (!(error instanceof OutOfResources)) throw error
+    }
+    await durability.syncDirectory()
   }
 }

@@ -106,6 +106,28 @@ t.test('a power loss at any write of a cleaning or compaction loses no producer'
   }
 })
 
+t.test('a power loss at any write of a truncation below the anchor loses no producer', async (t) => {
+  for (let step = 0, isComplete = false; !isComplete; step++) {
+    let left = Infinity
+    const { bench, log } = await filled({
+      seed: step,
+      onOperation: ({ kind }) => (kind !== 'read' && left-- <= 0 ? { code: 'EIO' } : undefined),
+    })
+    await log.cleanProducers(500)
+    await log.advanceLogStart(100)
+    left = step
+    const truncate = async () => {
+      log.truncate(log.positionOf(320))
+      await flush(log)
+    }
+    await Promise.allSettled([truncate()])
+    isComplete = left >= 0
+    left = Infinity
+    bench.losePower()
+    t.strictSame(forgotten(await bench.open()), [], `step ${step}`)
+  }
+})
+
 t.test('a full disk postpones the cleaning', async (t) => {
   let isFull = false
   const { bench, log } = await filled({
