@@ -29,11 +29,13 @@ export function isAddedAtLevel4(name: string, text: string): boolean {
   return addedAtLevel4.has(name) || (enabledAtLevel4.has(name) && text === 'true')
 }
 
-/** The settings that all brokers must apply alike, and that the releases below feature level 6 lack, with their features. */
-export const addedAtLevel6: ReadonlyMap<string, 'promptRetention' | 'declaredQueues'> = new Map([
-  ['lograft.retention.prompt', 'promptRetention'],
-  ['lograft.queue', 'declaredQueues'],
-])
+/** The settings from feature level 6 on that all brokers must apply alike, with their features. */
+export const settingFeatures: ReadonlyMap<string, 'promptRetention' | 'declaredQueues' | 'snapshotUndo'> =
+  new Map([
+    ['lograft.retention.prompt', 'promptRetention'],
+    ['lograft.queue', 'declaredQueues'],
+    ['lograft.snapshot.undo.ms', 'snapshotUndo'],
+  ])
 
 /** Whether a value is invalid, but earlier releases ignored its setting. It must not keep a broker from starting. */
 export function isIgnoredValue(name: string, text: string): boolean {

@@ -58,6 +58,8 @@ export interface TopicSettings {
    */
   readonly segmentMs: number
   readonly snapshotsKept: number
+  /** How long a new snapshot deletes nothing. */
+  readonly snapshotUndoMs: number
   readonly validatesCompressed: boolean
   readonly validatesValueSchemas: boolean
   /** Groups whose committed offsets keep the log start offset from advancing. */
@@ -197,6 +199,7 @@ export function topicSettings(
     isSegmentBytesSet: isSet('log.segment.bytes'),
     segmentMs: Math.min(limit(value('log.roll.ms')), isCompacted ? maxCompactionLagMs : Infinity),
     snapshotsKept: value('lograft.snapshot.keep'),
+    snapshotUndoMs: limit(value('lograft.snapshot.undo.ms')),
     validatesCompressed: value('lograft.validate.compressed'),
     validatesValueSchemas: value('lograft.value.schema.validation'),
     snapshotPinGroups: listItems(value('lograft.snapshot.pin.groups')),

@@ -190,6 +190,15 @@ export const topicTable = {
     'lograft.snapshot.keep',
     int(1, 'How many snapshots of each partition are kept with cleanup.policy=snapshot.', { min: 1 }),
   ),
+  'lograft.snapshot.undo.ms': topicOnly(
+    'lograft.snapshot.undo.ms',
+    long(
+      0,
+      'With cleanup.policy=snapshot: the minimum time, in ms, for which the records that a snapshot covers and the snapshots that it replaces ' +
+        'are kept. Meanwhile `lograft snapshot discard` can undo it.',
+      { min: 0 },
+    ),
+  ),
   'lograft.snapshot.pin.groups': topicOnly(
     'lograft.snapshot.pin.groups',
     row<string>(

@@ -80,6 +80,8 @@ export const featureLevels = {
   sharedHistory: 6,
   /** The producer snapshots of older segments keep only their open transactions. */
   partialProducerSnapshots: 7,
+  /** `lograft.snapshot.undo.ms` can be set, and a snapshot can be discarded. */
+  snapshotUndo: 7,
 } as const
 
 export type Feature = keyof typeof featureLevels

@@ -1,6 +1,6 @@
 /** Configs as the cluster stores them: checked, and in a form that every broker at its feature level can apply. */
 import { Refused } from '../../base/errors.ts'
-import { addedAtLevel6, isAddedAtLevel4 } from '../../config/earlier-values.ts'
+import { isAddedAtLevel4, settingFeatures } from '../../config/earlier-values.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { retiredSettings } from '../../config/retired-settings.ts'
 import type { Row } from '../../config/row.ts'
@@ -56,7 +56,7 @@ export function checkDynamic(name: SettingName): void {
 function atLevel(state: Readonly<ClusterState>, name: string, text: string): string {
   const setting = isSettingName(name) ? name : topicSettingDefaults.get(name)
   const feature =
-    addedAtLevel6.get(setting ?? name) ?? (isAddedAtLevel4(setting ?? name, text) ? 'addedConfigs' : null)
+    settingFeatures.get(setting ?? name) ?? (isAddedAtLevel4(setting ?? name, text) ? 'addedConfigs' : null)
   if (feature === null || isEnabled(state, feature)) return text
   throw invalidSetting(
     name,
