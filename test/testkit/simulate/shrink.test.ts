@@ -68,6 +68,7 @@ t.test('a random schedule overlaps faults, also of two brokers, and ignores the 
           groups: ['g'],
           instances: ['a', 'b'],
           httpHosts: ['a'],
+          snapshotsTopics: ['__snapshots.carts'],
           allowsBrokerFaults: true,
         }) as ScheduledFault,
       )
@@ -80,6 +81,10 @@ t.test('a random schedule overlaps faults, also of two brokers, and ignores the 
     all.filter(({ kind }) => kind === 'crash'),
     firstMinutes(['crash']),
   )
+  const requests = all.flatMap((fault) => ('api' in fault ? `${fault.api} ${fault.topic ?? '*'}` : []))
+  for (const request of ['ConditionalProduce *', 'Produce __snapshots.carts', 'ListOffsets __snapshots.carts'])
+    t.ok(requests.includes(request), request)
+  t.ok(all.some((fault) => fault.kind === 'crash' && fault.after === 'ConditionalProduce'))
   const outages = all.flatMap((fault) => ('broker' in fault ? { ...fault, broker: fault.broker } : []))
   t.ok(
     outages.some((a) =>

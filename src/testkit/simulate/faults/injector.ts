@@ -2,6 +2,7 @@
 import { Refused } from '../../../base/errors.ts'
 import { TaskScope } from '../../../io/task-scope.ts'
 import type { Clock } from '../../../io/world.ts'
+import { isSnapshotsTopic } from '../../../protocol/snapshot-format.ts'
 import type { Cluster } from '../../embedded/cluster.ts'
 import type { ClusterView } from '../../embedded/cluster-view.ts'
 import type { Fault } from '../../embedded/faults/fault.ts'
@@ -96,12 +97,10 @@ export class FaultInjector {
     const { view, instances, network } = this.#options
     return {
       get groups() {
-        try {
-          return groupIds(view, 'active').sort()
-        } catch (error) {
-          if (error instanceof Refused) return []
-          throw error
-        }
+        return noneIfRefused(() => groupIds(view, 'active').sort())
+      },
+      get snapshotsTopics() {
+        return noneIfRefused(() => view.topics.map(({ name }) => name).sort()).filter(isSnapshotsTopic)
       },
       instances: instances.all.flatMap(({ name, remains }) => (remains === null ? name : [])),
       httpHosts: network.hosts,
@@ -164,5 +163,15 @@ export class FaultInjector {
 
   #spawn(task: () => Promise<unknown>): void {
     this.#scope.spawn(() => task().catch(this.#options.onError))
+  }
+}
+
+/** The cluster cannot list its groups or topics while the brokers that know them are down. */
+function noneIfRefused(list: () => string[]): string[] {
+  try {
+    return list()
+  } catch (error) {
+    if (error instanceof Refused) return []
+    throw error
   }
 }

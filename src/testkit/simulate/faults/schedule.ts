@@ -11,7 +11,6 @@ import {
   brokerKinds,
   type CrashOptions,
   type CrashPoint,
-  crashPoints,
   type FaultKind,
   httpKinds,
   requestKinds,
@@ -23,6 +22,8 @@ export interface Targets {
   readonly groups: readonly string[]
   readonly instances: readonly string[]
   readonly httpHosts: readonly string[]
+  /** The internal topics that hold snapshots. */
+  readonly snapshotsTopics: readonly string[]
   /** False while the scenario has ended a broker itself, because a second outage could take the majority for good. */
   readonly allowsBrokerFaults: boolean
 }
@@ -40,12 +41,17 @@ export function fixedSchedule(faults: readonly ScheduledFault[]): Iterable<Plann
 /** The requests that faults select, with errors that a healthy cluster returns now and then. */
 const transientErrors = {
   Produce: ['NOT_LEADER_OR_FOLLOWER', 'NOT_ENOUGH_REPLICAS', 'REQUEST_TIMED_OUT'],
+  ConditionalProduce: ['NOT_LEADER_OR_FOLLOWER', 'NOT_ENOUGH_REPLICAS', 'REQUEST_TIMED_OUT'],
   Fetch: ['NOT_LEADER_OR_FOLLOWER'],
+  ListOffsets: ['NOT_LEADER_OR_FOLLOWER', 'OFFSET_NOT_AVAILABLE'],
   OffsetCommit: ['NOT_COORDINATOR', 'COORDINATOR_LOAD_IN_PROGRESS'],
   Heartbeat: ['NOT_COORDINATOR'],
   EndTxn: ['NOT_COORDINATOR', 'COORDINATOR_NOT_AVAILABLE'],
 } as const satisfies Partial<Record<FailOptions['api'], readonly FailOptions['error'][]>>
 type Api = keyof typeof transientErrors
+const commonApis = ['Produce', 'Fetch', 'OffsetCommit', 'Heartbeat', 'EndTxn', 'ConditionalProduce'] as const
+/** These save, find and read snapshots. They have their own lanes, because other requests far outnumber them. */
+const snapshotApis = ['Produce', 'ListOffsets', 'Fetch'] as const
 
 /** Longer than a client's request timeout, 30 s, and a session, 45 s. */
 const longMs = 60_000
@@ -76,10 +82,19 @@ export function* randomSchedule(
     { name: 'instances', kinds: ['crash'], calmMs: [100, 30_000], draw: crashFault(crashesBefore) },
     { name: 'more instances', kinds: ['crash'], calmMs: [2000, longMs], draw: crashFault(crashesBefore) },
     { name: 'responses', kinds: ['crash'], calmMs: [2000, longMs], draw: crashFault(crashesAfter) },
-    ...(Object.keys(transientErrors) as Api[]).map(
+    { name: 'appends', kinds: ['crash'], calmMs: [2000, longMs], draw: crashFault(crashesAtAppends) },
+    ...commonApis.map(
       (api): Lane => ({ name: api, kinds: requestKinds, calmMs: [1, 20_000], draw: requestFault(api) }),
     ),
     { name: 'http', kinds: httpKinds, calmMs: [1, 10_000], draw: httpFault },
+    ...snapshotApis.map(
+      (api): Lane => ({
+        name: `${api} of snapshots`,
+        kinds: requestKinds,
+        calmMs: [1, 20_000],
+        draw: snapshotFault(api),
+      }),
+    ),
   ]
   const heads = lanes
     .map((lane) => ({ ...lane, kinds: lane.kinds.filter((kind) => kinds.includes(kind)) }))
@@ -124,6 +139,18 @@ function requestFault(api: Api): Lane['draw'] {
   }
 }
 
+function snapshotFault(api: Api): Lane['draw'] {
+  return (kind, atMs, random) => {
+    const [choice, drawn] = [random.float(), requestFault(api)(kind, atMs, random)]
+    const aim: Drawn['aim'] = (targets) => {
+      const { snapshotsTopics } = targets
+      const topic = snapshotsTopics[Math.floor(choice * snapshotsTopics.length)]
+      return topic === undefined ? null : ({ ...drawn.aim(targets), topic } as ScheduledFault)
+    }
+    return { aim, busyMs: drawn.busyMs }
+  }
+}
+
 function httpFault(kind: FaultKind, atMs: number, random: SeededRandom): Drawn {
   const [choice, times] = [random.float(), 1 + random.below(3)]
   const ms = kind === 'delayHttpResponses' ? duration(1, longMs, random) : 0
@@ -150,11 +177,23 @@ function groupFault(_: FaultKind, atMs: number, random: SeededRandom): Drawn {
 type CrashMoment = Omit<CrashOptions, 'instance'>
 
 /** Most applications commit offsets. */
-const weightedPoints: readonly CrashPoint[] = ['OffsetCommit', ...(Object.keys(crashPoints) as CrashPoint[])]
+const weightedPoints: readonly CrashPoint[] = [
+  'OffsetCommit',
+  'Produce',
+  'OffsetCommit',
+  'EndTxn',
+  'TxnOffsetCommit',
+  'ShareAcknowledge',
+]
 /** A crash at no particular request finds the bugs that have a wide window. */
 const crashesBefore: readonly CrashMoment[] = [{}, {}, {}, ...weightedPoints.map((before) => ({ before }))]
 /** These find work that an application does only after it has told Kafka that the work is done. */
 const crashesAfter: readonly CrashMoment[] = weightedPoints.map((after) => ({ after }))
+/** Appends have their own lane, because an event-sourced service sends few of the other requests. */
+const crashesAtAppends: readonly CrashMoment[] = [
+  { before: 'ConditionalProduce' },
+  { after: 'ConditionalProduce' },
+]
 
 function crashFault(moments: readonly CrashMoment[]): Lane['draw'] {
   return (_, atMs, random) => {

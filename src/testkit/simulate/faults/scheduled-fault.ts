@@ -27,6 +27,7 @@ export const crashPoints = {
   EndTxn: 26,
   TxnOffsetCommit: 28,
   ShareAcknowledge: 79,
+  ConditionalProduce: 30_001,
 } as const
 export type CrashPoint = keyof typeof crashPoints
 
