@@ -115,3 +115,14 @@ export function committedBatches(partition: TopicPartition, { bytes, aborted }: 
   const transactions = new AbortedTransactions(aborted)
   return positions.filter((at) => !transactions.includes(bytes, at) && !batch.isControl(bytes, at))
 }
+
+const emptyReasons = {
+  atEnd: 'it is not committed yet',
+  pending: 'the broker has not read it yet',
+  throttled: 'this client has exceeded its quota',
+} as const
+
+/** The retriable error of a caller that needs a record which the fetch has not returned. */
+export function nothingFetched(what: string, { outcome }: { outcome: keyof typeof emptyReasons }): BrokerRefused {
+  return new BrokerRefused('OFFSET_NOT_AVAILABLE', what, emptyReasons[outcome])
+}

@@ -1,13 +1,11 @@
 /** Reads single committed records by their offset. A consumer would move on to a later record, or wait for one. */
-import { Fetch } from '../../src/protocol/apis/fetch.ts'
 import * as batch from '../../src/records/batch.ts'
 import { type RecordView, readRecords } from '../../src/records/records.ts'
-import { batchPositions } from '../../src/records/scan.ts'
 import type { Admin } from '../admin/admin.ts'
-import { asKafkaError, BrokerRefused, expectNoError, readError } from '../base/errors.ts'
+import { asKafkaError } from '../base/errors.ts'
 import { partitionName } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { AbortedTransactions } from '../consumer/aborted-transactions.ts'
+import { committedBatches, fetchPartition, nothingFetched } from '../consumer/fetch-partition.ts'
 import {
   blocked,
   missing,
@@ -33,7 +31,6 @@ interface Fetched {
 }
 
 const fetchBytes = 256 * 1024
-const fetchWaitMs = 500
 const cachedPartitionsMax = 16
 const maxExpandedBytes = 128 * 1024 * 1024
 
@@ -71,9 +68,7 @@ export class Originals {
       for (const old of [...this.#cache.keys()].slice(0, -cachedPartitionsMax)) this.#cache.delete(old)
       return recordAt(fetched, offset)
     } catch (error) {
-      const { code } = asKafkaError(error)
-      if (code === 'OFFSET_OUT_OF_RANGE') return missing(`${name} no longer has offset ${offset}`)
-      if (code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
+      if (asKafkaError(error).code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
       this.#denied = topic
       return await this.#read(place)
     }
@@ -112,36 +107,16 @@ async function fetchAt(cluster: Cluster, place: RecordAddress): Promise<Fetched 
     cluster.metadata.cachedTopic(topic) ?? (await cluster.metadata.topic(topic).catch(undefinedIfUnknown))
   if (known?.partitions[partition] === undefined) return missing(`partition ${name} does not exist`)
   const { topicId } = known
-  const { leader, leaderEpoch } = await cluster.metadata.leader(topic, partition)
-  const partitions = [
-    { partition, currentLeaderEpoch: leaderEpoch, fetchOffset: offset, partitionMaxBytes: fetchBytes },
-  ]
-  const response = await cluster.request(leader, Fetch, {
-    maxWaitMs: fetchWaitMs,
-    minBytes: 0,
-    maxBytes: fetchBytes,
-    isolationLevel: 1,
-    topics: [{ topic, topicId, partitions }],
-    forgottenTopicsData: [],
-  })
-  expectNoError(response.errorCode, `partition ${name}`)
-  const row = response.responses[0]?.partitions[0]
-  if (row !== undefined) {
-    if (row.errorCode !== 0) throw readError(row.errorCode, `partition ${name}`)
-    if (offset >= row.highWatermark) return missing(`${name} ends before offset ${offset}`)
-    if (offset >= row.lastStableOffset) return blocked(`a transaction is still open in ${name}`)
-  }
-  const bytes = Buffer.concat(row?.records ?? [])
-  const positions = [...batchPositions(bytes)]
-  const last = positions.at(-1)
-  // A quota or a slow object store leaves the response empty.
-  if (last === undefined)
-    throw new BrokerRefused('REQUEST_TIMED_OUT', `partition ${name}`, 'the fetch returned no records')
-  const aborted = new AbortedTransactions(row?.abortedTransactions ?? [])
-  const committed = positions.filter((at) => !aborted.includes(bytes, at) && !batch.isControl(bytes, at))
-  if (!committed.every((at) => batch.verifyCrc(bytes, at)))
-    throw new BrokerRefused('CORRUPT_MESSAGE', `partition ${name}`)
-  return { state: 'fetched', topicId, from: offset, to: batch.nextOffset(bytes, last), bytes, committed }
+  const fetch = { topic, topicId, partition, offset, bytesMax: fetchBytes, isolation: 'read_committed' } as const
+  const fetched = await fetchPartition(cluster, fetch)
+  if (fetched.outcome === 'outOfRange') return missing(`${name} no longer has offset ${offset}`)
+  if (fetched.outcome === 'atEnd')
+    return offset >= fetched.highWatermark
+      ? missing(`${name} ends before offset ${offset}`)
+      : blocked(`a transaction is still open in ${name}`)
+  if (fetched.outcome !== 'batches') throw nothingFetched(`offset ${offset} of ${name}`, fetched)
+  const { bytes, nextOffset: to } = fetched
+  return { state: 'fetched', topicId, from: offset, to, bytes, committed: committedBatches(place, fetched) }
 }
 
 function undefinedIfUnknown(error: unknown): undefined {

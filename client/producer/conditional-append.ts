@@ -6,7 +6,6 @@
  * recognized in the log: two writers may well send the same records in the same millisecond.
  */
 import { ConditionalProduce } from '../../src/protocol/apis/conditional-produce.ts'
-import { Fetch } from '../../src/protocol/apis/fetch.ts'
 import * as batch from '../../src/records/batch.ts'
 import { mayBeDelayed } from '../../src/records/deliver-at.ts'
 import { BatchBuilder, type RecordContent, readRecords } from '../../src/records/records.ts'
@@ -27,6 +26,7 @@ import { checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
 import { checkPartition, checkTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import { estimateSize, type ProducerRecord, type RecordMetadata, toRecordContent } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { fetchPartition, nothingFetched } from '../consumer/fetch-partition.ts'
 import type { TracedSend } from '../telemetry/instruments.ts'
 import type { ProducerSettings } from './producer-settings.ts'
 
@@ -150,7 +150,7 @@ export class ConditionalAppend {
       const error = asKafkaError(cause)
       if (error.mayHaveSucceeded) this.#mayBeStored = true
       if (error.code !== 'OFFSET_OUT_OF_RANGE') throw error
-      const stored = this.#mayBeStored ? await this.#findInLog(cluster, leader, topicId) : null
+      const stored = this.#mayBeStored ? await this.#findInLog(cluster, topicId) : null
       if (stored !== null) return stored.logAppendTimeMs
       throw new OffsetConflict(this.#target, this.#expectedOffset, error)
     }
@@ -167,19 +167,14 @@ export class ConditionalAppend {
   }
 
   /** Resolves with null when other records have the expected offset. @throws KafkaError while the log cannot tell */
-  async #findInLog(cluster: Cluster, leader: number, topicId: string) {
-    const { topic, partition } = this.#target
+  async #findInLog(cluster: Cluster, topicId: string) {
     const offset = this.#expectedOffset
     const what = `offset ${offset} of ${partitionName(this.#target)}`
-    const response = await cluster.request(leader, Fetch, {
-      maxWaitMs: 0,
-      minBytes: 0,
-      topics: [{ topic, topicId, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: 1 }] }],
-    })
-    const row = response.responses[0]?.partitions[0]
-    expectNoError(response.errorCode || (row?.errorCode ?? -1), what)
-    const bytes = Buffer.concat([...(row?.records ?? [])])
-    if (bytes.length === 0) throw new BrokerRefused('OFFSET_NOT_AVAILABLE', what, 'it is not committed yet')
+    const fetch = { ...this.#target, topicId, offset, bytesMax: 1, isolation: 'read_uncommitted' } as const
+    const fetched = await fetchPartition(cluster, fetch)
+    if (fetched.outcome === 'outOfRange') throw new BrokerRefused('OFFSET_OUT_OF_RANGE', what)
+    if (fetched.outcome !== 'batches') throw nothingFetched(what, fetched)
+    const { bytes } = fetched
     const base = batch.baseOffset(bytes, 0)
     if (base === offset && batch.isControl(bytes, 0)) return null
     const record =

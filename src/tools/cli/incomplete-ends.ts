@@ -4,9 +4,8 @@
  * empty` must not wait for such a leader, because the leader may need these very commands to free disk space.
  */
 import { KafkaError, type TopicPartition } from '../../../client/client.ts'
-import type { Cluster } from '../../../client/internal.ts'
+import { type Cluster, fetchPartition } from '../../../client/internal.ts'
 import { errorName } from '../../base/error-codes.ts'
-import { Fetch } from '../../protocol/apis/fetch.ts'
 import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
 
 /**
@@ -54,15 +53,9 @@ async function incompleteEndsOf(
     })
     if (errorName(listed.topics[0]?.partitions[0]?.errorCode ?? 0) !== 'OFFSET_NOT_AVAILABLE') return null
     const { topicId } = await cluster.topic(topic)
-    const fetched = await cluster.request(leader, Fetch, {
-      maxWaitMs: 0,
-      minBytes: 0,
-      maxBytes: 1,
-      topics: [{ topic, topicId, partitions: [{ partition, fetchOffset: logStart, partitionMaxBytes: 1 }] }],
-      forgottenTopicsData: [],
-    })
-    const row = fetched.responses[0]?.partitions[0]
-    return row?.errorCode === 0 ? row : null
+    const fetch = { topic, topicId, partition, offset: logStart, bytesMax: 1, isolation: 'read_uncommitted' } as const
+    const fetched = await fetchPartition(cluster, fetch)
+    return 'highWatermark' in fetched ? fetched : null
   } catch (error) {
     if (error instanceof KafkaError) return null
     throw error

@@ -2,12 +2,13 @@
 import { BrokerRefused, TimedOut, UnsupportedVersion } from '../../../../client/client.ts'
 import {
   type AbortedTransaction,
+  asKafkaError,
   type Cluster,
+  fetchPartition,
   type RequestForVersion,
   type RequestTarget,
   refused,
 } from '../../../../client/internal.ts'
-import { errorCode } from '../../../base/error-codes.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
 import { clusterImage } from '../../../machines/cluster/image.ts'
@@ -15,7 +16,6 @@ import type { ClusterState } from '../../../machines/cluster/state.ts'
 import { DescribeLogs } from '../../../protocol/apis/describe-logs.ts'
 import { ExportCluster } from '../../../protocol/apis/export-cluster.ts'
 import { ExportGroups } from '../../../protocol/apis/export-groups.ts'
-import { Fetch } from '../../../protocol/apis/fetch.ts'
 import { HoldCommits } from '../../../protocol/apis/hold-commits.ts'
 import { restoreSourceConfig } from '../../../protocol/apis/restore-partitions.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../../protocol/notation.ts'
@@ -191,47 +191,33 @@ export class Source {
   }
 
   async fetch(partition: SourcePartition, range: FetchRange): Promise<Fetched> {
-    const { leaderEpoch: currentLeaderEpoch, offset: fetchOffset, bytesMax, isUploaded = false } = range
+    const { leaderEpoch, offset, bytesMax, isUploaded = false } = range
     const what = `partition ${nameOf(partition)}`
-    const requested = {
+    const fetched = await fetchPartition(this.#cluster, {
+      topic: partition.topic,
+      topicId: partition.topicId,
       partition: partition.index,
-      currentLeaderEpoch,
-      fetchOffset,
-      partitionMaxBytes: bytesMax,
-    }
-    const topics = [{ topicId: partition.topicId, partitions: [requested] }]
-    const response = await this.#cluster.request(
-      this.#leaderOf(partition),
-      Fetch,
-      // Records in the object store are returned once the broker has downloaded them.
-      {
-        maxWaitMs: downloadWaitMs,
-        minBytes: 1,
-        maxBytes: bytesMax,
-        isolationLevel: isUploaded ? 1 : 0,
-        topics,
-        forgottenTopicsData: [],
-      },
-      { purpose: `fetch-${range.connection}` },
-    )
-    check(response, what)
-    const row = response.responses[0]?.partitions[0]
-    // A quota has emptied the response: fetch again. The connection itself waits out the throttle time.
-    if (row === undefined && response.throttleTimeMs > 0) return await this.fetch(partition, range)
-    // Retention has overtaken the copy. The next attempt starts with a new description of the log.
-    if (row?.errorCode === errorCode('OFFSET_OUT_OF_RANGE'))
-      throw changed(what, 'its log start offset has moved')
-    if (row?.errorCode === errorCode('CORRUPT_MESSAGE') && isUploaded) {
+      offset,
+      bytesMax,
+      isolation: isUploaded ? 'read_committed' : 'read_uncommitted',
+      waitMs: downloadWaitMs,
+      purpose: `fetch-${range.connection}`,
+      route: { leader: this.#leaderOf(partition), leaderEpoch },
+    }).catch((error: unknown) => {
+      if (asKafkaError(error).code !== 'CORRUPT_MESSAGE') throw error
+      // This error is retriable, because the broker repairs a damaged log from the other replicas.
+      if (!isUploaded) throw new BrokerRefused('CORRUPT_MESSAGE', what)
       throw new BackupFailed(
-        `offset ${fetchOffset} of ${nameOf(partition)} is missing or damaged in the object store. The broker's event ` +
+        `offset ${offset} of ${nameOf(partition)} is missing or damaged in the object store. The broker's event ` +
           'remote.object.damaged names the object, and says what to do. Earlier backups are intact',
       )
-    }
-    if (row !== undefined) check(row, what)
-    const [records] = row?.records ?? []
-    if (records === undefined || records.length === 0)
-      throw new NothingFetched('OFFSET_NOT_AVAILABLE', what, `offset ${fetchOffset} is not readable`)
-    return { records, aborted: isUploaded ? (row?.abortedTransactions ?? []) : null }
+    })
+    if (fetched.outcome === 'throttled') return await this.fetch(partition, range)
+    // Retention has overtaken the copy. The next attempt starts with a new description of the log.
+    if (fetched.outcome === 'outOfRange') throw changed(what, 'its log start offset has moved')
+    if (fetched.outcome !== 'batches')
+      throw new NothingFetched('OFFSET_NOT_AVAILABLE', what, `offset ${offset} is not readable`)
+    return { records: fetched.bytes, aborted: isUploaded ? fetched.aborted : null }
   }
 
   #leaderOf(partition: SourcePartition): number {
