@@ -58,7 +58,10 @@ export interface ConsumerBatch extends TopicPartition {
 
 /** How far a consumer is in a partition. */
 export interface ConsumerPosition extends TopicPartition {
-  /** Where the loop continues, after any markers and aborted records; -1 while it is being looked up. */
+  /**
+   * The offset below which the loop or the handler has received every record, after any markers and aborted records;
+   * -1 while it is being looked up. It stays before a record that waits for its schema, a free handler or a retry.
+   */
   readonly position: number
   /** The offset that was committed last; -1 when this consumer knows of none. */
   readonly committed: number
@@ -159,16 +162,12 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
 
   /** The `ConsumerPosition` of each assigned partition. */
   get positions(): readonly ConsumerPosition[] {
-    return this.#delivery.readers.map(
-      ({ topic, partition, delivered, committed, highWatermark, readableEnd }) => ({
-        topic,
-        partition,
-        position: delivered,
-        committed,
-        highWatermark,
-        lag: delivered < 0 || readableEnd < 0 ? -1 : Math.max(0, readableEnd - delivered),
-      }),
-    )
+    return this.#delivery.readers.map((reader) => {
+      const { topic, partition, committed, highWatermark, readableEnd } = reader
+      const position = this.#delivery.positionOf(reader)
+      const lag = position < 0 || readableEnd < 0 ? -1 : Math.max(0, readableEnd - position)
+      return { topic, partition, position, committed, highWatermark, lag }
+    })
   }
 
   /** The paused partitions, including those that a rebalance in progress may return. */
@@ -422,6 +421,11 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     this.#delivery.fetcher.wake()
   }
 
+  /** @internal For a loop that decodes its items: the application receives the current one when `result` settles. */
+  handOver<T>(result: Promise<T>): Promise<T> {
+    return this.#delivery.handOver(result)
+  }
+
   /** @internal Shortens the loop's current item: the records from this offset on are delivered again. */
   redeliverFrom(offset: number): void {
     this.#delivery.redeliverFrom(offset)
@@ -490,7 +494,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       next.then(({ done }) => done === true && !isLeft() && onEnd(), onEnd)
       return next
     }
-    return tracedIterator<T>(this.#cluster.telemetry, this.#settings.groupId, {
+    const items = tracedIterator<T>(this.#cluster.telemetry, this.#settings.groupId, {
       next: () => {
         if (this.#idle !== null) this.#loopResumed()
         delivery.completeCurrent()
@@ -518,6 +522,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
         return this
       },
     })
+    return { ...items, next: () => delivery.handOver(items.next()) }
   }
 
   /**

@@ -99,6 +99,13 @@ export class Dispatcher implements Dispatch {
     return jobs !== undefined && jobs.oldest !== null && !jobs.isStale
   }
 
+  positionOf(reader: PartitionReader): number {
+    const jobs = this.#partitions.get(reader)
+    // A drain has released the partition, and has dropped its unfinished records.
+    if (jobs === undefined) return reader.processed
+    return jobs.firstUnreceived ?? reader.delivered
+  }
+
   /** Ends `run` with this error. */
   fail(error: KafkaError): void {
     this.#listener.failed(error)
@@ -239,7 +246,7 @@ export class Dispatcher implements Dispatch {
   #run(attempt: Attempt): void {
     attempt.slot = this.#running.push(attempt) - 1
     try {
-      const result = this.#invoke(attempt, this.#setDeadline)
+      const result = this.#invoke(attempt, this.#handlerStarted)
       if (!isPromise(result)) this.#returned(attempt)
       else
         result.then(
@@ -251,7 +258,8 @@ export class Dispatcher implements Dispatch {
     }
   }
 
-  readonly #setDeadline = (attempt: Attempt): void => {
+  readonly #handlerStarted = (attempt: Attempt): void => {
+    attempt.job.state = 'active'
     const { handlerTimeoutMs } = this.#settings
     attempt.deadline = this.#cluster.clock.monotonic() + handlerTimeoutMs
     // The watchdog runs every `stallMs` anyway.

@@ -13,6 +13,8 @@ export interface Dispatch {
   /** Called whenever a partition may have new records. */
   offer(readers: readonly PartitionReader[]): void
   hasUnfinished(reader: PartitionReader): boolean
+  /** The offset below which the handlers have received every record. */
+  positionOf?(reader: PartitionReader): number
   /** The id of the topic from which the unfinished records come; undefined without any. */
   topicIdOf(reader: PartitionReader): string | null | undefined
   /** Some partitions may have become `isLost`. */

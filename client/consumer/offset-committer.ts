@@ -51,6 +51,8 @@ export interface Progress {
   readonly hasHandlers: boolean
   /** The id of the topic from which the application's unfinished records come, or else of the position. */
   topicIdOf(reader: PartitionReader): string | null
+  /** The end of the records that the loop has received. An item that is still being decoded is not among them. */
+  receivedEnd(reader: PartitionReader): { readonly offset: number; readonly leaderEpoch: number }
   /** Makes a waiting loop look for an item. */
   wake(): void
 }
@@ -315,7 +317,10 @@ export class OffsetCommitter {
   #delivered(): Checkpoint[] {
     return this.#presentReaders()
       .filter(({ delivered }) => delivered >= 0)
-      .map((reader) => this.#checkpoint(reader, reader.delivered, reader.deliveredEpoch))
+      .map((reader) => {
+        const { offset, leaderEpoch } = this.#progress.receivedEnd(reader)
+        return this.#checkpoint(reader, offset, leaderEpoch)
+      })
   }
 
   /**

@@ -2,9 +2,9 @@
  * The records of one partition that `run` has taken and not finished. It decides which of them may be handled next, and
  * keeps the reader's `processed` at the oldest one, so that only a finished prefix is committed.
  *
- *     waiting --> active --------------> finished
- *        ^          |  '--> rejected -----^
- *        '- delayed <----------'
+ *     waiting --> decoding --> active --------------> finished
+ *        ^                       |  '--> rejected -----^
+ *        '- delayed <-----------------------'
  */
 import { type ConsumerRecord, estimateSize } from '../base/record.ts'
 import type { PartitionReader } from './partition-reader.ts'
@@ -25,8 +25,11 @@ interface Lane {
 }
 
 export class Job {
-  /** `active`: its handler is running. `rejected`: its dead letter is being written. */
-  state: 'waiting' | 'active' | 'rejected' | 'delayed' = 'waiting'
+  /**
+   * `decoding`: it waits for a serde, and may end in the same ways as `active`. `active`: its handler is running.
+   * `rejected`: its dead letter is being written.
+   */
+  state: 'waiting' | 'decoding' | 'active' | 'rejected' | 'delayed' = 'waiting'
   /** The deliveries that have failed through the record's own fault. */
   failures = 0
   /** The attempts that have failed because a serde was unavailable. */
@@ -88,6 +91,13 @@ export class PartitionJobs {
     return this.#oldest
   }
 
+  /** The position before the oldest job whose handler is still to be called, for the first time or again. */
+  get firstUnreceived(): number | undefined {
+    let job = this.isStale ? null : this.#oldest
+    while (job?.state === 'active' || job?.state === 'rejected') job = job.next
+    return job?.startOffset
+  }
+
   /** The position has changed since the jobs were taken, so their outcomes no longer count. */
   get isStale(): boolean {
     return this.#seeks !== this.reader.seeks
@@ -110,7 +120,7 @@ export class PartitionJobs {
   }
 
   /**
-   * Returns the next job that may run, which is active from now on.
+   * Returns the next job that may run, which occupies a handler from now on.
    * @throws KafkaError CORRUPT_MESSAGE
    */
   start(windowBytes: number): Job | null {
@@ -118,7 +128,7 @@ export class PartitionJobs {
     if (this.#isHeld()) return null
     const job = this.#runnable.shift() ?? this.#takeRunnable(windowBytes)
     if (job === null) return null
-    job.state = 'active'
+    job.state = 'decoding'
     this.#active++
     if (job.offset > this.#highestStarted) this.#highestStarted = job.offset
     return job

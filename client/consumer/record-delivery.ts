@@ -52,6 +52,9 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   #current: PartitionReader | null = null
   /** The state of that partition before the item was taken. */
   readonly #before = { delivered: -1, epoch: -1, seeks: 0, topicId: null as string | null }
+  /** How many results of `next` are on their way to the loop. Meanwhile it has not received the current item. */
+  #handOvers = 0
+  readonly #handedOver = (): void => void this.#handOvers--
   /** null unless the consumer runs a handler. */
   #dispatcher: Dispatch | null = null
   /** The number of partitions that each topic had when the consumer first read it. */
@@ -110,6 +113,28 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   hasUnfinished(reader: PartitionReader): boolean {
     if (reader === this.#current) return reader.seeks === this.#before.seeks
     return this.#dispatcher?.hasUnfinished(reader) === true
+  }
+
+  receivedEnd(reader: PartitionReader): { readonly offset: number; readonly leaderEpoch: number } {
+    const { delivered, epoch, seeks } = this.#before
+    if (this.#handOvers > 0 && reader === this.#current && reader.seeks === seeks)
+      return { offset: delivered, leaderEpoch: epoch }
+    return { offset: reader.delivered, leaderEpoch: reader.deliveredEpoch }
+  }
+
+  /** The offset below which the loop or the handlers have received every record. */
+  positionOf(reader: PartitionReader): number {
+    return this.#dispatcher?.positionOf?.(reader) ?? this.receivedEnd(reader).offset
+  }
+
+  /**
+   * Counts the current item as received only when `result` settles. The reaction that is added here runs right before
+   * that of the loop which awaits `result`, so no other task runs between the two.
+   */
+  handOver<T>(result: Promise<T>): Promise<T> {
+    this.#handOvers++
+    result.then(this.#handedOver, this.#handedOver)
+    return result
   }
 
   topicIdOf(reader: PartitionReader): string | null {

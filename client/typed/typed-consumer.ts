@@ -166,8 +166,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
       await items.return?.()
       return { value: undefined, done: true }
     }
-    return {
-      async next() {
+    const next = async (): Promise<IteratorResult<O>> => {
         for (let item = await items.next(); item.done !== true; item = await items.next()) {
           try {
             const value = await decode(item.value)
@@ -179,7 +178,9 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
           }
         }
         return { value: undefined, done: true }
-      },
+    }
+    return {
+      next: () => this.consumer.handOver(next()),
       return: leave,
       [Symbol.asyncIterator]() {
         return this

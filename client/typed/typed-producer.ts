@@ -189,7 +189,7 @@ export class TypedProducer<T extends TopicTypes> extends TypedSender<T> {
   ): Promise<void> {
     const isTyped = consumer instanceof TypedConsumer
     return this.producer.transform(isTyped ? consumer.consumer : consumer, async (untyped, transaction) => {
-      const batch = isTyped ? await consumer.decodeBatch(untyped) : untyped
+      const batch = isTyped ? await consumer.consumer.handOver(consumer.decodeBatch(untyped)) : untyped
       if (batch.records.length > 0) await this.#within(transaction, (typed) => work(batch as never, typed))
     })
   }
