@@ -369,7 +369,13 @@ export class Fetcher {
       const truncation = found?.get(reader)
       if (truncation instanceof KafkaError) this.#retryOrFail(reader, truncation)
       else if (truncation !== undefined) this.#resets.truncated(reader, truncation)
-      else if (found !== null) this.#resets.outOfRange(reader, reader.position, error.code)
+      else if (found !== null) {
+        reader.retryAt = Infinity
+        await this.#resets.restoreOrReset(reader, error.code)
+        reader.retryAt = 0
+        // A snapshot may reach the end of a consumer with `stopAtEnd`.
+        if (reader.isAtEnd) this.#listener.recordsFetched()
+      }
       this.wake()
     } catch (cause) {
       reader.retryAt = 0

@@ -60,6 +60,16 @@ export class PositionResets {
     return reader.isResetPending
   }
 
+  /** Like `outOfRange`, but a consumer of a restored state first tries a newer snapshot. @throws KafkaError */
+  async restoreOrReset(reader: PartitionReader, code: string): Promise<void> {
+    if (this.defers(reader)) return
+    const { position, seeks, restored, soughtTo } = reader
+    const from = soughtTo === null ? await restored?.restoreAgain?.(this.#cluster, position) : null
+    if (reader.seeks !== seeks) return
+    if (typeof from === 'number') reader.startAt(from)
+    else this.outOfRange(reader, position, code)
+  }
+
   /** Continues from the position that `offsetReset` names, because `offset` is outside the log. */
   outOfRange(reader: PartitionReader, offset: number, code: string): void {
     if (this.defers(reader)) return

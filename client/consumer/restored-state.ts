@@ -2,12 +2,18 @@
 import { recoveryGapOffsets } from '../../src/protocol/snapshot-format.ts'
 import * as batch from '../../src/records/batch.ts'
 import { NoOffset } from '../base/errors.ts'
+import type { Cluster } from '../connection/cluster.ts'
 
 export interface RestoredState {
   /** The topic to which the state belongs. */
   readonly topicId: string
   /** Whether records that compaction has removed are an error. */
   readonly needsEveryRecord: boolean
+  /**
+   * Replaces the state with a newer snapshot, because `position` is not in the log. Resolves with the offset at which
+   * to continue; null if no trim has passed `position`.
+   */
+  restoreAgain?(cluster: Cluster, position: number): Promise<number | null>
 }
 
 /**

@@ -8,18 +8,18 @@ import { crc32c } from '../../src/base/crc32c.ts'
 import { encodeDescription, snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
 import type { CallOptions } from '../base/abort.ts'
 import { describeValue } from '../base/describe-value.ts'
-import { BrokerRefused, InvalidArgument, type KafkaError, NoOffset, SnapshotRefused } from '../base/errors.ts'
-import { checkOptions } from '../base/options.ts'
-import { partitionName, type TopicPartition } from '../base/partition.ts'
+import { BrokerRefused, InvalidArgument, type KafkaError, SnapshotRefused } from '../base/errors.ts'
+import { checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
+import { checkPartition, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import type { ConsumerOptions } from '../consumer/consumer-settings.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
-import type { RestoredState } from '../consumer/restored-state.ts'
 import { createProducer, Producer } from '../producer/producer.ts'
 import { readChunks, type SnapshotContent } from './content-chunks.ts'
+import { PartitionState } from './partition-state.ts'
 import { findSnapshottedTopic } from './snapshotted-topic.ts'
-import { findSnapshots, logStartOf, readContent, type StoredSnapshot } from './stored-snapshots.ts'
+import { findSnapshots, readContent, type StoredSnapshot } from './stored-snapshots.ts'
 
 export interface Snapshot extends TopicPartition {
   /** The state contains the effect of all records below this offset. */
@@ -54,7 +54,8 @@ export interface RestoredSnapshot extends Snapshot {
 export type SnapshotConsumerOptions = Omit<ConsumerOptions, 'groupId' | 'from' | 'offsetReset'> & {
   /**
    * Called with the newest snapshot of each partition before the consumer reads on from there. It replaces the
-   * state of that partition, also when it is called again because a newer snapshot was saved meanwhile.
+   * state of that partition. It is called again if a newer snapshot deletes records that the consumer has not read, but
+   * never while the application processes a record of that partition.
    */
   readonly restore: (snapshot: RestoredSnapshot) => void | Promise<void>
   /**
@@ -88,9 +89,7 @@ export class Snapshots {
   save(snapshot: NewSnapshot, options: CallOptions = {}): Promise<Snapshot> {
     checkOptions('save', snapshot, ['topic', 'partition', 'offset', 'content', 'topicId'])
     const { topic, partition, offset, content, topicId = this.#topicIdInUse(snapshot) } = snapshot
-    if (!Number.isSafeInteger(offset) || offset < 0) {
-      throw new InvalidArgument(`offset must be a whole number from 0, not ${offset}`)
-    }
+    checkWholeNumber('offset', offset)
     if (topicId !== undefined && typeof topicId !== 'string') {
       throw new InvalidArgument(`topicId must be a string, not ${describeValue(topicId)}`)
     }
@@ -123,6 +122,8 @@ export class Snapshots {
     options: CallOptions & { readonly partitions?: readonly number[]; readonly timeoutMs?: number } = {},
   ): Promise<Snapshot[]> {
     return this.#cluster.runInScope('list', options, async (cluster) => {
+      checkList('list: partitions', options.partitions ?? [])
+      for (const partition of options.partitions ?? []) checkPartition(partition)
       const last = Math.max(0, ...(options.partitions ?? []))
       const present = await findSnapshottedTopic(cluster, { topic, partition: last })
       const partitions = options.partitions ?? [...Array(present.partitions).keys()]
@@ -138,6 +139,7 @@ export class Snapshots {
    */
   async restore(from: TopicPartition & { readonly offset?: number }): Promise<RestoredSnapshot | null> {
     checkOptions('restore', from, ['topic', 'partition', 'offset'])
+    checkWholeNumber('offset', from.offset ?? 0)
     const topic = await findSnapshottedTopic(this.#cluster, from)
     const found = await findSnapshots(this.#cluster, topic, [from.partition])
     const snapshot = found
@@ -150,10 +152,10 @@ export class Snapshots {
   /**
    * Restores the newest snapshot of each partition, and returns a consumer without a group that continues from there,
    * by default with 'read_committed'. It reads the partitions that exist now. The option `restore` must replace the
-   * partition's state, because it is called again if a newer snapshot is saved meanwhile. A partition that has never
-   * had a snapshot or an upload starts at its log start offset, with a warning if that is not 0.
-   * @throws NoOffset when records are gone that no snapshot contains. So does the loop, also when it falls behind the
-   *   oldest snapshot or the topic is created again
+   * partition's state, because it is called again whenever the consumer falls behind the oldest snapshot. A partition
+   * that has never had a snapshot or an upload starts at its log start offset, with a warning if that is not 0.
+   * @throws NoOffset when records are gone that no snapshot contains. So does the loop, also when the topic is
+   *   created again
    */
   async consumer({
     restore,
@@ -172,11 +174,13 @@ export class Snapshots {
       throw new InvalidArgument(`allowCompacted must be true or false, not ${describeValue(allowCompacted)}`)
     }
     const starts: (TopicPartition & { from: number })[] = []
-    const states = new Map<string, RestoredState>()
+    const states = new Map<string, PartitionState>()
+    const apply = (snapshot: StoredSnapshot, content: AsyncIterable<Buffer>) =>
+      restore({ ...toSnapshot(snapshot), content })
     for (const { topicId, ...partition } of await this.#partitionsOf(assignments, topics)) {
-      const { from, isRestored } = await this.#restoreNewest(partition, restore)
-      starts.push({ ...partition, from })
-      states.set(partitionName(partition), { topicId, needsEveryRecord: isRestored && !allowCompacted })
+      const state = new PartitionState(partition, topicId, apply, allowCompacted)
+      starts.push({ ...partition, from: await state.restoreNewest(this.#cluster) })
+      states.set(partitionName(partition), state)
     }
     // Default to read_committed, because aborted records are not part of the state.
     const isolation = options.isolation ?? 'read_committed'
@@ -199,70 +203,6 @@ export class Snapshots {
     }
     return found
   }
-
-  /** `from` is the offset of the first record that the restored state does not contain. */
-  async #restoreNewest(
-    partition: TopicPartition,
-    restore: SnapshotConsumerOptions['restore'],
-  ): Promise<{ from: number; isRestored: boolean }> {
-    let [covered, logStart, isRestored] = [-1, 0, false]
-    for (;;) {
-      const snapshot = await this.restore(partition)
-      const offset = snapshot?.offset ?? 0
-      if (snapshot === null && covered >= 0) {
-        if (isRestored || (await this.#hasLostSnapshots(partition))) throw uncovered(partition, logStart)
-        // No snapshot has ever replaced the first records: they were deleted as in any other topic.
-        this.#cluster.settings.logger.warn(
-          { ...partition, position: logStart },
-          `consumer: ${partitionName(partition)} has never had a snapshot, so the state starts at its log start offset ${logStart}`,
-        )
-        return { from: logStart, isRestored }
-      }
-      if (offset === covered) {
-        throw new NoOffset(
-          `the records of ${partitionName(partition)} from offset ${offset} on were deleted`,
-          repairAdvice(logStart),
-        )
-      }
-      if (snapshot !== null) await restoreOrThrow(snapshot, restore)
-      isRestored = snapshot !== null
-      logStart = await logStartOf(this.#cluster, partition)
-      if (logStart <= offset) return { from: offset, isRestored }
-      // A newer snapshot was saved meanwhile.
-      covered = offset
-    }
-  }
-
-  async #hasLostSnapshots({ topic, partition }: TopicPartition): Promise<boolean> {
-    return (await logStartOf(this.#cluster, { topic: snapshotsTopicOf(topic), partition })) > 0
-  }
-}
-
-/** Fails with an error of the content even when the application has caught it, because its state is incomplete. */
-async function restoreOrThrow(
-  snapshot: RestoredSnapshot,
-  restore: SnapshotConsumerOptions['restore'],
-): Promise<void> {
-  const failures: unknown[] = []
-  async function* content(): AsyncGenerator<Buffer> {
-    try {
-      yield* snapshot.content
-    } catch (error) {
-      failures.push(error)
-      throw error
-    }
-  }
-  await restore({ ...snapshot, content: content() })
-  if (failures.length > 0) throw failures[0]
-}
-
-function uncovered(partition: TopicPartition, logStart: number): NoOffset {
-  const what = `the records of ${partitionName(partition)} below offset ${logStart} were deleted, and no snapshot contains them`
-  return new NoOffset(what, repairAdvice(logStart))
-}
-
-function repairAdvice(logStart: number): string {
-  return `save a snapshot at offset ${logStart} or later, for example from a copy (lograft snapshot save)`
 }
 
 type Target = TopicPartition & { readonly offset: number; readonly topicId: string }

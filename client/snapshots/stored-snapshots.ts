@@ -6,11 +6,13 @@ import {
   type SnapshotDescription,
   snapshotsTopicOf,
 } from '../../src/protocol/snapshot-format.ts'
+import { readRecords } from '../../src/records/records.ts'
 import { ClientClosed, KafkaError, NoOffset } from '../base/errors.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
+import { committedBatches, fetchPartition, nothingFetched, type PartitionBatches } from '../consumer/fetch-partition.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
 import { createProducer } from '../producer/producer.ts'
 import type { SnapshottedTopic } from './snapshotted-topic.ts'
@@ -29,8 +31,8 @@ export interface StoredSnapshot extends SnapshotDescription, Source {
 /** Memory for the chunks that were fetched and not read yet. */
 const prefetchBytesMax = 8 * 1024 * 1024
 
-/** How often a partition is searched while its snapshots are trimmed or moved under the search. */
-const searchesMax = 5
+/** A description is far smaller. */
+const descriptionLimits = { maxExpandedBytes: 1024 * 1024 }
 
 /** The snapshots of these partitions, each partition's oldest first. @throws KafkaError */
 export async function findSnapshots(
@@ -40,32 +42,45 @@ export async function findSnapshots(
 ): Promise<StoredSnapshot[]> {
   const found: StoredSnapshot[] = []
   for (const partition of partitions) {
-    found.push(...(await search(cluster, { topic: name, partition, snapshotsTopicId })))
+    const source = { topic: name, partition, snapshotsTopicId }
+    const what = `the snapshots of ${partitionName(source)}`
+    const isFinal = ({ code }: KafkaError): boolean => code !== 'SNAPSHOT_NOT_FOUND'
+    found.push(...(await cluster.retry(what, () => search(cluster, source), { isFinal })))
   }
   // A broker that lags may still serve a deleted topic of this name.
   return found.filter((snapshot) => (snapshot.topicId ?? topicId) === topicId)
 }
 
+/** @throws KafkaError SNAPSHOT_NOT_FOUND when snapshots are trimmed or moved under the search */
 async function search(cluster: Cluster, source: Source): Promise<StoredSnapshot[]> {
   const storage = { topic: snapshotsTopicOf(source.topic), partition: source.partition }
   // The log start offset is read first: it may pass the newest snapshot of the search as soon as another is saved.
   const tailStart = await logStartOf(cluster, { topic: source.topic, partition: source.partition })
-  for (let searches = 1; ; searches++) {
-    const start = await logStartOf(cluster, storage)
-    const found: StoredSnapshot[] = []
-    let isComplete = true
-    for (let timestamp = 0; ; ) {
-      const [place] = await listOffsets(cluster, [{ ...storage, at: { timestamp } }])
-      if (place === undefined || place.timestamp < 0) break
-      const snapshot = await readDescription(cluster, source, place.offset)
-      if (snapshot === null) isComplete = false
-      // The first chunks of an older snapshot may be trimmed, while its description is not.
-      else if (snapshot.firstChunk >= start)
-        found.push({ ...snapshot, hasTail: snapshot.offset >= tailStart })
-      timestamp = place.timestamp + 1
+  const found: StoredSnapshot[] = []
+  // The search ends with the first snapshot that was saved after it began, because more may follow without end.
+  let end = Infinity
+  for (let timestamp = 0; (found.at(-1)?.at ?? 0) < end; ) {
+    const [place] = await listOffsets(cluster, [{ ...storage, at: { timestamp } }])
+    if (place === undefined || place.timestamp < 0) break
+    const at = place.offset
+    const fetched = await fetchBatch(cluster, { ...storage, topicId: source.snapshotsTopicId }, at)
+    if (fetched === null || fetched.logStartOffset > (found.at(-1)?.at ?? at)) {
+      const what = `the snapshots of ${partitionName(source)} were replaced while they were listed`
+      throw new KafkaError('SNAPSHOT_NOT_FOUND', what, { retriable: true })
     }
-    if (isComplete || searches === searchesMax) return found
+    const record = committedBatches(storage, fetched)
+      .flatMap((position) => readRecords(fetched.bytes, position, descriptionLimits))
+      .find(({ offset }) => offset === at)
+    const description = decodeDescription(record?.value ?? null)
+    // The first chunks of an older snapshot may be trimmed, while its description is not.
+    if (description !== null && description.firstChunk >= fetched.logStartOffset) {
+      const hasTail = description.offset >= tailStart
+      found.push({ ...description, ...source, uploadId: String(record?.key), at, hasTail })
+    }
+    end = Math.min(end, fetched.highWatermark)
+    timestamp = place.timestamp + 1
   }
+  return found
 }
 
 export async function logStartOf(cluster: Cluster, partition: TopicPartition): Promise<number> {
@@ -73,22 +88,22 @@ export async function logStartOf(cluster: Cluster, partition: TopicPartition): P
   return start?.offset ?? 0
 }
 
-/** Returns null when the snapshot was trimmed meanwhile. */
-async function readDescription(
+/** Fetches the batch at a committed offset, or the next one after a gap. Resolves with null if it was trimmed. */
+export function fetchBatch(
   cluster: Cluster,
-  partition: Source,
-  at: number,
-): Promise<Omit<StoredSnapshot, 'hasTail'> | null> {
-  try {
-    for await (const { offset, key, value } of recordsFrom(cluster, partition, at, 1)) {
-      const description = decodeDescription(value)
-      if (offset !== at || description === null) return null
-      return { ...description, ...partition, uploadId: String(key), at }
-    }
-  } catch (error) {
-    if (!(error instanceof NoOffset)) throw error
-  }
-  return null
+  { topic, partition, topicId }: TopicPartition & { readonly topicId: string },
+  offset: number,
+): Promise<PartitionBatches | null> {
+  const fetch = { topic, topicId, partition, offset, bytesMax: 1, isolation: 'read_uncommitted' } as const
+  const what = `offset ${offset} of ${partitionName(fetch)}`
+  return cluster.retryUntilTopicExists(what, async () => {
+    if ((await cluster.metadata.topic(topic)).topicId !== topicId)
+      throw new NoOffset(`topic ${topic} was deleted and created again`, 'restore the state again')
+    const fetched = await fetchPartition(cluster, fetch)
+    if (fetched.outcome === 'outOfRange') return null
+    if (fetched.outcome !== 'batches') throw nothingFetched(what, fetched)
+    return fetched
+  })
 }
 
 /** @throws KafkaError CORRUPT_MESSAGE after the last chunk, SNAPSHOT_NOT_FOUND when it is trimmed meanwhile */

@@ -66,7 +66,7 @@ export const snapshotBugs: readonly Bug[] = [
     caughtBy: /follows a state at offset 0$/,
     seed: 0,
     scenario: saving(clusterWith(1, []), 'deletion'),
-    edits: [edit('../client/snapshots/snapshots', 'await this.#hasLostSnapshots(partition)', 'false')],
+    edits: [edit('../client/snapshots/partition-state', 'await hasLostSnapshots(cluster, partition)', 'false')],
   },
   {
     name: 'a snapshot shares the buffer of its application',
