@@ -1,6 +1,6 @@
 /** `lograft snapshot ...` */
 
-import { createReadStream, createWriteStream, renameSync, statSync } from 'node:fs'
+import { createReadStream, createWriteStream, existsSync, renameSync, statSync } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { KafkaError, type RestoredSnapshot, type Snapshot } from '../../../../client/client.ts'
 import { messageOf } from '../../../base/errors.ts'
@@ -22,6 +22,7 @@ interface SaveFlags extends ClientFlags {
   readonly partition: number
   readonly offset: number
   readonly file: string
+  readonly allowEmpty?: boolean
 }
 
 interface RestoreFlags extends ClientFlags {
@@ -33,9 +34,9 @@ interface RestoreFlags extends ClientFlags {
 export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<void> {
   const { partition, offset, file } = flags
   const signal = interruptSignal()
-  const content = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: 1024 * 1024 })
   try {
     await withClient(flags, async (client) => {
+      const content = readState(flags)
       const saved = await client.snapshots.save({ topic, partition, offset, content }, { signal })
       if (flags.json === true) await printJson(toJson(saved))
       else await print(`${describe(saved)} saved`)
@@ -44,8 +45,23 @@ export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<
     if (signal.aborted) throw new CommandError('interrupted: no snapshot was saved')
     throw toFileError(file, 'read', error)
   } finally {
-    content.destroy()
+    if (file === '-') process.stdin.destroy()
   }
+}
+
+/** Refuses an empty state, because that is what a failed command leaves in a pipe or a file. */
+async function* readState({ file, allowEmpty = false }: SaveFlags): AsyncGenerator<Buffer> {
+  const input: AsyncIterable<Buffer> =
+    file === '-' ? process.stdin : createReadStream(file, { highWaterMark: 1024 * 1024 })
+  let bytes = 0
+  for await (const chunk of input) {
+    bytes += chunk.length
+    yield chunk
+  }
+  if (bytes > 0 || allowEmpty) return
+  throw new CommandError(
+    `${file === '-' ? 'stdin' : file} is empty, so no snapshot was saved. If the state really has no bytes, pass --allow-empty`,
+  )
 }
 
 export function runSnapshotList(topic: string, flags: ClientFlags): Promise<void> {
@@ -93,13 +109,13 @@ async function writeFile(
   content: RestoredSnapshot['content'],
   signal: AbortSignal,
 ): Promise<void> {
-  const isSpecial = statSync(file, { throwIfNoEntry: false })?.isFile() === false
+  const isSpecial = existsSync(file) && !statSync(file).isFile()
   const target = isSpecial ? file : `${file}.partial`
   try {
     await pipeline(content, createWriteStream(target), { signal })
     if (!isSpecial) renameSync(target, file)
   } catch (error) {
-    if (!isSpecial) removeFileSync(target)
+    if (!isSpecial && existsSync(target)) removeFileSync(target)
     if (signal.aborted) throw new CommandError(`interrupted: ${file} is unchanged`)
     throw toFileError(file, 'written', error)
   }

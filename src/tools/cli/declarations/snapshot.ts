@@ -16,6 +16,7 @@ export function addSnapshot(root: Command): void {
     .addOption(partition)
     .requiredOption('--offset <N>', 'the offset of the first record that the state does not contain', offset)
     .requiredOption('--file <FILE>', 'read the state from this file, - for stdin')
+    .option('--allow-empty', 'save the state even if it has no bytes')
     .addHelpText(
       'after',
       `
