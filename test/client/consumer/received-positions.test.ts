@@ -23,7 +23,7 @@ const forms: Record<string, (consumer: Readable, receive: (records: number) => v
 
 t.test('another task sees exactly the received records, in every microtask', async (t) => {
   const client = await withCarts(t)
-  const typed = client.typed({ carts: { value: { serialize: String, deserialize: async () => '' } } })
+  const typed = client.typed({ carts: { value: { serialize: () => null, deserialize: async () => '' } } })
   const settings = { ...options, batchRecordsMax: 3 }
   for (const [form, read] of Object.entries(forms)) {
     for (const consumer of [client.consumer(settings), typed.consumer(settings)]) {
@@ -52,7 +52,7 @@ t.test('commit() leaves out a record that is still being decoded', async (t) => 
     return answered.wait()
   }
   const consumer = client
-    .typed({ carts: { value: { serialize: String, deserialize } } })
+    .typed({ carts: { value: { serialize: () => null, deserialize } } })
     .consumer({ groupId: 'g', assignments: [{ topic: 'carts', partition: 0, from: 4 }], autoCommit: false })
   const records = consumer[Symbol.asyncIterator]()
   const next = records.next()

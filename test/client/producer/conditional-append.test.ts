@@ -45,6 +45,15 @@ test('an append whose response is lost succeeds, once', async (t, { client, clus
   t.equal((await cluster.records('jobs')).length, 1)
 })
 
+test('an append finds its record while the client is over its consumer quota', async (t, stage) => {
+  const client = stage.connect('shop')
+  await client.producer({ compression: 'none' }).send({ ...jobs, value: Buffer.alloc(500_000) })
+  await client.admin().alterClientQuotas({ clientId: 'shop' }, { consumer_byte_rate: 20_000 })
+  for await (const _ of client.consumer({ topics: ['jobs'], from: 'beginning', stopAtEnd: true }));
+  stage.cluster.faults.dropResponses({ api: 'ConditionalProduce', times: 1 })
+  t.match(await append(client, 1), [{ offset: 1 }])
+})
+
 test('an append whose request is lost conflicts with the same records of a rival', async (t, stage) => {
   const fault = stage.cluster.faults.disconnect({ api: 'ConditionalProduce', times: 1 })
   const lost = failure(append(stage.client, 0))

@@ -215,15 +215,14 @@ t.test('a consumer restores the newest snapshots and goes on from there', async 
 t.test('the first snapshot may be saved just when a consumer has found none', async (t) => {
   const client = await withCarts(t)
   const { snapshots } = client
-  const original = snapshots.restore.bind(snapshots)
-  let lookups = 0
-  snapshots.restore = async (from) => {
-    const found = await original(from)
-    if (lookups++ === 0) await snapshots.save({ ...carts, offset: 9, content: 'nine' })
-    return found
-  }
   const restored: number[] = []
-  await snapshots.consumer({ assignments: [carts], restore: ({ offset }) => void restored.push(offset) })
+  const early = await snapshots.consumer({
+    assignments: [carts],
+    stopAtEnd: true,
+    restore: ({ offset }) => void restored.push(offset),
+  })
+  await snapshots.save({ ...carts, offset: 9, content: 'nine' })
+  for await (const { offset } of early) t.equal(offset, 9)
   t.same(restored, [9])
 
   await client.admin().createTopics([{ name: 'trimmed', partitions: 1, configs: snapshot }])
