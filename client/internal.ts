@@ -82,3 +82,5 @@ export {
   writeHeader,
 } from './registry/wire-format.ts'
 export { Snapshots } from './snapshots/snapshots.ts'
+export { findSnapshottedTopic } from './snapshots/snapshotted-topic.ts'
+export { findSnapshots, type StoredSnapshot } from './snapshots/stored-snapshots.ts'

@@ -13,6 +13,7 @@ import type { Cluster } from '../connection/cluster.ts'
 import type { BrokerMetadata, TopicMetadata } from '../connection/metadata.ts'
 import { committedOffsets } from '../consumer/group-offsets.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
+import { discardSnapshot } from '../snapshots/discard.ts'
 import * as acls from './admin-acls.ts'
 import { type BalancerDescription, describeBalancer, setDraining } from './admin-balancer.ts'
 import {
@@ -197,6 +198,16 @@ export class Admin {
     options: WithConfigValues<remote.RestoreTopicOptions, 'configs'> = {},
   ): Promise<remote.RestoredTopic> {
     return this.#run('restoreTopic', (cluster) => remote.restoreTopic(cluster, name, options))
+  }
+
+  /**
+   * Undoes the newest snapshot of a partition, which `offset` must name. Applications that start afterwards rebuild the
+   * state from the snapshot before it. It needs Read and Delete on the topic.
+   * @throws KafkaError SNAPSHOT_NOT_FOUND without a snapshot at that offset; POLICY_VIOLATION if a newer one exists, or if
+   *   its records are deleted, which `lograft.snapshot.undo.ms` delays
+   */
+  discardSnapshot(snapshot: TopicPartition & { readonly offset: number }): Promise<void> {
+    return this.#run('discardSnapshot', (cluster) => discardSnapshot(cluster, snapshot))
   }
 
   /**

@@ -123,6 +123,9 @@ const emptyReasons = {
 } as const
 
 /** The retriable error of a caller that needs a record which the fetch has not returned. */
-export function nothingFetched(what: string, { outcome }: { outcome: keyof typeof emptyReasons }): BrokerRefused {
+export function nothingFetched(
+  what: string,
+  { outcome }: { outcome: keyof typeof emptyReasons },
+): BrokerRefused {
   return new BrokerRefused('OFFSET_NOT_AVAILABLE', what, emptyReasons[outcome])
 }

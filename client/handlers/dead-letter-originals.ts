@@ -107,7 +107,14 @@ async function fetchAt(cluster: Cluster, place: RecordAddress): Promise<Fetched 
     cluster.metadata.cachedTopic(topic) ?? (await cluster.metadata.topic(topic).catch(undefinedIfUnknown))
   if (known?.partitions[partition] === undefined) return missing(`partition ${name} does not exist`)
   const { topicId } = known
-  const fetch = { topic, topicId, partition, offset, bytesMax: fetchBytes, isolation: 'read_committed' } as const
+  const fetch = {
+    topic,
+    topicId,
+    partition,
+    offset,
+    bytesMax: fetchBytes,
+    isolation: 'read_committed',
+  } as const
   const fetched = await fetchPartition(cluster, fetch)
   if (fetched.outcome === 'outOfRange') return missing(`${name} no longer has offset ${offset}`)
   if (fetched.outcome === 'atEnd')

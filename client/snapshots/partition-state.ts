@@ -92,7 +92,10 @@ export class PartitionState implements RestoredState {
     const partition = this.#partition
     const name = partitionName(partition)
     if (logStart === 0 && this.#origin !== 'empty')
-      throw new NoOffset(`the snapshot of ${name} was discarded while it was read`, 'begin with an empty state')
+      throw new NoOffset(
+        `the snapshot of ${name} was discarded while it was read`,
+        'begin with an empty state',
+      )
     if (logStart > 0) {
       if (this.#origin !== 'empty' || (await hasLostSnapshots(cluster, partition))) {
         const what = `the records of ${name} below offset ${logStart} were deleted, and no snapshot contains them`

@@ -12,7 +12,12 @@ import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
-import { committedBatches, fetchPartition, nothingFetched, type PartitionBatches } from '../consumer/fetch-partition.ts'
+import {
+  committedBatches,
+  fetchPartition,
+  nothingFetched,
+  type PartitionBatches,
+} from '../consumer/fetch-partition.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
 import { createProducer } from '../producer/producer.ts'
 import type { SnapshottedTopic } from './snapshotted-topic.ts'

@@ -167,17 +167,17 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
       return { value: undefined, done: true }
     }
     const next = async (): Promise<IteratorResult<O>> => {
-        for (let item = await items.next(); item.done !== true; item = await items.next()) {
-          try {
-            const value = await decode(item.value)
-            if (value !== null) return { value, done: false }
-          } catch (error) {
-            // `for await` does not leave an iterator that throws.
-            await leave()
-            throw error
-          }
+      for (let item = await items.next(); item.done !== true; item = await items.next()) {
+        try {
+          const value = await decode(item.value)
+          if (value !== null) return { value, done: false }
+        } catch (error) {
+          // `for await` does not leave an iterator that throws.
+          await leave()
+          throw error
         }
-        return { value: undefined, done: true }
+      }
+      return { value: undefined, done: true }
     }
     return {
       next: () => this.consumer.handOver(next()),

@@ -82,7 +82,7 @@ export interface Broker {
   readonly forwarding: Forwarding | null
   readonly lostOffsets: Pick<LostOffsets, 'mustCompare' | 'compare'>
   readonly tieredSnapshots: Pick<TieredSnapshots, 'restore'>
-  readonly snapshots: Pick<Snapshots, 'publish'>
+  readonly snapshots: Pick<Snapshots, 'publish' | 'discard'>
   readonly directWrites: DirectWrites
   readonly retention: Pick<Retention, 'decide' | 'timeOf' | 'untilSweepMs'>
   readonly logCleaner: Pick<LogCleaner, 'totals'>

@@ -413,7 +413,7 @@ export class LocalBroker implements Broker {
       clock, loopBudget, files: opened.files, partitions, logCleaner: this.logCleaner, onEvent,
     })
     this.snapshots = new Snapshots({
-      clock, loopBudget, settings, image, partitions, offsets, space, onEvent,
+      clock, agreedClock: this.agreedClock, loopBudget, settings, image, partitions, offsets, space, onEvent,
     })
   }
 

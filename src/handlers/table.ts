@@ -41,6 +41,7 @@ import { conditionalProduceHandler } from './records/conditional-produce.ts'
 import { deleteRecordsHandler } from './records/delete-records.ts'
 import { describeProducersHandler } from './records/describe-producers.ts'
 import { describeRetentionHandler } from './records/describe-retention.ts'
+import { discardSnapshotHandler } from './records/discard-snapshot.ts'
 import { fetchHandler } from './records/fetch.ts'
 import { importRecordsHandler } from './records/import-records.ts'
 import { listOffsetsHandler } from './records/list-offsets.ts'
@@ -79,6 +80,7 @@ export const apiHandlers: readonly ApiHandler[] = [
   // records
   produceHandler,
   conditionalProduceHandler,
+  discardSnapshotHandler,
   importRecordsHandler,
   fetchHandler,
   listOffsetsHandler,

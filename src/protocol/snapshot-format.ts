@@ -45,14 +45,15 @@ export interface SnapshotDescription {
   readonly checksum: number
   /** An offset in the partition of the snapshots topic: no chunk of this snapshot lies below. */
   readonly firstChunk: number
-  /** In ms since 1970, by the clock of the application. */
+  /** In ms since 1970, by the clock of the application. With an undo period, the broker corrects a time in the past. */
   readonly savedAtMs: number
   /** The id of the topic from whose records the state was built. Absent: whichever topic has the name. */
   readonly topicId?: string
 }
 
 export function encodeDescription(description: SnapshotDescription): Buffer {
-  return Buffer.from(JSON.stringify(description))
+  const { offset, sizeBytes, checksum, firstChunk, savedAtMs, topicId } = description
+  return Buffer.from(JSON.stringify({ offset, sizeBytes, checksum, firstChunk, savedAtMs, topicId }))
 }
 
 /** Returns null when `value` is not a description. */

@@ -143,6 +143,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'log.compaction.held': ['warn', 'Expired tombstones and transaction markers are kept, because another replica may still need them.', 'Start or upgrade the broker that the message names, or reassign the partition.'],
     'log.compaction.malformed': ['warn', 'A log has batches with malformed records, at which consumers may fail. Compaction keeps them, and all later tombstones.', 'List them with `lograft log verify`, and copy the other records to a new topic.'],
     'snapshot.pin.uncommitted': ['warn', 'A group in `lograft.snapshot.pin.groups` has no committed offset, so no records are deleted.', "Check the group's name."],
+    'snapshot.discarded': ['info', 'The newest snapshot of a partition was discarded. Fields: `partition`, `offset`.', 'Restart the applications that have restored it.'],
     'snapshot.offsets.skipped': ['warn', 'A partition has lost records that a snapshot contains, and continues above that snapshot.', 'Produce again what was written between the restore of its disk and this event.'],
     'snapshot.restore.missing': ['warn', '`topic restore` has not found a snapshot in the object store.', 'Save one from a copy, or restore a backup.'],
     'snapshot.trim.failed': ['warn', 'Records below the oldest snapshot could not be deleted. The broker retries.'],

@@ -13,6 +13,7 @@ export const requiredAcls: Readonly<Record<string, string>> = {
   AlterShareGroupOffsets: 'Read on the group and on each topic',
   AlterUserScramCredentials: 'Alter on the cluster',
   ApiVersions: 'nothing',
+  DiscardSnapshot: 'Delete on the topic',
   ConditionalProduce: 'Write on the topic',
   ConsumerGroupDescribe: 'Describe on each group and on all topics that are assigned in it',
   ConsumerGroupHeartbeat: 'Read on the group, Describe on each subscribed topic; a regular expression matches only topics with Describe',

@@ -25,7 +25,7 @@ export interface SnapshotsPlan {
   readonly kept: number
   readonly replicas: number
   /** The topic that is created again has no other hazard. */
-  readonly hazards: readonly ('recreation' | 'transactions' | 'deletion' | 'abandonment')[]
+  readonly hazards: readonly ('recreation' | 'transactions' | 'deletion' | 'abandonment' | 'undo')[]
 }
 
 export interface CompactionPlan {
@@ -139,7 +139,10 @@ function snapshotsOf(replicas: number, random: SeededRandom): SnapshotsPlan | nu
   if (!random.chance(0.3)) return null
   const [applications, kept] = [1 + random.below(3), 1 + random.below(2)]
   const others = (['transactions', 'deletion', 'abandonment'] as const).filter(() => random.chance(0.4))
-  return { applications, kept, replicas, hazards: random.chance(0.25) ? ['recreation'] : others }
+  // The check after a discard would take deleted snapshots for its fault.
+  const hasUndo = !others.includes('deletion') && random.fork('undo').chance(0.6)
+  const hazards = hasUndo ? [...others, 'undo' as const] : others
+  return { applications, kept, replicas, hazards: random.chance(0.25) ? ['recreation'] : hazards }
 }
 
 function compactionOf(replicas: number, random: SeededRandom): CompactionPlan | null {

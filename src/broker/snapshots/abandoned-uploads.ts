@@ -1,29 +1,13 @@
-/**
- * Removes the chunks of uploads that never got a description. A log can only be trimmed at its start, and these
- * chunks usually follow the newest snapshot, so the snapshots are copied to the end first:
- *
- *     before    snapshot | abandoned chunks |
- *     after                                 | snapshot
- *
- * A look-up by time finds the first description with an offset, so readers see the originals until the log start
- * advances and the copies from then on. A copy that is interrupted is one more abandoned upload.
- */
-import { Refused } from '../../base/errors.ts'
+/** Removes the chunks of uploads that never got a description. They usually follow the newest snapshot. */
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import type { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
+import { type SnapshotCopying, keepOnly, yieldOrStop } from './keep-only.ts'
 import { SettledLog } from './settled-log.ts'
-import {
-  appendSnapshot,
-  checkedChunks,
-  committedRecords,
-  type StoredSnapshot,
-  storedSnapshots,
-} from './stored-snapshots.ts'
+import { committedRecords, type StoredSnapshot, storedSnapshots } from './stored-snapshots.ts'
 
 export interface AbandonedUploadsOptions {
   readonly clock: Clock
@@ -51,12 +35,12 @@ const activeUploadsMax = 1000
 
 export class AbandonedUploads {
   readonly #options: AbandonedUploadsOptions
-  readonly #scope: TaskScope
+  readonly #copying: SnapshotCopying
   readonly #observed = new WeakMap<Partition, Observation>()
 
-  constructor(options: AbandonedUploadsOptions, scope: TaskScope) {
+  constructor(options: AbandonedUploadsOptions, copying: SnapshotCopying) {
     this.#options = options
-    this.#scope = scope
+    this.#copying = copying
   }
 
   /**
@@ -79,7 +63,7 @@ export class AbandonedUploads {
 
   /** Removes the abandoned uploads below `horizon`, where all records are older than the upload timeout. */
   async #removeBelow(log: SettledLog, horizon: number): Promise<void> {
-    const { space, onEvent } = this.#options
+    const { onEvent } = this.#options
     const { partition } = log
     const snapshots = await storedSnapshots(log)
     // Postpone if a snapshot lies beyond the horizon: it would stay in place and hide the copies of older ones.
@@ -89,14 +73,7 @@ export class AbandonedUploads {
     const copiedBytes = snapshots.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     if (bytes === 0 || bytes < copiedBytes * freedShareMin) return
     if (await this.#hasActiveUploadBelow(log, horizon)) return
-    if (copiedBytes > 0 && !space.allows('snapshot', copiedBytes)) {
-      throw new Refused(
-        'KAFKA_STORAGE_ERROR',
-        `a copy of the snapshots needs ${copiedBytes} bytes of disk space`,
-      )
-    }
-    for (const snapshot of snapshots) await this.#copy(log, snapshot)
-    await log.trim(horizon)
+    await keepOnly(this.#copying, log, snapshots, horizon)
     onEvent({
       level: 'info',
       event: 'snapshot.upload.removed',
@@ -112,26 +89,14 @@ export class AbandonedUploads {
     const active = new Set<string>()
     for await (const { key } of committedRecords(partition, horizon, partition.highWatermark)) {
       if (active.add(String(key)).size > activeUploadsMax) return true
-      await this.#yieldOrStop()
+      await yieldOrStop(this.#copying)
     }
     if (active.size === 0) return false
     for await (const { key } of committedRecords(partition, log.start, horizon)) {
       if (active.has(String(key))) return true
-      await this.#yieldOrStop()
+      await yieldOrStop(this.#copying)
     }
     return false
-  }
-
-  async #copy(log: SettledLog, snapshot: StoredSnapshot): Promise<void> {
-    const { at, ...upload } = snapshot
-    const chunks = checkedChunks(log.partition, snapshot, at, this.#options.loopBudget)
-    await appendSnapshot(log, upload, chunks, () => this.#yieldOrStop())
-  }
-
-  /** @throws Refused NOT_LEADER_OR_FOLLOWER when the broker is stopping */
-  async #yieldOrStop(): Promise<void> {
-    await this.#options.loopBudget.yieldIfSpent()
-    if (this.#scope.isCancelled) throw new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping')
   }
 }
 

@@ -11,6 +11,7 @@ import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { LostOffsets } from './lost-offsets.ts'
+import { proposedStartOf } from './settled-log.ts'
 import type { TieredSnapshots } from './tiered-snapshots.ts'
 
 export interface PeerOffsetsOptions {
@@ -28,14 +29,28 @@ export interface PartitionOffsets {
   readonly highWatermark: number
 }
 
+/**
+ * A fencing token for trims. A call that has timed out, or comes from a deposed leader, may arrive after the snapshot on
+ * which it relies was discarded. So the leader of the records carries out only the trim with its latest fence.
+ */
+export interface TrimFence {
+  /** The leader epoch of the partition with the records. */
+  readonly epoch: number
+  readonly serial: number
+}
+
 export class PeerOffsets {
   readonly #options: PeerOffsetsOptions
+  /** The serial of each partition's latest fence. */
+  readonly #serials = new WeakMap<Partition, number>()
 
   constructor(options: PeerOffsetsOptions) {
     this.#options = options
     const { calls } = options
     calls.serve(peerCalls.partitionOffsets, async (id) => offsetsOf(await this.#confirmed(id)))
-    calls.serve(peerCalls.logStart, ({ offset, ...id }) => this.#advanceHere(id, offset))
+    calls.serve(peerCalls.logStart, ({ offset, ...id }) => this.#advanceHere(id, offset, null))
+    calls.serve(peerCalls.fencedLogStart, ({ offset, fence, ...id }) => this.#advanceHere(id, offset, fence))
+    calls.serve(peerCalls.fenceTrims, ({ newestSnapshot, ...id }) => this.#fenceHere(id, newestSnapshot))
     calls.serve(peerCalls.committedOffset, async ({ groupId, topic, index }) => ({
       offset: await this.#committedHere(groupId, topic, index),
     }))
@@ -48,10 +63,20 @@ export class PeerOffsets {
 
   /**
    * Advances the log start of a partition to `offset`, at most to the last stable offset. Resolves with the log start.
+   * @param fence null below the feature level at which snapshots can be discarded
    * @throws Refused as above
    */
-  async advanceLogStart(id: PartitionId, offset: number): Promise<number> {
-    return (await this.#options.calls.callLeader(id, peerCalls.logStart, { ...id, offset })).logStart
+  async advanceLogStart(id: PartitionId, offset: number, fence: TrimFence | null = null): Promise<number> {
+    const { calls } = this.#options
+    const { logStart } = await (fence === null
+      ? calls.callLeader(id, peerCalls.logStart, { ...id, offset })
+      : calls.callLeader(id, peerCalls.fencedLogStart, { ...id, offset, fence }))
+    return logStart
+  }
+
+  /** Resolves with a new fence, and a log start that no trim with an earlier fence can pass. @throws Refused as above */
+  fenceTrims(id: PartitionId, newestSnapshot: number): Promise<{ fence: TrimFence; logStart: number }> {
+    return this.#options.calls.callLeader(id, peerCalls.fenceTrims, { ...id, newestSnapshot })
   }
 
   /** The offset that a group has committed for a partition; -1 for none. @throws Refused as above */
@@ -71,11 +96,24 @@ export class PeerOffsets {
     return partition
   }
 
-  async #advanceHere(id: PartitionId, wanted: number): Promise<PartitionOffsets> {
+  async #fenceHere(id: PartitionId, newestSnapshot: number) {
+    const partition = await this.#confirmed(id)
+    this.#options.lostOffsets.maybeSkip(partition, newestSnapshot)
+    const serial = (this.#serials.get(partition) ?? 0) + 1
+    this.#serials.set(partition, serial)
+    return { fence: { epoch: partition.replica.epoch, serial }, logStart: proposedStartOf(partition) }
+  }
+
+  #isLatest(partition: Partition, fence: TrimFence | null): boolean {
+    if (fence === null) return !this.#serials.has(partition)
+    return fence.epoch === partition.replica.epoch && fence.serial === this.#serials.get(partition)
+  }
+
+  async #advanceHere(id: PartitionId, wanted: number, fence: TrimFence | null): Promise<PartitionOffsets> {
     const partition = await this.#confirmed(id)
     this.#options.lostOffsets.maybeSkip(partition, wanted)
     const offset = await this.#options.tieredSnapshots.limitLogStart(partition, wanted)
-    if (partition.isClosed) throw new Refused('NOT_LEADER_OR_FOLLOWER')
+    if (partition.isClosed || !this.#isLatest(partition, fence)) throw new Refused('NOT_LEADER_OR_FOLLOWER')
     const { cleanupPolicy } = partition.settings
     // Check the policy again, because the caller's image may not show a recent change yet.
     if (offset > partition.start && cleanupPolicy !== 'snapshot') {

@@ -8,7 +8,7 @@ import type { Partition } from '../partitions/partition.ts'
 const commitTimeoutMs = 10_000
 
 /**
- * A partition of snapshots during one leadership of this broker, with all earlier descriptions committed. What
+ * A partition of snapshots during one leadership of this broker, with all earlier descriptions and trims committed. What
  * was read from it is valid only as long as that leadership lasts, because another leader may publish and trim.
  */
 export class SettledLog {
@@ -22,6 +22,8 @@ export class SettledLog {
     settled.checkLeads()
     const { log, epoch, highWatermark } = partition.replica
     if (highWatermark < log.end) await settled.whenCommitted({ endOffset: log.end, epoch })
+    // Until a trim is carried out, the snapshots that it removes hide their copies.
+    if (settled.start > partition.start) await settled.trim(settled.start)
     return settled
   }
 
@@ -31,14 +33,8 @@ export class SettledLog {
     this.#epoch = partition.replica.epoch
   }
 
-  /** The log start offset, including advances that are in the log and not carried out yet. */
   get start(): number {
-    const { log } = this.partition.replica
-    let { start } = this.partition
-    for (const { controlEntry } of log.controlEntriesBetween(log.base.position, log.endPosition)) {
-      if (controlEntry.kind === 'logStart') start = Math.max(start, controlEntry.offset)
-    }
-    return start
+    return proposedStartOf(this.partition)
   }
 
   /** Checks the leadership. Call it right before each change. @throws Refused NOT_LEADER_OR_FOLLOWER */
@@ -71,4 +67,14 @@ export class SettledLog {
     this.checkLeads()
     await this.partition.deleteRecords(offset)
   }
+}
+
+/** The log start offset, including advances that are in the log and not carried out yet. */
+export function proposedStartOf(partition: Partition): number {
+  const { log } = partition.replica
+  let { start } = partition
+  for (const { controlEntry } of log.controlEntriesBetween(log.base.position, log.endPosition)) {
+    if (controlEntry.kind === 'logStart') start = Math.max(start, controlEntry.offset)
+  }
+  return start
 }

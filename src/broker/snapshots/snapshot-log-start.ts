@@ -1,14 +1,62 @@
 /**
- * Decides the log start offset of a partition with cleanup.policy=snapshot: the offset of the oldest snapshot that is
- * kept, unless a pinned group has not got that far. The broker acts on this, and the HTTP API previews it.
- * @param snapshots oldest first
+ * Decides which snapshots and records a partition with cleanup.policy=snapshot keeps. The broker acts on this, and the
+ * HTTP API previews it. Every list of snapshots has the oldest first.
+ */
+import type { TopicSettings } from '../../config/topic-settings.ts'
+
+export type SnapshotPolicy = Pick<TopicSettings, 'snapshotsKept' | 'snapshotUndoMs'>
+
+export interface AgedSnapshot {
+  readonly offset: number
+  /** For how long the snapshot has existed at least; never negative. */
+  readonly ageMs: number
+}
+
+/** A partition is thinned out when it has this many snapshots. They then still fit into the manifest of a tiered topic. */
+const thinnedAt = 16
+
+/**
+ * The index of the base: the snapshot at which the log may start. It is the oldest of `snapshotsKept`, or the newest one
+ * whose undo period is over if that is older. -1 if no undo period is over.
+ */
+function baseIndex(snapshots: readonly AgedSnapshot[], policy: SnapshotPolicy): number {
+  const byCount = Math.max(0, snapshots.length - policy.snapshotsKept)
+  const firstUndoable = snapshots.findIndex(({ ageMs }) => ageMs < policy.snapshotUndoMs)
+  return firstUndoable < 0 ? byCount : Math.min(byCount, firstUndoable - 1)
+}
+
+export function keptSnapshots<S extends AgedSnapshot>(snapshots: readonly S[], policy: SnapshotPolicy): S[] {
+  return snapshots.slice(Math.max(0, baseIndex(snapshots, policy)))
+}
+
+/**
+ * The offset of the base, unless a pinned group has not got that far.
  * @param pins the committed offsets of the groups in lograft.snapshot.pin.groups; -1 for none
  */
 export function snapshotLogStart(
-  snapshots: readonly { readonly offset: number }[],
-  snapshotsKept: number,
+  snapshots: readonly AgedSnapshot[],
+  policy: SnapshotPolicy,
   pins: readonly number[],
 ): number {
-  const [oldest] = snapshots.slice(-snapshotsKept)
+  const oldest = snapshots[baseIndex(snapshots, policy)]
   return Math.max(0, Math.min(oldest?.offset ?? 0, ...pins))
+}
+
+/**
+ * The snapshots that remain when the undo period has kept too many; null while it has not. The oldest remains, from which
+ * every later state can be rebuilt. So does one for each half period, to be a later base, and so do the newest.
+ */
+export function thinnedSnapshots<S extends AgedSnapshot>(
+  kept: readonly S[],
+  policy: SnapshotPolicy,
+): S[] | null {
+  if (kept.length < thinnedAt) return null
+  const newestFrom = kept.length - Math.max(2, policy.snapshotsKept)
+  const remaining: S[] = []
+  for (const [index, snapshot] of kept.entries()) {
+    const gapMs = (remaining.at(-1)?.ageMs ?? Infinity) - snapshot.ageMs
+    if (index >= newestFrom || gapMs >= policy.snapshotUndoMs / 2) remaining.push(snapshot)
+  }
+  // The remaining ones have to be copied, so this rule keeps the copies fewer than the saves.
+  return 2 * remaining.length <= kept.length ? remaining : null
 }

@@ -1,6 +1,6 @@
 /**
  * Snapshots of applications (docs/internals/snapshots.md). The leader of a partition that holds snapshots validates and
- * publishes each new one, and advances the log start of the application's partition to the oldest one kept.
+ * publishes each new one, discards a wrong one, and advances the log start of the application's partition.
  */
 
 import type { ErrorName } from '../../base/error-codes.ts'
@@ -8,29 +8,35 @@ import { Faulted, Refused } from '../../base/errors.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
 import { Semaphore } from '../../io/waiting.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import { decodeDescription, isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
 import * as batch from '../../records/batch.ts'
 import { readRecords } from '../../records/records.ts'
+import type { PartitionId } from '../cluster/peer-calls.ts'
 import { sharedTopicSettings } from '../partitions/component-settings.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { AppendOptions, Partition } from '../partitions/partition.ts'
 import { AbandonedUploads, type AbandonedUploadsOptions } from './abandoned-uploads.ts'
-import type { PeerOffsets } from './peer-offsets.ts'
+import { type SnapshotCopying, keepOnly } from './keep-only.ts'
+import type { PeerOffsets, TrimFence } from './peer-offsets.ts'
 import { SettledLog } from './settled-log.ts'
-import { snapshotLogStart } from './snapshot-log-start.ts'
-import { checkedChunks, storedSnapshots, type Upload } from './stored-snapshots.ts'
+import { SnapshotAges, type SnapshotAgesOptions } from './snapshot-ages.ts'
+import { keptSnapshots, snapshotLogStart, thinnedSnapshots } from './snapshot-log-start.ts'
+import { checkedChunks, type StoredSnapshot, storedSnapshots, type Upload } from './stored-snapshots.ts'
 
-export interface SnapshotsOptions extends AbandonedUploadsOptions {
+export interface SnapshotsOptions extends AbandonedUploadsOptions, SnapshotAgesOptions {
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'onConfigured'>
-  readonly offsets: Pick<PeerOffsets, 'of' | 'advanceLogStart' | 'committed'>
+  readonly offsets: Pick<PeerOffsets, 'of' | 'advanceLogStart' | 'fenceTrims' | 'committed'>
 }
 
-/** A trim that has deleted all that the snapshots cover. It holds until the leader or the settings change. */
-interface CompleteTrim {
+/** The result of a trim. It holds until the snapshots, the leader or the settings change. */
+interface Trim {
   readonly epoch: number
   readonly settings: TopicSettings
+  readonly kept: readonly StoredSnapshot[]
+  readonly logStart: number
 }
 
 const descriptionBytesMax = 65_536
@@ -45,15 +51,19 @@ export function describesSnapshot(records: Buffer): boolean {
 export class Snapshots extends BackgroundLoop {
   readonly #options: SnapshotsOptions
   readonly #abandoned: AbandonedUploads
+  readonly #ages: SnapshotAges
+  readonly #copying: SnapshotCopying
   /** A mutex for each partition, so that only one publication or trim runs at a time. */
   readonly #turns = new WeakMap<Partition, Semaphore>()
-  /** The partitions that hold snapshots here, each with its last trim if that was complete. */
-  readonly #trims = new Map<Partition, CompleteTrim | null>()
+  /** The partitions that hold snapshots here, each with its last trim if that has succeeded. */
+  readonly #trims = new Map<Partition, Trim | null>()
 
   constructor(options: SnapshotsOptions) {
     super(options.clock)
     this.#options = options
-    this.#abandoned = new AbandonedUploads(options, this.scope)
+    this.#copying = { loopBudget: options.loopBudget, space: options.space, scope: this.scope }
+    this.#abandoned = new AbandonedUploads(options, this.#copying)
+    this.#ages = new SnapshotAges(options)
     options.partitions.onConfigured((partition) => {
       if (isSnapshotsTopic(partition.topic.name)) this.#trims.set(partition, null)
     })
@@ -73,21 +83,67 @@ export class Snapshots extends BackgroundLoop {
    *   POLICY_VIOLATION for a different cleanup.policy, NOT_ENOUGH_REPLICAS while the records have no leader,
    *   KAFKA_STORAGE_ERROR
    */
-  async publish(partition: Partition, records: Buffer, options: AppendOptions): Promise<number> {
+  publish(partition: Partition, records: Buffer, options: AppendOptions): Promise<number> {
+    return this.#change(partition, (log) => this.#publish(log, records, options))
+  }
+
+  /**
+   * Removes the newest snapshot, and the uploads in progress. It succeeds without a change if that snapshot is gone.
+   * @throws Refused POLICY_VIOLATION if a newer snapshot exists, if the log cannot rebuild the state, or for a different
+   *   cleanup.policy; KAFKA_STORAGE_ERROR without disk space for a copy of the other snapshots
+   */
+  discard(partition: Partition, target: Pick<Upload, 'offset' | 'uploadId'>): Promise<void> {
+    return this.#change(partition, (log) => this.#discard(log, target))
+  }
+
+  /** Carries out a client's change of the snapshots, and then trims. */
+  async #change<T>(partition: Partition, act: (log: SettledLog) => Promise<T>): Promise<T> {
     try {
       return await this.inTurn(partition, async () => {
-        const offset = await this.#publish(partition, records, options)
+        await partition.replica.confirmLeadership()
+        this.#trims.set(partition, null)
+        const result = await act(await SettledLog.of(partition, this.#options.clock))
         await this.#maybeTrim(partition)
-        return offset
+        return result
       })
     } catch (error) {
       throw error instanceof Faulted ? new Refused('KAFKA_STORAGE_ERROR', error.message) : error
     }
   }
 
-  async #publish(partition: Partition, records: Buffer, options: AppendOptions): Promise<number> {
-    await partition.replica.confirmLeadership()
-    const log = await SettledLog.of(partition, this.#options.clock)
+  async #discard(log: SettledLog, { offset, uploadId }: Pick<Upload, 'offset' | 'uploadId'>): Promise<void> {
+    const { index } = log.partition
+    const { topic } = this.#snapshotted(log.partition)
+    const remaining = await storedSnapshots(log)
+    const newest = remaining.pop()
+    log.checkLeads()
+    if (newest !== undefined && newest.offset > offset) {
+      const advice = 'stop the applications that save snapshots, and discard that one first'
+      throw new Refused('POLICY_VIOLATION', `a newer snapshot exists at offset ${newest.offset}: ${advice}`)
+    }
+    if (newest?.offset !== offset || newest.uploadId !== uploadId) return
+    const { logStart } = await this.#options.offsets.fenceTrims({ topicId: topic.id, index }, offset)
+    const rebuiltFrom = remaining.at(-1)?.offset ?? 0
+    if (logStart > rebuiltFrom) {
+      throw new Refused(
+        'POLICY_VIOLATION',
+        `the records below offset ${logStart} are deleted, and no other snapshot contains them. ` +
+          'The config lograft.snapshot.undo.ms keeps the records of future snapshots',
+      )
+    }
+    await keepOnly(this.#copying, log, remaining)
+    const name = `${topic.name}-${index}`
+    this.#options.onEvent({
+      level: 'info',
+      event: 'snapshot.discarded',
+      message: `the snapshot of ${name} at offset ${offset} was discarded; applications rebuild its state from offset ${rebuiltFrom}`,
+      partition: name,
+      offset,
+    })
+  }
+
+  async #publish(log: SettledLog, records: Buffer, options: AppendOptions): Promise<number> {
+    const { partition } = log
     const upload = readDescription(records)
     const stored = await storedSnapshots(log)
     // Detect a retry: the client sends the description again if the first response was lost.
@@ -95,7 +151,7 @@ export class Snapshots extends BackgroundLoop {
       ({ uploadId, offset }) => uploadId === upload.uploadId && offset === upload.offset,
     )
     if (same !== undefined) return same.at
-    const { topic } = this.#snapshotted(partition)
+    const { topic, settings } = this.#snapshotted(partition)
     if (upload.topicId !== undefined && upload.topicId !== topic.id) {
       throw new Refused(
         'INVALID_RECORD',
@@ -119,7 +175,9 @@ export class Snapshots extends BackgroundLoop {
       log.checkLeads()
     checkUntrimmed(log, upload)
     log.checkLeads()
-    const appended = partition.append(records, options)
+    const restamped = settings.snapshotUndoMs > 0 ? this.#ages.restamped(partition, records, upload) : null
+    const { verdict: _, ...unvalidated } = options
+    const appended = restamped ? partition.append(restamped, unvalidated) : partition.append(records, options)
     await log.whenCommitted(appended)
     return appended.baseOffset
   }
@@ -170,7 +228,7 @@ export class Snapshots extends BackgroundLoop {
    */
   async #trimPromptly(): Promise<void> {
     await this.scope.sleep(retrimMs)
-    for (const [partition, last] of this.#trims) {
+    for (const partition of this.#trims.keys()) {
       if (this.scope.isCancelled) return
       if (partition.isClosed) this.#trims.delete(partition)
       const settings = partition.isClosed ? undefined : this.#ownerOf(partition)?.settings
@@ -178,10 +236,16 @@ export class Snapshots extends BackgroundLoop {
       const isUrgent = partition.replica.space.isShort
       if (isUrgent) await this.inTurn(partition, () => failureOf(this.#abandoned.remove(partition)))
       if (!isUrgent && !settings.actsAtDeadlines) continue
-      if (last?.epoch === partition.replica.epoch && last.settings === settings) continue
+      if (this.#isTrimmed(partition, settings)) continue
       await this.inTurn(partition, () => failureOf(this.#trim(partition, () => {})))
       await this.#options.loopBudget.yieldIfSpent()
     }
+  }
+
+  #isTrimmed(partition: Partition, settings: TopicSettings): boolean {
+    const last = this.#trims.get(partition)
+    if (last?.epoch !== partition.replica.epoch || last.settings !== settings) return false
+    return snapshotLogStart(this.#ages.of(partition, last.kept), settings, []) <= last.logStart
   }
 
   /** Runs `act` when no other change of the partition's snapshots is in progress. */
@@ -193,7 +257,8 @@ export class Snapshots extends BackgroundLoop {
 
   /** Trims what the snapshots make superfluous. A failure only delays it until the next time. */
   async #maybeTrim(partition: Partition): Promise<void> {
-    const failure = await failureOf(this.#trim(partition, this.#options.onEvent))
+    const trimFailure = await failureOf(this.#trim(partition, this.#options.onEvent))
+    const failure = (await failureOf(this.#thin(partition))) ?? trimFailure
     if (failure === null) return
     this.#options.onEvent({
       level: 'warn',
@@ -219,19 +284,39 @@ export class Snapshots extends BackgroundLoop {
   async #trim(partition: Partition, onEvent: SnapshotsOptions['onEvent']): Promise<void> {
     const { topic, settings } = this.#snapshotted(partition)
     const { index, replica } = partition
-    const complete = { epoch: replica.epoch, settings }
+    const { epoch } = replica
     this.#trims.set(partition, null)
     const log = await SettledLog.of(partition, this.#options.clock)
-    const kept = (await storedSnapshots(log)).slice(-settings.snapshotsKept)
+    const kept = keptSnapshots(this.#ages.of(partition, await storedSnapshots(log)), settings)
     let logStart = 0
-    if (kept.length > 0) {
-      const pins = await this.#pins(topic, index, settings, onEvent)
-      const start = snapshotLogStart(kept, settings.snapshotsKept, pins)
+    // A log that was trimmed may have had its only snapshot discarded, of which the object store has to learn.
+    if (kept.length > 0 || log.start > 0) {
+      const id = { topicId: topic.id, index }
+      const start = snapshotLogStart(kept, settings, await this.#pins(topic, index, settings, onEvent))
+      const fence = await this.#fence(log, id, kept.at(-1)?.offset ?? 0)
       log.checkLeads()
-      logStart = await this.#options.offsets.advanceLogStart({ topicId: topic.id, index }, start)
-      await log.trim(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
+      logStart = await this.#options.offsets.advanceLogStart(id, start, fence)
     }
-    if (logStart >= (kept[0]?.offset ?? 0)) this.#trims.set(partition, complete)
+    if (kept.length > 0) await log.trim(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
+    this.#trims.set(partition, { epoch, settings, kept, logStart })
+  }
+
+  async #fence(log: SettledLog, id: PartitionId, newestSnapshot: number): Promise<TrimFence | null> {
+    if (!isEnabled(this.#options.image, 'snapshotUndo')) return null
+    const { fence } = await this.#options.offsets.fenceTrims(id, newestSnapshot)
+    // A successor may have discarded a snapshot before the fence was issued.
+    await log.partition.replica.confirmLeadership()
+    return fence
+  }
+
+  /** Bounds the number of snapshots that the undo period keeps. */
+  async #thin(partition: Partition): Promise<void> {
+    const { settings } = this.#snapshotted(partition)
+    if (settings.snapshotUndoMs === 0) return
+    const log = await SettledLog.of(partition, this.#options.clock)
+    const kept = keptSnapshots(this.#ages.of(partition, await storedSnapshots(log)), settings)
+    const remaining = thinnedSnapshots(kept, settings)
+    if (remaining !== null) await keepOnly(this.#copying, log, remaining)
   }
 
   /** The committed offsets of the groups in `lograft.snapshot.pin.groups`; -1 for none. */
@@ -312,7 +397,7 @@ function checkUntrimmed(log: SettledLog, { firstChunk }: Upload): void {
   if (firstChunk >= log.start) return
   throw new Refused(
     'INVALID_RECORD',
-    'the first chunks of the snapshot were trimmed, because a different one was saved meanwhile or the upload ' +
+    'the first chunks of the snapshot were trimmed, because a different one was saved meanwhile, one was discarded, or the upload ' +
       'stalled for lograft.snapshot.upload.timeout.ms; save it again',
   )
 }

@@ -30,7 +30,7 @@ export interface TieredSnapshotsOptions {
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
   readonly space: Pick<DiskSpace, 'refusal'>
-  readonly remoteTier: Pick<RemoteTier, 'downloadSnapshot' | 'awaitSnapshot'> | null
+  readonly remoteTier: Pick<RemoteTier, 'downloadSnapshot' | 'awaitSnapshot' | 'maintain'> | null
   /** Runs `act` while no snapshot of the partition is published or trimmed. */
   readonly inTurn: <Result>(partition: Partition, act: () => Promise<Result>) => Promise<Result>
   readonly onEvent: (event: BrokerEvent) => void
@@ -45,10 +45,14 @@ export class TieredSnapshots implements SavedSnapshots {
     this.#options = options
     const { calls } = options
     calls.serve(peerCalls.savedSnapshots, (id) =>
-      this.#asLeader(id, async (log) => ({
-        snapshots: (await storedSnapshots(log)).slice(-snapshotsMax),
-        logStart: log.start,
-      })),
+      this.#asLeader(id, async (log) => {
+        const logStart = log.partition.start
+        const snapshots = (await storedSnapshots(log)).slice(-snapshotsMax)
+        // The caller takes a missing snapshot for a discarded one, and a search may miss those that are being moved.
+        if (log.start !== logStart)
+          throw new Refused('OFFSET_NOT_AVAILABLE', 'the snapshots are being trimmed')
+        return { snapshots, logStart }
+      }),
     )
     calls.serve(peerCalls.snapshotRecords, ({ offset, boundOffset, ...id }) =>
       this.#asLeader(id, async ({ partition }) => {
@@ -100,7 +104,12 @@ export class TieredSnapshots implements SavedSnapshots {
   /** Limits a new log start to the newest snapshot that would survive the loss of all disks. */
   async limitLogStart(partition: Partition, offset: number): Promise<number> {
     if (partition.isBeingRestored) return 0
-    if (offset <= partition.start || !this.areUploaded(partition)) return offset
+    if (!this.areUploaded(partition)) return offset
+    if (offset <= partition.start) {
+      // A save within the undo period and a discard delete no records, but the store should follow them soon.
+      this.#options.remoteTier?.maintain(partition)
+      return offset
+    }
     return Math.min(offset, (await this.#options.remoteTier?.awaitSnapshot(partition, offset)) ?? 0)
   }
 

@@ -6,6 +6,7 @@ import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import { DeleteRecords } from '../../protocol/apis/delete-records.ts'
 import { DescribeProducers } from '../../protocol/apis/describe-producers.ts'
 import { DescribeRetention } from '../../protocol/apis/describe-retention.ts'
+import { DiscardSnapshot } from '../../protocol/apis/discard-snapshot.ts'
 import { Fetch } from '../../protocol/apis/fetch.ts'
 import { ImportRecords } from '../../protocol/apis/import-records.ts'
 import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
@@ -61,6 +62,11 @@ export const conditionalProduceAccess = accessTo(ConditionalProduce).whole(
       ? 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED'
       : onRequestedTopic('Write', { name: '', topicId }, context, 0),
   (error) => ({ ...error, logAppendTimeMs: -1 }),
+)
+
+export const discardSnapshotAccess = accessTo(DiscardSnapshot).whole(
+  ({ topicId }, context) => onRequestedTopic('Delete', { name: '', topicId }, context, 0),
+  (error) => error,
 )
 
 function refusedImport(error: ErrorFields, topic: RequestOf<typeof ImportRecords>['topics'][number]) {

@@ -13,6 +13,7 @@ const partition = { topicId: uuid, index: int32 }
 /** Times are milliseconds since 1970; -1: never. */
 const quorumReplica = struct({ id: int32, logEndOffset: int64, lastFetchMs: int64, lastCaughtUpMs: int64 })
 
+const trimFence = { epoch: int32, serial: int64 }
 const snapshot = { offset: int64, sizeBytes: int64, checksum: uint32, savedAtMs: int64 }
 
 const peerAddress = struct({ id: int32, host: string, port: int32 })
@@ -288,6 +289,22 @@ export const peerCalls = {
     timeoutMs: 10_000,
     request: { ...partition, offset: int64 },
     response: { logStart: int64, highWatermark: int64 },
+  }),
+
+  /** To the leader of a partition with snapshots: invalidate all earlier fences. The log start includes pending trims. */
+  fenceTrims: peerCall({
+    kind: 167,
+    timeoutMs: 10_000,
+    request: { ...partition, newestSnapshot: int64 },
+    response: { fence: struct(trimFence), logStart: int64 },
+  }),
+
+  /** Like `logStart`, but it is refused unless the fence is the latest. */
+  fencedLogStart: peerCall({
+    kind: 168,
+    timeoutMs: 10_000,
+    request: { ...partition, offset: int64, fence: struct(trimFence) },
+    response: { logStart: int64 },
   }),
 
   /** To the leader of a partition that holds snapshots: the newest ones, oldest first, and its log start offset. */

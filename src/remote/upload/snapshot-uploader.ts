@@ -37,12 +37,16 @@ export class SnapshotUploader {
     const { snapshots } = this.#context
     const { partition } = this.#leadership
     if (!snapshots.areUploaded(partition)) return
-    const kept = Math.min(partition.settings.snapshotsKept, snapshotsMax)
+    const { snapshotsKept, snapshotUndoMs } = partition.settings
+    const count = snapshotUndoMs > 0 ? snapshotsMax : Math.min(snapshotsKept, snapshotsMax)
     try {
       const saved = await snapshots.of(partition)
       if (saved === null && this.#hasHadSnapshots)
         await snapshots.restore(partition, this.#leadership.manifest)
-      for (const one of saved?.slice(-kept) ?? []) if (this.#isDue(one)) await this.#upload(one, kept)
+      if (saved === null) return
+      const kept = saved.slice(-count)
+      for (const one of kept) if (this.#isDue(one)) await this.#upload(one, kept)
+      await this.#dropOthers(kept)
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       if (damageCodes.includes(error.code))
@@ -62,10 +66,9 @@ export class SnapshotUploader {
   }
 
   /** An operator may have deleted a snapshot and saved an earlier one. It counts unless records after it are gone. */
-  #isDue({ offset, checksum }: SavedSnapshot): boolean {
+  #isDue(saved: SavedSnapshot): boolean {
     const { snapshots = [], start } = this.#leadership.manifest
-    const isUploaded = this.#uploaded.some((one) => one.offset === offset && one.checksum === checksum)
-    return !isUploaded && offset >= Math.min(start, snapshots.at(-1)?.offset ?? 0)
+    return !isAmong(this.#uploaded, saved) && saved.offset >= Math.min(start, snapshots.at(-1)?.offset ?? 0)
   }
 
   /** Those that this history has uploaded. It uploads inherited ones again, because their owner may delete them. */
@@ -77,7 +80,7 @@ export class SnapshotUploader {
     })
   }
 
-  async #upload({ content, ...described }: SavedSnapshot, kept: number): Promise<void> {
+  async #upload({ content, ...described }: SavedSnapshot, kept: readonly SavedSnapshot[]): Promise<void> {
     const { store, world, budget, totals } = this.#context
     const leadership = this.#leadership
     await this.#context.checkStoreIsUsedBy(leadership.partition.replica.voters)
@@ -93,8 +96,22 @@ export class SnapshotUploader {
       totals.uploadedBytes += part.content.length
       totals.uploadedObjects++
     }
-    const earlier = this.#uploaded.filter(({ offset }) => offset < described.offset)
-    const snapshots = [...earlier, { ...described, key }].slice(-kept)
+    const earlier = this.#uploaded.filter((one) => one.offset < described.offset && isAmong(kept, one))
+    await this.#name([...earlier, { ...described, key }])
+  }
+
+  /** Follows a discard or a trim, unless the store would be left without a snapshot for deleted records. */
+  async #dropOthers(kept: readonly SavedSnapshot[]): Promise<void> {
+    const { snapshots = [] } = this.#leadership.manifest
+    const remaining = snapshots.filter((one) => isAmong(kept, one))
+    const isWhole = () => (remaining.at(-1)?.offset ?? 0) >= this.#leadership.manifest.start
+    if (remaining.length === snapshots.length || !isWhole()) return
+    await this.#history.verify()
+    if (this.#history.isClaimed && isWhole()) await this.#name(remaining)
+  }
+
+  async #name(snapshots: readonly RemoteSnapshot[]): Promise<void> {
+    const leadership = this.#leadership
     await leadership.commit({ type: 'replaced', manifest: { ...leadership.manifest, snapshots } })
     await this.#history.writeCopy()
   }
@@ -129,4 +146,10 @@ export class SnapshotUploader {
     // Other histories share a snapshot by naming it, not by its offset.
     return this.#history.owns({ ...name, baseOffset: Infinity })
   }
+}
+
+type SnapshotIdentity = Pick<RemoteSnapshot, 'offset' | 'checksum'>
+
+function isAmong(snapshots: readonly SnapshotIdentity[], { offset, checksum }: SnapshotIdentity): boolean {
+  return snapshots.some((one) => one.offset === offset && one.checksum === checksum)
 }

@@ -25,7 +25,12 @@ export interface TieredPartition {
   >
   readonly settings: Pick<
     TopicSettings,
-    'remoteStorage' | 'localRetentionMs' | 'localRetentionBytes' | 'cleanupPolicy' | 'snapshotsKept'
+    | 'remoteStorage'
+    | 'localRetentionMs'
+    | 'localRetentionBytes'
+    | 'cleanupPolicy'
+    | 'snapshotsKept'
+    | 'snapshotUndoMs'
   >
   readonly lastStableOffset: number
   readonly isClosed: boolean

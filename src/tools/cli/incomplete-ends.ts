@@ -53,7 +53,14 @@ async function incompleteEndsOf(
     })
     if (errorName(listed.topics[0]?.partitions[0]?.errorCode ?? 0) !== 'OFFSET_NOT_AVAILABLE') return null
     const { topicId } = await cluster.topic(topic)
-    const fetch = { topic, topicId, partition, offset: logStart, bytesMax: 1, isolation: 'read_uncommitted' } as const
+    const fetch = {
+      topic,
+      topicId,
+      partition,
+      offset: logStart,
+      bytesMax: 1,
+      isolation: 'read_uncommitted',
+    } as const
     const fetched = await fetchPartition(cluster, fetch)
     return 'highWatermark' in fetched ? fetched : null
   } catch (error) {

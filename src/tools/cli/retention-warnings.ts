@@ -1,13 +1,14 @@
 /**
  * The warnings of `topic retention --set`: which records are deleted when, and which groups have not processed them.
  */
-import type { Client, GroupListing, PartitionRetention, Snapshot } from '../../../client/client.ts'
+import type { Client, GroupListing, PartitionRetention } from '../../../client/client.ts'
 import type { RetentionForecast } from '../../../client/internal.ts'
 import { messageOf } from '../../base/errors.ts'
 import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
 import {
   delayedJobsOf,
+  type ListedSnapshot,
   pinnedGroups,
   previewOf,
   settingsRefusalOf,
@@ -22,7 +23,7 @@ export interface RetentionPreview {
   readonly present: TopicConfigs
   readonly proposed: TopicConfigs
   readonly partitions: readonly PartitionRetention[]
-  readonly snapshots: readonly Snapshot[]
+  readonly snapshots: readonly ListedSnapshot[]
 }
 
 /** What the proposed retention settings would delete from each partition, keyed by partition index. */

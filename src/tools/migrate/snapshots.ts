@@ -3,16 +3,21 @@
  * which differs in the target. So the migration reads each snapshot and saves it again, instead of copying the records
  * that store it.
  */
-import { KafkaError, type Snapshot } from '../../../client/client.ts'
-import { partitionName } from '../../../client/internal.ts'
+import { KafkaError, type Snapshot, type TopicPartition } from '../../../client/client.ts'
+import {
+  findSnapshots,
+  findSnapshottedTopic,
+  partitionName,
+  type StoredSnapshot,
+} from '../../../client/internal.ts'
 import { changeTo, forEachResource, type MigrationFinding, noteOn, type Remark } from './findings.ts'
 import type { CopiedRange } from './offset-plan.ts'
 import type { Side } from './side.ts'
 import type { TopicPair } from './topics.ts'
 
 /**
- * Returns the changes that copy the missing snapshots to the target. The caller must apply them in order, because a
- * partition rejects a snapshot that is not newer than its latest one.
+ * Returns the changes that repeat the source's discards in the target, and copy the missing snapshots to it. The caller
+ * must apply them in order, because a partition rejects a snapshot that is not newer than its latest one.
  */
 export function findSnapshotChanges(
   source: Side,
@@ -20,17 +25,32 @@ export function findSnapshotChanges(
   pairs: readonly TopicPair[],
   ranges: ReadonlyMap<string, CopiedRange>,
 ): Promise<MigrationFinding[]> {
-  const listOf = (side: Side, topic: string) =>
-    side.call('Read on the topic', () => side.snapshots.list(topic))
+  const isCopied = (snapshot: Snapshot): boolean =>
+    snapshot.offset <= (ranges.get(partitionName(snapshot))?.copiedEnd ?? -1)
   return forEachResource(
     pairs.filter(({ hasSnapshots }) => hasSnapshots),
     async (pair) => {
       const present = pair.target === undefined ? [] : await listOf(target, pair.name)
-      const newest = new Map(present.map(({ partition, offset }) => [partition, offset]))
       const snapshots = await listOf(source, pair.name)
+      const discarded = await discardedOf(source, present.filter(isCopied), snapshots)
+      const remaining = present.filter((snapshot) => !discarded.includes(snapshot))
+      const discards: MigrationFinding[] = []
+      const newest = new Map(remaining.map(({ partition, offset }) => [partition, offset]))
+      for (const { topic, partition, offset } of discarded.toReversed()) {
+        const snapshot = { topic, partition, offset }
+        const resource = { kind: 'partition', name: partitionName(snapshot) } as const
+        const what = `snapshot at offset ${offset}, which the source does not have`
+        if (remaining.some((one) => one.partition === partition) || (await hasAllRecords(target, snapshot))) {
+          const discard = () => target.call('Delete on the topic', (admin) => admin.discardSnapshot(snapshot))
+          discards.push(changeTo(resource, `discard the ${what}`, discard))
+        } else {
+          newest.set(partition, Math.max(offset, newest.get(partition) ?? 0))
+          discards.push(noteOn(resource, `the target needs its ${what}, until the source saves a newer one`))
+        }
+      }
       const changes = snapshots
         .filter(({ partition, offset }) => offset > (newest.get(partition) ?? -1))
-        .filter((snapshot) => snapshot.offset <= (ranges.get(partitionName(snapshot))?.copiedEnd ?? -1))
+        .filter(isCopied)
         .map((snapshot) =>
           changeTo(
             { kind: 'partition', name: partitionName(snapshot) },
@@ -38,9 +58,46 @@ export function findSnapshotChanges(
             () => copySnapshot(source, target, snapshot),
           ),
         )
-      return [...changes, ...(await unusableSnapshots(source, pair, snapshots))]
+      return [...discards, ...changes, ...(await unusableSnapshots(source, pair, snapshots))]
     },
   )
+}
+
+/** Like `snapshots.list`, with checksums. */
+function listOf(side: Side, name: string): Promise<StoredSnapshot[]> {
+  return side.callCluster('Read on the topic', async (cluster) => {
+    const topic = await findSnapshottedTopic(cluster, { topic: name, partition: 0 })
+    const found = await findSnapshots(cluster, topic, [...Array(topic.partitions).keys()])
+    return found.filter(({ hasTail }) => hasTail)
+  })
+}
+
+/** Returns the target's snapshots that the source has discarded, unless a newer one of the source replaces them anyway. */
+async function discardedOf(
+  source: Side,
+  inTarget: readonly StoredSnapshot[],
+  inSource: readonly StoredSnapshot[],
+): Promise<StoredSnapshot[]> {
+  const newestOf = new Map(inSource.map((snapshot) => [snapshot.partition, snapshot]))
+  const discarded: StoredSnapshot[] = []
+  for (const snapshot of inTarget) {
+    const { partition, offset, checksum } = snapshot
+    const newest = newestOf.get(partition)
+    // A source without a snapshot has lost it, and not discarded it, if its first records are gone as well.
+    const isDiscarded =
+      newest === undefined
+        ? await hasAllRecords(source, snapshot)
+        : offset > newest.offset || (offset === newest.offset && checksum !== newest.checksum)
+    if (isDiscarded) discarded.push(snapshot)
+  }
+  return discarded
+}
+
+async function hasAllRecords(side: Side, { topic, partition }: TopicPartition): Promise<boolean> {
+  const [start] = await side.call('Describe on the topic', (admin) =>
+    admin.listOffsets([{ topic, partition, at: 'beginning' }]),
+  )
+  return start?.offset === 0
 }
 
 /**

@@ -39,6 +39,7 @@ import { DescribeTopicPartitions } from '../../../src/protocol/apis/describe-top
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { DescribeUserScramCredentials } from '../../../src/protocol/apis/describe-user-scram-credentials.ts'
 import { DiscardHistories } from '../../../src/protocol/apis/discard-histories.ts'
+import { DiscardSnapshot } from '../../../src/protocol/apis/discard-snapshot.ts'
 import { DrainBroker } from '../../../src/protocol/apis/drain-broker.ts'
 import { ElectLeaders } from '../../../src/protocol/apis/elect-leaders.ts'
 import { EndTxn } from '../../../src/protocol/apis/end-txn.ts'
@@ -184,6 +185,7 @@ export const accessCases: readonly AccessCase[] = [
     }),
     { variant: 'in a transaction' },
   ),
+  of(DiscardSnapshot, ({ topics: [{ topicId }] }) => ({ topicId, index: 0, offset: 1, uploadId: 'a' })),
   of(ConditionalProduce, ({ topics: [{ topicId }] }) => ({
     topicId,
     index: 0,

@@ -66,7 +66,9 @@ export const snapshotBugs: readonly Bug[] = [
     caughtBy: /follows a state at offset 0$/,
     seed: 0,
     scenario: saving(clusterWith(1, []), 'deletion'),
-    edits: [edit('../client/snapshots/partition-state', 'await hasLostSnapshots(cluster, partition)', 'false')],
+    edits: [
+      edit('../client/snapshots/partition-state', 'await hasLostSnapshots(cluster, partition)', 'false'),
+    ],
   },
   {
     name: 'a snapshot shares the buffer of its application',
@@ -90,6 +92,22 @@ export const snapshotBugs: readonly Bug[] = [
     caughtBy: /^snapshots: .*no snapshot contains them/,
     seed: 0,
     scenario: saving(clusterWith(1, []), 'abandonment'),
-    edits: [edit('broker/snapshots/abandoned-uploads', 'await this.#copy(log, snapshot);', ';')],
+    edits: [
+      edit('broker/snapshots/abandoned-uploads', 'this.#copying, log, snapshots,', 'this.#copying, log, [],'),
+    ],
+  },
+  {
+    name: 'a snapshot is discarded although its records are deleted',
+    caughtBy: /^discard: no snapshot contains/,
+    seed: 0,
+    scenario: saving(threeBrokers(...attackNewLeaders('kill', 700)), 'undo'),
+    edits: [edit('broker/snapshots/snapshots', 'logStart > rebuiltFrom', 'false')],
+  },
+  {
+    name: 'a discarded snapshot is copied with the others',
+    caughtBy: /^discard: the snapshot at offset \d+ is still restored/,
+    seed: 0,
+    scenario: saving(clusterWith(1, []), 'undo'),
+    edits: [edit('broker/snapshots/snapshots', 'remaining.pop()', 'remaining.at(-1)')],
   },
 ]

@@ -90,6 +90,30 @@ export function deleteSnapshots(context: Context, states: SnapshotStates): Promi
   })
 }
 
+/** An operator changes the undo period and discards the newest snapshot. The state must remain whole without it. */
+export function discardSnapshots(context: Context): Promise<void> {
+  const { recorder } = context
+  const random = context.random.fork('discarded snapshots')
+  return repeat(context, 'snapshot discard', 400, async (client) => {
+    const admin = client.admin()
+    if (random.chance(0.3)) {
+      const configs = { 'lograft.snapshot.undo.ms': pick(['0', '200', '60000'], random) }
+      await admin.alterConfigs({ type: 'topic', name: eventLog.topic }, configs)
+    }
+    const discarded = await client.snapshots.restore(eventLog)
+    if (discarded === null) return
+    const { offset, savedAtMs } = discarded
+    await admin.discardSnapshot({ ...eventLog, offset })
+    recorder.count('snapshot discarded')
+    const [start] = await admin.listOffsets([{ ...eventLog, at: 'beginning' }])
+    const newest = await client.snapshots.restore(eventLog)
+    if (newest?.offset === offset && newest.savedAtMs === savedAtMs)
+      recorder.violate(`discard: the snapshot at offset ${offset} is still restored`)
+    if ((newest?.offset ?? 0) < (start?.offset ?? 0))
+      recorder.violate(`discard: no snapshot contains the records below offset ${start?.offset}`)
+  })
+}
+
 export async function saveNewestState(client: Client, { newest }: SnapshotStates): Promise<void> {
   await client.snapshots.save({ ...eventLog, offset: newest.offset, content: newest.events.join(' ') })
 }

@@ -15,6 +15,7 @@ import { clientOf } from './producers.ts'
 import {
   abandonUpload,
   deleteSnapshots,
+  discardSnapshots,
   eventLog,
   produceByTopicId,
   recreateEventLog,
@@ -72,6 +73,7 @@ export class SnapshotWorkload {
     const running = [...applications, this.#produce()]
     if (hazards.includes('transactions')) running.push(writeEventTransactions(context, states))
     if (hazards.includes('deletion')) running.push(deleteSnapshots(context, states))
+    if (hazards.includes('undo')) running.push(discardSnapshots(context))
     if (hazards.includes('abandonment'))
       running.push(repeat(context, 'abandoned upload', 600, (client) => abandonUpload(context, client)))
     return running

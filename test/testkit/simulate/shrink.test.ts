@@ -82,7 +82,11 @@ t.test('a random schedule overlaps faults, also of two brokers, and ignores the 
     firstMinutes(['crash']),
   )
   const requests = all.flatMap((fault) => ('api' in fault ? `${fault.api} ${fault.topic ?? '*'}` : []))
-  for (const request of ['ConditionalProduce *', 'Produce __snapshots.carts', 'ListOffsets __snapshots.carts'])
+  for (const request of [
+    'ConditionalProduce *',
+    'Produce __snapshots.carts',
+    'ListOffsets __snapshots.carts',
+  ])
     t.ok(requests.includes(request), request)
   t.ok(all.some((fault) => fault.kind === 'crash' && fault.after === 'ConditionalProduce'))
   const outages = all.flatMap((fault) => ('broker' in fault ? { ...fault, broker: fault.broker } : []))

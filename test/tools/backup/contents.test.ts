@@ -178,6 +178,20 @@ t.test('configs, quotas, schemas and snapshots come along, and replication throt
   t.strictSame([snapshot?.offset, Buffer.concat(content).toString()], [3, 'state'])
 })
 
+t.test('an incremental backup follows a discard, and the restored cluster can discard too', async (t) => {
+  const configs = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '3600000' }
+  const site = await Site.start(t, { topics: [{ name: 'events', configs }] })
+  const events = { topic: 'events', partition: 0 }
+  await send(site, 'events', values('e', 5))
+  for (const offset of [1, 2, 3]) await site.client.snapshots.save({ ...events, offset, content: 'state' })
+  await site.backup()
+  await site.client.admin().discardSnapshot({ ...events, offset: 3 })
+  await site.backup()
+  const { client } = await site.restored()
+  await client.admin().discardSnapshot({ ...events, offset: 2 })
+  t.match(await client.snapshots.list('events'), [{ offset: 1 }])
+})
+
 t.test(
   'with TLS, SASL and ACLs: the documented rights suffice, and credentials are copied only on request',
   async (t) => {

@@ -93,6 +93,21 @@ t.test('the store has the kept snapshots, and none once tiering is off', async (
   await until("only the lost cluster's remain", () => partsIn(store).length === 2)
 })
 
+t.test('the store follows a discard, and a restored topic can discard too', async (t) => {
+  const { store, site } = await start(t, { 'lograft.snapshot.undo.ms': '3600000' })
+  const discard = ({ client }: Running, offset: number) =>
+    client.admin().discardSnapshot({ topic: 'state', partition: 0, offset })
+  await untilUploaded(site, store, 'state')
+  for (const offset of [6, 7, 8]) await save(site, offset)
+  await untilNamed(store, site, 8)
+  await discard(site, 8)
+  await until('the discarded one is removed', () => partsIn(store).length === 2)
+  const restored = await restoreAfterLoss(t, store, site)
+  t.equal((await stateOf(restored)).join(), 's7,r7,r8')
+  await discard(restored, 7)
+  t.equal((await stateOf(restored)).join(), 's6,r6,r7,r8')
+})
+
 t.test('new records follow a snapshot whose own records were never uploaded', async (t) => {
   const { store, site } = await start(t, {
     'segment.bytes': '1000000',
@@ -102,6 +117,9 @@ t.test('new records follow a snapshot whose own records were never uploaded', as
   await untilNamed(store, site, 8)
   const restored = await restoreAfterLoss(t, store, site)
   await send(restored, 'state', ['next'])
+  await t.rejects(restored.client.admin().discardSnapshot({ topic: 'state', partition: 0, offset: 8 }), {
+    code: 'POLICY_VIOLATION',
+  })
   t.equal((await stateOf(restored)).join(), 's8,next')
 })
 

@@ -4,7 +4,7 @@
  */
 import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../../client/client.ts'
 import { forecastOf, type RetentionForecast } from '../../../../client/internal.ts'
-import { snapshotLogStart } from '../../../broker/snapshots/snapshot-log-start.ts'
+import { type AgedSnapshot, snapshotLogStart } from '../../../broker/snapshots/snapshot-log-start.ts'
 import { listItems } from '../../../config/values.ts'
 
 export type TopicConfigs = Readonly<Record<string, string>>
@@ -14,14 +14,21 @@ const snapshotsTimeoutMs = 10_000
 export const pinnedGroups = (configs: TopicConfigs): string[] =>
   listItems(configs['lograft.snapshot.pin.groups'] ?? '')
 
+/** 0 for a broker that lacks the config. */
+export const undoMsOf = (configs: TopicConfigs): number => Number(configs['lograft.snapshot.undo.ms'] ?? 0)
+
+export type ListedSnapshot = Snapshot & AgedSnapshot
+
 export async function snapshotsOf(
   client: Client,
   topic: string,
   described: readonly PartitionRetention[],
-): Promise<Snapshot[]> {
+  nowMs: number,
+): Promise<ListedSnapshot[]> {
   const partitions = described.map(({ partition }) => partition)
   try {
-    return await client.snapshots.list(topic, { partitions, timeoutMs: snapshotsTimeoutMs })
+    const snapshots = await client.snapshots.list(topic, { partitions, timeoutMs: snapshotsTimeoutMs })
+    return snapshots.map((one) => ({ ...one, ageMs: Math.max(0, Math.round(nowMs) - one.savedAtMs) }))
   } catch (error) {
     // The topic keeps no snapshots.
     if (error instanceof KafkaError && error.code === 'POLICY_VIOLATION') return []
@@ -34,12 +41,16 @@ export async function snapshotsOf(
  * @param pins the committed offsets of the pinned groups; -1 for none
  */
 function logStartBySnapshots(
-  snapshots: readonly Snapshot[],
+  snapshots: readonly ListedSnapshot[],
   configs: TopicConfigs,
   pins: readonly number[],
 ): number {
   if (configs['cleanup.policy'] !== 'snapshot') return 0
-  return snapshotLogStart(snapshots, Number(configs['lograft.snapshot.keep']), pins)
+  const policy = {
+    snapshotsKept: Number(configs['lograft.snapshot.keep']),
+    snapshotUndoMs: undoMsOf(configs),
+  }
+  return snapshotLogStart(snapshots, policy, pins)
 }
 
 export interface RetentionWithSnapshots extends PartitionRetention {
@@ -49,7 +60,7 @@ export interface RetentionWithSnapshots extends PartitionRetention {
 /** Adds a partition's snapshots, and what holds it back under cleanup.policy=snapshot. Its leader knows neither. */
 export function describeSnapshots(
   retention: PartitionRetention,
-  all: readonly Snapshot[],
+  all: readonly ListedSnapshot[],
   configs: TopicConfigs,
 ): RetentionWithSnapshots {
   const { outlook, logStart, highWatermark, tiers } = retention
@@ -59,11 +70,16 @@ export function describeSnapshots(
     return { ...retention, snapshots }
   const holdOf = (): string | null => {
     if (own.length === 0) return 'no snapshot'
-    if (logStart >= logStartBySnapshots(own, configs, [])) return null
+    if (logStart >= logStartBySnapshots(own, { ...configs, 'lograft.snapshot.undo.ms': '0' }, [])) return null
+    if (logStart >= logStartBySnapshots(own, configs, [])) return 'undo period'
     if (pinnedGroups(configs).length > 0) return 'pinned group'
     return tiers === undefined ? null : 'upload'
   }
-  return { ...retention, snapshots, outlook: { ...outlook, heldBy: holdOf() } }
+  const heldBy = holdOf()
+  const next = heldBy === 'undo period' ? own.find(({ offset }) => offset > logStart) : undefined
+  const inMs = next === undefined ? Infinity : Math.max(0, undoMsOf(configs) - next.ageMs)
+  const nextDeletionInMs = Number.isSafeInteger(inMs) ? inMs : outlook.nextDeletionInMs
+  return { ...retention, snapshots, outlook: { ...outlook, heldBy, nextDeletionInMs } }
 }
 
 /**
@@ -74,7 +90,7 @@ export function describeSnapshots(
 export function previewOf(
   retention: PartitionRetention,
   configs: TopicConfigs,
-  snapshots: readonly Snapshot[],
+  snapshots: readonly ListedSnapshot[],
   pins: readonly number[],
 ): RetentionForecast {
   // Turning tiering off deletes the records that are only in the object store.

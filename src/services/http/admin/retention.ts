@@ -1,6 +1,6 @@
 /** What removes each segment of a topic, when, and what holds it back; and what a changed policy would delete. */
 import type { FastifyInstance } from 'fastify'
-import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../../client/client.ts'
+import { type Client, KafkaError, type PartitionRetention } from '../../../../client/client.ts'
 import type { GroupPosition, GroupReport } from '../../../broker/status.ts'
 import { plainValue } from '../../../config/plain-values.ts'
 import { topicConfigOf } from '../../../config/topic-settings.ts'
@@ -17,6 +17,7 @@ import { fromLeaders, partitionsWithLeaders, readerOf, topicMetadataOf } from '.
 import {
   delayedJobsOf,
   describeSnapshots,
+  type ListedSnapshot,
   pinnedGroups,
   previewOf,
   settingsRefusalOf,
@@ -38,10 +39,12 @@ export function retentionRoutes(
   serve(app, retentionApi['GET /api/topics/:topic/retention'], access, async (request) => {
     const { topic, described, configs } = await describeRetention(request)
     // The segments are of use without the snapshots, whose partitions may have no leader.
-    const snapshots = await snapshotsOf(brokerClient, topic.name, described).catch((error: unknown) => {
-      if (error instanceof KafkaError) return null
-      throw error
-    })
+    const snapshots = await snapshotsOf(brokerClient, topic.name, described, clock.now()).catch(
+      (error: unknown) => {
+        if (error instanceof KafkaError) return null
+        throw error
+      },
+    )
     return described.map((retention) =>
       snapshots === null ? withTimestamps(retention) : withSnapshots(retention, snapshots, configs),
     )
@@ -51,7 +54,7 @@ export function retentionRoutes(
     const { topic, present, configs, partitions, described } = await describeRetention(request)
     const timeMs = Math.round(clock.now())
     const [snapshots, groups] = await Promise.all([
-      snapshotsOf(brokerClient, topic.name, described),
+      snapshotsOf(brokerClient, topic.name, described, clock.now()),
       reports.groups([topic.topicId]),
     ])
     const available = described.map(({ partition }) => partition)
@@ -125,7 +128,11 @@ const withTimestamps = (retention: PartitionRetention) => ({
   segments: retention.segments.map((segment) => ({ ...segment, maxTimestamp: segment.maxTimestamp ?? null })),
 })
 
-function withSnapshots(retention: PartitionRetention, snapshots: readonly Snapshot[], configs: TopicConfigs) {
+function withSnapshots(
+  retention: PartitionRetention,
+  snapshots: readonly ListedSnapshot[],
+  configs: TopicConfigs,
+) {
   const described = describeSnapshots(retention, snapshots, configs)
   return { ...withTimestamps(described), snapshots: described.snapshots }
 }

@@ -3,7 +3,7 @@ import type { PartitionRetention, SegmentRetention } from '../../../../client/cl
 import { sumOf } from '../../../base/sum.ts'
 import { listItems } from '../../../config/values.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
-import { pinnedGroups, type TopicConfigs } from './retention-preview.ts'
+import { pinnedGroups, type TopicConfigs, undoMsOf } from './retention-preview.ts'
 
 export interface TopicOnDisk {
   readonly name: string
@@ -191,21 +191,23 @@ function forSnapshotted(
   configs: TopicConfigs,
   largest: PartitionRetention,
 ): Remedy {
-  const keepsSeveral = Number(configs['lograft.snapshot.keep']) > 1
+  const newestOnly = toKeepOneSnapshot(configs)
+  const keepsSeveral = newestOnly !== null
   const isPinned = pinnedGroups(configs).length > 0
   const coversSegment = (localSegments(largest)[0]?.endOffset ?? Infinity) <= (snapshotOffset ?? 0)
   if (coversSegment && (keepsSeveral || isPinned))
     return alter(
       name,
       {
-        ...(keepsSeveral && { 'lograft.snapshot.keep': 1 }),
+        ...newestOnly,
         ...(isPinned && { 'lograft.snapshot.pin.groups': '' }),
       },
-      `Deletes ${keepsSeveral ? 'all snapshots but the newest, and ' : ''}the records that the newest snapshot covers${isPinned ? ', even those that pinned groups have not read' : ''}. ${restoreLater}`,
+      `Deletes ${keepsSeveral ? 'all snapshots but the newest, and ' : ''}the records that the newest snapshot covers${isPinned ? ', even those that pinned groups have not read' : ''}. ${undoWarning(configs)}${restoreLater}`,
     )
   const { partition, highWatermark } = largest
   const file = `./${name}-${partition}.snapshot`
-  const later = keepsSeveral || isPinned ? ' Older snapshots and pinned groups may still keep them.' : ''
+  const keepers = undoMsOf(configs) > 0 ? 'The undo period, older snapshots' : 'Older snapshots'
+  const later = keepsSeveral || isPinned ? ` ${keepers} and pinned groups may still keep them.` : ''
   return {
     words: [
       'snapshot',
@@ -223,13 +225,26 @@ function forSnapshotted(
 }
 
 function forStoredSnapshots(owner: string, configs: TopicConfigs): Remedy {
-  if (Number(configs['lograft.snapshot.keep']) <= 1)
-    return none(`It holds only the newest snapshots of ${owner}. ${otherWays}`)
+  const newestOnly = toKeepOneSnapshot(configs)
+  if (newestOnly === null) return none(`It holds only the newest snapshots of ${owner}. ${otherWays}`)
   return alter(
     owner,
-    { 'lograft.snapshot.keep': 1 },
-    `Deletes all snapshots of ${owner} but the newest, and the records that the newest covers. ${restoreLater}`,
+    newestOnly,
+    `Deletes all snapshots of ${owner} but the newest, and the records that the newest covers. ${undoWarning(configs)}${restoreLater}`,
   )
+}
+
+/** The changes after which a topic keeps only its newest snapshot; null if it does so already. */
+function toKeepOneSnapshot(configs: TopicConfigs): Record<string, number> | null {
+  const changes = {
+    ...(Number(configs['lograft.snapshot.keep']) > 1 && { 'lograft.snapshot.keep': 1 }),
+    ...(undoMsOf(configs) > 0 && { 'lograft.snapshot.undo.ms': 0 }),
+  }
+  return Object.keys(changes).length > 0 ? changes : null
+}
+
+function undoWarning(configs: TopicConfigs): string {
+  return undoMsOf(configs) > 0 ? 'That snapshot can then no longer be discarded, so check it first. ' : ''
 }
 
 /**

@@ -9,6 +9,7 @@ const explanations: Readonly<Record<string, string>> = {
   'newer records': 'they share a segment with newer records, because of segment.ms or an earlier retention',
   'check interval': 'they wait for log.retention.check.interval.ms',
   'no snapshot': 'no snapshot covers them',
+  'undo period': 'their snapshot is younger than lograft.snapshot.undo.ms, and can still be discarded',
   'pinned group': 'a group in lograft.snapshot.pin.groups has not read them',
   upload: 'the object store does not have the snapshot yet',
 }

@@ -24,6 +24,7 @@ const added = partitions('partitions', 'resultsByPartition')
 export const rowLists = {
   Produce: [topics('topicData', 'responses', partitions('partitionData', 'partitionResponses'))],
   ConditionalProduce: [],
+  DiscardSnapshot: [],
   Fetch: [topics('topics', 'responses', partitions('partitions', 'partitions'))],
   ListOffsets: [usual],
   OffsetForLeaderEpoch: [usual],

@@ -2,9 +2,10 @@
 
 import { createReadStream, createWriteStream, existsSync, renameSync, statSync } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
-import { KafkaError, type RestoredSnapshot, type Snapshot } from '../../../../client/client.ts'
+import { type Client, KafkaError, type RestoredSnapshot, type Snapshot } from '../../../../client/client.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { removeFileSync } from '../../../io/node-remove.ts'
+import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
 import { visibleBytes } from '../format.ts'
 import {
@@ -15,6 +16,7 @@ import {
   printJson,
   printMessage,
   printTable,
+  printWarning,
 } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -29,6 +31,11 @@ interface RestoreFlags extends ClientFlags {
   readonly partition: number
   readonly offset?: number
   readonly file: string
+}
+
+interface DiscardFlags extends ClientFlags, ConfirmFlags {
+  readonly partition: number
+  readonly offset?: number
 }
 
 export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<void> {
@@ -78,18 +85,10 @@ export function runSnapshotList(topic: string, flags: ClientFlags): Promise<void
 }
 
 export async function runSnapshotRestore(topic: string, flags: RestoreFlags): Promise<void> {
-  const { partition, offset, file } = flags
+  const { file } = flags
   const signal = interruptSignal()
   await withClient(flags, async (client) => {
-    const snapshot = await client.snapshots.restore({
-      topic,
-      partition,
-      ...(offset !== undefined && { offset }),
-    })
-    if (snapshot === null) {
-      const which = offset === undefined ? 'no snapshot' : `no snapshot at offset ${offset}`
-      throw new CommandError(`${topic}-${partition} has ${which}: lograft snapshot list ${topic} shows all`)
-    }
+    const snapshot = await findSnapshot(client, topic, flags)
     if (file === '-') {
       for await (const chunk of snapshot.content) {
         await printBytes(process.stdout.isTTY ? Buffer.from(visibleBytes(chunk)) : chunk)
@@ -101,6 +100,39 @@ export async function runSnapshotRestore(topic: string, flags: RestoreFlags): Pr
     if (file === '-') printMessage(summary)
     else await print(`${summary}`)
   })
+}
+
+export function runSnapshotDiscard(topic: string, flags: DiscardFlags): Promise<void> {
+  return withClient(flags, async (client) => {
+    const snapshot = await findSnapshot(client, topic, flags)
+    const { partition, offset } = snapshot
+    await confirmOnCluster(`discard the ${describe(snapshot)} saved at ${toJson(snapshot).savedAt}?`, flags)
+    try {
+      await client.admin().discardSnapshot({ topic, partition, offset })
+    } catch (error) {
+      if (error instanceof KafkaError && error.retriable)
+        printWarning(`repeat the command with --offset ${offset}, which cannot discard a second snapshot`)
+      throw error
+    }
+    if (flags.json === true) await printJson(toJson(snapshot))
+    else await print(`${describe(snapshot)} discarded`)
+  })
+}
+
+/** Finds the snapshot at `offset`, or else the newest. */
+async function findSnapshot(
+  client: Client,
+  topic: string,
+  { partition, offset }: RestoreFlags | DiscardFlags,
+): Promise<RestoredSnapshot> {
+  const snapshot = await client.snapshots.restore({
+    topic,
+    partition,
+    ...(offset !== undefined && { offset }),
+  })
+  if (snapshot !== null) return snapshot
+  const which = offset === undefined ? 'no snapshot' : `no snapshot at offset ${offset}`
+  throw new CommandError(`${topic}-${partition} has ${which}: lograft snapshot list ${topic} shows all`)
 }
 
 /** Writes to a temporary file and renames it, so that a regular file is either complete or unchanged. */

@@ -1,12 +1,14 @@
 /** `lograft topic retention TOPIC`: what removes each segment, when, and what holds it back. */
-import type { Client, PartitionRetention, SegmentRetention, Snapshot } from '../../../../client/client.ts'
+import type { Client, PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { describeHolders } from '../../../protocol/compaction-holders.ts'
 import {
   describeSnapshots,
+  type ListedSnapshot,
   type RetentionWithSnapshots,
   snapshotsOf,
   type TopicConfigs,
+  undoMsOf,
 } from '../../../services/http/admin/retention-preview.ts'
 import { describeHold } from '../../../services/http/operations/retention-holds.ts'
 import { byteSize, count, duration, named } from '../format.ts'
@@ -56,9 +58,9 @@ async function readableSnapshots(
   client: Client,
   topic: string,
   partitions: readonly PartitionRetention[],
-): Promise<Snapshot[] | null> {
+): Promise<ListedSnapshot[] | null> {
   try {
-    return await snapshotsOf(client, topic, partitions)
+    return await snapshotsOf(client, topic, partitions, Date.now())
   } catch (error) {
     printWarning(`the snapshots of ${topic} are unknown: ${messageOf(error)}`)
     return null
@@ -72,10 +74,12 @@ async function printRetention(
   assumed: readonly string[],
 ): Promise<void> {
   const isTiered = found.some(({ tiers }) => tiers !== undefined)
+  const hasSnapshots = configs['cleanup.policy'] === 'snapshot'
+  const hasUndo = hasSnapshots && undoMsOf(configs) > 0
   const shown = new Set([...shownSettings, ...(isTiered ? tierSettings : []), ...assumed])
+  if (hasUndo) shown.add('lograft.snapshot.undo.ms')
   const settings = Object.entries(configs).filter(([setting]) => shown.has(setting))
   await print([`topic ${name}`, `  ${settings.map((pair) => pair.join('=')).join(' ')}`])
-  const hasSnapshots = configs['cleanup.policy'] === 'snapshot'
   const isCompacted = found.some(({ segments }) => segments.some(({ compaction }) => compaction !== null))
   await printTable(
     [
@@ -90,7 +94,7 @@ async function printRetention(
         segment.bytes,
         duration(segment.ageMs),
         hasSnapshots
-          ? 'when the oldest snapshot kept contains it'
+          ? `when the oldest snapshot kept contains it${hasUndo ? ', after its undo period' : ''}`
           : removal(segment, i === segments.length - 1),
         segment.heldBy ?? '-',
         ...(isCompacted ? [compactionOf(segment)] : []),

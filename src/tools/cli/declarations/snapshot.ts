@@ -1,12 +1,12 @@
 /** Declares `lograft snapshot`. */
 import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
-import { addClientFlags } from './client-flags.ts'
+import { addClientFlags, yesOption } from './client-flags.ts'
 
 export function addSnapshot(root: Command): void {
   const snapshot = root
     .command('snapshot')
-    .description("Save, list and restore snapshots of an application's state.")
+    .description("Save, list, restore and discard snapshots of an application's state.")
   const partition = new Option('-p, --partition <N>', 'the partition that the state was built from')
     .argParser(values.integer('A partition', 0))
     .makeOptionMandatory()
@@ -15,14 +15,14 @@ export function addSnapshot(root: Command): void {
     .description('Save the state after all records below an offset, and remove the records that it replaces.')
     .addOption(partition)
     .requiredOption('--offset <N>', 'the offset of the first record that the state does not contain', offset)
-    .requiredOption('--file <FILE>', 'read the state from this file, - for stdin')
+    .requiredOption('--file <FILE>', 'read the state from this file, - for stdin', values.notEmpty)
     .option('--allow-empty', 'save the state even if it has no bytes')
     .addHelpText(
       'after',
       `
 The topic needs the config cleanup.policy=snapshot. lograft.snapshot.keep is the number of
 snapshots that are kept, and lograft.snapshot.pin.groups names consumer groups whose unread
-records are kept as well.`,
+records are kept as well. For lograft.snapshot.undo.ms, a new snapshot removes nothing.`,
     )
     .action(async (topic, options) =>
       (await import('../commands/snapshot.ts')).runSnapshotSave(topic, options),
@@ -36,7 +36,7 @@ records are kept as well.`,
     .description('Write a snapshot to a file.')
     .addOption(partition)
     .option('--offset <N>', 'the offset of the snapshot (default: the newest)', offset)
-    .requiredOption('--file <FILE>', 'write the state to this file, - for stdout')
+    .requiredOption('--file <FILE>', 'write the state to this file, - for stdout', values.notEmpty)
     .addHelpText(
       'after',
       `
@@ -45,5 +45,23 @@ to stderr; if the exit code is not 0, discard the output.`,
     )
     .action(async (topic, options) =>
       (await import('../commands/snapshot.ts')).runSnapshotRestore(topic, options),
+    )
+  addClientFlags(snapshot.command('discard <TOPIC>'), 'changes')
+    .description('Undo the newest snapshot of a partition, while the records that it covers exist.')
+    .addOption(partition)
+    .option(
+      '--offset <N>',
+      'only if the newest snapshot has this offset, so that a script can repeat it',
+      offset,
+    )
+    .addOption(yesOption())
+    .addHelpText(
+      'after',
+      `
+The config lograft.snapshot.undo.ms keeps those records. First stop the applications that have
+the wrong state, or they save it again.`,
+    )
+    .action(async (topic, options) =>
+      (await import('../commands/snapshot.ts')).runSnapshotDiscard(topic, options),
     )
 }

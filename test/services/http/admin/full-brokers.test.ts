@@ -97,6 +97,12 @@ t.test('an explanation names all that its command deletes', async (t) => {
     command: 'lograft topic alter orders --config lograft.snapshot.keep=1',
     explanation: /all snapshots but the newest/,
   })
+  const withUndo = { ...configs, 'lograft.snapshot.keep': '1', 'lograft.snapshot.undo.ms': '60000' }
+  for (const snapshotsOf of [null, 'orders'])
+    t.match(adviseOnSpace({ ...divided, configs: withUndo, snapshotOffset: 4, snapshotsOf }, []), {
+      command: 'lograft topic alter orders --config lograft.snapshot.undo.ms=0',
+      explanation: /no longer be discarded/,
+    })
 })
 
 t.test('a size limit is advised only if it removes between a quarter and three quarters', async (t) => {

@@ -216,6 +216,20 @@ t.test('queues and snapshots continue in the target', async (t) => {
   t.equal(firstJob, 'open')
 })
 
+t.test('the target follows a discarded and a corrected snapshot', async (t) => {
+  const configs = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '3600000' }
+  const { from, to, agree } = await clusters(t, { topics: [{ name: 'ledger', configs }] })
+  const ledger = { topic: 'ledger', partition: 0 }
+  await send(from, 'ledger', '10', '20', '7')
+  for (const offset of [2, 3]) await from.snapshots.save({ ...ledger, offset, content: '{}' })
+  await agree()
+  for (const offset of [3, 2]) await from.admin().discardSnapshot({ ...ledger, offset })
+  await from.snapshots.save({ ...ledger, offset: 2, content: '30' })
+  await agree()
+  const restored = await to.snapshots.restore(ledger)
+  t.equal(restored && (await text(restored.content)), '30')
+})
+
 t.test('a standby keeps the records of a snapshot that it has not copied yet', async (t) => {
   const { from, to, target, words, agree } = await clusters(t, {
     topics: [{ name: 'ledger', configs: { 'cleanup.policy': 'snapshot' } }],

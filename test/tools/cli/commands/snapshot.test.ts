@@ -100,3 +100,24 @@ t.test('errors', async (t) => {
   )
   t.same(readdirSync(directory), before, 'no file is left behind')
 })
+
+t.test('an empty state needs a flag, and can be discarded within the undo period', async (t) => {
+  const configs = ['--config', 'cleanup.policy=snapshot', '--config', 'lograft.snapshot.undo.ms=1h']
+  await run('topic', 'create', 'ledger', '--partitions', '1', ...configs)
+  await runWithInput('1\n2\n', 'produce', 'ledger')
+  const place = ['ledger', '--partition', '0']
+  const save = ['snapshot', 'save', ...place, '--offset', '2', '--file', state]
+  writeFileSync(state, '')
+  await fails(t, 1, /is empty, so no snapshot was saved/, ...save)
+  await run(...save, '--allow-empty')
+  t.match(
+    (await run('topic', 'retention', 'ledger')).stdout,
+    /lograft.snapshot.undo.ms=3600000.*next deletion in .*held back by undo period/s,
+  )
+  t.equal(
+    (await run('snapshot', 'discard', ...place)).stdout,
+    'snapshot of ledger-0 at offset 2, 0 bytes, discarded\n',
+  )
+  await fails(t, 1, /has no snapshot at offset 2/, 'snapshot', 'discard', ...place, '--offset', '2')
+  await fails(t, 1, /records below offset 3 are deleted/, 'snapshot', 'discard', 'carts', '--partition', '0')
+})

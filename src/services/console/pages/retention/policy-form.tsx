@@ -28,11 +28,13 @@ export function PolicyForm({ current, proposed, children }: PolicyFormProps) {
     cleanup: proposed['cleanup.policy'],
     time: limitOf(proposed['retention.ms'], timeUnits, 'd'),
     size: limitOf(proposed['retention.bytes'], sizeUnits, 'GiB'),
+    undo: limitOf(proposed['lograft.snapshot.undo.ms'], timeUnits, 'h'),
   })
   const edited: Policy = {
     'cleanup.policy': draft.cleanup,
     'retention.ms': limitValue(draft.time, timeUnits),
     'retention.bytes': limitValue(draft.size, sizeUnits),
+    'lograft.snapshot.undo.ms': draft.undo.amount === '' ? '0' : limitValue(draft.undo, timeUnits),
   }
   const preview = (event: SubmitEvent): void => {
     event.preventDefault()
@@ -69,6 +71,15 @@ export function PolicyForm({ current, proposed, children }: PolicyFormProps) {
             />
           </>
         )}
+        {draft.cleanup === 'snapshot' && (
+          <LimitField
+            label="Undo period"
+            placeholder="None"
+            units={timeUnits}
+            limit={draft.undo}
+            onChange={(undo) => setDraft({ ...draft, undo })}
+          />
+        )}
         <button type="submit" class={isEdited ? 'primary' : ''}>
           Preview
         </button>
@@ -82,11 +93,13 @@ const unitTitles: Readonly<Record<string, string>> = { s: 'seconds', min: 'minut
 
 function LimitField({
   label,
+  placeholder = 'No limit',
   units,
   limit,
   onChange,
 }: {
   label: string
+  placeholder?: string
   units: Units
   limit: Limit
   onChange: (limit: Limit) => void
@@ -95,7 +108,7 @@ function LimitField({
     <div class="limit">
       <TextField
         label={label}
-        placeholder="No limit"
+        placeholder={placeholder}
         pattern={amountPattern}
         value={limit.amount}
         onChange={(amount) => onChange({ ...limit, amount })}

@@ -1,7 +1,12 @@
 /** A retention policy as the user edits it: limits are an amount and a unit. */
 import { scaleDecimal } from '../../../../base/units.ts'
 
-export const policyConfigs = ['cleanup.policy', 'retention.ms', 'retention.bytes'] as const
+export const policyConfigs = [
+  'cleanup.policy',
+  'retention.ms',
+  'retention.bytes',
+  'lograft.snapshot.undo.ms',
+] as const
 
 export type PolicyConfig = (typeof policyConfigs)[number]
 

@@ -16,6 +16,9 @@ import { Timelines } from './timeline.tsx'
 type Timeline = ResponseFrom<'GET /api/topics/:topic/timeline'>
 type Change = readonly [name: PolicyConfig, value: string]
 
+/** During an upgrade, a broker that lacks this config may describe the topic. */
+const absentConfigs = { 'lograft.snapshot.undo.ms': '0' }
+
 export function RetentionTab({ topic }: { topic: string }) {
   const configs = useRoute('GET /api/topics/:topic/configs', { params: { topic } })
   return (
@@ -23,7 +26,12 @@ export function RetentionTab({ topic }: { topic: string }) {
       {(all) => (
         <Retention
           topic={topic}
-          current={Object.fromEntries(all.map(({ name, value }) => [name, value ?? ''])) as Policy}
+          current={
+            {
+              ...absentConfigs,
+              ...Object.fromEntries(all.map(({ name, value }) => [name, value ?? ''])),
+            } as Policy
+          }
         />
       )}
     </Loaded>

@@ -1,0 +1,60 @@
+/** Tells the age of snapshots, so that no single wrong clock shortens their undo period or makes it endless. */
+import type { Clock } from '../../io/world.ts'
+import { encodeDescription } from '../../protocol/snapshot-format.ts'
+import * as batch from '../../records/batch.ts'
+import { BatchBuilder } from '../../records/records.ts'
+import type { AgreedClock } from '../clocks/agreed-clock.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { AgedSnapshot } from './snapshot-log-start.ts'
+import type { StoredSnapshot, Upload } from './stored-snapshots.ts'
+
+export interface SnapshotAgesOptions {
+  readonly clock: Clock
+  readonly agreedClock: Pick<AgreedClock, 'rangeOf'>
+}
+
+/** By how much the time in a description may precede its publication. */
+const toleranceMs = 1000
+
+export class SnapshotAges {
+  readonly #options: SnapshotAgesOptions
+  /** The monotonic time at which this broker first saw each snapshot. It ages those with a time in the future. */
+  readonly #firstSeen = new WeakMap<Partition, ReadonlyMap<string, number>>()
+
+  constructor(options: SnapshotAgesOptions) {
+    this.#options = options
+  }
+
+  /** @param snapshots all snapshots of the partition, because the others are forgotten */
+  of(partition: Partition, snapshots: readonly StoredSnapshot[]): (StoredSnapshot & AgedSnapshot)[] {
+    const { earliestMs } = this.#options.agreedClock.rangeOf(partition.replica.membership.voters)
+    const monotonicMs = this.#options.clock.monotonic()
+    const [before, seen] = [this.#firstSeen.get(partition), new Map<string, number>()]
+    this.#firstSeen.set(partition, seen)
+    return snapshots.map((snapshot) => {
+      const key = `${snapshot.offset} ${snapshot.savedAtMs}`
+      const seenMs = before?.get(key) ?? monotonicMs
+      seen.set(key, seenMs)
+      return {
+        ...snapshot,
+        ageMs: Math.max(monotonicMs - seenMs, earliestMs - snapshot.savedAtMs - toleranceMs),
+      }
+    })
+  }
+
+  /** Returns the batch of a new description with the brokers' time; null unless the application's time is behind it. */
+  restamped(partition: Partition, records: Buffer, { uploadId, ...description }: Upload): Buffer | null {
+    const { latestMs } = this.#options.agreedClock.rangeOf(partition.replica.membership.voters)
+    if (description.savedAtMs >= latestMs - toleranceMs) return null
+    const builder = new BatchBuilder({
+      codec: 'none',
+      producerId: batch.producerId(records, 0),
+      producerEpoch: batch.producerEpoch(records, 0),
+      baseSequence: batch.baseSequence(records, 0),
+      isTransactional: batch.isTransactional(records, 0),
+    })
+    const value = encodeDescription({ ...description, savedAtMs: Math.ceil(latestMs) })
+    builder.append({ key: Buffer.from(uploadId), value, timestamp: description.offset })
+    return builder.build()
+  }
+}
