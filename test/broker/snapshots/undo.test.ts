@@ -147,11 +147,11 @@ test(
 test('on a full disk, a discard works if the copy fits into the reserve', async (t, stage) => {
   const { client, cluster, sleep } = stage
   for (const offset of [1, 2]) await save(client, offset)
-  await save(client, 3, 'x'.repeat(20_000_000))
+  await save(client, 3, 'x'.repeat(2_000_000))
   await save(client, 4)
-  const full = cluster.faults.fillDisk()
+  const full = cluster.faults.fillDisk({ freeBytes: 1_000_000 })
   await sleep('3s')
-  await t.rejects(discard(client, 4), { code: 'KAFKA_STORAGE_ERROR', message: /needs 20000004 bytes/ })
+  await t.rejects(discard(client, 4), { code: 'KAFKA_STORAGE_ERROR', message: /needs 2000004 bytes/ })
   t.strictSame([await logStart(client), await offsets(client)], [0, [1, 2, 3, 4]])
   await full.undo()
   await sleep('3s')

@@ -207,7 +207,8 @@ t.test('a consumer restores the newest snapshots and goes on from there', async 
 
   const late = await start()
   await client.snapshots.save({ ...carts, offset: 9, content: 'nine' })
-  await t.rejects(read(late), { code: 'NO_OFFSET' }, 'it never skips records that it lacks')
+  t.match(await read(late), [[9], { length: 10 }])
+  t.same([...state], [[0, 'nine']], 'the snapshot replaces the records that it lacks')
   await client.admin().deleteRecords([{ ...carts, before: 'end' }])
   await t.rejects(start(), { code: 'NO_OFFSET', message: /records of carts-0 from offset 9 on were deleted/ })
 })

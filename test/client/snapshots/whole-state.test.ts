@@ -35,7 +35,7 @@ t.test('a consumer fails when its restore function swallows an error of the cont
         .catch(() => {})
     },
   })
-  await t.rejects(started, { code: 'SNAPSHOT_NOT_FOUND' })
+  await t.rejects(started, { code: 'NO_OFFSET', message: /no snapshot contains them/ })
 })
 
 t.test('a snapshot below the log start offset is rejected', async (t) => {
