@@ -5,7 +5,7 @@ import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { Clock } from '../../io/world.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
-import { type SnapshotCopying, keepOnly, yieldOrStop } from './keep-only.ts'
+import { keepOnly, type SnapshotCopying, yieldOrStop } from './keep-only.ts'
 import { SettledLog } from './settled-log.ts'
 import { committedRecords, type StoredSnapshot, storedSnapshots } from './stored-snapshots.ts'
 
