@@ -5,7 +5,7 @@
  * outcome, a conflict may be with that very attempt. So the first record has a random id, by which the batch is
  * recognized in the log: two writers may well send the same records in the same millisecond.
  */
-import { ConditionalProduce } from '../../src/protocol/apis/conditional-produce.ts'
+import { ConditionalProduce, type TurnRequest } from '../../src/protocol/apis/conditional-produce.ts'
 import * as batch from '../../src/records/batch.ts'
 import { mayBeDelayed } from '../../src/records/deliver-at.ts'
 import { BatchBuilder, type RecordContent, readRecords } from '../../src/records/records.ts'
@@ -46,6 +46,7 @@ export class ConditionalAppend {
   readonly #settings: ProducerSettings
   readonly #target: TopicPartition
   readonly #expectedOffset: number
+  readonly #turn: TurnRequest | undefined
   readonly #id: Buffer
   readonly #timestamps: readonly number[]
   readonly #batch: Buffer
@@ -55,8 +56,9 @@ export class ConditionalAppend {
   #mayBeStored = false
 
   /** Encodes the records, so that their buffers may be reused. @throws InvalidArgument, RecordTooLarge */
-  constructor(cluster: Cluster, settings: ProducerSettings, append: Append) {
+  constructor(cluster: Cluster, settings: ProducerSettings, append: Append, turn?: TurnRequest) {
     checkAppend(append)
+    this.#turn = turn
     const { topic, partition, records } = append
     const { clock, random } = cluster.settings.transport
     this.#settings = settings
@@ -139,7 +141,14 @@ export class ConditionalAppend {
     if (mayBeDelayed(this.#batch, 0) && (await cluster.levelMax(leader)) < delaysSinceLevel)
       throw delaysUnsupported(what)
     try {
-      const request = { topicId, index, expectedEnd: this.#expectedOffset, timeoutMs, records: this.#batch }
+      const request = {
+        topicId,
+        index,
+        expectedEnd: this.#expectedOffset,
+        timeoutMs,
+        records: this.#batch,
+        ...this.#turn,
+      }
       // The broker may use all of `timeoutMs`, and its response needs some time as well.
       const response = await cluster.request(leader, ConditionalProduce, request, {
         timeoutMs: timeoutMs + 1_000,

@@ -1,5 +1,15 @@
 import { api, bytes, int16, int32, int64, string, uuid } from '../notation.ts'
 
+/** Asks to take turns with the other writers that ask for it. */
+export interface TurnRequest {
+  /** A random number. 0 means that the writer takes no turns. */
+  readonly writerId: number
+  /** How long the writer has been trying to append. */
+  readonly waitedMs: number
+  /** How long the writer needs after a conflict to read the new records and append again. */
+  readonly turnMs: number
+}
+
 /**
  * Produce with acks=all of one batch, which is appended only if the partition ends at `expectedEnd`; otherwise the
  * error is OFFSET_OUT_OF_RANGE. This is optimistic concurrency for a client that has read the partition to its end.
@@ -19,6 +29,10 @@ export const ConditionalProduce = api({
     expectedEnd: int64,
     timeoutMs: int32,
     records: bytes,
+    // The fields of a `TurnRequest`. A broker that ignores them is only less fair.
+    writerId: int32.tag(0),
+    waitedMs: int32.tag(1),
+    turnMs: int32.tag(2),
   },
   response: {
     errorCode: int16,
