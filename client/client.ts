@@ -15,6 +15,7 @@
  *     handlers/      what `run` of both consumers shares: the handler's call, its settings, dead letters
  *     admin/         topics, configs, groups, reassignments
  *     snapshots/     snapshots of an application's state
+ *     table/         tables: the state of each key of a topic, kept in memory
  *     telemetry/     spans and metrics for OpenTelemetry
  *     registry/      schema registry client, and the framing that all formats share
  *     avro/, protobuf/, json-schema/   the serde of each format, as an entry point of its own
@@ -27,7 +28,7 @@
 
 import { Admin, type AdminOptions } from './admin/admin.ts'
 import { ClientClosed } from './base/errors.ts'
-import type { TopicTypes } from './base/serdes.ts'
+import { json, type TopicType, type TopicTypes } from './base/serdes.ts'
 import { type ClientOptions, settingsOf } from './base/settings.ts'
 import { Cluster } from './connection/cluster.ts'
 import { Consumer } from './consumer/consumer.ts'
@@ -37,6 +38,8 @@ import type { ProducerOptions } from './producer/producer-settings.ts'
 import { ShareConsumer } from './share/share-consumer.ts'
 import type { ShareConsumerOptions } from './share/share-settings.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
+import { EventTable, type Table, ValueTable } from './table/table.ts'
+import { type EventTableOptions, type TableOptions, tableSettingsOf } from './table/table-settings.ts'
 import { PendingSends } from './typed/pending-sends.ts'
 import { TypedClient } from './typed/typed.ts'
 
@@ -153,7 +156,7 @@ export { type DeliveredRecord, type Handler, type HandlerContext, RejectRecord }
 export type { DeadLetterOptions } from './handlers/handler-settings.ts'
 export type { Append } from './producer/conditional-append.ts'
 export type { DeliveryCallback } from './producer/partition-queue.ts'
-export type { Partitioner } from './producer/partitioner.ts'
+export { type Partitioner, partitionOfKey } from './producer/partitioner.ts'
 export type { Producer } from './producer/producer.ts'
 export type { ProducerOptions } from './producer/producer-settings.ts'
 export {
@@ -187,6 +190,14 @@ export type {
   SnapshotConsumerOptions,
   Snapshots,
 } from './snapshots/snapshots.ts'
+export type { EventTable, Table, ValueTable } from './table/table.ts'
+export { NotWritten, TableFailed } from './table/table-errors.ts'
+export type {
+  EventTableOptions,
+  TableCallOptions,
+  TableOptions,
+  TableSnapshotOptions,
+} from './table/table-settings.ts'
 export type { Traceable } from './telemetry/instruments.ts'
 export type { Transaction } from './transactions/transaction.ts'
 export type { Transform } from './transactions/transform.ts'
@@ -209,6 +220,7 @@ export class Client {
   readonly snapshots: Snapshots
   readonly #cluster: Cluster
   readonly #pendingSends: PendingSends
+  readonly #tables = new Set<Table<unknown, unknown>>()
   #closing: Promise<void> | null = null
   /** While draining, the client waits for handlers, which may still need a producer or an `Admin`. */
   #state: 'open' | 'draining' | 'closed' = 'open'
@@ -255,6 +267,31 @@ export class Client {
     return new ShareConsumer(this.#cluster, createProducer, options)
   }
 
+  /**
+   * Opens a table, and resolves when it has caught up with its topic. With `evolve`, the table folds each key's events
+   * into a state. Without it, the table has each key's latest value. A missing topic is created.
+   * @throws TableFailed if the topic's configs, records or snapshots do not yield a complete state
+   */
+  table<S, E>(topic: string, options: EventTableOptions<S, E>): Promise<EventTable<S, E>>
+  table<V>(topic: string, options?: TableOptions<V>): Promise<ValueTable<V>>
+  table(topic: string, options: object = {}): Promise<unknown> {
+    return this.openTable(topic, { value: json() }, options)
+  }
+
+  /** @internal */
+  async openTable(topic: string, type: TopicType, options: object): Promise<unknown> {
+    this.#throwUnlessOpen()
+    const settings = tableSettingsOf(topic, type, options)
+    const table = new (settings.fold === null ? ValueTable : EventTable)<unknown, unknown, unknown>(
+      this.#cluster,
+      settings,
+    )
+    this.#tables.add(table)
+    void table.closed.then(() => this.#tables.delete(table))
+    await table.open()
+    return table
+  }
+
   /** Returns an `Admin`. */
   admin(options: AdminOptions = {}): Admin {
     this.#throwIfClosed()
@@ -281,12 +318,13 @@ export class Client {
 
   async #close(options: { timeoutMs?: number }): Promise<void> {
     const { closeables, clock, brokers, scope } = this.#cluster
-    const { first } = closeables
+    const start = clock.monotonic()
     let rest = options
-    if (first.length > 0) {
+    // Handlers may use tables, and tables use producers.
+    for (const stage of [closeables.first, [...this.#tables]]) {
+      if (stage.length === 0) continue
       this.#state = 'draining'
-      const start = clock.monotonic()
-      await Promise.allSettled(first.map((closeable) => closeable.close(options)))
+      await Promise.allSettled(stage.map((closeable) => closeable.close(rest)))
       if (options.timeoutMs !== undefined)
         rest = { timeoutMs: Math.max(0, options.timeoutMs - (clock.monotonic() - start)) }
     }

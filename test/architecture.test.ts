@@ -263,6 +263,8 @@ const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/records/validation-thread.ts': ['node:worker_threads'],
   'src/records/zstd.ts': ['node:zlib'],
   'client/base/compression-thread.ts': ['node:worker_threads'],
+  'client/table/snapshot-content.ts': ['node:string_decoder'],
+  'client/table/table-model.ts': ['node:util'],
   'src/records/zstd-wasm.ts': ['node:fs', 'node:module'],
 }
 

@@ -25,6 +25,7 @@ export type ErrorCode =
   | 'RECORD_POSTPONED'
   | 'RECORD_REJECTED'
   | 'LOCK_LOST'
+  | 'TABLE_FAILED'
 
 export interface ErrorOptions {
   readonly retriable?: boolean

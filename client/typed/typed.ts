@@ -6,7 +6,7 @@
  *     for await (const { topic, value } of shop.consumer({ topics: ['orders'] })) ...
  */
 import type { TopicPartition } from '../base/partition.ts'
-import type { TopicTypes } from '../base/serdes.ts'
+import type { KeyOf, TopicType, TopicTypes, ValueInputOf, ValueOf } from '../base/serdes.ts'
 import type { Consumer } from '../consumer/consumer.ts'
 import type { ConsumerOptions } from '../consumer/consumer-settings.ts'
 import type { Producer } from '../producer/producer.ts'
@@ -14,6 +14,8 @@ import type { ProducerOptions } from '../producer/producer-settings.ts'
 import type { ShareConsumer } from '../share/share-consumer.ts'
 import type { ShareConsumerOptions } from '../share/share-settings.ts'
 import type { SnapshotConsumerOptions, Snapshots } from '../snapshots/snapshots.ts'
+import type { EventTable, ValueTable } from '../table/table.ts'
+import type { EventTableOptions, TableOptions } from '../table/table-settings.ts'
 import type { PendingSends } from './pending-sends.ts'
 import { type DeserializationErrorHandler, TypedConsumer, TypedShareConsumer } from './typed-consumer.ts'
 import { TypedProducer } from './typed-producer.ts'
@@ -45,7 +47,11 @@ interface UntypedClient {
   producer(options: ProducerOptions): Producer
   consumer(options: ConsumerOptions): Consumer
   shareConsumer(options: ShareConsumerOptions): ShareConsumer
+  openTable(topic: string, type: TopicType, options: object): Promise<unknown>
 }
+
+/** The keys of a table are strings unless its topic declares a serde for them. */
+type TableKey<D extends TopicType> = D extends { readonly key: object } ? NonNullable<KeyOf<D>> : string
 
 export interface TypedSnapshots<T extends TopicTypes> extends Pick<Snapshots, 'save' | 'list' | 'restore'> {
   /** Like `Snapshots.consumer`. The records after the snapshot have types. */
@@ -106,6 +112,19 @@ export class TypedClient<T extends TopicTypes> {
   ): TypedShareConsumer<T, N> {
     this.#checkDeclared(options)
     return new TypedShareConsumer<T, N>(this.#client.shareConsumer(options), this.#topics)
+  }
+
+  /** Like `Client.table`, with the keys and the events or values that the topic declares. */
+  table<N extends TopicName<T>, S>(
+    topic: N,
+    options: EventTableOptions<S, ValueOf<T[N]>, TableKey<T[N]>>,
+  ): Promise<EventTable<S, ValueInputOf<T[N]>, TableKey<T[N]>>>
+  table<N extends TopicName<T>>(
+    topic: N,
+    options?: TableOptions<ValueOf<T[N]>>,
+  ): Promise<ValueTable<NonNullable<ValueOf<T[N]>>, NonNullable<ValueInputOf<T[N]>>, TableKey<T[N]>>>
+  async table(topic: string, options: object = {}): Promise<unknown> {
+    return this.#client.openTable(topic, declaredType(this.#topics, topic), options)
   }
 
   #checkDeclared(options: {

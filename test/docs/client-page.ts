@@ -32,6 +32,7 @@ const chapters = {
   'Consuming': ['Consumer', 'ConsumerOptions', 'RebalanceHooks', 'ConsumerRecord', 'ConsumerPosition'],
   'Handlers': ['HandlerOptions', 'HandlerContext', 'DeliveredRecord', 'DeadLetterOptions', 'FailedDelivery', 'FailureDescription', 'FailureCause'],
   'Queues': ['QueueOptions', 'CreatedQueue', 'QueueDescription', 'DeleteQueueOptions', 'DeletedQueue', 'ShareConsumer', 'ShareConsumerOptions', 'JobContext', 'Acknowledgement'],
+  'Tables': ['Table', 'EventTable', 'ValueTable', 'TableOptions', 'EventTableOptions', 'TableSnapshotOptions', 'TableCallOptions'],
   'Application state': ['Snapshots', 'NewSnapshot', 'RestoredSnapshot'],
   'Serdes': ['TypedClient', 'SchemaRegistry', 'SchemaRegistryOptions', 'RegistrySerdeOptions', 'AvroOptions', 'ProtobufOptions'],
   'Administration': ['Admin', 'AdminOptions'],

@@ -222,6 +222,22 @@ export const operations = {
         await client.snapshots.save({ ...log, offset: expectedOffset + 1, content: value })
       },
   },
+  tables: {
+    steps: 10,
+    topicConfigs: { 'cleanup.policy': 'snapshot' },
+    async prepare({ client, topic }) {
+      const open = () =>
+        client.table(topic, { initial: () => '', evolve: (_, id: string) => id, snapshot: { every: 1 } })
+      const lasting = await open()
+      return async (id) => {
+        await using passing = await open()
+        const unwatch = lasting.watch(() => {})
+        await Promise.all([lasting, passing].map((table) => table.update('key', () => [id]))).finally(unwatch)
+        await lasting.update(id, () => [])
+        await lasting.refresh()
+      }
+    },
+  },
   administration: {
     steps: 15,
     prepare:

@@ -1,0 +1,46 @@
+import * as batch from '../../src/records/batch.ts'
+import { batchPositions } from '../../src/records/scan.ts'
+import type { ConsumerSettings } from '../consumer/consumer-settings.ts'
+import { type FetchedRecords, PartitionReader } from '../consumer/partition-reader.ts'
+import { checkNotCompacted } from '../consumer/restored-state.ts'
+import type { TablePartition } from './table-partition.ts'
+import type { TableTopic } from './table-topic.ts'
+
+/** The fetched records that continue one partition's state. */
+export class Feed extends PartitionReader {
+  /** The first fetched offset at which records turned out to be missing. */
+  gapAt: number | null = null
+
+  /**
+   * @param liveAt the offset at which the state has caught up
+   * @param completeFrom the offset from which the state needs every record
+   */
+  constructor(
+    topic: TableTopic,
+    { expandedBytesMax }: ConsumerSettings,
+    readonly state: TablePartition,
+    readonly liveAt: number,
+    readonly completeFrom: number,
+    readonly createdAt: number,
+  ) {
+    super({ topic: topic.name, partition: state.partition }, state.offset, {
+      isReadCommitted: true,
+      expandedBytesMax,
+    })
+    this.topicId = topic.topicId
+    this.startAt(state.offset)
+  }
+
+  override addFetched(fetched: FetchedRecords): void {
+    const from = Math.max(this.position, this.completeFrom)
+    const batches = [...batchPositions(fetched.bytes)].filter(
+      (at) => batch.nextOffset(fetched.bytes, at) > from,
+    )
+    super.addFetched(fetched)
+    try {
+      checkNotCompacted(this.name, from, fetched.bytes, batches)
+    } catch {
+      this.gapAt ??= from
+    }
+  }
+}

@@ -1,0 +1,280 @@
+/**
+ * Carries out the writes of one partition, in rounds. A round decides the waiting updates in order, each on the results
+ * of those before it, and appends all their records on the condition that the log still ends where the state does.
+ *
+ * A successful append proves that the state was current, and so also confirms the round's refusals. A round without
+ * records needs the reader's barrier instead.
+ */
+import { asKafkaError, KafkaError, OffsetConflict } from '../base/errors.ts'
+import { isPromise } from '../base/is-promise.ts'
+import { TimeSlice } from '../base/time-slice.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import { ConditionalAppend } from '../producer/conditional-append.ts'
+import type { Producer } from '../producer/producer.ts'
+import { type ProducerSettings, producerSettingsOf } from '../producer/producer-settings.ts'
+import type { PendingWrite } from './pending-write.ts'
+import { type EncodedKey, type StateText, type TableModel, versionHeader } from './table-model.ts'
+import { entryBytes, entryOf, type TablePartition } from './table-partition.ts'
+import type { TableReader } from './table-reader.ts'
+import type { TableTopic } from './table-topic.ts'
+
+/** These bound the work that one conflict wastes. */
+const roundWritesMax = 1024
+const roundBytesMax = 256 * 1024
+/** Writes stop below bytesMax, because those of other partitions and instances are not counted until they are read. */
+const writableShare = 0.9
+/** A turn lasts at least this long, which covers an attempt on a local network. */
+const turnMsMin = 10
+/** One update can cause these errors for the whole batch. */
+const recordErrors = new Set(['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD'])
+
+/** What the writers of a table share. */
+export interface WriterContext {
+  readonly cluster: Cluster
+  readonly model: TableModel
+  readonly topic: TableTopic
+  readonly reader: TableReader
+  readonly producer: Producer
+}
+
+interface Queued {
+  readonly call: PendingWrite
+  readonly key: EncodedKey
+  /** A barrier has passed since the call, so the state contains all that was acknowledged before the call. */
+  isCaughtUp: boolean
+}
+
+interface Decision {
+  readonly call: PendingWrite
+  readonly records: readonly { readonly key: Buffer; readonly value: Buffer | null }[]
+  /** Reports the decision to the caller. */
+  settle(): void
+}
+
+export class PartitionWriter {
+  readonly #context: WriterContext
+  readonly #partition: number
+  /** A write stays here until it is settled. */
+  readonly #queue = new Set<Queued>()
+  readonly #producerSettings: ProducerSettings
+  readonly #slice: TimeSlice
+  readonly #writerId: number
+  #isRunning = false
+  #roundWrites = roundWritesMax
+  /** The conflicts since the last append. Times are monotonic milliseconds. */
+  #contention: { readonly since: number; readonly lastAt: number } | null = null
+
+  constructor(context: WriterContext, partition: number) {
+    const { settings, clock } = context.cluster
+    this.#context = context
+    this.#partition = partition
+    this.#producerSettings = producerSettingsOf({ deliveryTimeoutMs: settings.callTimeoutMs }, settings)
+    this.#slice = new TimeSlice(clock, 16)
+    this.#writerId = 1 + Math.floor(settings.transport.random.float() * (2 ** 31 - 1))
+  }
+
+  add(call: PendingWrite, key: EncodedKey): void {
+    if (call.stage === 'settled') return
+    const queued = { call, key, isCaughtUp: false }
+    this.#queue.add(queued)
+    call.dequeue = () => this.#queue.delete(queued)
+    if (!this.#isRunning) void this.#run()
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true
+    while (this.#queue.size > 0) {
+      // The callers of this turn of the event loop join the round.
+      await this.#slice.yieldToEventLoop()
+      const round = this.#nextRound()
+      await this.#play(round).catch((error: unknown) => this.#roundFailed(round, asKafkaError(error)))
+    }
+    this.#contention = null
+    this.#isRunning = false
+  }
+
+  #nextRound(): Queued[] {
+    const round: Queued[] = []
+    for (const queued of this.#queue) {
+      const isAlike = queued.call.write.isConditional === (round[0] ?? queued).call.write.isConditional
+      if (!isAlike || round.push(queued) === this.#roundWrites) break
+    }
+    return round
+  }
+
+  async #roundFailed(round: readonly Queued[], error: KafkaError): Promise<void> {
+    const { cluster } = this.#context
+    // After a transient error, the writes that were not sent continue until their own timeouts.
+    for (const { call } of round) if (call.stage === 'sent' || !error.retriable) call.interrupt(error)
+    if (error.retriable) await cluster.scope.sleep(cluster.retryDelayMs(error, 0)).catch(() => {})
+  }
+
+  async #play(round: readonly Queued[]): Promise<void> {
+    const { reader, topic } = this.#context
+    // An instance that already knows of added partitions would put a new key elsewhere. An existing key makes it fail.
+    const known = reader.states[this.#partition]?.entries
+    if (round.some(({ key, isCaughtUp }) => !isCaughtUp && known?.has(key.id) !== true))
+      await topic.checkUnchanged()
+    const state = await reader.reach(this.#partition, 0)
+    const { offset } = state
+    const decisions = await this.#decideAll(round, state)
+    const writing = decisions.filter(({ records }) => records.length > 0)
+    const isVoid = () => state !== reader.liveState(this.#partition)
+    // A call that has ended meanwhile must not be written, and later decisions may depend on it.
+    if (decisions.length === 0 || isVoid() || writing.some(({ call }) => call.stage === 'settled')) return
+    if (round[0]?.call.write.isConditional === false) return this.#send(writing, offset)
+    if (writing.length === 0) await this.#catchUp()
+    const isConfirmed =
+      writing.length === 0 ? !isVoid() && state.offset === offset : await this.#append(writing, offset)
+    if (isConfirmed) for (const decision of decisions) decision.settle()
+  }
+
+  /** Returns the decisions that need a confirmation, and settles the others. */
+  async #decideAll(round: readonly Queued[], state: TablePartition): Promise<Decision[]> {
+    const { model, reader, topic } = this.#context
+    const decisions: Decision[] = []
+    const drafts = new Map<string, StateText>()
+    let freeBytes = model.settings.bytesMax * writableShare - reader.sizeBytes
+    let roundBytes = 0
+    for (const { call, key, isCaughtUp } of round) {
+      if (roundBytes >= roundBytesMax) break
+      if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
+      if (call.stage === 'settled') continue
+      const before = drafts.has(key.id) ? drafts.get(key.id) : state.entries.get(key.id)?.text
+      let decision: Decision
+      try {
+        if (reader.routingHazard !== null) throw reader.routingHazard
+        const { values, after } = await this.#preview(call, key, before)
+        const growth = entryBytes(entryOf(key, after)) - entryBytes(entryOf(key, before))
+        if (growth > Math.max(0, freeBytes)) throw tableFull(model)
+        if (values.length > 0 && topic.hazard !== null) throw topic.hazard
+        if (values.length > 0) drafts.set(key.id, after)
+        freeBytes -= growth
+        for (const value of values) roundBytes += key.bytes.length + (value?.length ?? 0)
+        decision = {
+          call,
+          records: values.map((value) => ({ key: key.bytes, value })),
+          settle: () => call.resolve(after),
+        }
+      } catch (error) {
+        decision = { call, records: [], settle: () => call.reject(error) }
+      }
+      const isFinal = !call.write.isConditional || (isCaughtUp && !drafts.has(key.id))
+      if (decision.records.length === 0 && isFinal) decision.settle()
+      else decisions.push(decision)
+    }
+    return decisions
+  }
+
+  /** Folds the records as readers will, so that a record that would stop them is never written. */
+  async #preview({ write }: PendingWrite, key: EncodedKey, before: StateText) {
+    const encoded = write.values(before)
+    const values = encoded.some(isPromise)
+      ? await Promise.all(encoded.map(async (value) => value))
+      : (encoded as (Buffer | null)[])
+    let after = before
+    // `evolve` may change an event that shares memory with the bytes.
+    for (const value of values)
+      after = await this.#context.model.apply(key.id, after, value && Buffer.from(value))
+    return { values, after }
+  }
+
+  /** Resolves with true when the records are committed and applied, and with false if they must be decided again. */
+  async #append(writing: readonly Decision[], expectedOffset: number): Promise<boolean> {
+    const { cluster, model, topic, reader } = this.#context
+    const { snapshot, version } = model.settings
+    const headers = snapshot && { [versionHeader]: `${version}` }
+    const records = writing
+      .flatMap((decision) => decision.records)
+      .map((record, i) => (i === 0 ? { ...record, headers } : record))
+    const append = {
+      topic: topic.name,
+      topicId: topic.topicId,
+      partition: this.#partition,
+      expectedOffset,
+      records,
+    }
+    for (const { call } of writing) call.moveTo('sent')
+    try {
+      await new ConditionalAppend(cluster, this.#producerSettings, append, this.#requestTurn()).run(
+        cluster,
+        {},
+      )
+    } catch (cause) {
+      const error = asKafkaError(cause)
+      if (error.mayHaveSucceeded) throw error
+      for (const { call } of writing) call.moveTo('queued')
+      await this.#appendRefused(writing, error)
+      return false
+    }
+    this.#contention = null
+    this.#roundWrites = Math.min(roundWritesMax, this.#roundWrites * 2)
+    await reader.reach(this.#partition, expectedOffset + records.length)
+    return true
+  }
+
+  /** Asks for twice the time of the last attempt, so that the turn fits a slow network or a slow `decide`. */
+  #requestTurn() {
+    const now = this.#context.cluster.clock.monotonic()
+    const { since, lastAt } = this.#contention ?? { since: now, lastAt: now }
+    this.#contention = { since, lastAt: now }
+    const toInt32 = (ms: number) => Math.min(Math.round(ms), 2 ** 31 - 1)
+    return {
+      writerId: this.#writerId,
+      waitedMs: toInt32(now - since),
+      turnMs: toInt32(turnMsMin + 2 * (now - lastAt)),
+    }
+  }
+
+  async #appendRefused(writing: readonly Decision[], error: KafkaError): Promise<void> {
+    const { reader, topic } = this.#context
+    if (error instanceof OffsetConflict) {
+      await this.#catchUp()
+      // If the log has not grown, a different writer has the turn. That writer may never use it.
+      await Promise.allSettled([reader.reach(this.#partition, error.expectedOffset + 1, turnMsMin)])
+    } else if (recordErrors.has(error.code) && writing.length > 1) {
+      this.#roundWrites = Math.ceil(writing.length / 2)
+    } else {
+      if (error.code.startsWith('UNKNOWN_TOPIC')) await topic.checkUnchanged()
+      for (const { call } of writing) call.interrupt(error)
+    }
+  }
+
+  async #catchUp(): Promise<void> {
+    const waiting = this.#nextRound()
+    await this.#context.reader.catchUp([this.#partition], 'read_uncommitted')
+    for (const queued of waiting) queued.isCaughtUp = true
+  }
+
+  /** Writes without a condition, which Apache Kafka supports too. */
+  async #send(writing: readonly Decision[], stateOffset: number): Promise<void> {
+    const { producer, reader, topic } = this.#context
+    const partition = this.#partition
+    const offsets = await Promise.all(
+      writing.map(async ({ call, records }) => {
+        call.moveTo('sent')
+        try {
+          const stored = await producer.sendAll(
+            records.map((record) => ({ ...record, topic: topic.name, partition })),
+          )
+          return stored.map(({ offset }) => offset)
+        } catch (error) {
+          call.reject(error)
+          return []
+        }
+      }),
+    ).then((lists) => lists.flat())
+    // The offset of a retried record may be unknown, and that in a re-created topic may be low.
+    if (Math.min(...offsets) < stateOffset) await this.#catchUp()
+    await reader.reach(partition, Math.max(...offsets) + 1)
+    for (const decision of writing) decision.settle()
+  }
+}
+
+function tableFull({ settings: { topic, bytesMax } }: TableModel): KafkaError {
+  return new KafkaError(
+    'BUFFER_EXHAUSTED',
+    `table ${topic}: the state would exceed 90 % of ${bytesMax} bytes (bytesMax)`,
+    { advice: 'delete keys, or raise bytesMax' },
+  )
+}

@@ -1,0 +1,74 @@
+import { onAbort } from '../base/abort.ts'
+import { Aborted, type KafkaError, OutcomeUnknown, TimedOut } from '../base/errors.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import { NotWritten } from './table-errors.ts'
+import type { Awaitable, StateText } from './table-model.ts'
+import type { TableCallOptions } from './table-settings.ts'
+
+export interface Write {
+  /** An update depends on the state. `put` and `delete` do not. */
+  readonly isConditional: boolean
+  /** Returns the values of the records to write. */
+  values(state: StateText): Awaitable<Buffer | null>[]
+}
+
+/** One call of `update`, `put` or `delete`. Its stage decides whether an interruption leaves the outcome unknown. */
+export class PendingWrite {
+  stage: 'queued' | 'sent' | 'settled' = 'queued'
+  readonly result: Promise<StateText>
+  /** Removes the write from its partition's queue. */
+  dequeue = (): void => {}
+  #resolve = (_: StateText): void => {}
+  #reject = (_: unknown): void => {}
+  readonly #release: () => void
+  readonly #what: string
+
+  constructor(
+    cluster: Cluster,
+    what: string,
+    readonly write: Write,
+    options: TableCallOptions,
+  ) {
+    const { signal, timeoutMs = cluster.settings.callTimeoutMs } = options
+    this.#what = what
+    this.result = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+    const advice =
+      'check that the brokers are reachable, and that no transaction or plain producer occupies the partition'
+    const timer = cluster.clock.setTimer(timeoutMs, () =>
+      this.interrupt(new TimedOut(what, timeoutMs, { advice })),
+    )
+    const abort = (): void => this.interrupt(new Aborted(what, signal?.reason))
+    const removeAbort = signal && onAbort(signal, abort)
+    this.#release = () => {
+      this.stage = 'settled'
+      timer.cancel()
+      removeAbort?.()
+      this.dequeue()
+    }
+    if (signal?.aborted === true) abort()
+  }
+
+  moveTo(stage: 'queued' | 'sent'): void {
+    if (this.stage !== 'settled') this.stage = stage
+  }
+
+  resolve(text: StateText): void {
+    this.#release()
+    this.#resolve(text)
+  }
+
+  reject(error: unknown): void {
+    this.#release()
+    this.#reject(error)
+  }
+
+  /** Rejects with an error whose `mayHaveSucceeded` is true exactly if the records have been sent. */
+  interrupt(error: KafkaError): void {
+    const isSent = this.stage === 'sent'
+    if (error.mayHaveSucceeded === isSent) this.reject(error)
+    else this.reject(isSent ? new OutcomeUnknown(this.#what, error) : new NotWritten(error))
+  }
+}

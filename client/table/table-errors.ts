@@ -1,0 +1,22 @@
+import { KafkaError } from '../base/errors.ts'
+
+/** A table cannot build a correct state from its topic, or would lose it. */
+export class TableFailed extends KafkaError {
+  override name = 'TableFailed'
+  constructor(topic: string, why: string, advice: string, cause?: unknown) {
+    super('TABLE_FAILED', `table ${topic}: ${why}`, { advice, cause })
+  }
+}
+
+/** A write to a table has not taken effect, and never will. `cause` is the reason, such as a timeout. */
+export class NotWritten extends KafkaError {
+  override name = 'NotWritten'
+  constructor(override readonly cause: KafkaError) {
+    const { code, message, retriable, advice } = cause
+    super(code, `nothing was written: ${message}`, { cause, retriable, advice })
+  }
+
+  override get mayHaveSucceeded(): boolean {
+    return false
+  }
+}

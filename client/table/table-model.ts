@@ -1,0 +1,144 @@
+/** What a table's records mean. Reader and writer both fold the bytes of records here, so they cannot disagree. */
+import { isDeepStrictEqual } from 'node:util'
+import type { RecordHeader } from '../../src/records/record.ts'
+import { describeValue } from '../base/describe-value.ts'
+import { InvalidArgument } from '../base/errors.ts'
+import { isPromise } from '../base/is-promise.ts'
+import { toBuffer } from '../base/record.ts'
+import { type Serde, string } from '../base/serdes.ts'
+import { partitionOfKey } from '../producer/partitioner.ts'
+import { serialize } from '../typed/typed-records.ts'
+import { fromText, toCanonicalText, toText } from './state-text.ts'
+import type { TableSettings } from './table-settings.ts'
+
+/** A key's state as text; undefined when the table does not have the key. */
+export type StateText = string | undefined
+
+export interface EncodedKey {
+  /** Identifies the key in memory: a string key itself, or the canonical text of any other. */
+  readonly id: string
+  readonly bytes: Buffer
+}
+
+/** The first record of an append has the application's version in this header, if the table uses snapshots. */
+export const versionHeader = 'lograft.table.version'
+
+/** Most serdes are synchronous most of the time, and a promise for each record would slow a start down. */
+export type Awaitable<T> = T | Promise<T>
+
+export function andThen<T, R>(value: Awaitable<T>, next: (value: T) => Awaitable<R>): Awaitable<R> {
+  return isPromise(value) ? Promise.resolve(value).then(next) : next(value as T)
+}
+
+/** @throws InvalidArgument if the application's function has returned a promise */
+export function synchronous<T>(name: string, result: T): T {
+  if (!isPromise(result)) return result
+  // The promise has no other handler, and its rejection would end the process.
+  Promise.resolve(result).catch(() => {})
+  throw new InvalidArgument(`${name} must not be async: await what it needs before you call the table`)
+}
+
+export class TableModel {
+  readonly settings: TableSettings
+  readonly initialText: StateText
+  readonly #keySerde: Serde<unknown>
+
+  constructor(settings: TableSettings) {
+    this.settings = settings
+    this.#keySerde = settings.type.key ?? string
+    this.initialText =
+      settings.fold === null ? undefined : this.textOf(synchronous('initial', settings.fold.initial()))
+  }
+
+  get hasStringKeys(): boolean {
+    return this.#keySerde === string
+  }
+
+  idOf(key: unknown): string {
+    if (!this.hasStringKeys) return toCanonicalText(key)
+    if (typeof key !== 'string') throw new InvalidArgument(`key must be a string, not ${describeValue(key)}`)
+    return key
+  }
+
+  keyOf(id: string): unknown {
+    return this.hasStringKeys ? id : fromText(id)
+  }
+
+  encodeKey(key: unknown): Awaitable<EncodedKey> {
+    if (this.hasStringKeys) {
+      const id = this.idOf(key)
+      if (/\p{Surrogate}/u.test(id))
+        throw new InvalidArgument('key has half of a surrogate pair, which UTF-8 cannot encode')
+      return { id, bytes: Buffer.from(id) }
+    }
+    return andThen(this.encode('key', key), (bytes) => this.decodeKey(bytes))
+  }
+
+  decodeKey(bytes: Buffer | null, headers: readonly RecordHeader[] = []): Awaitable<EncodedKey> {
+    if (bytes === null) throw new InvalidArgument('the key is null')
+    if (this.hasStringKeys) {
+      const id = bytes.toString()
+      if (id.includes('\ufffd') && !bytes.equals(Buffer.from(id)))
+        throw new InvalidArgument('the key is not UTF-8')
+      return { id, bytes }
+    }
+    const key = this.#keySerde.deserialize(bytes, { topic: this.settings.topic, part: 'key', headers })
+    return andThen(key, (decoded) => ({ id: this.idOf(decoded), bytes }))
+  }
+
+  partitionOf(key: Buffer, count: number): number {
+    const index = (this.settings.partitionOf ?? partitionOfKey)(key, count)
+    if (Number.isInteger(index) && index >= 0 && index < count) return index
+    throw new InvalidArgument(
+      `partitionOf must return a number from 0 to ${count - 1}, not ${describeValue(index)}`,
+    )
+  }
+
+  /** Returns a copy of the bytes, because a serde may return the application's own buffer. */
+  encode(part: 'key' | 'value', given: unknown): Awaitable<Buffer | null> {
+    const { type, topic, fold } = this.settings
+    if (fold === null && given === null) return null
+    return andThen(serialize(type, { topic, part }, given), (encoded) => {
+      const bytes = toBuffer(encoded, part)
+      return bytes && Buffer.from(bytes)
+    })
+  }
+
+  /** Returns a key's state after a record. @throws what the serde or `evolve` throws */
+  apply(
+    id: string,
+    before: StateText,
+    value: Buffer | null,
+    headers: readonly RecordHeader[] = [],
+  ): Awaitable<StateText> {
+    const { type, topic, fold } = this.settings
+    if (fold === null && value === null) return undefined
+    return andThen(type.value.deserialize(value, { topic, part: 'value', headers }), (event) => {
+      if (fold === null) return this.textOf(event)
+      const state = this.stateOf(before)
+      const next = synchronous('evolve', fold.evolve(state, event, this.keyOf(id)))
+      if (next === undefined && state !== undefined)
+        throw new InvalidArgument(
+          'evolve has returned undefined: return the next state, or null to delete the key',
+        )
+      return next === null ? undefined : this.textOf(next)
+    })
+  }
+
+  /** Returns a new copy of the state, or of the initial state. */
+  stateOf(text: StateText = this.initialText): unknown {
+    const { codec } = this.settings
+    const data = text === undefined ? undefined : fromText(text)
+    return codec === undefined || text === undefined ? data : codec.decode(data as never)
+  }
+
+  /** @throws InvalidArgument unless the state survives encoding and decoding */
+  textOf(state: unknown): StateText {
+    if (state === undefined) return undefined
+    const { codec } = this.settings
+    if (codec === undefined) return toText(state)
+    const text = toText(codec.encode(state))
+    if (isDeepStrictEqual(this.stateOf(text), state)) return text
+    throw new InvalidArgument('codec.decode does not return the state that codec.encode was given')
+  }
+}

@@ -1,0 +1,133 @@
+import type { ConfigValue } from '../admin/admin-configs.ts'
+import type { CallOptions } from '../base/abort.ts'
+import { describeValue } from '../base/describe-value.ts'
+import { InvalidArgument } from '../base/errors.ts'
+import { checkOptions, checkWholeNumber } from '../base/options.ts'
+import { checkTopic } from '../base/partition.ts'
+import type { ConsumerRecord } from '../base/record.ts'
+import type { TopicType } from '../base/serdes.ts'
+
+/** TypeScript has this type built in only from version 5.4 on. */
+type NoInfer<T> = [T][T extends unknown ? 0 : never]
+
+export interface TableOptions<S> {
+  /** The number of partitions, if the topic must be created. Defaults to the cluster's num.partitions. */
+  readonly partitions?: number
+  /** The number of replicas, if the topic must be created. Defaults to the cluster's default.replication.factor. */
+  readonly replicationFactor?: number
+  /** Further configs, if the topic must be created. */
+  readonly configs?: { readonly [name: string]: ConfigValue }
+  /** Returns the partition of a key. All writers must agree on it. Defaults to `partitionOfKey`, which is Java's rule. */
+  readonly partitionOf?: (key: Buffer, partitionCount: number) => number
+  /**
+   * The table fails when its estimated memory exceeds this. From 90 % on, it rejects the writes that would enlarge it.
+   * Defaults to 512 MiB.
+   */
+  readonly bytesMax?: number
+  /** The most writes that may be unfinished. Further ones are rejected. Defaults to 100,000. */
+  readonly pendingMax?: number
+  /**
+   * Called with a record that has no key, is in the wrong partition, cannot be deserialized, or makes `evolve` throw.
+   * Unless it returns true, the table fails. All instances must skip the same records.
+   */
+  readonly skip?: (record: ConsumerRecord, error: unknown) => boolean
+  /** Converts a state that contains instances of your own classes to plain data, and back. */
+  readonly codec?: { readonly encode: (state: S) => unknown; readonly decode: (data: never) => NoInfer<S> }
+}
+
+export interface EventTableOptions<S, E, K = string> extends TableOptions<S> {
+  /** Returns the state of a key without events. It is called once. */
+  readonly initial: () => S
+  /**
+   * Returns the state after an event, or null to delete the key. It gets a copy of the state, which it may change. It
+   * must be synchronous and depend only on its arguments, because it runs several times for each event.
+   */
+  readonly evolve: (state: S, event: E, key: K) => NoInfer<S> | null
+  /** Makes the table start from a snapshot. Without this option, the table needs every event since offset 0. */
+  readonly snapshot?: TableSnapshotOptions<NoInfer<S>>
+}
+
+export interface TableSnapshotOptions<S> {
+  /** The fewest events of a partition between two snapshots. Without it, this instance saves none. */
+  readonly every?: number
+  /** Raise it whenever `initial`, `evolve` or `codec` gives different results. Defaults to 1. */
+  readonly version?: number
+  /** Converts a key's state from a snapshot of an earlier version. The state has not passed `codec.decode`. */
+  readonly migrate?: (state: never, version: number) => S
+}
+
+export interface TableCallOptions extends CallOptions {
+  /** Defaults to the client's `callTimeoutMs`. */
+  readonly timeoutMs?: number | undefined
+}
+
+type AllOptions = EventTableOptions<unknown, unknown, unknown>
+
+export interface TableSettings extends TableOptions<unknown> {
+  readonly topic: string
+  readonly type: TopicType
+  readonly bytesMax: number
+  readonly pendingMax: number
+  /** null for a table of latest values. */
+  readonly fold: Pick<AllOptions, 'initial' | 'evolve'> | null
+  readonly snapshot: TableSnapshotOptions<unknown> | undefined
+  readonly version: number
+}
+
+const optionNames = [
+  'initial',
+  'evolve',
+  'snapshot',
+  'partitions',
+  'replicationFactor',
+  'configs',
+  'partitionOf',
+  'bytesMax',
+  'pendingMax',
+  'skip',
+  'codec',
+]
+
+/** @throws InvalidArgument naming the option */
+export function tableSettingsOf(topic: string, type: TopicType, options: Partial<AllOptions>): TableSettings {
+  checkTopic(topic)
+  checkOptions('table', options, optionNames)
+  const { initial, evolve, snapshot, codec, partitionOf, skip, partitions, replicationFactor } = options
+  const { bytesMax = 512 * 1024 * 1024, pendingMax = 100_000 } = options
+  if (snapshot !== undefined) checkOptions('snapshot', snapshot, ['every', 'version', 'migrate'])
+  const { every, version = 1, migrate } = snapshot ?? {}
+  checkWholeNumber('version', version)
+  for (const [name, value] of Object.entries({
+    bytesMax,
+    pendingMax,
+    every,
+    partitions,
+    replicationFactor,
+  })) {
+    if (value !== undefined && !(Number.isSafeInteger(value) && value > 0))
+      throw new InvalidArgument(`${name} must be a whole number from 1, not ${describeValue(value)}`)
+  }
+  for (const [name, value] of Object.entries({ partitionOf, skip, migrate }))
+    if (value !== undefined) checkFunction(name, value)
+  if (codec !== undefined) {
+    checkFunction('codec.encode', codec?.encode)
+    checkFunction('codec.decode', codec.decode)
+  }
+  const isFolding = [initial, evolve, snapshot].some((option) => option !== undefined)
+  const fold = isFolding
+    ? { evolve: checkFunction('evolve', evolve), initial: checkFunction('initial', initial) }
+    : null
+  return { ...options, topic, type, bytesMax, pendingMax, fold, snapshot, version }
+}
+
+/** @throws InvalidArgument */
+export function checkFunction<F>(name: string, value: F | undefined): F {
+  if (typeof value === 'function') return value
+  throw new InvalidArgument(`${name} must be a function, not ${describeValue(value)}`)
+}
+
+/** @throws InvalidArgument */
+export function checkCallOptions(what: string, options: TableCallOptions): void {
+  checkOptions(what, options, ['signal', 'timeoutMs'])
+  if (options.timeoutMs !== undefined) checkWholeNumber('timeoutMs', options.timeoutMs)
+}

@@ -1,0 +1,149 @@
+/** A table's topic: creates it, and checks that it keeps the state and is still the same topic. */
+import { describeConfigs, plainConfigs } from '../admin/admin-configs.ts'
+import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
+import { createTopics } from '../admin/admin-topics.ts'
+import { asKafkaError } from '../base/errors.ts'
+import type { Isolation } from '../base/offsets.ts'
+import { type Cluster, isMissingTopic } from '../connection/cluster.ts'
+import type { TopicMetadata } from '../connection/metadata.ts'
+import { listOffsets } from '../consumer/list-offsets.ts'
+import { TableFailed } from './table-errors.ts'
+import type { TableSettings } from './table-settings.ts'
+
+type Configs = { readonly [name: string]: string }
+
+const dayMs = 86_400_000
+/** The feature level from which brokers accept `lograft.snapshot.undo.ms`. */
+const undoSinceLevel = 7
+const checkedConfigs = ['cleanup.policy', 'retention.ms', 'retention.bytes', 'delete.retention.ms']
+
+export class TableTopic {
+  readonly name: string
+  readonly topicId: string
+  readonly partitions: readonly number[]
+  /** Why the present configs would lose the state; null if they are safe or unknown. */
+  hazard: TableFailed | null = null
+  tombstoneRetentionMs = dayMs
+  readonly #cluster: Cluster
+  readonly #settings: TableSettings
+  #mayDescribeConfigs = true
+
+  private constructor(cluster: Cluster, settings: TableSettings, found: TopicMetadata) {
+    this.#cluster = cluster
+    this.#settings = settings
+    this.name = found.name
+    this.topicId = found.topicId
+    this.partitions = [...found.partitions.keys()]
+  }
+
+  static async open(cluster: Cluster, settings: TableSettings): Promise<TableTopic> {
+    const { topic: name } = settings
+    const { errors } = await cluster.retry(`topic ${name}`, () => cluster.metadata.refresh([name]))
+    if (errors.get(name) === 'UNKNOWN_TOPIC_OR_PARTITION') await create(cluster, settings)
+    const topic = new TableTopic(cluster, settings, await cluster.topic(name))
+    await cluster.retryUntilTopicExists(`configs of topic ${name}`, () => topic.readConfigs())
+    if (topic.hazard !== null) throw topic.hazard
+    return topic
+  }
+
+  async readConfigs(): Promise<void> {
+    if (!this.#mayDescribeConfigs) return
+    const { name } = this
+    try {
+      const found = await describeConfigs(this.#cluster, { type: 'topic', name }, checkedConfigs)
+      const configs: Configs = Object.fromEntries(found.map(({ name, value }) => [name, value ?? '']))
+      this.hazard = hazardOf(this.#settings, configs)
+      this.tombstoneRetentionMs = configs['cleanup.policy']?.includes('compact')
+        ? Number(configs['delete.retention.ms'])
+        : Infinity
+    } catch (error) {
+      if (asKafkaError(error).code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
+      // Every further attempt would add a denial to the broker's audit log.
+      this.#mayDescribeConfigs = false
+      this.warn('its retention cannot be checked, because this user lacks DescribeConfigs on the topic')
+    }
+  }
+
+  /** Ends the table if the topic was deleted or has more partitions. @throws TableFailed then */
+  async checkUnchanged(): Promise<void> {
+    const { name } = this
+    const found = await this.#cluster.currentTopic(name).catch((error: unknown) => {
+      if (isMissingTopic(asKafkaError(error))) return null
+      throw error
+    })
+    if (found?.topicId !== this.topicId)
+      this.#fail(`its topic was deleted${found === null ? '' : ' and created again'}`, 'open the table again')
+    const { length } = this.partitions
+    if (found.partitions.length > length)
+      this.#fail(
+        'partitions were added to its topic, which changes the partition of keys',
+        `open the table again, with the same partitionOf as before, or else with (key) => partitionOfKey(key, ${length})`,
+      )
+  }
+
+  #fail(why: string, advice: string): never {
+    const error = new TableFailed(this.name, why, advice)
+    this.#cluster.scope.cancel(error)
+    throw error
+  }
+
+  /** lograft's leaders confirm their leadership with a majority first, so these offsets are linearizable. */
+  async offsets(
+    at: 'beginning' | 'end',
+    partitions: readonly number[],
+    isolation: Isolation = 'read_uncommitted',
+  ): Promise<Map<number, number>> {
+    const positions = partitions.map((partition) => ({ topic: this.name, partition, at }))
+    const found = await listOffsets(this.#cluster, positions, { isolation })
+    return new Map(found.map(({ partition, offset }) => [partition, offset]))
+  }
+
+  warn(message: string): void {
+    if (!this.#cluster.scope.isCancelled)
+      this.#cluster.delays.warn({ topic: this.name }, `table ${this.name}: ${message}`)
+  }
+}
+
+async function create(cluster: Cluster, settings: TableSettings): Promise<void> {
+  const { topic: name, partitions, replicationFactor, fold } = settings
+  const configs = {
+    'retention.ms': '-1',
+    'retention.bytes': '-1',
+    ...(fold === null ? { 'cleanup.policy': 'compact' } : await eventConfigs(cluster)),
+    ...plainConfigs(settings.configs ?? {}),
+  }
+  const hazard = hazardOf(settings, configs)
+  if (hazard !== null) throw hazard
+  await createTopics(cluster, [{ name, partitions, replicationFactor, configs }], {}).catch(
+    (error: unknown) => {
+      if (asKafkaError(error).code !== 'TOPIC_ALREADY_EXISTS') throw error
+    },
+  )
+}
+
+async function eventConfigs(cluster: Cluster): Promise<Configs> {
+  const level = findFeatureLevel(await describeFeatures(cluster))?.level
+  if (level === undefined) return { 'cleanup.policy': 'delete' }
+  const undo =
+    level >= undoSinceLevel ? { 'lograft.snapshot.undo.ms': `${dayMs}` } : { 'lograft.snapshot.keep': '3' }
+  return { 'cleanup.policy': 'snapshot', ...undo }
+}
+
+function hazardOf({ topic, fold, snapshot }: TableSettings, configs: Configs): TableFailed | null {
+  const policy = configs['cleanup.policy'] ?? ''
+  const safe = fold === null ? 'compact' : 'snapshot'
+  const hazard = (why: string) =>
+    new TableFailed(
+      topic,
+      `its topic has cleanup.policy=${policy}, ${why}`,
+      `set cleanup.policy=${safe} on the topic`,
+    )
+  const limit = ['retention.ms', 'retention.bytes'].find((name) => Number(configs[name]) >= 0)
+  if (policy.includes('delete') && limit !== undefined)
+    return hazard(`so ${limit}=${configs[limit]} would delete part of the state`)
+  if (policy.includes(fold === null ? 'snapshot' : 'compact'))
+    return hazard(
+      fold === null ? 'which is for a table with evolve' : "which would delete all but each key's last event",
+    )
+  return snapshot !== undefined && policy !== 'snapshot' ? hazard('which keeps no snapshots') : null
+}

@@ -1,0 +1,132 @@
+// @slow runs simulations
+import assert from 'node:assert/strict'
+import { text } from 'node:stream/consumers'
+import t from 'tap'
+import type { Client } from '../../../client/client.ts'
+import { openStock, simulatedTests, topic } from './fixture.ts'
+
+const test = simulatedTests(t)
+const log = { topic, partition: 0 }
+const trimming = { configs: { 'lograft.snapshot.undo.ms': 0 } }
+const first = { snapshot: { every: 1 } }
+/** The second version counts in hundredths. */
+const second = {
+  evolve: (count: number, change: number) => count + 100 * change,
+  snapshot: { every: 1, version: 2 },
+}
+const migrating = { ...second, snapshot: { ...second.snapshot, migrate: (count: number) => 100 * count } }
+
+const newest = async (client: Client) => (await client.snapshots.list(topic)).at(-1)?.offset
+
+/** Adds a lamp. Closing saves the snapshot that is due. */
+async function addOne(client: Client, options: Parameters<typeof openStock>[1]): Promise<number> {
+  await using stock = await openStock(client, options)
+  return await stock.update('lamp', () => [1])
+}
+
+test('states that JSON would damage survive the deletion of their events', async (t, { client, cluster }) => {
+  const state = {
+    ['__proto__']: new Map([[1n, new Date(5)]]),
+    none: undefined,
+    long: 'é\n😀'.repeat(100_000),
+  }
+  const options = { initial: (): unknown => null, evolve: () => state, ...first, ...trimming }
+  const table = await client.table(topic, options)
+  const keys = ['__proto__', '', 'é\n']
+  await Promise.all(keys.map((key) => table.update(key, () => ['x'.repeat(50_000)])))
+  await table.close()
+  t.strictSame(await cluster.records(topic), [])
+  assert.deepEqual(
+    [...(await client.table(topic, options))],
+    keys.map((key) => [key, state]),
+  )
+})
+
+test('a codec stores classes, and a lossy one writes nothing', async (t, { client }) => {
+  class Money {
+    constructor(readonly cents: number) {}
+  }
+  const codec = {
+    encode: (money: Money) => Math.floor(money.cents),
+    decode: (cents: number) => new Money(cents),
+  }
+  const table = await client.table(topic, {
+    initial: () => new Money(0),
+    evolve: (money, cents: number) => new Money(money.cents + cents),
+    codec,
+  })
+  t.type(await table.update('a', () => [1]), Money)
+  await t.rejects(
+    table.update('a', () => [0.5]),
+    /codec.decode does not return/,
+  )
+})
+
+test('an instance that falls behind a trim rebuilds', async (t, { client, connect, cluster, logged }) => {
+  const behind = await openStock(connect('behind'), { ...first, ...trimming })
+  const fault = cluster.faults.disconnect({ api: 'Fetch', clientId: 'behind' })
+  await fault.whenFired()
+  await addOne(client, first)
+  fault.undo()
+  t.equal(await behind.update('lamp', () => [1]), 2)
+  t.match(logged.join(), /is being rebuilt/)
+})
+
+test('after a trim, new code migrates, and old code runs on but neither saves nor starts', async (t, {
+  client,
+  sleep,
+}) => {
+  await addOne(client, { ...first, ...trimming })
+  const old = await openStock(client, first)
+  await t.rejects(openStock(client), /no option snapshot/)
+  await t.rejects(openStock(client, { ...first, initial: () => 5 }), /different initial state/)
+  await t.rejects(openStock(client, second), /no snapshot.migrate/)
+  t.equal(await addOne(client, migrating), 200)
+  t.equal(await old.update('lamp', () => [1]), 3)
+  await sleep('2s')
+  t.equal(await newest(client), 2)
+  await t.rejects(openStock(client, first), /has version 2/)
+  t.equal(await addOne(client, second), 400)
+})
+
+test('old code saves no snapshot of newer events, even before the first newer snapshot', async (t, {
+  client,
+}) => {
+  await addOne(client, { ...second, snapshot: { version: 2 } })
+  await addOne(client, first)
+  t.equal(await newest(client), undefined)
+})
+
+test('while the events exist, both versions start, and the newer snapshot stays', async (t, { client }) => {
+  await addOne(client, first)
+  await addOne(client, {})
+  await (await openStock(client, second)).close()
+  t.equal(await addOne(client, first), 3)
+  t.equal(await newest(client), 2)
+  t.equal(await addOne(client, second), 400)
+})
+
+test('a foreign or truncated snapshot is not restored', async (t, { client }) => {
+  await addOne(client, first)
+  const whole = await text((await client.snapshots.restore(log))?.content ?? assert.fail())
+  t.equal(whole, '{"format":"lograft.table/1","version":1,"initial":"0"}\n[["lamp","1"]]\n"end"\n')
+  for (const content of ['{}', whole.slice(0, whole.indexOf('['))]) {
+    const offset = await addOne(client, {})
+    await client.snapshots.save({ ...log, offset, content })
+    t.equal((await openStock(client, { snapshot: {} })).get('lamp'), offset)
+  }
+})
+
+test('an instance whose snapshot is discarded rebuilds, and does not save the wrong state again', async (t, {
+  client,
+  until,
+}) => {
+  await addOne(client, first)
+  await addOne(client, { ...first, evolve: () => 666 })
+  const stock = await openStock(client, first)
+  t.equal(stock.get('lamp'), 666)
+  await client.admin().discardSnapshot({ ...log, offset: 2 })
+  await addOne(client, {})
+  await until(() => stock.get('lamp') === 3)
+  t.equal(await addOne(client, first), 4)
+})

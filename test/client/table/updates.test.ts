@@ -1,0 +1,208 @@
+// @slow runs simulations
+import t from 'tap'
+import { failure } from '../failure.ts'
+import { openStock, simulatedTests, takeOne, topic } from './fixture.ts'
+
+const test = simulatedTests(t)
+const outcomesOf = async (calls: Promise<unknown>[]) =>
+  (await Promise.allSettled(calls)).map((one) =>
+    one.status === 'fulfilled' ? one.value : (one.reason.code ?? one.reason.message),
+  )
+
+test('concurrent updates are decided in order, and share one append', async (t, { client, cluster }) => {
+  const stock = await openStock(client, { partitions: 3 })
+  const changes: unknown[] = []
+  stock.watch(() => Promise.reject(new Error('a faulty listener')))
+  const unwatch = stock.watch((...change) => changes.push(change))
+  const appends = cluster.faults.delayRequests({ api: 'ConditionalProduce', ms: 1 })
+  const decides = [takeOne, () => [1, 1], takeOne, () => [], takeOne, takeOne]
+  t.strictSame(await outcomesOf(decides.map((decide) => stock.update('lamp', decide))), [
+    'sold out',
+    2,
+    1,
+    1,
+    0,
+    'sold out',
+  ])
+  t.equal(appends.fired, 1)
+  unwatch()
+  await client.producer().send({ topic, key: 'lamp', value: '5' })
+  await stock.refresh()
+  t.strictSame([[...stock], stock.size, stock.has('desk'), stock.get('desk')], [[['lamp', 5]], 1, false, 0])
+  t.strictSame(changes, [['lamp', 0]])
+})
+
+test('an instance that lags decides nothing on its stale state', async (t, { client, connect, cluster }) => {
+  const [near, far] = await Promise.all([openStock(client), openStock(connect('far'))])
+  cluster.faults.delayResponses({ api: 'Fetch', clientId: 'far', ms: 1_000 })
+  await near.update('desk', () => [1])
+  await far.refresh()
+  await near.update('lamp', () => [1])
+  t.equal(far.get('lamp'), 0)
+  t.equal(await far.update('lamp', takeOne), 0)
+  await near.update('lamp', () => [7])
+  t.equal(await far.update('lamp', () => []), 7)
+})
+
+test(
+  'a leader without a majority confirms no refusal, and the table grows stale',
+  async (t, { client, cluster, until }) => {
+    const stock = await openStock(client, { replicationFactor: 3 })
+    const leader = await cluster.leader(topic)
+    const others = cluster.brokers.filter((broker) => broker !== leader)
+    await Promise.all(others.map((broker) => broker.kill()))
+    t.match(await failure(stock.update('lamp', takeOne, { timeoutMs: 8_000 })), {
+      name: 'NotWritten',
+      code: 'REQUEST_TIMED_OUT',
+      mayHaveSucceeded: false,
+    })
+    await t.rejects(stock.refresh({ timeoutMs: 100 }), { code: 'REQUEST_TIMED_OUT' })
+    t.ok(stock.staleMs > 8_000)
+    await Promise.all(others.map((broker) => broker.restart()))
+    await until(() => stock.staleMs < 3_000)
+  },
+  { nodes: 3 },
+)
+
+test('updates wait for an open transaction, and only committed records count', async (t, {
+  client,
+  sleep,
+}) => {
+  const stock = await openStock(client)
+  const producer = client.producer({ transactionalId: 'import' })
+  for (const [end, expected] of [
+    ['abort', 'sold out'],
+    ['commit', 4],
+  ] as const) {
+    const transaction = producer.transaction()
+    await transaction.send({ topic, key: 'lamp', value: '5' })
+    await stock.refresh()
+    t.equal((await openStock(client)).get('lamp'), 0)
+    const outcomes = outcomesOf([stock.update('lamp', takeOne)])
+    await sleep(500)
+    await transaction[end]()
+    t.strictSame(await outcomes, [expected])
+  }
+})
+
+test('identical events count once each, whichever request or response is lost', async (t, {
+  client,
+  connect,
+  cluster,
+}) => {
+  const tables = [await openStock(client), await openStock(connect('other'))]
+  for (const kind of ['dropResponses', 'disconnect'] as const) {
+    const fault = cluster.faults[kind]({ api: 'ConditionalProduce', times: 1 })
+    const counts = await Promise.all(tables.map((table) => table.update(kind, () => [1])))
+    t.strictSame([counts.sort((a, b) => a - b), fault.fired], [[1, 2], 1])
+  }
+})
+
+test('a distant instance gets its turn beside busy ones', async (t, { connect, cluster }) => {
+  const far = await openStock(connect('far'))
+  cluster.faults.delayResponses({ clientId: 'far', ms: 30 })
+  let isDone = false
+  const busy = ['a', 'b'].map(async (name) => {
+    const near = await openStock(connect(name))
+    while (!isDone) await near.update(name, () => [1])
+  })
+  for (let i = 0; i < 5; i++) await far.update('far', () => [1], { timeoutMs: 1_000 })
+  isDone = true
+  await Promise.all(busy)
+  t.ok(Math.min(far.get('a'), far.get('b')) >= 5, JSON.stringify([...far]))
+})
+
+test('mutations reach no shared state, and events are folded as they decode', async (t, { client }) => {
+  const shared: unknown[] = []
+  const evolve = (list: unknown[], event: unknown) =>
+    event === 'delete' ? null : Object.assign(list, { [list.length]: event })
+  const lists = await client.table(topic, { initial: () => shared, evolve })
+  const result = await lists.update('a', (list) => [list.push('junk'), new Date(0)])
+  for (const list of [result, lists.get('a'), lists.get('b')]) list.push('junk')
+  t.strictSame([lists.get('a'), lists.get('b')], [[1, '1970-01-01T00:00:00.000Z'], []])
+  await lists.update('a', () => ['delete'])
+  t.equal(lists.size, 0)
+})
+
+test('a bad update fails alone, and writes nothing', async (t, { client, cluster }) => {
+  const results = new Map<unknown, unknown>([
+    ['class', new URL('a:b')],
+    ['forgotten', undefined],
+    ['async', Promise.resolve(1)],
+  ])
+  const evolve = (count: number, event: unknown) =>
+    results.has(event) ? (results.get(event) as number) : count + 1
+  const table = await client.table(topic, {
+    initial: () => 0,
+    evolve,
+    configs: { 'max.message.bytes': 2_000 },
+  })
+  const bad: [() => unknown, string][] = [
+    [() => ['x'.repeat(3_000)], 'MESSAGE_TOO_LARGE'],
+    [() => ['x'.repeat(2_000_000)], 'MESSAGE_TOO_LARGE'],
+    [() => [1, 1n, 2n], 'SERDE_FAILED'],
+    [() => Promise.reject(new Error('async')), 'INVALID_ARGUMENT'],
+    [() => 1, 'INVALID_ARGUMENT'],
+    ...[...results.keys()].map((event): [() => unknown, string] => [() => [1, event], 'INVALID_ARGUMENT']),
+  ]
+  const calls = bad.flatMap(([decide]) => [table.update('a', () => [1]), table.update('a', decide as never)])
+  t.strictSame(
+    await outcomesOf(calls),
+    bad.flatMap(([, code], i) => [i + 1, code]),
+  )
+  for (const key of [1, null, '\ud800'])
+    await t.rejects(
+      table.update(key as never, () => [1]),
+      { code: 'INVALID_ARGUMENT' },
+    )
+  t.equal((await cluster.records(topic)).length, bad.length)
+  for (const options of [
+    { evolve: undefined },
+    { snapshot: { evry: 1 } },
+    { snapshot: { every: 0 } },
+    { codec: {} },
+  ])
+    await t.rejects(openStock(client, options as never), { code: 'INVALID_ARGUMENT' })
+})
+
+test('an interrupted update says whether it may have been written', async (t, { client, cluster }) => {
+  const stock = await openStock(client, { pendingMax: 2 })
+  const held = cluster.faults.delayRequests({ api: 'ConditionalProduce', ms: Infinity })
+  const sent = failure(stock.update('lamp', () => [1]))
+  await held.whenFired()
+  t.match(await failure(stock.update('lamp', () => [1], { signal: AbortSignal.abort() })), {
+    code: 'ABORTED',
+    mayHaveSucceeded: false,
+  })
+  const queued = failure(stock.update('lamp', () => [1]))
+  await t.rejects(
+    stock.update('lamp', () => [1]),
+    { code: 'BUFFER_EXHAUSTED' },
+  )
+  await stock.close({ timeoutMs: 100 })
+  t.strictSame(
+    [(await sent).mayHaveSucceeded, (await queued).mayHaveSucceeded, await stock.closed],
+    [true, false, null],
+  )
+  t.throws(() => stock.get('lamp'), { code: 'CLIENT_CLOSED' })
+})
+
+test('closing the client completes the writes in the order of their calls', async (t, {
+  client,
+  connect,
+}) => {
+  const prices = await client.table<number>('prices')
+  const double = (price = 0) => price * 2
+  const writes = [
+    prices.put('tea', 3),
+    prices.update('tea', double),
+    prices.put('cake', 1),
+    prices.update('cake', () => null),
+    prices.update('tea', () => undefined),
+  ]
+  const opening = failure(openStock(client))
+  await client.close()
+  t.strictSame(await outcomesOf(writes), [undefined, 6, undefined, undefined, 6])
+  t.match(await opening, { code: 'CLIENT_CLOSED' })
+  t.strictSame([...(await connect().table('prices'))], [['tea', 6]])
+})
