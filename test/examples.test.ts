@@ -14,10 +14,8 @@ const node = (...words: string[]) =>
 const outputs: Readonly<Record<string, readonly (string | RegExp)[]>> = {
   'event-sourcing.js': [
     'three concurrent withdrawals of 40 from 100: accepted, accepted, rejected',
-    'balance 20, events replayed: 3',
-    'saved a snapshot at offset 3',
-    'balance 25, events replayed: 1',
-    'the log now starts at offset 3',
+    'a snapshot covers 3 events',
+    'a new instance starts from it, with a balance of 20',
   ],
   'exactly-once.js': [
     'payment 15: the leader of receipts was killed',

@@ -148,7 +148,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'snapshot.restore.missing': ['warn', '`topic restore` has not found a snapshot in the object store.', 'Save one from a copy, or restore a backup.'],
     'snapshot.trim.failed': ['warn', 'Records below the oldest snapshot could not be deleted. The broker retries.'],
     'snapshot.upload.removed': ['info', 'Abandoned snapshot uploads were deleted.'],
-    'snapshot.upload.kept': ['warn', 'Abandoned snapshot uploads could not be deleted, usually for lack of disk space.', 'See [abandoned uploads](../retention.md#abandoned-uploads).'],
+    'snapshot.upload.kept': ['warn', 'Abandoned snapshot uploads could not be deleted, usually for lack of disk space.', 'See [abandoned uploads](retention.md#abandoned-uploads).'],
   },
   'Tiered storage': {
     'remote.proxy.bypassed': ['warn', 'The proxy of `HTTPS_PROXY` or `HTTP_PROXY` did not reach the object store or STS, so the broker connects directly.', 'Correct the proxy and restart the broker, or add the host to `NO_PROXY`.'],

@@ -26,7 +26,9 @@ async function compile(code: string, { http }: Stage): Promise<Example> {
   if (/:(9092|8081)\b/.test(body)) throw new Error(`an example would connect to a default port:\n${code}`)
   const source = `${imports.join('\n')}\nexport default async (newClient, console, process) => {\n${body}\n}`
   return (
-    await import(`data:text/javascript,${encodeURIComponent(transformSync(source, { loader: 'ts' }).code)}`)
+    await import(
+      `data:text/javascript,${encodeURIComponent(transformSync(source, { loader: 'ts', target: 'node20' }).code)}`
+    )
   ).default
 }
 
@@ -67,9 +69,15 @@ const kitExample = blocksOf('testing.md', 'js')
 export const manual: Record<string, Operation> = {
   'client.md': examples(clientGuide, ['invoices']),
   'registry.md': examples(blocksOf('registry.md', 'js'), []),
-  'retention.md': {
-    ...examples(blocksOf('retention.md', 'js'), ['warehouse']),
-    retains: deletedTopics(2),
+  'tables.md': {
+    // A table stays open until its client closes, or until it is closed itself.
+    ...examples(
+      blocksOf('tables.md', 'js').map((code) =>
+        code.replace(/^const (?=\w+ = await client)/m, 'await using '),
+      ),
+      ['stock', 'prices', 'balances'],
+    ),
+    retains: deletedTopics(5),
     steps: 2,
   },
   'testing.md': { ...examples(kitExample, []), steps: 1 },

@@ -1,12 +1,10 @@
-// @slow runs simulations, and the example of the manual
+// @slow runs simulations
 // @release
 import t, { type Test } from 'tap'
 import { type Client, OffsetConflict } from '../../../client/client.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
-import { startBroker } from '../../support/process-cluster.ts'
 import { failure } from '../failure.ts'
-import { blocksOf, runExample } from '../pages.ts'
 import { silence } from '../scripted-broker.ts'
 import { type Stage, simulated } from '../simulated.ts'
 import { fixture } from './fixture.ts'
@@ -150,13 +148,4 @@ t.test('what cannot be honoured is refused', async (t) => {
   t.match(await failure(transactional.append({ ...jobs, expectedOffset: 0, records })), {
     code: 'INVALID_ARGUMENT',
   })
-})
-
-t.test('the aggregate in docs/retention.md prints what the page says', async (t) => {
-  const { bootstrap } = await startBroker(t)
-  const [code = ''] = blocksOf('retention.md', 'js', 'Event sourcing')
-  t.equal(
-    await runExample(code.replace('127.0.0.1:9092', bootstrap)),
-    blocksOf('retention.md', 'text', 'Event sourcing')[0],
-  )
 })

@@ -39,7 +39,7 @@ t.test("the README's example does what it says, and its process ends by itself",
     env: { ...environment(), KAFKAJS_NO_PARTITIONER_WARNING: '1', KAFKAJS_LOG_LEVEL: 'nothing' },
     timeout: 20_000,
   }
-  t.equal(execFileSync(process.execPath, [file], { ...options, encoding: 'utf8' }), 'paid\n')
+  t.equal(execFileSync(process.execPath, [file], { ...options, encoding: 'utf8' }), 'paid\n10\n')
 })
 
 t.test('kafkajs: a consumer group, on a cluster that stops with its block', async (t) => {
