@@ -7,6 +7,7 @@ import { cutover } from './cutover.ts'
 import { defaults } from './defaults/defaults.ts'
 import { failover } from './failover.ts'
 import { kafkajs } from './kafkajs/kafkajs.ts'
+import { tables } from './key-value/tables.ts'
 import { kit } from './kit/kit.ts'
 import { limits } from './limits/limits.ts'
 import { restart } from './limits/restart.ts'
@@ -33,6 +34,7 @@ const all = {
   client,
   kafkajs,
   queues,
+  tables,
   share,
   kit,
   limits,

@@ -1,4 +1,4 @@
-// @needs kafka python bullmq
+// @needs kafka python bullmq nats
 // @slow runs every benchmark
 // @release
 /** Runs each benchmark in its smallest form. The figures mean nothing, so only their presence is checked. */
@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { benchmarks } from '../../bench/benchmarks.ts'
+import { natsSkip } from '../../bench/key-value/counters.ts'
 import { bullmqSkip } from '../../bench/queues/bullmq.ts'
 import { notInstalled, toolsDirectory } from '../install/cache.ts'
 import { root } from '../runner/tiers.ts'
@@ -74,6 +75,7 @@ const cases: readonly Case[] = [
   { args: ['client', '--only', 'batched-1024,consume-1024'], metric: 'records/s', columns: 3 },
   { args: ['kafkajs', '--only', 'batched,each-message'], metric: 'messages/s', columns: 3 },
   { args: ['queues'], metric: 'jobs/s', columns: 5, skip: bullmqSkip },
+  { args: ['tables', '--only', 'three-hot,start-large'], metric: 'updates/s', columns: 3, skip: natsSkip },
   {
     args: ['share', '--alone', '--only', 'java-even,librdkafka-skewed'],
     metric: 'jobs/s',

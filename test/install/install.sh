@@ -13,6 +13,7 @@
 #   recipes  pg, PGlite and AWS's signer for MSK, which examples import
 #   node     ts-jest, TypeScript 5, NestJS and the package linters, for the tests of the packed tarball; the registry's clients; what simulate runs
 #   bullmq   BullMQ and Debian's Redis, for the queues benchmark; Redis needs root or sudo
+#   nats     NATS's server and its Node client, for the tables benchmark; needs Go
 #   runtimes Bun, Deno and Yarn 1, from their makers' npm packages
 #   image    the Node and npm of the Dockerfile's base image, for the tests of docker/ and of native code; needs Linux
 #   buildah  buildah, and two Debian systems for the Dockerfile's base images; needs root or sudo
@@ -119,6 +120,14 @@ install_bullmq() {
   install_npm bullmq
 }
 
+install_nats() {
+  install_npm nats
+  if is_current nats-server nats-server.txt; then return; fi
+  need go 'install Go'
+  GOBIN=$cache/nats-server/bin go install "$(cat nats-server.txt)"
+  mark_current nats-server nats-server.txt
+}
+
 install_runtimes() {
   if is_current runtimes runtimes.txt; then return; fi
   local folder=$cache/runtimes
@@ -200,12 +209,12 @@ build_releases() {
   done
 }
 
-parts=(debian kafka kafka-next confluent flink python openapi go smoke recipes node bullmq runtimes image buildah wine kubernetes compose stores releases)
+parts=(debian kafka kafka-next confluent flink python openapi go smoke recipes node bullmq nats runtimes image buildah wine kubernetes compose stores releases)
 [ $# -gt 0 ] || set -- "${parts[@]}"
 for part in "$@"; do
   echo "install: $part"
   case $part in
-    debian | python | openapi | go | node | bullmq | runtimes | image | buildah | wine | releases | previous) "install_$part" ;;
+    debian | python | openapi | go | node | bullmq | nats | runtimes | image | buildah | wine | releases | previous) "install_$part" ;;
     smoke | recipes) install_npm "$part" ;;
     kubernetes | compose | stores) install_conda "$part" ;;
     kafka | kafka-next | confluent | flink) install_jars "$part" ;;
