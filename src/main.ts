@@ -411,6 +411,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
       admitConnection: (address) => server.admitHttp(address),
       authentications: () => authentication.counts,
       authorizer: broker.authorizer,
+      migrationFence: broker.migrationFence,
       schemas,
       status,
       host: options.supervision?.host,

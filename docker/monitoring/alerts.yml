@@ -83,6 +83,20 @@ groups:
         annotations:
           summary: A replica of {{ $labels.topic }} is {{ $value }} records behind
           description: Its broker is down or too slow. The topic survives fewer failures until it has caught up.
+      - alert: LograftCopyStale
+        expr: min by (job, source, state) (lograft_copy_age_seconds{state!="agreed"}) > 60
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The copy of {{ $labels.source }} is {{ $value }} s old
+          description: A failover would lose what is newer. Check that lograft migrate --follow runs, and read its output. If the clients have moved here, run lograft cluster promote.
+      - alert: LograftCopyProblems
+        expr: min by (job, source, state) (lograft_copy_problems{state!="agreed"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The copy of {{ $labels.source }} has {{ $value }} problems
+          description: Configs, offsets, ACLs or schemas may be missing after a failover. The output of lograft migrate names them.
       - alert: LograftGroupLagUnknown
         expr: lograft_group_lag_unknown_partitions > 0
         for: 5m

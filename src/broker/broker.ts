@@ -17,6 +17,7 @@ import type { Leaders } from './cluster/leaders.ts'
 import type { PeerCalls } from './cluster/peer-calls.ts'
 import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import type { Controller } from './controller/controller.ts'
+import type { MigrationFence } from './controller/migration-fence.ts'
 import type { ProducerIds } from './controller/producer-ids.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
@@ -49,6 +50,7 @@ export interface Broker {
   /** The state of the cluster, as far as this broker has applied the controller's decisions. */
   readonly image: Readonly<ClusterState>
   readonly controller: Controller
+  readonly migrationFence: MigrationFence
   /** null unless authorizer.class.name is set. */
   readonly authorizer: Authorizer | null
   readonly features: Pick<FeatureLevels, 'level' | 'maxLevel'>

@@ -34,6 +34,7 @@ import { ClusterController } from './controller/cluster-controller.ts'
 import { type ClusterLog, closeClusterLog, openClusterLog, whenDiverged } from './controller/cluster-log.ts'
 import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { ImageFollower } from './controller/image-follower.ts'
+import { MigrationFence } from './controller/migration-fence.ts'
 import { ProducerIds } from './controller/producer-ids.ts'
 import { DeadLetterWriter } from './dead-letters/dead-letter-writer.ts'
 import { endpointOf } from './endpoints.ts'
@@ -154,6 +155,7 @@ export class LocalBroker implements Broker {
   readonly transactions: TransactionCoordinators
   readonly markers: Markers
   readonly controller: ClusterController
+  readonly migrationFence: MigrationFence
   readonly leaders: Leaders
   readonly calls: PeerCalls
   readonly membership: ClusterMembership
@@ -335,6 +337,7 @@ export class LocalBroker implements Broker {
     this.calls = calls
     this.membership = membership
     this.controller = controller
+    this.migrationFence = new MigrationFence({ image, commands, calls, peers })
     this.authorizer = ClusterAuthorizer.of({ world, settings, image, onEvent })
 
     // Produce and fetch.

@@ -1,6 +1,7 @@
 import { listItems } from '../config/values.ts'
 import { segmentsOfBothTiers } from '../log/retention.ts'
 import type { Topic } from '../machines/cluster/state.ts'
+import { isLive } from '../protocol/migrations.ts'
 import type { Broker } from './broker.ts'
 import type { PartitionHealth } from './health/partition-health.ts'
 import type { LocalBroker } from './local-broker.ts'
@@ -29,6 +30,8 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
     compaction: () => broker.logCleaner.totals,
     clockSkews: () => broker.agreedClock.skews,
     wal: () => broker.replicas.walMetrics,
+    copies: () =>
+      broker.image.copies.summarize(broker.world.clock.now()).filter(({ state }) => !isLive(state)),
     scrubAgeMs: () => broker.membership.scrubber.ageMs,
     keptCopies: () => broker.membership.keptCopies.totals(),
   }

@@ -4,6 +4,7 @@ import type { WalMetrics } from '../log/wal/wal-metrics.ts'
 import type { DenialCount } from '../machines/security/authorizer.ts'
 import type { ShareProgress } from '../machines/share-state/state.ts'
 import type { TopicJobs } from '../protocol/apis/describe-jobs.ts'
+import type { CopySummary } from '../protocol/migrations.ts'
 import type { PartitionProblem } from './health/partition-problems.ts'
 import type { CompactionTotals } from './partitions/compaction-totals.ts'
 import type { Readiness } from './readiness/readiness.ts'
@@ -221,6 +222,8 @@ export interface BrokerStatus {
   wal(): WalMetrics
   /** See `Scrubber.ageMs`. */
   scrubAgeMs(): number
+  /** The topics that are copies of other clusters. */
+  copies(): readonly CopySummary[]
   /** The copies of logs in `damaged/` and `orphans/`, by the reason for which they are kept. */
   keptCopies(): readonly { readonly reason: string; readonly count: number; readonly bytes: number }[]
   /** The number of ACLs and the counts of denials; null without an authorizer. */

@@ -6,7 +6,7 @@
  *       .whole(({ groupId }) => onGroup('Delete', groupId), (error) => ({ ...error, topics: [] }))
  *       .each('topics', 'topics', ({ name }) => onTopic('Read', name), (error, topic) => ...)
  *
- * No guard runs on a broker without an authorizer.
+ * On a broker without an authorizer, only copy-guard.ts runs guards.
  */
 
 import { type ErrorName, errorCode, errorName } from '../base/error-codes.ts'
@@ -21,6 +21,8 @@ export type Handled<A extends AnyApi> = ResponseInput<A> | NoResponse | Promise<
 
 export interface GuardContext extends RequestContext {
   readonly permissions: Permissions
+  /** Refuses what the permissions allow (copy-guard.ts). */
+  readonly veto?: (permission: Permission) => ErrorFields | null
 }
 
 /** A step before the handler. It either responds itself, or calls `next` with the allowed part of the request. */
@@ -163,10 +165,10 @@ const denialErrors: { readonly [T in AclResourceType]?: readonly [ErrorName, str
 }
 
 /** Returns the error for a denial, or null. It never names the resource, which the client may know only by id. */
-export function denialOf(requirement: Requirement, { permissions }: GuardContext): ErrorFields | null {
+export function denialOf(requirement: Requirement, { permissions, veto }: GuardContext): ErrorFields | null {
   if (requirement === null) return null
   if (typeof requirement === 'string') return { errorCode: errorCode(requirement), errorMessage: requirement }
-  if (permissions.check(requirement)) return null
+  if (permissions.check(requirement)) return veto?.(requirement) ?? null
   const [code, resource] = denialErrors[requirement.resourceType] ?? [
     'CLUSTER_AUTHORIZATION_FAILED',
     'the cluster',

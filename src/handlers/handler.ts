@@ -2,10 +2,12 @@
  * The handler of an API: it gets the decoded request and returns the response. There is a file for each API,
  * and table.ts lists them all.
  */
+
 import { Refused } from '../base/errors.ts'
 import type { AnyApi, RequestOf, ResponseInput } from '../protocol/notation.ts'
 import { type Access, type GuardContext, type Handled, type unrestricted, whenHandled } from './access.ts'
 import { auditChange } from './audit.ts'
+import { withCopyGuard } from './copy-guard.ts'
 import type { RequestContext } from './request-context.ts'
 import type { ErrorFields } from './request-parts.ts'
 
@@ -53,19 +55,20 @@ export function handler<A extends AnyApi>(
     refuse?: (error: ErrorFields) => ResponseInput<A>
   } = {},
 ): ApiHandler {
+  const handleAllowed = withCopyGuard(api, guard, handle)
   return {
     api,
     isPipelined: options.isPipelined ?? false,
     releasesFrame: options.releasesFrame ?? false,
     refuse: options.refuse,
     handle(request: RequestOf<A>, context) {
-      if (guard === null || !hasPermissions(context)) return handle(request, context)
+      if (guard === null || !hasPermissions(context)) return handleAllowed(request, context)
       // Close the connection until the ACLs are loaded: clients retry after that, but give up after an authorization
       // error.
       if (context.broker.authorizer?.isLoaded !== true)
         throw new Refused('BROKER_NOT_AVAILABLE', 'this broker is starting and has not loaded the ACLs yet')
       return guard(request, context, (allowed) =>
-        whenHandled<A>(handle(allowed, context), (response) => {
+        whenHandled<A>(handleAllowed(allowed, context), (response) => {
           if (context.permissions.isAdministrative) auditChange(allowed, response, context.permissions)
           return response
         }),

@@ -17,6 +17,7 @@ import { describeQuorumHandler } from './cluster/describe-quorum.ts'
 import { drainBrokerHandler } from './cluster/drain-broker.ts'
 import { electLeadersHandler } from './cluster/elect-leaders.ts'
 import { listPartitionReassignmentsHandler } from './cluster/list-partition-reassignments.ts'
+import { describeCopiesHandler, promoteTopicsHandler, reportMigrationHandler } from './cluster/migrations.ts'
 import { unregisterBrokerHandler } from './cluster/unregister-broker.ts'
 import { updateFeaturesHandler } from './cluster/update-features.ts'
 import { alterConfigsHandler, incrementalAlterConfigsHandler } from './configs/alter-configs.ts'
@@ -151,6 +152,10 @@ export const apiHandlers: readonly ApiHandler[] = [
   writeTxnMarkersHandler,
   describeTransactionsHandler,
   listTransactionsHandler,
+  // migrations
+  reportMigrationHandler,
+  promoteTopicsHandler,
+  describeCopiesHandler,
   // backups
   exportClusterHandler,
   describeLogsHandler,

@@ -22,6 +22,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'topic.partitions.added': ['info', 'A topic has grown. Fields: `topic`, `topicId`, `partitions` (the new total).'],
     'topic.deleted': ['info', 'A topic was deleted. Fields: `topic`, `topicId`.'],
     'config.changed': ['info', 'Configs of a `topic`, `groupId` or `broker` (empty for all brokers) were changed. `from` and `to` have the values that differ: null if not set, `[hidden]` for a secret.'],
+    'copy.ended': ['info', 'Copied topics have become [live](migrate.md#the-end-of-a-migration). Fields: `topic` (the first), `topics` (their number), `reason` (`written` or `promoted`).'],
     'records.deleted': ['info', 'DeleteRecords, a snapshot or a migration has advanced the log start offset. Fields: `partition`, `from`, `to`.'],
     'group.created': ['info', 'The group `groupId` was stored for the first time.'],
     'group.deleted': ['info', 'The group `groupId` was deleted. The `reason` is `request` or `expiry`.'],

@@ -75,6 +75,12 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
     case 'scramCredentialDeleted':
       state.scram = applyScramChange(state.scram, change)
       return
+    case 'copiesChanged':
+      state.copies.apply(change)
+      return
+    case 'copiesForgotten':
+      state.copies.forget(change.topics)
+      return
     case 'quotasChanged':
       state.quotas.set(change)
       return

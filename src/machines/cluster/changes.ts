@@ -6,6 +6,7 @@ import { changeCodec } from '../change-codec.ts'
 import { entityQuotasShape, type QuotasChanged } from '../security/alter-quotas.ts'
 import type { ScramChange } from '../security/scram-credentials.ts'
 import { aclsCodec } from './acl-layouts.ts'
+import { type CopiesChange, copiesChangeShape } from './copies.ts'
 import type { ReplicaAssignment } from './placement.ts'
 import { scramCredentialSetLayout, scramDeletionLayout } from './scram-layouts.ts'
 import { moveReasons, type Placement, type Reassignment, type RegisteredBroker } from './state.ts'
@@ -46,6 +47,8 @@ export type ClusterChange =
     }
   | ScramChange
   | QuotasChanged
+  | ({ readonly type: 'copiesChanged' } & CopiesChange)
+  | { readonly type: 'copiesForgotten'; readonly topics: readonly string[] }
   | { readonly type: 'producerIdsAllocated'; readonly next: number }
   | ({
       readonly type: 'partitionPlaced'
@@ -242,6 +245,8 @@ export const clusterChanges = changeCodec<ClusterChange>({
   scramCredentialSet: { kind: 13, ...scramCredentialSetLayout },
   scramCredentialDeleted: { kind: 14, ...scramDeletionLayout },
   quotasChanged: { kind: 17, layout: layout(entityQuotasShape, v0), toWire: same, fromWire: same },
+  copiesChanged: { kind: 50, layout: layout(copiesChangeShape, v0), toWire: same, fromWire: same },
+  copiesForgotten: { kind: 51, layout: layout({ topics: array(string) }, v0), toWire: same, fromWire: same },
   aclsCreated: { kind: 15, ...aclsCodec },
   aclsDeleted: { kind: 16, ...aclsCodec },
 })

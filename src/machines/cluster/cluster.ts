@@ -24,6 +24,7 @@ import { checkQuotasEnabled, finalizeLevel } from './features.ts'
 import { clusterFootprint } from './footprint.ts'
 import { alterGroupConfigs } from './group-configs.ts'
 import { clusterImage } from './image.ts'
+import { markWritten, promoteTopics, reportMigration } from './migrations.ts'
 import {
   finishPlacement,
   finishReassignment,
@@ -122,6 +123,12 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return retireBroker(state, command)
     case 'finalizeLevel':
       return finalizeLevel(state, command)
+    case 'reportMigration':
+      return reportMigration(state, command)
+    case 'promoteTopics':
+      return promoteTopics(state, command)
+    case 'markWritten':
+      return markWritten(state, command)
     case 'idle':
       return { changes: [], reply: null }
   }

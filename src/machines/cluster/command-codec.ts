@@ -4,6 +4,7 @@
  */
 
 import type { Reader } from '../../base/bytes.ts'
+import { migrationReportShape } from '../../protocol/apis/migrations.ts'
 import { array, bool, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec, toBytes } from '../change-codec.ts'
 import { alterQuotasShape } from '../security/alter-quotas.ts'
@@ -193,6 +194,19 @@ const commands = changeCodec<ForwardedCommand>({
   setScramCredentials: { kind: 12, ...setScramCredentialsLayout },
   deleteScramCredential: { kind: 13, ...scramDeletionLayout },
   alterQuotas: { kind: 16, layout: layout(alterQuotasShape, v0), toWire: same, fromWire: same },
+  reportMigration: {
+    kind: 50,
+    layout: layout({ ...migrationReportShape, isComplete: bool, asOfMs: int64 }, v0),
+    toWire: same,
+    fromWire: same,
+  },
+  promoteTopics: {
+    kind: 51,
+    layout: layout({ topics: array(string), isEverything: bool, isUndo: bool }, v0),
+    toWire: same,
+    fromWire: same,
+  },
+  markWritten: { kind: 52, layout: layout({ topic: string }, v0), toWire: same, fromWire: same },
   createAcls: { kind: 14, ...aclsCodec },
   deleteAcls: { kind: 15, ...aclFiltersCodec },
 })
@@ -246,6 +260,9 @@ const replies = {
   drainBroker: nothing,
   retireBroker: nothing,
   finalizeLevel: nothing,
+  reportMigration: nothing,
+  promoteTopics: nothing,
+  markWritten: nothing,
 } as const
 
 export function encodeReply<T extends ForwardedCommand['type']>(type: T, reply: ClusterReplies[T]): Buffer {

@@ -5,6 +5,7 @@ import type { CodedAcl } from '../../protocol/acl-codes.ts'
 import type { ScramMechanism } from '../../protocol/scram.ts'
 import type { AlterQuotas } from '../security/alter-quotas.ts'
 import type { ScramCredential } from '../security/scram-credentials.ts'
+import type { MigrationRecord } from './copies.ts'
 import type { ReplicaAssignment } from './placement.ts'
 import type { DiskVersion, Endpoint, MoveReason, ReplicaId } from './state.ts'
 
@@ -151,6 +152,9 @@ export type ClusterCommand =
       readonly reassignmentId: number
     }
   | MoveReplicas
+  | MigrationReport
+  | Promotion
+  | MarkWritten
   /** Replaces the controllers' target, if it is still `from`. It is never forwarded. */
   | { readonly type: 'setControllers'; readonly from: readonly number[]; readonly to: readonly number[] }
   | { readonly type: 'drainBroker'; readonly id: number; readonly isDraining: boolean }
@@ -213,6 +217,9 @@ export type ClusterReplies = {
   retireBroker: null
   setControllers: null
   finalizeLevel: null
+  reportMigration: null
+  promoteTopics: null
+  markWritten: null
   idle: null
 }
 
@@ -241,4 +248,26 @@ export interface DeleteScramCredential {
   readonly type: 'deleteScramCredential'
   readonly user: string
   readonly mechanism: ScramMechanism
+}
+
+/** protocol/apis/migrations.ts describes the fields of this command and the next. */
+export interface MigrationReport extends Omit<MigrationRecord, 'topics' | 'isPromoted'> {
+  readonly type: 'reportMigration'
+  readonly isStart: boolean
+  readonly hasAgreed: boolean
+  readonly isReadOnly: boolean
+  readonly selected: readonly string[]
+  readonly claimed: readonly string[]
+}
+
+export interface Promotion {
+  readonly type: 'promoteTopics'
+  readonly topics: readonly string[]
+  readonly isEverything: boolean
+  readonly isUndo: boolean
+}
+
+export interface MarkWritten {
+  readonly type: 'markWritten'
+  readonly topic: string
 }

@@ -1,6 +1,8 @@
 /** Describes the changes of topics and configs for the operator's log. */
+
 import type { BrokerEvent } from '../../base/event.ts'
 import { hidden, isPublicSetting } from '../../config/public-settings.ts'
+import { copyStateOf, isLive } from '../../protocol/migrations.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterState } from './state.ts'
 
@@ -59,6 +61,15 @@ export function clusterEventOf(state: Readonly<ClusterState>, change: ClusterCha
         state.groupConfigs.get(groupId),
         configs,
       )
+    }
+    case 'copiesChanged': {
+      const [first, ...others] = change.states.filter((one) => isLive(copyStateOf(one.state)))
+      if (first === undefined) return null
+      const [topic, reason] = [first.name, copyStateOf(first.state)]
+      const more = others.length === 0 ? '' : ` and ${others.length} more`
+      const cause = reason === 'written' ? 'a producer has written to' : 'an operator has promoted'
+      const message = `${cause} the copied topic '${topic}'${more}, where migrations are now refused`
+      return { level: 'info', event: 'copy.ended', message, topic, topics: others.length + 1, reason }
     }
     default:
       return null

@@ -82,6 +82,8 @@ export const featureLevels = {
   partialProducerSnapshots: 7,
   /** `lograft.snapshot.undo.ms` can be set, and a snapshot can be discarded. */
   snapshotUndo: 7,
+  /** The controller records which topics are copies of another cluster, and which have been promoted. */
+  copies: 7,
 } as const
 
 export type Feature = keyof typeof featureLevels

@@ -1,10 +1,12 @@
 /** The heap that ACLs, users, quotas and configs take. Topics are bounded by the limit on partitions. */
 
 import { heapBytesOf, textBytes } from '../../base/heap-bytes.ts'
+import { sumOf } from '../../base/sum.ts'
 import type { Acl } from '../../protocol/acl.ts'
 import type { Footprint, Growth } from '../footprint.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
+import type { MigrationRecord } from './copies.ts'
 import type { ClusterState } from './state.ts'
 
 /** The heap bytes of one ACL's entries in the indexes by resource and by principal. */
@@ -18,6 +20,7 @@ export const clusterFootprint: Footprint<ClusterState, ClusterCommand, ClusterCh
     if (kind === 'users') return heapBytesOf(state.scram)
     if (kind === 'quotas') return 2 * heapBytesOf(state.quotas.all())
     let bytes = heapBytesOf(state.groupConfigs) + heapBytesOf(state.brokerConfigs)
+    for (const migration of state.copies.migrations.values()) bytes += migrationBytes(migration)
     for (const { configs } of state.topics.all()) bytes += configBytes(configs)
     return bytes
   },
@@ -56,10 +59,20 @@ function growthBy(state: Readonly<ClusterState>, change: ClusterChange): Growth 
       if (known !== undefined) return configGrowth(configBytes(change.configs) - configBytes(known))
       return { kind: 'configs', bytes: configBytes(change.configs) + textBytes(change.groupId) }
     }
+    case 'copiesChanged': {
+      // A promotion adds neither migrations nor topics to them, so no limit refuses it.
+      const grown = change.migrations.filter(
+        ({ id, topics }) => topics.length > 0 || !state.copies.migrations.has(id),
+      )
+      return grown.length === 0 ? null : { kind: 'configs', bytes: sumOf(grown, migrationBytes) }
+    }
     default:
       return null
   }
 }
+
+/** Counts a migration twice, to cover the states of its topics. */
+const migrationBytes = (migration: MigrationRecord): number => 2 * heapBytesOf(migration)
 
 function aclBytes(acls: readonly Acl[]): number {
   return acls.reduce(

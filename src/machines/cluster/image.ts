@@ -17,6 +17,7 @@ import {
   replicasOf,
   topicShape,
 } from './changes.ts'
+import { copiesChangeShape } from './copies.ts'
 import { isEnabled } from './features.ts'
 import { type ClusterState, emptyClusterState } from './state.ts'
 
@@ -65,6 +66,8 @@ const imageLayout = layout(
     formerlyTiered: array(uuid).tag(0),
     epochFloors: array({ name: string, epoch: int32 }).tag(2),
     foundingLevel: int16.tag(1),
+    copyStates: copiesChangeShape.states.tag(10),
+    migrations: copiesChangeShape.migrations.tag(11),
   },
   { versions: [0, 3], flexible: 0, name: 'cluster image' },
 )
@@ -76,6 +79,7 @@ function versionOf(state: Readonly<ClusterState>): number {
 
 export const clusterImage = {
   encode(state: Readonly<ClusterState>): Buffer {
+    const { states: copyStates, migrations } = state.copies.toChange()
     return encodeImage(
       imageLayout,
       {
@@ -107,6 +111,8 @@ export const clusterImage = {
         finalizedLevel: state.finalizedLevel,
         foundingLevel: state.foundingLevel,
         quotas: state.quotas.all(),
+        copyStates,
+        migrations,
       },
       versionOf(state),
     )
@@ -164,6 +170,7 @@ export const clusterImage = {
     for (const id of fields.deletedTopics) state.deletedTopics.add(id)
     for (const { name, epoch } of fields.epochFloors) state.epochFloors.set(name, epoch)
     for (const id of fields.formerlyTiered) state.formerlyTiered.add(id)
+    state.copies.apply({ states: fields.copyStates, migrations: fields.migrations })
     return state
   },
 }

@@ -2,6 +2,7 @@ import { brokerOf } from '../../base/member.ts'
 import { AclIndex } from '../security/acl-index.ts'
 import { Quotas } from '../security/quotas.ts'
 import { emptyScramState, type ScramState } from '../security/scram-credentials.ts'
+import { Copies } from './copies.ts'
 
 /**
  * The state of the cluster as the controller replicates it: brokers, topics and their placements,
@@ -43,6 +44,7 @@ export interface ClusterState {
    * objects are removed from the store.
    */
   readonly formerlyTiered: Set<string>
+  copies: Copies
 }
 
 export interface RegisteredBroker {
@@ -263,6 +265,7 @@ export function emptyClusterState(): ClusterState {
     deletedTopics: new Set(),
     epochFloors: new Map(),
     formerlyTiered: new Set(),
+    copies: new Copies(),
   }
 }
 
@@ -301,6 +304,7 @@ export function balancerMoves({ topics }: Readonly<ClusterState>) {
  */
 export function replaceClusterState(target: ClusterState, source: ClusterState): void {
   target.acls = source.acls
+  target.copies = source.copies
   target.clusterId = source.clusterId
   target.finalizedLevel = source.finalizedLevel
   target.foundingLevel = source.foundingLevel

@@ -71,6 +71,9 @@ export const peerCalls = {
   /** To all brokers, before a feature level is finalized: make older releases refuse the data directory. */
   fenceLevel: peerCall({ kind: 31, timeoutMs: 10_000, request: { level: int16 } }),
 
+  /** To all brokers, after a promotion: responds when it is applied, and the earlier writes of migrations have ended. */
+  drainMigrations: peerCall({ kind: 124, timeoutMs: 10_000, request: {} }),
+
   /** To all brokers: the sender is stopping, so leadership should not be transferred to it. */
   stopping: peerCall({ kind: 6, timeoutMs: 500, request: {} }),
 

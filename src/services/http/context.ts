@@ -19,6 +19,11 @@ export interface HttpContext {
   readonly authenticator: Authenticator
   /** null where every principal may do everything. */
   readonly authorizer: Authorizer | null
+  /** See `MigrationFence`. */
+  readonly migrationFence: {
+    admit<T>(write: () => T | Promise<T>): Promise<T>
+    isCopying(id: string): boolean
+  }
   readonly schemas: Pick<SharedSchemaStore, 'read' | 'readUnless' | 'write' | 'recordLevel'>
   /** For metrics and probes. */
   readonly status: BrokerStatus

@@ -61,6 +61,7 @@ import { ListPartitionReassignments } from '../../../src/protocol/apis/list-part
 import { ListRemoteTopics } from '../../../src/protocol/apis/list-remote-topics.ts'
 import { ListTransactions } from '../../../src/protocol/apis/list-transactions.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
+import { DescribeCopies, PromoteTopics, ReportMigration } from '../../../src/protocol/apis/migrations.ts'
 import { OffsetCommit } from '../../../src/protocol/apis/offset-commit.ts'
 import { OffsetDelete } from '../../../src/protocol/apis/offset-delete.ts'
 import { OffsetFetch } from '../../../src/protocol/apis/offset-fetch.ts'
@@ -269,6 +270,19 @@ export const accessCases: readonly AccessCase[] = [
   of(DescribeQuorum, () => ({
     topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
   })),
+  of(ReportMigration, () => ({
+    id: 'a',
+    source: 'kafka:9092',
+    isStart: true,
+    hasAgreed: false,
+    isReadOnly: false,
+    selected: [],
+    claimed: [],
+    problems: 0,
+    ageMs: -1,
+  })),
+  of(PromoteTopics, () => ({ topics: [], isEverything: false, isUndo: false })),
+  of(DescribeCopies, () => ({})),
   of(DescribeBalancer, () => ({})),
   of(DrainBroker, () => ({ brokerId: 77, isDraining: true })),
   of(UnregisterBroker, () => ({ brokerId: 77 })),

@@ -369,6 +369,33 @@ t.test(
   },
 )
 
+t.test('the states of copies apply on every broker and survive an image', async (t) => {
+  const copiedTopic = fc.constantFrom('a', 'b')
+  const migrations = fc.oneof(
+    command('reportMigration', {
+      id: fc.constantFrom('one', 'other'),
+      source: fc.constant('kafka:9092'),
+      isStart: fc.boolean(),
+      hasAgreed: fc.boolean(),
+      isReadOnly: rarely,
+      selected: listOf(copiedTopic),
+      claimed: listOf(copiedTopic),
+      isComplete: fc.boolean(),
+      asOfMs: fc.nat(3),
+      problems: fc.nat(1),
+    }),
+    command('promoteTopics', { topics: listOf(copiedTopic), isEverything: rarely, isUndo: fc.boolean() }),
+    command('markWritten', { topic: copiedTopic }),
+  )
+  assertAlwaysApplies(t, {
+    ...subject,
+    setup: [registration(1, newestLevel)],
+    commands: fc.oneof(migrations, migrations.map(forwarded)),
+    changeTypes: ['clusterFormed', 'levelFinalized', 'brokerRegistered', 'copiesChanged', 'copiesForgotten'],
+    runs: 20,
+  })
+})
+
 t.test('forwarding changes no command', async (t) => {
   const property = fc.property(mostly(commands, aclCommands), (command) => {
     const arrived = forwarded(command)

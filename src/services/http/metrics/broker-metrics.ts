@@ -130,6 +130,18 @@ export const storageMetrics: Metrics = [
     ({ status }) => status.scrubAgeMs() / 1000,
   ),
   gauge(
+    'lograft_copy_age_seconds',
+    ['source', 'state'],
+    'The copied topics have all records and offsets that their source had this long ago. Until the first complete copy, the time since the migration began. The state is copy, standby or agreed.',
+    ({ status }) => status.copies().map(({ source, state, ageMs }) => [{ source, state }, ageMs / 1000]),
+  ),
+  gauge(
+    'lograft_copy_problems',
+    ['source', 'state'],
+    'Problems that `lograft migrate` has last reported, such as a schema that it cannot copy.',
+    ({ status }) => status.copies().map(({ source, state, problems }) => [{ source, state }, problems]),
+  ),
+  gauge(
     'lograft_kept_copies',
     ['reason'],
     'Copies of logs in damaged/ and orphans/. Those with the reason loss or orphan wait for an operator.',

@@ -15,7 +15,7 @@ import type { PathParams } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
 import { needsSchemaRead, type SubjectPermission, subjectAccessOf } from './subject-access.ts'
 
-export type RegistryContext = Pick<HttpContext, 'schemas' | 'workers' | 'clock'>
+export type RegistryContext = Pick<HttpContext, 'schemas' | 'workers' | 'clock' | 'migrationFence'>
 
 export class RegistryCall {
   readonly caller: HttpCaller

@@ -2,11 +2,13 @@
  * The REST API of Confluent's schema registry.
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
  */
+
 import type { FastifyInstance } from 'fastify'
 import { RegistryError } from '../../registry/errors.ts'
 import { registryMediaType } from '../operations/registry-schemas.ts'
 import { omitFieldsForEarlierJavaClients } from './earlier-java-clients.ts'
 import { registryErrorOf, sendRegistryError } from './error-response.ts'
+import { fenceMigrationWrites } from './migration-writes.ts'
 import type { RegistryContext } from './registry-call.ts'
 import { schemaRoutes } from './schema-routes.ts'
 import { settingRoutes } from './setting-routes.ts'
@@ -28,6 +30,7 @@ export function registryRoutes(root: FastifyInstance, context: RegistryContext):
     })
     app.addHook('preHandler', async (_, reply) => void reply.type(registryMediaType))
     omitFieldsForEarlierJavaClients(app)
+    fenceMigrationWrites(app, context.migrationFence)
     subjectRoutes(app, context)
     schemaRoutes(app, context)
     settingRoutes(app, context)

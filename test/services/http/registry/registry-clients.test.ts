@@ -115,7 +115,11 @@ t.test('a first schema is compatible, and a mistake of the broker is none of the
   const fail = () => Promise.reject(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the partition has no leader'))
   const schemas = { read: fail, readUnless: fail, write: fail, recordLevel: levelOf(true) }
   const { clock } = nodeWorld()
-  registryRoutes(app, { schemas, clock, workers: new Workers({ clock }) })
+  const migrationFence = {
+    admit: async <T>(write: () => T | Promise<T>) => await write(),
+    isCopying: () => true,
+  }
+  registryRoutes(app, { schemas, clock, migrationFence, workers: new Workers({ clock }) })
   const answer = await app.inject({ method: 'POST', url: '/subjects/a/versions', payload: body })
   t.equal(answer.statusCode, 500)
   t.match(answer.json(), { error_code: 50001, message: /no leader/ })

@@ -1,0 +1,155 @@
+/**
+ * Refuses the writes of migrations that have ended, and the writes of clients to a standby. An API's access declaration
+ * names the resources of a request and builds its error response, so this guard runs that declaration with a veto.
+ */
+
+import { errorCode } from '../base/error-codes.ts'
+import type { Copies, MigrationRecord } from '../machines/cluster/copies.ts'
+import type { Permission } from '../protocol/acl.ts'
+import type { ConditionalProduce } from '../protocol/apis/conditional-produce.ts'
+import type { OffsetCommit } from '../protocol/apis/offset-commit.ts'
+import type { Produce } from '../protocol/apis/produce.ts'
+import { mayAppend, migrationOfVersion } from '../protocol/migrations.ts'
+import type { AnyApi, RequestOf } from '../protocol/notation.ts'
+import { isSnapshotsTopic, topicOfSnapshots } from '../protocol/snapshot-format.ts'
+import type { Guard, GuardContext, Handled } from './access.ts'
+import type { RequestContext } from './request-context.ts'
+
+type Write = 'import' | 'produce' | 'offsets' | 'settings' | 'other'
+
+/** The APIs with which a migration writes, and those with which a client would make a standby differ from its source. */
+const writes: { readonly [api: string]: Write } = {
+  ImportRecords: 'import',
+  Produce: 'produce',
+  ConditionalProduce: 'produce',
+  OffsetCommit: 'offsets',
+  AlterShareGroupOffsets: 'offsets',
+  CreateTopics: 'settings',
+  CreatePartitions: 'settings',
+  IncrementalAlterConfigs: 'settings',
+  CreateAcls: 'settings',
+  DeleteRecords: 'other',
+  AddPartitionsToTxn: 'other',
+  TxnOffsetCommit: 'other',
+  ShareGroupHeartbeat: 'other',
+}
+
+/** Returns the reason to refuse the part of a request that needs this permission, or null. */
+type Rule = (permission: Permission) => string | null
+type Handle<A extends AnyApi> = (request: RequestOf<A>, context: RequestContext) => Handled<A>
+
+/** Replaces the permissions of a request, which the authorizer has already checked, with a rule. */
+function contextUnder(rule: Rule, context: RequestContext): GuardContext {
+  return {
+    ...context,
+    permissions: {
+      check: () => true,
+      has: (permission) => rule(permission) === null,
+      hasOnAny: () => true,
+      isAdministrative: false,
+      reportChange() {},
+    },
+    veto(permission) {
+      const errorMessage = rule(permission)
+      return errorMessage === null ? null : { errorCode: errorCode('POLICY_VIOLATION'), errorMessage }
+    },
+  }
+}
+
+export function withCopyGuard<A extends AnyApi>(
+  api: A,
+  guard: Guard<A> | null,
+  handle: Handle<A>,
+): Handle<A> {
+  const write = writes[api.name]
+  if (write === undefined || guard === null) return handle
+  const handleUnder = (rule: Rule, request: RequestOf<A>, context: RequestContext): Handled<A> =>
+    guard(request, contextUnder(rule, context), (allowed) => handle(allowed, context))
+  return (request, context) => {
+    const { image, migrationFence } = context.broker
+    const id = migrationOfVersion(context.software.version)
+    if (id === null && !mayBeUnnamedMigration(write, request, context)) {
+      const { copy, standby, agreed } = image.copies.counts
+      if (copy + standby + agreed === 0) return handle(request, context)
+      return handleUnder(clientRule(write, context), request, context)
+    }
+    return migrationFence.admit(() => {
+      const { copies } = image
+      const migration = id === null ? undefined : copies.migrations.get(id)
+      const rule =
+        migration === undefined ? unnamedRule(write, copies) : migrationRule(write, copies, migration)
+      return handleUnder(rule, request, context)
+    })
+  }
+}
+
+function topicOf({ resourceType, resourceName }: Permission): string | null {
+  if (resourceType !== 'Topic') return null
+  return isSnapshotsTopic(resourceName) ? topicOfSnapshots(resourceName) : resourceName
+}
+
+const readOnly = 'the topic is a read-only standby until `lograft cluster promote`'
+
+function clientRule(write: Write, { broker }: RequestContext): Rule {
+  return (permission) => {
+    const topic = topicOf(permission)
+    if (topic === null) return null
+    const state = broker.image.copies.states.get(topic)
+    if (write === 'produce' && (state === 'copy' || state === 'agreed'))
+      broker.migrationFence.markWritten(topic)
+    // A standby's configs stay open, because a reassignment sets its throttles there.
+    const isConfig = write === 'settings' && permission.operation !== 'Alter'
+    return state === 'standby' && !isConfig ? readOnly : null
+  }
+}
+
+function migrationRule(write: Write, copies: Copies, migration: MigrationRecord): Rule {
+  const phase = copies.phaseOf(migration)
+  return (permission) => {
+    // A run begins with an empty import, before it reports to the target.
+    if (permission.operation === 'ClusterAction') return null
+    if (phase === 'ended') return 'this migration has ended, because its topics are live in the target'
+    const appends = write === 'offsets' || (write === 'import' && permission.operation !== 'Delete')
+    if (!appends && phase !== 'copying')
+      return 'this migration may only add records and offsets, because clients may have moved to the target'
+    const topic = topicOf(permission)
+    if (topic === null) return null
+    const state = copies.states.get(topic)
+    // The configs of a copy may refer to other topics, which need not be copies.
+    if (write === 'settings' && state === undefined) return null
+    return mayAppend(phase, state)
+      ? null
+      : 'the topic is not a copy, and belongs to the clients of the target'
+  }
+}
+
+/** A migration of release 0.7 does not name itself. Apart from its imports, it looks like any command of that release. */
+function mayBeUnnamedMigration(write: Write, request: unknown, context: RequestContext): boolean {
+  if (write === 'import') return true
+  const { clientId, software, broker } = context
+  if (clientId !== 'lograft-cli' || !software.version.startsWith('0.7.')) return false
+  if (write === 'other' || broker.image.copies.states.size === 0) return false
+  const { memberId = '', topicData = [], topicId = '' } = request as WriteFields
+  if (write !== 'produce') return memberId === ''
+  // A migration produces nothing but snapshots.
+  return [...topicData, { name: '', topicId }].some((topic) =>
+    isSnapshotsTopic(broker.image.topics.byId(topic.topicId)?.name ?? topic.name),
+  )
+}
+
+type WriteFields = Partial<
+  RequestOf<typeof OffsetCommit> & RequestOf<typeof Produce> & RequestOf<typeof ConditionalProduce>
+>
+
+function unnamedRule(write: Write, { states, counts }: Copies): Rule {
+  const ended =
+    'a migration has ended here, and this request may come from it: use the command of lograft 0.8 or later'
+  return (permission) => {
+    const topic = topicOf(permission)
+    if (topic === null)
+      return write === 'settings' && counts.agreed + counts.written + counts.promoted > 0 ? ended : null
+    const state = states.get(topic)
+    if (state === undefined) return permission.operation === 'Create' && counts.promoted > 0 ? ended : null
+    return state === 'copy' ? null : state === 'standby' ? readOnly : ended
+  }
+}
