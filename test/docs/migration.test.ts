@@ -10,7 +10,10 @@ import { quote, runPage } from './page-shell.ts'
 
 t.setTimeout(4 * patienceMs)
 
-const page = readFileSync(new URL('../../../docs/migration.md', import.meta.url), 'utf8')
+const read = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), 'utf8')
+/** standby.test.ts runs the section on standbys. */
+const page =
+  read('migration.md').replace(/^## A standby.*?(?=^## )/ms, '') + read('reference/mirror-maker.md')
 
 /** The topics and groups that the page supposes. */
 const before = `
@@ -62,6 +65,6 @@ t.test(
       lograft: `${quote(process.execPath)} ${quote(executable)} "$@"`,
       'connect-mirror-maker.sh': `java ${mirrorMaker.map(quote).join(' ')} "$@"`,
     }
-    t.equal(await runPage(t, local, programs, patienceMs), 7)
+    t.equal(await runPage(t, local, programs, patienceMs), 8)
   },
 )

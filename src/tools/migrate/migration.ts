@@ -1,9 +1,12 @@
 /** Runs a migration: as a single copy, a continuous copy, a dry run or a comparison (docs/reference/migrate.md). */
+
 import type { TopicPartition } from '../../../client/client.ts'
-import { findFeatureLevel } from '../../../client/internal.ts'
+import { findFeatureLevel, partitionName } from '../../../client/internal.ts'
 import { BoundedMap } from '../../base/maps.ts'
 import { findAclChanges } from './acls.ts'
+import { carryOver, partitionsBehind, readCheckpoint, type SourceCheckpoint } from './checkpoint.ts'
 import {
+  abridged,
   type Change,
   forEachResource,
   type MigrationFinding,
@@ -26,6 +29,7 @@ import { findSchemaChanges, wholeRegistry } from './schemas.ts'
 import type { NameSelection } from './selection.ts'
 import type { Side } from './side.ts'
 import { findSnapshotChanges } from './snapshots.ts'
+import { TargetState } from './target-state.ts'
 import {
   findForeignTopics,
   findTopicChanges,
@@ -41,6 +45,8 @@ export interface MigrationOptions {
   readonly topics: NameSelection
   readonly groups: NameSelection
   readonly copiesAcls: boolean
+  /** Whether the copied topics reject other writers until they are promoted. */
+  readonly isReadOnly?: boolean
   /** The replication factor of new topics; undefined for the target's default. */
   readonly replicationFactor: number | undefined
   /** If set, copying repeats at this interval until `signal` aborts. */
@@ -66,7 +72,17 @@ export interface MigrationOutcome {
  */
 const pauseFactor = 4
 const pauseMsMax = 30_000
+/** The pause between two checkpoints, unless reading one takes longer. A failover repeats the work since the last one. */
+const checkpointPauseMs = 250
+/** How long `--follow` waits for the records of a checkpoint before it reads a newer one, and how often it looks. */
+const checkpointWaitMs = 3000
+const checkpointPollMs = 50
+/** How often `--follow` tells the target the age of the copy. */
+const reportPauseMs = 2000
 const groupsRememberedMax = 100_000
+
+/** A step that `--follow` repeats. It resolves with its present notes and problems. */
+type Part = () => Promise<Remark[]>
 
 const isChange = (finding: MigrationFinding): finding is Change => finding.type === 'change'
 const isProblem = ({ type }: MigrationFinding): boolean => type === 'problem'
@@ -87,12 +103,38 @@ export class Migration {
   #comparison: MigrationProgress['comparison'] = null
   /** Whether the last copy of the ACLs has succeeded, or the user has chosen not to copy ACLs. */
   #isProtected = false
+  readonly #targetState: TargetState
+  readonly #log = new RemarkLog()
+  /** The oldest checkpoint whose records are still being copied. Without it, a copy that lags would never reach one. */
+  #awaited: SourceCheckpoint | null = null
+  /** The latest checkpoint whose records are copied. */
+  #reached: Pick<SourceCheckpoint, 'atMs' | 'starts'> = { atMs: -Infinity, starts: new Map() }
+  /** The time of the latest checkpoint whose offsets are committed too. */
+  #completeAsOfMs = -Infinity
+  /** The notes and problems of the last commit, which last while the next one waits. */
+  #groupRemarks: Remark[] = []
 
   constructor(options: MigrationOptions) {
     const { source, target, signal } = options
     this.#options = options
     const follow = options.followIntervalMs !== undefined
-    this.#copier = new RecordCopier({ source: source.cluster, target: target.cluster, follow, signal })
+    this.#copier = new RecordCopier({
+      source: source.cluster,
+      target: target.cluster,
+      follow,
+      signal,
+      deletableEnd: (partition) => {
+        if (this.#targetState.phase !== 'copying') return null
+        return follow ? (this.#reached.starts.get(partitionName(partition)) ?? 0) : Infinity
+      },
+    })
+    this.#targetState = new TargetState({
+      source,
+      target,
+      copier: this.#copier,
+      isReadOnly: options.isReadOnly === true,
+      health: () => ({ asOfMs: this.#completeAsOfMs, problems: this.#log.problems.length }),
+    })
     this.#groups = new Groups(source, target, options.groups)
   }
 
@@ -102,13 +144,18 @@ export class Migration {
 
   /**
    * Copies the records up to the source's current end offsets, and then compares the clusters.
-   * @throws SideError if a cluster cannot be used at all
+   * @throws SideError if a cluster cannot be used at all; MigrationRefused
    */
   async copy(): Promise<MigrationOutcome> {
     await this.#checkTarget()
+    // While producers write, the run reaches only a checkpoint from before its start. A failure is reported below.
+    await orProblem(wholeCluster, async () => {
+      this.#awaited = await this.#readCheckpoint()
+      return []
+    })
     const failures = [...(await this.#copyAclsAndTopics()), ...(await this.#copySchemas())]
     await this.#copier.finished()
-    failures.push(...(await this.#copyPositions()))
+    failures.push(...(await this.#copyOffsets()), ...(await this.#copySnapshots()))
     const outcome = await this.#inspect('compacted')
     const causes = new Map(failures.filter(isProblem).map((one) => [resourceKey(one), one]))
     const stopped = this.#recordRemarks()
@@ -118,8 +165,15 @@ export class Migration {
     const findings = outcome.findings
       .filter((one) => !isStopped.has(resourceKey(one)))
       .map((one) => (isChange(one) ? (causes.get(resourceKey(one)) ?? difference(one)) : one))
-    const notes = failures.filter((one) => one === waitsForAcls)
-    return { ...outcome, findings: [...new Set(findings), ...stopped, ...notes] }
+    const remarks = [...new Set(findings), ...stopped]
+    const problems = remarks.filter(isProblem).length
+    await this.#targetState.report({ hasAgreed: problems === 0, problems })
+    // What has failed for the whole cluster explains the differences.
+    const said = new Set(remarks.map(({ message }) => message))
+    const reasons = failures.filter(
+      ({ kind, message }) => problems > 0 && kind === 'cluster' && !said.has(message),
+    )
+    return { ...outcome, findings: [...remarks, ...reasons] }
   }
 
   /**
@@ -142,42 +196,66 @@ export class Migration {
 
   /**
    * Copies continuously until `options.signal` aborts, and returns the problems that remain.
-   * @throws SideError if a cluster cannot be used at all
+   * @throws SideError if a cluster cannot be used at all; MigrationRefused when the migration has ended
    */
   async follow(): Promise<Remark[]> {
     await this.#checkTarget()
-    const parts = [
-      () => this.#copyAclsAndTopics(),
-      () => this.#copySchemas(),
-      () => this.#copyPositions(),
-      async () => this.#recordRemarks(),
-      () => this.#hidden(),
-    ]
-    const log = new RemarkLog()
-    const runPart = async (part: () => Promise<Remark[]>): Promise<void> => {
-      for (const remark of log.update(part, await part())) await this.#options.report(remark)
+    const { signal, followIntervalMs = 0 } = this.#options
+    const relaxed = (tookMs: number) => Math.max(followIntervalMs, Math.min(pauseFactor * tookMs, pauseMsMax))
+    const close = (tookMs: number) => Math.max(checkpointPauseMs, Math.min(tookMs, checkpointWaitMs))
+    const run = async (part: Part): Promise<void> => {
+      for (const remark of this.#log.update(part, await part())) await this.#options.report(remark)
     }
+    const repeat = async (part: Part, pauseAfter: (tookMs: number) => number, firstPauseMs = 0) => {
+      for (let pauseMs = firstPauseMs; !signal.aborted; ) {
+        await this.#sleep(pauseMs)
+        const startMs = this.#nowMs
+        await run(part)
+        pauseMs = pauseAfter(this.#nowMs - startMs)
+      }
+    }
+    const [topics, schemas] = [() => this.#copyAclsAndTopics(), () => this.#copySchemas()]
+    const report = () => orProblem(wholeCluster, () => this.#targetState.report().then(() => []))
     try {
-      // Run the `parts` once in order, because each depends on the earlier ones. Then they repeat independently.
-      for (const part of parts) await runPart(part)
-      const repetitions = parts.map((part) => this.#repeat(() => runPart(part)))
-      await Promise.all([...repetitions, runPart(() => this.#leftBehind())])
+      // The other parts depend on these two. Afterwards, all repeat independently.
+      await run(topics)
+      await run(schemas)
+      await Promise.all([
+        repeat(topics, relaxed, followIntervalMs),
+        repeat(schemas, relaxed, followIntervalMs),
+        repeat(() => this.#copyOffsets(), close),
+        repeat(() => this.#copySnapshots(), relaxed),
+        repeat(async () => this.#recordRemarks(), relaxed),
+        repeat(() => this.#hidden(), relaxed),
+        repeat(report, () => Math.min(followIntervalMs, reportPauseMs)),
+        run(() => this.#leftBehind()),
+      ])
     } catch (error) {
-      if (!this.#options.signal.aborted) throw error
+      if (!signal.aborted) throw error
     }
-    return log.problems
+    return this.#log.problems
   }
 
-  async #repeat(work: () => Promise<void>): Promise<void> {
-    const { source, signal, followIntervalMs = 0 } = this.#options
-    const { clock } = source.cluster
-    for (let tookMs = 0; !signal.aborted; ) {
-      const pauseMs = Math.max(followIntervalMs, Math.min(pauseFactor * tookMs, pauseMsMax))
-      await source.cluster.runInScope('migrate', { signal }, ({ scope }) => scope.sleep(pauseMs))
-      const startMs = clock.monotonic()
-      await work()
-      tookMs = clock.monotonic() - startMs
-    }
+  get #isFollowing(): boolean {
+    return this.#options.followIntervalMs !== undefined
+  }
+
+  /**
+   * Whether to copy topics, configs, ACLs, snapshots and schemas. A target without a record of the migration cannot tell
+   * a switch from a topic that only has the same name, so a single run, which nobody can have forgotten, continues.
+   */
+  get #copiesSettings(): boolean {
+    const { phase, isRecorded } = this.#targetState
+    return phase === 'copying' || (!isRecorded && !this.#isFollowing)
+  }
+
+  get #nowMs(): number {
+    return this.#options.source.cluster.clock.monotonic()
+  }
+
+  #sleep(ms: number): Promise<void> {
+    const { source, signal } = this.#options
+    return source.cluster.runInScope('migrate', { signal }, ({ scope }) => scope.sleep(ms))
   }
 
   #checkTarget(): Promise<void> {
@@ -187,7 +265,9 @@ export class Migration {
   }
 
   async #copySchemas(): Promise<Remark[]> {
-    return this.#isProtected ? this.#apply(await this.#schemaFindings(), 'in order') : []
+    return this.#isProtected && this.#copiesSettings
+      ? this.#apply(await this.#schemaFindings(), 'in order')
+      : []
   }
 
   /**
@@ -197,6 +277,14 @@ export class Migration {
   #copyAclsAndTopics(): Promise<Remark[]> {
     return orProblem(wholeCluster, async () => {
       const list = await this.#listTopics()
+      await this.#targetState.claim(list)
+      if (!this.#copiesSettings) {
+        // The records of a topic whose configs differ might be compacted or deleted, so its copy does not start.
+        const findings = await this.#topicFindings(list)
+        const unready = new Set(findings.filter(({ type }) => type !== 'note').map(resourceKey))
+        this.#copier.add(sharedPartitions(list.pairs.filter((pair) => !unready.has(resourceKey(pair)))))
+        return this.#targetState.remarks
+      }
       const remarks = await this.#apply(await this.#aclFindings(list), 'in order')
       this.#isProtected = !remarks.some((one) => isProblem(one) && one.kind === 'cluster')
       return [...remarks, ...(this.#isProtected ? await this.#copyTopics(list) : [waitsForAcls])]
@@ -224,21 +312,64 @@ export class Migration {
     return remarks
   }
 
+  #readCheckpoint(): Promise<SourceCheckpoint> {
+    return readCheckpoint(this.#options.source, this.#groups, () => this.#listTopics())
+  }
+
+  /** Reads a checkpoint, and commits the newest one whose records are copied. */
+  #copyOffsets(): Promise<Remark[]> {
+    const behind = (checkpoint: SourceCheckpoint) => partitionsBehind(checkpoint, this.#copier.progress())
+    return orProblem(wholeCluster, async () => {
+      const latest = await this.#readCheckpoint()
+      const oldest = this.#awaited === null ? latest : carryOver(this.#awaited, latest)
+      const endMs = this.#nowMs + (this.#isFollowing ? checkpointWaitMs : 0)
+      while (this.#nowMs < endMs && behind(oldest).length > 0) await this.#sleep(checkpointPollMs)
+      const reached = [latest, oldest].find((checkpoint) => behind(checkpoint).length === 0)
+      this.#awaited = reached === undefined ? oldest : reached === latest ? null : latest
+      if (reached !== undefined) {
+        this.#groupRemarks = await this.#commit(reached)
+        return this.#groupRemarks
+      }
+      const note = `the offsets of groups wait for the earlier records of ${abridged(behind(oldest))}`
+      return [...this.#groupRemarks, noteOn(wholeCluster, note)]
+    })
+  }
+
+  async #commit({ atMs, groups, list, starts }: SourceCheckpoint): Promise<Remark[]> {
+    await this.#targetState.watchProducers(list)
+    const progress = this.#copier.progress().filter(({ topic }) => this.#targetState.mayAppend(topic))
+    const readOnly = new Set(
+      progress.filter(({ topic }) => this.#targetState.isReadOnly(topic)).map(partitionName),
+    )
+    const ranges = new Map(
+      [...copiedRanges(progress)].map(([name, range]) => [
+        name,
+        { ...range, isReadOnly: readOnly.has(name) },
+      ]),
+    )
+    const pairs = this.#copiesSettings ? groups.pairs : groups.pairs.map((pair) => ({ ...pair, configs: [] }))
+    const findings = this.#groups.plan({ ...groups, pairs }, ranges)
+    const failures = await this.#apply(findings.filter(isChange), 'concurrently')
+    this.#reached = { atMs, starts }
+    if (![...failures, ...groups.remarks, ...list.remarks].some(isProblem)) this.#completeAsOfMs = atMs
+    return [...findings.filter((one): one is Remark => !isChange(one)), ...failures]
+  }
+
   /**
-   * Copies the group offsets, and then the snapshots (an application's saved state at an offset). Saving a snapshot may
-   * make the target delete the records before that offset. The target can keep a group's unread records only if it
-   * already has the group's offsets.
+   * Copies the snapshots (an application's saved state at an offset). They follow a later checkpoint, because a snapshot
+   * marks work as done too, and lets the target delete the records that no known group still needs.
    */
-  #copyPositions(): Promise<Remark[]> {
+  #copySnapshots(): Promise<Remark[]> {
     const { source, target } = this.#options
     return orProblem(wholeCluster, async () => {
+      const untilCheckpoint = async (sinceMs: number): Promise<void> => {
+        while (this.#isFollowing && this.#reached.atMs < sinceMs) await this.#sleep(checkpointPauseMs)
+      }
+      await untilCheckpoint(0)
       const { pairs } = await this.#listTopics()
-      const groups = await this.#groups.read(pairs.map(({ name }) => name))
-      const ranges = copiedRanges(this.#copier.progress())
-      return [
-        ...(await this.#apply(this.#groups.plan(groups, ranges), 'concurrently')),
-        ...(await this.#apply(await findSnapshotChanges(source, target, pairs, ranges), 'in order')),
-      ]
+      const findings = await findSnapshotChanges(source, target, pairs, copiedRanges(this.#copier.progress()))
+      if (findings.some(isChange)) await untilCheckpoint(this.#nowMs)
+      return this.#copiesSettings ? this.#apply(findings, 'in order') : []
     })
   }
 
@@ -358,8 +489,7 @@ export class Migration {
   }
 
   #recordRemarks(): Remark[] {
-    const isFollowing = this.#options.followIntervalMs !== undefined
-    return this.#copier.progress().flatMap((one) => remarksOn(one, isFollowing))
+    return this.#copier.progress().flatMap((one) => remarksOn(one, this.#isFollowing))
   }
 }
 

@@ -26,6 +26,8 @@ export interface CopiedRange {
   readonly sourceEnd: number
   /** The target's log start offset, if the target has deleted records that the source still has. */
   readonly earlyDeletionEnd?: number
+  /** Whether the target rejects the commits of consumers, so that all its offsets are copies. */
+  readonly isReadOnly?: boolean
 }
 
 export interface OffsetPlan {
@@ -53,7 +55,10 @@ export function planOffsets(
     // offset's metadata in that case, because the metadata belongs to the original offset.
     const wanted =
       offset.offset <= range.copiedEnd ? offset : { ...offset, offset: range.copiedEnd, metadata: '' }
-    const verdict = verdictOn(offset, wanted, present.get(name), target)
+    const verdict =
+      range.isReadOnly === true
+        ? standbyVerdictOn(wanted, present.get(name), target)
+        : verdictOn(offset, wanted, present.get(name), target)
     const text = `${name} (source ${offset.offset}, target ${present.get(name)?.offset ?? 'none'})`
     const skips = wanted.offset >= 0 && wanted.offset < (range.earlyDeletionEnd ?? 0)
     return { name, wanted, verdict, text, skips, isPastEnd: offset.offset > range.sourceEnd }
@@ -104,6 +109,15 @@ export function planOffsets(
       ),
     ],
   }
+}
+
+function standbyVerdictOn(
+  wanted: GroupOffset,
+  present: GroupOffset | undefined,
+  { state }: TargetGroup,
+): Verdict {
+  if (present?.offset === wanted.offset && present.metadata === wanted.metadata) return 'equal'
+  return state === 'active' ? 'occupied' : 'commit'
 }
 
 function verdictOn(

@@ -2,9 +2,11 @@
  * Plans the copy of a schema registry. It reads subject by subject, because not all registries can list their schemas.
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
  */
+
 import { isDeepStrictEqual } from 'node:util'
 import { RegistryFailed, type SchemaReference } from '../../../client/client.ts'
 import { blankComments } from '../../base/json-comments.ts'
+import { migrationParameter } from '../../protocol/migrations.ts'
 import { storedConfigOf } from '../../services/registry/setting-values.ts'
 import { anyContext, contextOf, joinSubject, parseSubject } from '../../services/registry/subject-names.ts'
 import {
@@ -77,8 +79,14 @@ const pathOf = (root: string, scope: string): string =>
   scope === '' ? root : `${root}/${encodeURIComponent(scope)}`
 
 function send<T>(side: Side, method: string, path: string, body?: object): Promise<T> {
-  const right = `the right to ${method} ${path} in its registry`
+  const right = `the right to ${method} ${path.split('?')[0]} in its registry`
   return side.call(right, async () => (await side.registry?.request(method, path, body)) as T)
+}
+
+/** Sends a change in the name of the migration, so that the target refuses it after a promotion. */
+function write(target: Side, method: string, path: string, body?: object): Promise<unknown> {
+  const query = `${path.includes('?') ? '&' : '?'}${migrationParameter}=${target.migrationId}`
+  return send(target, method, target.migrationId === null ? path : path + query, body)
 }
 
 /** Sends a GET request. Resolves with null if the resource does not exist, or the registry lacks the route. */
@@ -146,7 +154,7 @@ function conflict({ subject, version, id }: StoredVersion, other: StoredVersion)
 
 function softDeletion(target: Side, { subject, version }: StoredVersion): MigrationFinding {
   return changeTo(resourceOf(subject), `soft-delete version ${version}`, () =>
-    send(target, 'DELETE', `${pathOf('/subjects', subject)}/versions/${version}`),
+    write(target, 'DELETE', `${pathOf('/subjects', subject)}/versions/${version}`),
   )
 }
 
@@ -159,10 +167,11 @@ function importOf(target: Side, stored: StoredVersion): MigrationFinding {
   const modePath = pathOf('/mode', subject)
   return changeTo(resourceOf(subject), `import version ${version} with id ${id}`, async () => {
     const before = await find<{ mode: string }>(target, modePath)
-    await send(target, 'PUT', `${modePath}?force=true`, { mode: 'IMPORT' })
+    await write(target, 'PUT', `${modePath}?force=true`, { mode: 'IMPORT' })
     try {
-      await send(target, 'POST', `${pathOf('/subjects', subject)}/versions`, stored)
+      await write(target, 'POST', `${pathOf('/subjects', subject)}/versions`, stored)
     } finally {
+      // These requests do not name the migration, because a promotion must not leave the subject in IMPORT mode.
       if (before === null || before.mode === 'IMPORT') await send(target, 'DELETE', modePath)
       else await send(target, 'PUT', modePath, before)
     }
@@ -172,7 +181,7 @@ function importOf(target: Side, stored: StoredVersion): MigrationFinding {
 async function interruptedImport(target: Side, subject: string): Promise<MigrationFinding[]> {
   const path = pathOf('/mode', subject)
   if ((await find<Fields>(target, path))?.mode !== 'IMPORT') return []
-  return [changeTo(resourceOf(subject), 'leave the import mode', () => send(target, 'DELETE', path))]
+  return [changeTo(resourceOf(subject), 'leave the import mode', () => write(target, 'DELETE', path))]
 }
 
 /** Orders the versions by id, except that each version comes after the versions that it references. */
@@ -213,7 +222,7 @@ async function configChanges(source: Side, target: Side, scope: string): Promise
   )
   return [
     ...findings,
-    changeTo(resourceOf(scope), `set ${named.join(', ')}`, () => send(target, 'PUT', path, wanted)),
+    changeTo(resourceOf(scope), `set ${named.join(', ')}`, () => write(target, 'PUT', path, wanted)),
   ]
 }
 

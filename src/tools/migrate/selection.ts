@@ -2,6 +2,7 @@
 export class NameSelection {
   /** The patterns to include. An empty list selects all names. */
   readonly included: readonly string[]
+  readonly excluded: readonly string[]
   readonly isEverything: boolean
   /** The patterns that contain a wildcard, and so may match names that the user has not listed. */
   readonly wildcards: readonly string[]
@@ -10,6 +11,7 @@ export class NameSelection {
 
   constructor(included: readonly string[] = [], excluded: readonly string[] = []) {
     this.included = included
+    this.excluded = excluded
     this.isEverything = included.length + excluded.length === 0
     const patterns = included.length === 0 ? ['*'] : included
     this.wildcards = excluded.includes('*') ? [] : patterns.filter((pattern) => pattern.includes('*'))

@@ -7,6 +7,7 @@ import {
   type SchemaRegistry,
 } from '../../../client/client.ts'
 import { Admin, Cluster, Snapshots } from '../../../client/internal.ts'
+import { migrationOfVersion } from '../../protocol/migrations.ts'
 
 export class SideError extends Error {
   override name = 'SideError'
@@ -42,6 +43,11 @@ export class Side {
     this.snapshots = new Snapshots(options.cluster)
     this.registry = options.registry
     this.#options = options
+  }
+
+  /** The migration that the connections name (`migrationSettings`); null for the source, and for a run that only reads. */
+  get migrationId(): string | null {
+    return migrationOfVersion(this.cluster.settings.softwareVersion)
   }
 
   /**

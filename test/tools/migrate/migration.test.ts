@@ -1,56 +1,14 @@
 // @slow
-import t, { type Test } from 'tap'
-import { Admin, Cluster, commitOffsets, outsideGroup } from '../../../client/internal.ts'
+
+import t from 'tap'
+import { Admin, Cluster } from '../../../client/internal.ts'
 import { WaitList } from '../../../src/io/waiting.ts'
 import type { ClusterOptions } from '../../../src/testkit/embedded/embedded.ts'
-import type { MigrationFinding } from '../../../src/tools/migrate/findings.ts'
-import { Migration, type MigrationOptions } from '../../../src/tools/migrate/migration.ts'
+import { Importer } from '../../../src/tools/migrate/records/importer.ts'
 import { NameSelection } from '../../../src/tools/migrate/selection.ts'
-import { Side as MigrationSide } from '../../../src/tools/migrate/side.ts'
 import { until } from '../../support/until.ts'
-import { compacted, expectSame, first, type Side, type Sides, startSides, topic } from './records/fixture.ts'
-
-function migrationOf({ source, target }: Sides, options: Partial<MigrationOptions> = {}): Migration {
-  const { signal = new AbortController().signal } = options
-  const sideOf = (name: 'source' | 'target', { cluster }: Side) =>
-    new MigrationSide({ name, cluster, registry: null, signal, explain: ({ message }) => message })
-  return new Migration({
-    source: sideOf('source', source),
-    target: sideOf('target', target),
-    topics: new NameSelection(),
-    groups: new NameSelection(),
-    copiesAcls: true,
-    replicationFactor: undefined,
-    followIntervalMs: undefined,
-    report: async () => {},
-    signal,
-    ...options,
-  })
-}
-
-const textOf = (findings: readonly MigrationFinding[]): string =>
-  findings.map(({ type, kind, name, message }) => `${type}: ${kind} ${name}: ${message}`).join('\n')
-
-/** Runs the migration once, and resolves with a line for each note and problem. */
-const migrate = async (sides: Sides, options: Partial<MigrationOptions> = {}) =>
-  textOf((await migrationOf(sides, options).copy()).findings)
-
-/** Runs a migration that keeps copying from the source until the test ends. */
-function follow(t: Test, sides: Sides) {
-  const controller = new AbortController()
-  const reported: MigrationFinding[] = []
-  const report = async (finding: MigrationFinding) => void reported.push(finding)
-  const migration = migrationOf(sides, { followIntervalMs: 50, signal: controller.signal, report })
-  const ended = migration.follow()
-  t.teardown(async () => {
-    controller.abort()
-    await ended
-  })
-  return { migration, output: () => textOf(reported) }
-}
-
-const commit = ({ cluster }: Side, group: string, offset: number) =>
-  cluster.retry('commit', () => commitOffsets(cluster, outsideGroup(group), [{ ...first, offset }]))
+import { commit, follow, migrate, migratingCluster, migrationOf, textOf } from './fixture.ts'
+import { compacted, expectSame, first, type Side, startSides, topic } from './records/fixture.ts'
 
 type Acls = NonNullable<NonNullable<ClusterOptions['security']>['acls']>
 
@@ -111,7 +69,7 @@ t.test('a run after the switch deletes no records of a topic that producers writ
   await migrate(sides)
   await sides.target.send(['after the switch'], 1)
   await sides.source.admin.deleteRecords([{ ...first, before: 2 }])
-  t.match(await migrate(sides), /problem: partition orders-1: .*not copied from the source/)
+  await t.rejects(migrate(sides), /orders was written to/)
   t.strictSame(await sides.target.offsets(), [0, 1])
 })
 
@@ -144,19 +102,16 @@ t.test('a selection that leaves no topic is a problem', async (t) => {
   t.match(await migrate(sides, { topics: new NameSelection([topic], ['ord*']) }), /problem: .*no topic/)
 })
 
-t.test('a standby notices changes to an idle partition, and fills a topic that was deleted', async (t) => {
+t.test('a standby fills a topic that was deleted', async (t) => {
   const sides = await startSides(t)
   await sides.source.send(['a', 'b'])
-  const { migration, output } = follow(t, sides)
+  const { migration } = follow(t, sides)
   const refill = async (records: number) => {
     await sides.target.admin.deleteTopics([topic])
     await until('the records are copied again', () => migration.progress().records === records)
   }
   await until('the records are copied', () => migration.progress().records === 2)
   await refill(4)
-  await sides.target.send(['own'])
-  await until('the record is reported', () => output().includes('not copied from the source'))
-  await refill(6)
   await expectSame(t, sides)
 })
 
@@ -289,7 +244,8 @@ t.test('every later run finds a missed tombstone that the copy has passed', asyn
   await sides.source.send(['d=1'])
   await sides.from.clock.advance('2m')
   // Move the target's end offset just past the source's tombstone, as if an earlier migration had been killed there.
-  await sides.target.import([], 3)
+  const skip = { expectedEnd: 2, endOffset: 3, logStartOffset: 0, records: [] }
+  await new Importer(migratingCluster(sides)).import(await sides.target.open(), skip)
   t.match(await migrate(sides), /problem: partition orders-0: .*removed the tombstone/)
   const { output } = follow(t, sides)
   await until('a following copy finds it too', () => output().includes('removed the tombstone'))

@@ -1,4 +1,5 @@
 /** `lograft cluster status` */
+
 import {
   type BalancerDescription,
   type ClientOptions,
@@ -23,6 +24,7 @@ import {
 import { sharingHost } from '../../../base/hosts.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { countSpace, hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
+import { copyLines, describeCopies } from '../copies.ts'
 import { CommandError } from '../errors.ts'
 import { findFailingUploads, printFailingUploads } from '../failing-uploads.ts'
 import { brokerNames, count, nullIfUnknown } from '../format.ts'
@@ -97,14 +99,17 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
   const failingUploads = await findFailingUploads(controller, partitionsOf(tiered))
   const full = status.brokers.filter(({ isOutOfSpace }) => isOutOfSpace).map(({ nodeId }) => nodeId)
   const fullBrokers = await findFullBrokers(options, full, flags)
+  const copies = (await connections.bestEffort(describeCopies)) ?? []
   const summary = process.stdout.isTTY ? describeStart(status, balancer) : null
   if (flags.json === true)
-    await printJson({ ...status, failingUploads, fullBrokers, isHealthy: problems.length === 0 })
+    await printJson({ ...status, failingUploads, fullBrokers, copies, isHealthy: problems.length === 0 })
   else if (summary !== null) await print(summary)
   else {
     await printStatus(status)
     await printFailingUploads(failingUploads)
     await printFullBrokers(fullBrokers)
+    const lines = copyLines(copies)
+    if (lines.length > 0) await print(['', ...lines])
   }
   if (flags.check === true && problems.length > 0)
     throw new CommandError(`the cluster is not healthy: ${problems.join(', ')}`)

@@ -1,4 +1,5 @@
 /** Runs `lograft migrate`. */
+
 import { type ClientOptions, KafkaError, type SchemaRegistry } from '../../../../client/client.ts'
 import { Cluster, settingsOf } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
@@ -6,6 +7,7 @@ import { findMixUp } from '../../migrate/distinct-clusters.ts'
 import { Migration } from '../../migrate/migration.ts'
 import { NameSelection } from '../../migrate/selection.ts'
 import { Side, SideError } from '../../migrate/side.ts'
+import { MigrationRefused, migrationSettings } from '../../migrate/target-state.ts'
 import { isReservedTopic } from '../../migrate/topics.ts'
 import { type ClusterChoice, chooseCluster, describeChoice } from '../contexts/cluster-choice.ts'
 import { CommandError, NoRegistry, UsageError } from '../errors.ts'
@@ -34,6 +36,7 @@ interface MigrateFlags extends ClientFlags {
   readonly schemas: boolean
   readonly replicationFactor?: number
   readonly follow?: boolean
+  readonly readOnly?: boolean
   readonly interval?: number
   readonly dryRun?: boolean
   readonly check?: boolean
@@ -128,16 +131,21 @@ async function targetRegistry(findRegistry: RegistryFinder): Promise<SchemaRegis
 
 async function migrate(flags: MigrateFlags, sourceAccess: Access, targetAccess: Access): Promise<void> {
   const signal = interruptSignal()
-  const open = (name: 'source' | 'target', { options, registry, explain }: Access) =>
-    new Side({ name, cluster: new Cluster(settingsOf(options)), registry, signal, explain })
-  const [source, target] = [open('source', sourceAccess), open('target', targetAccess)]
+  const topics = new NameSelection(flags.topic, flags.excludeTopic)
+  const open = (name: 'source' | 'target', { registry, explain }: Access, settings: Cluster['settings']) =>
+    new Side({ name, cluster: new Cluster(settings), registry, signal, explain })
+  const [from, to] = [settingsOf(sourceAccess.options), settingsOf(targetAccess.options)]
+  const onlyReads = flags.dryRun === true || flags.check === true
+  const source = open('source', sourceAccess, from)
+  const target = open('target', targetAccess, onlyReads ? to : migrationSettings(from, to, topics))
   const output = new MigrationOutput(flags.json === true)
   const migration = new Migration({
     source,
     target,
-    topics: new NameSelection(flags.topic, flags.excludeTopic),
+    topics,
     groups: new NameSelection(flags.group, flags.excludeGroup),
     copiesAcls: flags.acls,
+    isReadOnly: flags.readOnly === true,
     replicationFactor: flags.replicationFactor,
     followIntervalMs: flags.follow === true ? (flags.interval ?? defaultIntervalMs) : undefined,
     signal,
@@ -157,7 +165,9 @@ async function migrate(flags: MigrateFlags, sourceAccess: Access, targetAccess: 
     if (error instanceof CommandError) throw error
     if (signal.aborted)
       throw new CommandError('interrupted before both sides were compared: run the command again')
-    throw error instanceof SideError ? new CommandError(error.message) : error
+    throw error instanceof SideError || error instanceof MigrationRefused
+      ? new CommandError(error.message)
+      : error
   } finally {
     clearInterval(timer)
     output.clear()

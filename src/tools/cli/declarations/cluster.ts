@@ -4,6 +4,7 @@ import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
 import { addClientFlags, yesOption } from './client-flags.ts'
 import { changesWith } from './effect.ts'
+import { collectTopics } from './migrate.ts'
 
 export function addCluster(root: Command): void {
   const cluster = root.command('cluster').description('Show the cluster, move partitions and leaders.')
@@ -111,8 +112,24 @@ Until the level is finalized, the cluster can be rolled back to its previous rel
 Afterwards, older releases refuse the data directories; this cannot be undone.`,
     )
     .action(async (options) => (await import('../commands/cluster-upgrade.ts')).runClusterUpgrade(options))
+  addClusterPromote(cluster)
   addClusterRecover(cluster)
   addClusterFork(cluster)
+}
+
+function addClusterPromote(cluster: Command): void {
+  addClientFlags(cluster.command('promote'), 'changes')
+    .description('End the migrations into this cluster, and let clients write to its copied topics.')
+    .option('--topic <TOPIC>', 'promote only these topics; * is any text; may be repeated', collectTopics)
+    .option('--undo', 'let migrations change the topics again')
+    .addOption(yesOption())
+    .addHelpText(
+      'after',
+      `
+The source is not needed. Afterwards the brokers refuse every lograft migrate for these topics, also
+one that is still running or is started again.`,
+    )
+    .action(async (options) => (await import('../commands/cluster-promote.ts')).runClusterPromote(options))
 }
 
 /** The commands that describe single brokers. */

@@ -44,9 +44,10 @@ export function addMigrate(root: Command): void {
     .addOption(new Option('--follow', 'keep copying until SIGINT or SIGTERM').conflicts(['dryRun', 'check']))
     .option(
       '--interval <DURATION>',
-      'with --follow, the pause between two copies of all but records (default: 5s)',
+      'with --follow, the pause between two copies of all but records and offsets (default: 5s)',
       parseInterval,
     )
+    .option('--read-only', 'make the copied topics reject other writers until lograft cluster promote')
     .addOption(new Option('--dry-run', 'print the plan, and change nothing').conflicts('check'))
     .option('--check', 'only compare, including the contents of all records')
     .addHelpText(
@@ -61,7 +62,7 @@ is run again.`,
     .action(async (options) => (await import('../commands/migrate.ts')).runMigrate(options))
 }
 
-function collectTopics(text: string, previous: readonly string[] = []): string[] {
+export function collectTopics(text: string, previous: readonly string[] = []): string[] {
   const patterns = text.split(',').map((part) => part.trim())
   if (patterns.every((pattern) => /^[\w.*-]+$/.test(pattern))) return [...previous, ...patterns]
   throw new InvalidArgumentError(

@@ -14,6 +14,8 @@ export interface CopyContext {
   /** Fetches the records to copy. */
   readonly fetcher: Fetcher
   readonly importer: Importer
+  /** The offset below which the source's deletions may be copied; null if the target's log start must not move at all. */
+  readonly deletableEnd: (partition: TopicPartition) => number | null
   /** These semaphores limit the concurrent calls of `verifyCopy` and `compareContents`, to bound their memory. */
   readonly verifications: Semaphore
   readonly comparisons: Semaphore

@@ -5,7 +5,6 @@
 import type { TopicPartition } from '../../../../client/client.ts'
 import { sizeOf } from '../../../base/bytes.ts'
 import { sumOf } from '../../../base/sum.ts'
-import { WaitList } from '../../../io/waiting.ts'
 import { importedOffsetsMax } from '../../../protocol/apis/import-records.ts'
 import { baseOffset, nextOffset, recordCount } from '../../../records/batch.ts'
 import { openTransaction } from './compare-partition.ts'
@@ -13,17 +12,20 @@ import { compareContents, type LogPair } from './compare-records.ts'
 import { type CopyContext, openLogs, Retries } from './copy-context.ts'
 import { type FetchOutcome, responseBytesMax } from './fetcher.ts'
 import { stampOrigin, topicHashOf } from './origin.ts'
-import { needing, type PartitionProgress } from './reports.ts'
+import { type CopyProblem, needing, type PartitionProgress } from './reports.ts'
 import { verifyCopy } from './verify-copy.ts'
 
 /** The polling interval for partitions that have caught up. All such partitions are fetched at the same time. */
 const pollMs = 250
 /** In `--follow` mode, how often an idle partition checks whether another writer has changed the target. */
 const targetCheckMs = 1000
-/** How long a one-time copy waits for an open transaction in the source to end. */
+/** How long an open transaction in the source may hold the copy back before that is a problem. */
 const transactionWaitMs = 10_000
 /** In `--follow` mode, a partition counts as caught up for this long after the source's end offset was last read. */
 const staleMs = 3000
+/** The longest pauses of `--follow` after a refused request, and after a difference, whose check may read both logs. */
+const failurePauseMsMax = 5000
+const differencePauseMsMax = 600_000
 
 export class PartitionMirror {
   readonly progress: { -readonly [Name in keyof PartitionProgress]: PartitionProgress[Name] }
@@ -31,11 +33,8 @@ export class PartitionMirror {
   readonly #context: CopyContext
   readonly #retries: Retries
   readonly #follow: boolean
-  /** The mirrors of all partitions of the same topic. */
-  readonly #siblings: readonly PartitionMirror[]
-  readonly #verifications = new WaitList()
-  /** Resolves when the first verification has succeeded or failed. */
-  readonly #firstVerification = this.#verifications.wait()
+  /** How often the copy has stopped since it last caught up. */
+  #stops = 0
   #targetTopicId: string | null = null
   /** The offset at which a one-time copy stops: the lowest end offset that was seen in the source. */
   #goal = Infinity
@@ -48,21 +47,21 @@ export class PartitionMirror {
   /** Whether the copy has skipped compacted offsets that may have held a tombstone. It is reset on catching up. */
   #hasPassedHole = false
 
-  constructor(
-    context: CopyContext,
-    { topic, partition }: TopicPartition,
-    follow: boolean,
-    siblings: readonly PartitionMirror[],
-  ) {
-    this.#siblings = siblings
+  constructor(context: CopyContext, { topic, partition }: TopicPartition, follow: boolean) {
     this.#context = context
     this.#follow = follow
     this.#retries = new Retries(context, follow ? Infinity : context.source.cluster.settings.callTimeoutMs)
-    const unknown = { sourceStart: -1, sourceEnd: -1, targetEnd: -1 }
+    const unknown = {
+      sourceTopicId: null,
+      targetTopicId: null,
+      sourceStart: -1,
+      sourceEnd: -1,
+      targetEnd: -1,
+    }
     const counts = { copiedRecords: 0, copiedBytes: 0, expiredOffsets: 0 }
     this.progress = { topic, partition, state: 'verifying', problem: null, ...unknown, ...counts }
     // An abort leaves the progress in its last state.
-    this.finished = this.#run().catch(() => this.#verifications.resolveAll())
+    this.finished = this.#run().catch(() => {})
   }
 
   report(): PartitionProgress {
@@ -80,17 +79,16 @@ export class PartitionMirror {
       if (problem !== null) this.#enter('stopped', problem)
       else if (!this.#follow) this.#enter('caught-up')
       if (!this.#follow) return
-      if (problem !== null) await this.#untilTargetIsRecreated()
+      if (problem !== null) await this.#backOff(problem)
     }
   }
 
-  /**
-   * Waits until the operator re-creates the topic in the target. That fixes most problems, so the copy then resumes
-   * without a restart of the command.
-   */
-  async #untilTargetIsRecreated(): Promise<void> {
+  /** Waits before the next attempt, but only until the target's topic is re-created, which fixes most differences. */
+  async #backOff({ kind }: CopyProblem): Promise<void> {
     const { scope, metadata } = this.#context.target.cluster
-    for (;;) {
+    const pauseMsMax = kind === 'failed' ? failurePauseMsMax : differencePauseMsMax
+    const endMs = this.#nowMs + Math.min(targetCheckMs * 2 ** this.#stops++, pauseMsMax)
+    while (this.#nowMs < endMs) {
       await scope.sleep(targetCheckMs)
       const topic = await metadata.topic(this.progress.topic).catch(() => null)
       if (topic !== null && topic.topicId !== this.#targetTopicId) return
@@ -103,7 +101,12 @@ export class PartitionMirror {
 
   #enter(state: PartitionProgress['state'], problem: PartitionProgress['problem'] = null): void {
     Object.assign(this.progress, { state, problem })
-    this.#verifications.resolveAll()
+  }
+
+  /** @param blockedMs for how long an open transaction has hidden the next records. Short transactions are normal */
+  #enterAtEnd(blockedMs: number): void {
+    if (blockedMs < transactionWaitMs) this.#enter(blockedMs < 2 * pollMs ? 'caught-up' : 'copying')
+    else this.#enter('retrying', openTransaction(this.#fetchOffset, this.progress.sourceEnd))
   }
 
   /**
@@ -116,7 +119,7 @@ export class PartitionMirror {
     const { source, target } = logs
     this.#targetTopicId = target.topicId
     await this.#context.verifications.run(() => verifyCopy(logs))
-    this.#verifications.resolveAll()
+    Object.assign(progress, { sourceTopicId: source.topicId, targetTopicId: target.topicId })
     if (target.end > progress.targetEnd) this.#retries.progressed()
     Object.assign(progress, { sourceStart: source.start, sourceEnd: source.end, targetEnd: target.end })
     this.#targetStart = target.start
@@ -133,7 +136,7 @@ export class PartitionMirror {
 
   async #copy(logs: LogPair): Promise<void> {
     const { scope, settings } = this.#context.source.cluster
-    let [advancedMs, checkedMs] = [this.#nowMs, this.#nowMs]
+    let [advancedMs, checkedMs, unblockedMs] = [this.#nowMs, this.#nowMs, this.#nowMs]
     for (;;) {
       const [offset, fetchedMs] = [this.#fetchOffset, this.#nowMs]
       const step = await this.#step(logs)
@@ -152,7 +155,9 @@ export class PartitionMirror {
       if (this.#fetchOffset >= this.#goal) return
       this.#completeMs = fetchedMs
       this.#retries.progressed()
-      if (this.#follow) this.#enter('caught-up')
+      this.#stops = 0
+      if (this.#fetchOffset >= this.progress.sourceEnd) unblockedMs = this.#nowMs
+      if (this.#follow) this.#enterAtEnd(this.#nowMs - Math.max(advancedMs, unblockedMs))
       else if (this.#nowMs - advancedMs >= Math.min(transactionWaitMs, settings.callTimeoutMs))
         throw openTransaction(this.#fetchOffset, this.#goal)
       await scope.sleep(pollMs - (this.#nowMs % pollMs))
@@ -212,9 +217,11 @@ export class PartitionMirror {
   async #append({ target }: LogPair, records: readonly Buffer[], endOffset: number): Promise<void> {
     const { sourceStart, targetEnd: expectedEnd } = this.progress
     const start = (await this.#leavesTrimToSnapshot()) ? this.#targetStart : sourceStart
-    const wantedStart = Math.max(0, Math.min(start, endOffset))
-    const deletesRecords = this.#targetStart < Math.min(wantedStart, expectedEnd)
-    const logStartOffset = deletesRecords && (await this.#hasSwitched()) ? 0 : wantedStart
+    const deletableEnd = this.#context.deletableEnd(this.progress)
+    const isEmpty = this.#targetStart >= expectedEnd
+    const limit = isEmpty && deletableEnd !== null ? Infinity : (deletableEnd ?? 0)
+    const wantedStart = Math.min(start, endOffset, limit)
+    const logStartOffset = wantedStart > this.#targetStart ? wantedStart : 0
     if (endOffset === expectedEnd && logStartOffset <= this.#targetStart) return
     const part = { expectedEnd, endOffset, logStartOffset, records }
     await needing('target', 'Write and Delete', this.#context.importer.import(target, part))
@@ -231,15 +238,6 @@ export class PartitionMirror {
     const { topic, sourceStart, targetEnd } = this.progress
     if (!this.#follow || sourceStart <= this.#targetStart || sourceStart > targetEnd) return false
     return (await this.#context.source.cleanup(topic)).keepsSnapshots
-  }
-
-  /**
-   * Whether producers already write to the target's topic. If so, the source's deletions must not
-   * be applied to the target.
-   */
-  async #hasSwitched(): Promise<boolean> {
-    for (const sibling of this.#siblings) await sibling.#firstVerification
-    return this.#siblings.some(({ progress }) => progress.problem?.kind === 'foreign-records')
   }
 
   /**
@@ -264,7 +262,7 @@ export class PartitionMirror {
 
   async #compareContents(): Promise<void> {
     const context = this.#context
-    this.#enter('verifying')
+    if (this.progress.state !== 'stopped') this.#enter('verifying')
     await context.comparisons.run(async () => compareContents(await openLogs(context, this.progress)))
   }
 }

@@ -11,6 +11,7 @@
  * The source's user needs Read and DescribeConfigs on the topics. The target's user needs Read, Write, Delete and
  * DescribeConfigs on the topics, and ClusterAction on the cluster. Internal topics and `_schemas` cannot be copied.
  */
+
 import { Aborted, type TopicPartition } from '../../../../client/client.ts'
 import { CancellationScope, type Cluster, partitionName } from '../../../../client/internal.ts'
 import { Semaphore } from '../../../io/waiting.ts'
@@ -19,8 +20,15 @@ import { type CopyContext, Retries } from './copy-context.ts'
 import { Fetcher } from './fetcher.ts'
 import { Importer } from './importer.ts'
 import { LogClient } from './log-client.ts'
+import { originOf } from './origin.ts'
 import { PartitionMirror } from './partition-mirror.ts'
-import type { ComparisonDepth, CopyProblem, PartitionComparison, PartitionProgress } from './reports.ts'
+import {
+  type ComparisonDepth,
+  CopyProblem,
+  type PartitionComparison,
+  type PartitionProgress,
+} from './reports.ts'
+import { lastBatch } from './verify-copy.ts'
 
 export * from './reports.ts'
 
@@ -35,6 +43,8 @@ export interface RecordCopierOptions {
    */
   readonly follow?: boolean
   readonly signal?: AbortSignal
+  /** By default, all deletions are copied at once. */
+  readonly deletableEnd?: CopyContext['deletableEnd']
 }
 
 /**
@@ -54,9 +64,14 @@ export class RecordCopier {
   readonly #context: CopyContext
   readonly #follow: boolean
   readonly #copies = new Map<string, PartitionMirror>()
-  readonly #copiesByTopic = new Map<string, PartitionMirror[]>()
 
-  constructor({ source, target, follow = false, signal }: RecordCopierOptions) {
+  constructor({
+    source,
+    target,
+    follow = false,
+    signal,
+    deletableEnd = () => Infinity,
+  }: RecordCopierOptions) {
     const [from, to] = [untilAborted(source, signal), untilAborted(target, signal)]
     this.#follow = follow
     this.#context = {
@@ -66,6 +81,7 @@ export class RecordCopier {
       target: new LogClient(to, 'read_uncommitted', 'target'),
       fetcher: new Fetcher(from, 'read_committed', heldBytesMax),
       importer: new Importer(to),
+      deletableEnd,
       verifications: new Semaphore(verificationsMax),
       comparisons: new Semaphore(comparisonsMax),
     }
@@ -93,11 +109,7 @@ export class RecordCopier {
     this.#forgetTopics()
     for (const partition of partitions) {
       if (this.#copies.has(partitionName(partition))) continue
-      const ofTopic = this.#copiesByTopic.get(partition.topic) ?? []
-      const copy = new PartitionMirror(this.#context, partition, this.#follow, ofTopic)
-      ofTopic.push(copy)
-      this.#copiesByTopic.set(partition.topic, ofTopic)
-      this.#copies.set(partitionName(partition), copy)
+      this.#copies.set(partitionName(partition), new PartitionMirror(this.#context, partition, this.#follow))
     }
   }
 
@@ -131,6 +143,21 @@ export class RecordCopier {
         return comparison
       }),
     )
+  }
+
+  /** Returns the partitions whose last record in the target comes from a producer. @throws KafkaError */
+  async findWritten(partitions: readonly TopicPartition[]): Promise<TopicPartition[]> {
+    const { target, verifications } = this.#context
+    const isWritten = async (partition: TopicPartition): Promise<boolean> => {
+      const log = await target.open(partition)
+      if (log.end === this.#copies.get(partitionName(partition))?.progress.targetEnd) return false
+      const last = await verifications.run(() => lastBatch(log))
+      return last !== null && originOf(last) === null
+    }
+    const verdicts = await Promise.all(partitions.map(isWritten)).catch((error: unknown) => {
+      throw error instanceof CopyProblem ? error.cause : error
+    })
+    return partitions.filter((_, at) => verdicts[at])
   }
 
   /** Invalidates the cached metadata, because a cached topic id would hide that the topic was re-created. */

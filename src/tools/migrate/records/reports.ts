@@ -67,7 +67,7 @@ export type CopyState =
   | 'caught-up'
   /** A copy in `--follow` mode had caught up, but could not confirm that with the source in the last few seconds. */
   | 'stale'
-  /** The copy has ended with `problem`. In `--follow` mode, it starts over when the target's topic is re-created. */
+  /** The copy has ended with `problem`. In `--follow` mode, it starts over after a pause. */
   | 'stopped'
 
 /**
@@ -77,6 +77,9 @@ export type CopyState =
 export interface PartitionProgress extends TopicPartition {
   readonly state: CopyState
   readonly problem: CopyProblem | null
+  /** The ids of the topics to which the offsets belong. */
+  readonly sourceTopicId: string | null
+  readonly targetTopicId: string | null
   /** The source's log start offset and high watermark, as last seen. */
   readonly sourceStart: number
   readonly sourceEnd: number

@@ -133,6 +133,9 @@ t.test('a topic with other records or more partitions is left alone, and stops n
     ['own'],
   ])
   t.equal(await configOf(to, 'taken', 'retention.ms'), '604800000')
+  t.match(stdout, 'the offsets of groups wait for the earlier records of taken-0, wide-0')
+  t.equal(await offsetsOf(to, 'billing'), '')
+  t.match(await migrate('--topic', 'good'), { code: 0 })
   t.strictSame(
     (await to.admin().committedOffsets('billing')).map(({ topic }) => topic),
     ['good'],
