@@ -118,8 +118,8 @@ export class SimulatedCluster extends Machines<VirtualClock> {
     return await running
   }
 
-  private constructor(options: SimulatedClusterOptions) {
-    const [clock, random] = [new VirtualClock(), new SeededRandom(options.seed ?? 1)]
+  private constructor(options: SimulatedClusterOptions, clock = new VirtualClock()) {
+    const random = new SeededRandom(options.seed ?? 1)
     super(clock, new SimNet({ clock, random }), random)
     this.#options = options
     this.ids = Array.from({ length: options.brokers }, (_, at) => at + 1)
@@ -133,6 +133,11 @@ export class SimulatedCluster extends Machines<VirtualClock> {
       voters: brokers === 1 ? [] : this.ids.slice(0, controllers),
       settings: { 'group.initial.rebalance.delay.ms': 0, ...fast, ...settings },
     }
+  }
+
+  /** Returns a second cluster with the same clock, on a network of its own. */
+  another(options: SimulatedClusterOptions): SimulatedCluster {
+    return new SimulatedCluster(options, this.clock)
   }
 
   /** Another machine with the id of a broker. Its events are those of node `-id`. */
