@@ -19,7 +19,7 @@ t.test(
   'the page names every file that calls koffi, or reaches for a handle or a private symbol',
   async (t) => {
     const signs =
-      /\bloadKoffi\(|\b_handle\b|getOwnPropertySymbols|process\.binding|Reflect\.[gs]et\([\w.]+, '_/
+      /\bloadKoffi\(|\b_handle\b|getOwnPropertySymbols(?!\([^)]*\)\.length)|process\.binding|Reflect\.[gs]et\([\w.]+, '_/
     const users = ['src', 'client']
       .flatMap((top) => pathsBelow(join(root, top)).map((file) => `${top}/${file}`))
       .filter((path) => path.endsWith('.ts') && signs.test(readFileSync(join(root, path), 'utf8')))

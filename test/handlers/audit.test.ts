@@ -54,6 +54,7 @@ t.test('exactly the administrative APIs are logged', async (t) => {
         'CreatePartitions',
         'AlterConfigs',
         'IncrementalAlterConfigs',
+        'PromoteTopics',
         'UpdateFeatures',
         'CreateAcls',
       ],
