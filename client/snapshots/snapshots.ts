@@ -5,7 +5,11 @@
  */
 
 import { crc32c } from '../../src/base/crc32c.ts'
-import { encodeDescription, snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
+import {
+  encodeDescription,
+  type SnapshotDescription,
+  snapshotsTopicOf,
+} from '../../src/protocol/snapshot-format.ts'
 import type { CallOptions } from '../base/abort.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { BrokerRefused, InvalidArgument, type KafkaError, SnapshotRefused } from '../base/errors.ts'
@@ -100,7 +104,7 @@ export class Snapshots {
       checkTopicId(target, present.topicId)
       try {
         // An aborted call must not wait for the source of the content.
-        return await cluster.scope.race(upload(cluster, target, chunks))
+        return toSnapshot({ ...target, ...(await cluster.scope.race(upload(cluster, target, chunks))) })
       } catch (error) {
         if (!(error instanceof BrokerRefused) || error.retriable) throw error
         throw new SnapshotRefused(nameOf(target), error)
@@ -218,10 +222,19 @@ function checkTopicId(target: Target, presentId: string): void {
   throw new SnapshotRefused(nameOf(target), new BrokerRefused('UNKNOWN_TOPIC_ID', nameOf(target), why))
 }
 
-async function upload(cluster: Cluster, target: Target, chunks: AsyncIterable<Buffer>): Promise<Snapshot> {
+/**
+ * @param predecessor the upload fails if this snapshot is discarded or moved first. The description claims the records
+ *   from there on, and brokers refuse one whose first record is trimmed
+ */
+export async function upload(
+  cluster: Cluster,
+  target: Target,
+  chunks: AsyncIterable<Buffer>,
+  predecessor?: StoredSnapshot,
+): Promise<SnapshotDescription> {
   const { topic, partition, offset, topicId } = target
   const to = { topic: snapshotsTopicOf(topic), partition }
-  const [end] = await listOffsets(cluster, [{ ...to, at: 'end' }])
+  const firstChunk = predecessor?.at ?? (await listOffsets(cluster, [{ ...to, at: 'end' }]))[0]?.offset ?? 0
   const { random, clock } = cluster.settings.transport
   const key = `${random.float().toString(36).slice(2)}${random.float().toString(36).slice(2)}`
   const { callTimeoutMs } = cluster.settings
@@ -250,15 +263,14 @@ async function upload(cluster: Cluster, target: Target, chunks: AsyncIterable<Bu
     throwFailure()
     // Brokers of older releases ignore the id in the description.
     checkTopicId(target, (await findSnapshottedTopic(cluster, target)).topicId)
-    const firstChunk = end?.offset ?? 0
     const description = { offset, sizeBytes, checksum, firstChunk, savedAtMs: clock.now(), topicId }
     await producer.send({ ...to, key, value: encodeDescription(description), timestamp: offset })
-    return { topic, partition, offset, sizeBytes, savedAtMs: description.savedAtMs }
+    return description
   } finally {
     await producer.close({ timeoutMs: 0 })
   }
 }
 
-function toSnapshot({ topic, partition, offset, sizeBytes, savedAtMs }: StoredSnapshot): Snapshot {
+function toSnapshot({ topic, partition, offset, sizeBytes, savedAtMs }: Snapshot): Snapshot {
   return { topic, partition, offset, sizeBytes, savedAtMs }
 }

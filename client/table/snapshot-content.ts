@@ -15,6 +15,8 @@ export interface SnapshotHeader {
   readonly version: number
   /** It reveals a different table on the same topic, and a version that was not raised. */
   readonly initial: StateText
+  /** The digest of the entries, as `StateDigests` computes it. */
+  readonly digest: number | undefined
 }
 
 export async function* encodeSnapshot(

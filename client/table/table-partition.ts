@@ -1,4 +1,5 @@
 /** The states of one partition's keys, as of an offset. */
+import type { StateDigests } from './state-digests.ts'
 import type { EncodedKey, StateText } from './table-model.ts'
 
 /** An entry never changes, so a list of entries is a consistent copy of the partition. */
@@ -22,6 +23,13 @@ export function entryBytes(entry: Entry | undefined): number {
   return entry === undefined ? 0 : entryOverheadBytes + entry.key.length + entry.text.length
 }
 
+interface Origin {
+  readonly offset: number
+  readonly checksum: number
+  /** The log start offset of the snapshots' topic when the snapshot was last seen there. */
+  checkedAt: number
+}
+
 export class TablePartition {
   /** By the id of the key. */
   readonly entries = new Map<string, Entry>()
@@ -30,17 +38,27 @@ export class TablePartition {
   unsaved = { events: 0, bytes: 0 }
   /** The highest version of the application that has written one of the events. */
   writerVersion = 0
-  /** The snapshot from which the state was restored. `checkedAt` is a log start offset of the snapshots' topic. */
-  origin: { readonly offset: number; readonly checksum: number; checkedAt: number } | null = null
+  /** The newest snapshot from which the state is known to follow: it was restored, saved, or found equal. */
+  origin: Origin | null = null
 
-  /** @param offset the state contains exactly the records below it */
+  /**
+   * @param offset the state contains exactly the records below it
+   * @param digests null for a table without snapshots
+   */
   constructor(
     readonly partition: number,
     public offset: number,
+    readonly digests: StateDigests | null = null,
   ) {}
 
+  advanceOrigin({ offset, checksum }: Omit<Origin, 'checkedAt'>): void {
+    if (offset > (this.origin?.offset ?? -1)) this.origin = { offset, checksum, checkedAt: -1 }
+  }
+
   set(id: string, entry: Entry | undefined): void {
-    this.sizeBytes += entryBytes(entry) - entryBytes(this.entries.get(id))
+    const before = this.entries.get(id)
+    this.sizeBytes += entryBytes(entry) - entryBytes(before)
+    this.digests?.replace(id, before?.text, entry?.text)
     if (entry === undefined) this.entries.delete(id)
     else this.entries.set(id, entry)
   }

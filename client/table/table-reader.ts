@@ -295,6 +295,7 @@ export class TableReader {
     const version = records[0]?.headers.find(({ key }) => key === versionHeader)?.value
     state.writerVersion = Math.max(state.writerVersion, Number(version?.toString()) || 0)
     state.offset = Math.max(state.offset, batch.nextOffset(taken.bytes, taken.at))
+    state.digests?.record(state.offset)
     state.unsaved.events += records.length
     state.unsaved.bytes += batch.batchSize(taken.bytes, taken.at)
     this.#progress++

@@ -8,10 +8,12 @@ import { asKafkaError } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { Snapshots } from '../snapshots/snapshots.ts'
+import { readChunks } from '../snapshots/content-chunks.ts'
+import { upload } from '../snapshots/snapshots.ts'
 import { findSnapshottedTopic } from '../snapshots/snapshotted-topic.ts'
 import { findSnapshots, logStartOf, readContent, type StoredSnapshot } from '../snapshots/stored-snapshots.ts'
 import { decodeEntries, decodeHeader, encodeSnapshot, type SnapshotHeader } from './snapshot-content.ts'
+import { StateDigests } from './state-digests.ts'
 import { fromText } from './state-text.ts'
 import { TableFailed } from './table-errors.ts'
 import { type EncodedKey, synchronous, type TableModel } from './table-model.ts'
@@ -23,6 +25,9 @@ const smallStateBytes = 1024 * 1024
 
 /** Throws TableFailed if the key may not be added to the state. */
 type KeyCheck = (state: TablePartition, key: EncodedKey) => void
+
+/** A state's standing is unknown if it has not reached the newest snapshot, or if a rebuild could not restore that one. */
+type Standing = 'sound' | 'suspect' | 'unknown'
 
 export class TableSnapshots {
   readonly #cluster: Cluster
@@ -56,7 +61,7 @@ export class TableSnapshots {
         this.#topic.warn(`in partition ${partition}, ${problems.at(-1)}`)
       }
     }
-    if (logStart === 0) return new TablePartition(partition, 0)
+    if (logStart === 0) return new TablePartition(partition, 0, options && new StateDigests())
     const why =
       problems[0] ??
       (options === undefined ? 'the table has no option snapshot' : 'no snapshot contains them')
@@ -73,8 +78,8 @@ export class TableSnapshots {
     const migrate = version < model.settings.version ? model.settings.snapshot?.migrate : null
     if (migrate === undefined)
       throw new Error(`it has version ${version}, and the table has no snapshot.migrate`)
-    const state = new TablePartition(snapshot.partition, snapshot.offset)
-    state.origin = { offset: snapshot.offset, checksum: snapshot.checksum, checkedAt: -1 }
+    const state = new TablePartition(snapshot.partition, snapshot.offset, new StateDigests())
+    state.advanceOrigin(snapshot)
     if (migrate !== null) state.unsaved = { events: Infinity, bytes: Infinity }
     for await (const entries of decodeEntries(readContent(this.#cluster, snapshot))) {
       for (const [bytes, saved] of entries) {
@@ -90,6 +95,7 @@ export class TableSnapshots {
       }
       if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
     }
+    state.digests?.record(state.offset)
     return state
   }
 
@@ -107,24 +113,57 @@ export class TableSnapshots {
     return header
   }
 
-  /**
-   * Whether an operator has discarded the snapshot from which the state was restored. Brokers remove a snapshot by
-   * themselves only if a later one exists. Any removal advances the start of the topic that holds them.
-   */
-  async isDiscarded({ origin, partition }: TablePartition): Promise<boolean> {
+  /** Whether the state may stem from a discarded snapshot. Any removal advances the start of the snapshots' topic. */
+  async isDiscarded(state: TablePartition): Promise<boolean> {
+    const { origin, partition } = state
     if (origin === null) return false
     const storageStart = await logStartOf(this.#cluster, {
       topic: snapshotsTopicOf(this.#topic.name),
       partition,
     })
     if (storageStart === origin.checkedAt) return false
+    const { standing } = await this.#compare(state)
+    if (standing === 'sound') origin.checkedAt = storageStart
+    return standing === 'suspect'
+  }
+
+  /**
+   * Compares the state with the stored snapshots. Brokers remove replaced snapshots just like discarded ones, so a state
+   * whose origin is gone is sound only if it agrees with a later snapshot.
+   */
+  async #compare(state: TablePartition): Promise<{ standing: Standing; newest: StoredSnapshot | undefined }> {
+    const { origin, partition } = state
     const stored = await this.#list(partition)
-    const isKept = stored.some(
-      ({ offset, checksum }) =>
-        offset > origin.offset || (offset === origin.offset && checksum === origin.checksum),
+    const newest = stored.at(-1)
+    const isNew = newest !== undefined && newest.offset > (origin?.offset ?? -1)
+    const standing = isNew ? await this.#compareWith(state, newest) : 'suspect'
+    const isKept =
+      origin === null ||
+      stored.some(({ offset, checksum }) => offset === origin.offset && checksum === origin.checksum)
+    // A discard leaves a snapshot or all events. After any other loss, this state may be the only copy.
+    const isOnlyCopy =
+      newest === undefined && (await logStartOf(this.#cluster, { topic: this.#topic.name, partition })) > 0
+    return { standing: isKept || isOnlyCopy ? 'sound' : standing, newest }
+  }
+
+  async #compareWith(state: TablePartition, snapshot: StoredSnapshot): Promise<Standing> {
+    const { version, snapshot: options } = this.#model.settings
+    const header = await decodeHeader(readContent(this.#cluster, snapshot))
+    if (header === null || header.version > version || snapshot.offset > state.offset) return 'unknown'
+    if (header.version < version) return options?.migrate === undefined ? 'unknown' : 'suspect'
+    if (header.initial !== this.#model.initialText) return 'unknown'
+    const digest = state.digests?.at(snapshot.offset)
+    if (digest === undefined) return 'suspect'
+    if (digest === header.digest) {
+      state.advanceOrigin(snapshot)
+      return 'sound'
+    }
+    this.#topic.warn(
+      `in partition ${state.partition}, the snapshot at offset ${snapshot.offset} differs from this instance's state. ` +
+        'Unless a snapshot was discarded, evolve is not deterministic or has changed without a new snapshot.version: ' +
+        'correct that, and discard the wrong snapshots before their events are deleted',
     )
-    if (isKept) origin.checkedAt = storageStart
-    return !isKept
+    return 'suspect'
   }
 
   isDue({ unsaved, sizeBytes }: TablePartition): boolean {
@@ -136,6 +175,7 @@ export class TableSnapshots {
   async save(state: TablePartition): Promise<void> {
     const { partition, offset, writerVersion, unsaved } = state
     const entries = [...state.entries.values()]
+    const digest = state.digests?.current
     state.unsaved = { events: 0, bytes: 0 }
     const { topic, version } = this.#model.settings
     try {
@@ -143,7 +183,7 @@ export class TableSnapshots {
         throw new Error(
           `version ${writerVersion} has written events, and this table has only version ${version}`,
         )
-      const newest = (await this.#list(partition)).at(-1)
+      const { standing, newest } = await this.#compare(state)
       const isUpgrade = newest === undefined || (await this.#headerOf(newest)).version < version
       const uncovered = offset - (newest?.offset ?? 0)
       if (!isUpgrade && uncovered < unsaved.events) {
@@ -151,15 +191,14 @@ export class TableSnapshots {
         state.unsaved.events += Math.max(0, uncovered)
         return
       }
-      if (uncovered <= 0 || (await this.isDiscarded(state))) return
-      const content = encodeSnapshot({ version, initial: this.#model.initialText }, entries, this.#slice)
-      await new Snapshots(this.#cluster).save({
-        topic,
-        partition,
-        offset,
-        topicId: this.#topic.topicId,
-        content,
-      })
+      if (uncovered <= 0 || standing === 'suspect') return
+      const content = encodeSnapshot(
+        { version, initial: this.#model.initialText, digest },
+        entries,
+        this.#slice,
+      )
+      const target = { topic, partition, offset, topicId: this.#topic.topicId }
+      state.advanceOrigin(await upload(this.#cluster, target, readChunks(content), newest))
     } catch (error) {
       if (asKafkaError(error).code !== 'DUPLICATE_RESOURCE')
         this.#topic.warn(

@@ -15,7 +15,14 @@ type Configs = { readonly [name: string]: string }
 const dayMs = 86_400_000
 /** The feature level from which brokers accept `lograft.snapshot.undo.ms`. */
 const undoSinceLevel = 7
-const checkedConfigs = ['cleanup.policy', 'retention.ms', 'retention.bytes', 'delete.retention.ms']
+const undoConfig = 'lograft.snapshot.undo.ms'
+const checkedConfigs = [
+  'cleanup.policy',
+  'retention.ms',
+  'retention.bytes',
+  'delete.retention.ms',
+  undoConfig,
+]
 
 export class TableTopic {
   readonly name: string
@@ -27,6 +34,8 @@ export class TableTopic {
   readonly #cluster: Cluster
   readonly #settings: TableSettings
   #mayDescribeConfigs = true
+  /** Whether the topic does not set an undo period, not even one of 0. */
+  #lacksUndo = false
 
   private constructor(cluster: Cluster, settings: TableSettings, found: TopicMetadata) {
     this.#cluster = cluster
@@ -43,6 +52,10 @@ export class TableTopic {
     const topic = new TableTopic(cluster, settings, await cluster.topic(name))
     await cluster.retryUntilTopicExists(`configs of topic ${name}`, () => topic.readConfigs())
     if (topic.hazard !== null) throw topic.hazard
+    if (topic.#lacksUndo && settings.snapshot?.every !== undefined)
+      topic.warn(
+        `a wrong snapshot cannot be undone: set ${undoConfig} on the topic, which needs feature level ${undoSinceLevel}`,
+      )
     return topic
   }
 
@@ -53,6 +66,7 @@ export class TableTopic {
       const found = await describeConfigs(this.#cluster, { type: 'topic', name }, checkedConfigs)
       const configs: Configs = Object.fromEntries(found.map(({ name, value }) => [name, value ?? '']))
       this.hazard = hazardOf(this.#settings, configs)
+      this.#lacksUndo = !found.some((config) => config.name === undoConfig && config.source === 'topic')
       this.tombstoneRetentionMs = configs['cleanup.policy']?.includes('compact')
         ? Number(configs['delete.retention.ms'])
         : Infinity
@@ -124,8 +138,7 @@ async function create(cluster: Cluster, settings: TableSettings): Promise<void> 
 async function eventConfigs(cluster: Cluster): Promise<Configs> {
   const level = findFeatureLevel(await describeFeatures(cluster))?.level
   if (level === undefined) return { 'cleanup.policy': 'delete' }
-  const undo =
-    level >= undoSinceLevel ? { 'lograft.snapshot.undo.ms': `${dayMs}` } : { 'lograft.snapshot.keep': '3' }
+  const undo = level >= undoSinceLevel ? { [undoConfig]: `${dayMs}` } : { 'lograft.snapshot.keep': '3' }
   return { 'cleanup.policy': 'snapshot', ...undo }
 }
 

@@ -269,7 +269,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     if (topic.hazard !== null) topic.warn(`writes are rejected until you ${topic.hazard.advice}`)
     for (const state of reader.states) {
       if ((await snapshots.isDiscarded(state)) && state === reader.liveState(state.partition))
-        reader.invalidate(state.partition, 'its snapshot was discarded')
+        reader.invalidate(state.partition, 'its snapshot was discarded, or replaced by one that may differ')
     }
   }
 

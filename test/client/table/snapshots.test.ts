@@ -109,7 +109,10 @@ test('while the events exist, both versions start, and the newer snapshot stays'
 test('a foreign or truncated snapshot is not restored', async (t, { client }) => {
   await addOne(client, first)
   const whole = await text((await client.snapshots.restore(log))?.content ?? assert.fail())
-  t.equal(whole, '{"format":"lograft.table/1","version":1,"initial":"0"}\n[["lamp","1"]]\n"end"\n')
+  t.equal(
+    whole,
+    '{"format":"lograft.table/1","version":1,"initial":"0","digest":623271371}\n[["lamp","1"]]\n"end"\n',
+  )
   for (const content of ['{}', whole.slice(0, whole.indexOf('['))]) {
     const offset = await addOne(client, {})
     await client.snapshots.save({ ...log, offset, content })
@@ -129,4 +132,53 @@ test('an instance whose snapshot is discarded rebuilds, and does not save the wr
   await addOne(client, {})
   await until(() => stock.get('lamp') === 3)
   t.equal(await addOne(client, first), 4)
+})
+
+test('a discard is noticed although a later snapshot exists', async (t, { client, sleep }) => {
+  await addOne(client, { ...first, evolve: () => 666 })
+  const [saver, viewer] = [await openStock(client, first), await openStock(client, { snapshot: {} })]
+  await client.admin().discardSnapshot({ ...log, offset: 1 })
+  await addOne(client, first)
+  for (let i = 0; i < 2; i++) {
+    await addOne(client, {})
+    await sleep('1s')
+  }
+  t.equal((await openStock(client, { snapshot: {} })).get('lamp'), 4)
+  await sleep('16s')
+  t.strictSame([saver.get('lamp'), viewer.get('lamp')], [4, 4])
+})
+
+test('a save that a discard overtakes is refused', async (t, { client, connect, cluster }) => {
+  await addOne(client, { ...first, evolve: () => 666 })
+  const stock = await openStock(connect('slow'), first)
+  await stock.update('lamp', () => [1])
+  const fault = cluster.faults.disconnect({ api: 'Produce', clientId: 'slow' })
+  await fault.whenFired()
+  await client.admin().discardSnapshot({ ...log, offset: 1 })
+  await fault.undo()
+  await stock.close()
+  t.equal(await addOne(client, first), 3)
+})
+
+test('instances that agree do not rebuild when their snapshots are replaced', async (t, stage) => {
+  const { client, sleep, logged } = stage
+  await addOne(client, { ...first, ...trimming })
+  const tables = await Promise.all([first, first, { snapshot: {} }].map((one) => openStock(client, one)))
+  for (let i = 0; i < 20; i++) await Promise.all([tables[i % 3]?.update(`${i % 7}`, () => [1]), sleep('1s')])
+  t.notMatch(logged.join(), /rebuilt|differs/)
+  t.equal(await newest(client), 21)
+})
+
+test('a different evolve with the same version is reported', async (t, { client, logged }) => {
+  const stock = await openStock(client, first)
+  await addOne(client, { ...first, evolve: () => 666 })
+  await stock.refresh()
+  await stock.close()
+  t.match(logged.join(), /snapshot at offset 1 differs/)
+})
+
+test('a topic that has not chosen an undo period is reported', async (t, { client, logged }) => {
+  await client.admin().createTopics([{ name: topic, configs: { 'cleanup.policy': 'snapshot' } }])
+  await addOne(client, first)
+  t.match(logged.join(), /lograft.snapshot.undo.ms/)
 })
