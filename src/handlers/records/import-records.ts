@@ -1,11 +1,12 @@
 /** ImportRecords: appends batches from another cluster at their original offsets. `lograft migrate` sends it. */
 import { Refused } from '../../base/errors.ts'
+import { sumOf } from '../../base/sum.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
-import { ImportRecords, importedOffsetsMax } from '../../protocol/apis/import-records.ts'
+import { ImportRecords, importedMarkersMax, importedOffsetsMax } from '../../protocol/apis/import-records.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { fillGaps } from '../../records/gaps.ts'
@@ -63,10 +64,12 @@ async function importInto(broker: Broker, partition: Partition, part: Import, de
     const range = `from offset ${expectedEnd} to ${endOffset}, with the log start at ${logStartOffset}`
     throw new Refused('INVALID_REQUEST', `records cannot be imported ${range}`)
   }
+  if (sumOf(part.hidden, ({ from, end }) => Math.abs(end - from)) > importedMarkersMax)
+    throw new Refused('INVALID_REQUEST', `an import may have at most ${importedMarkersMax} hidden offsets`)
   const allowsDelays = isEnabled(broker.image, 'jobQueues')
   const verdict = await broker.validator.validateImport(partition, part.records[0] ?? noBatches, allowsDelays)
   if ('code' in verdict) throw new Refused(verdict.code, verdict.detail)
-  const batches = fillGaps(verdict.records, expectedEnd, endOffset)
+  const batches = fillGaps(verdict.records, expectedEnd, endOffset, part.hidden)
   const complete = async (): Promise<void> => {
     await partition.appendImported(batches, expectedEnd)
     if (logStartOffset > partition.start) await partition.deleteRecords(logStartOffset)

@@ -25,6 +25,11 @@ export const ImportRecords = api({
         logStartOffset: int64,
         /** Any number of record batches, sorted by offset. The batches must not have a producer id. */
         records,
+        /**
+         * Sorted ranges without batches, in which the source has only transaction markers and aborted records. Each of
+         * their offsets gets a marker, because readers that need every record take an empty offset for a loss.
+         */
+        hidden: array({ from: int64, end: int64 }).or([]).tag(0),
       }),
     }),
   },
@@ -44,3 +49,6 @@ export const ImportRecords = api({
  * would create a huge number of segment files.
  */
 export const importedOffsetsMax = 2 ** 38
+
+/** The most offsets that one request may fill with markers in a partition. They take up about 1 MiB. */
+export const importedMarkersMax = 2 ** 14

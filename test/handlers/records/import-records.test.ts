@@ -55,6 +55,15 @@ t.test('a request with a malformed batch or impossible offsets appends nothing',
     [2 ** 50, 0],
   ] as const)
     await t.rejects(side.import([], end, logStart), { code: 'INVALID_REQUEST' })
+  for (const [from, end] of [
+    [2, 4],
+    [4, 6],
+    [7, 6],
+    [9, 11],
+    [10, 10],
+  ] as const)
+    await t.rejects(side.import([batchAt(5)], 10, 0, [{ from, end }]), { code: 'INVALID_RECORD' })
+  await t.rejects(side.import([], 2 ** 30, 0, [{ from: 3, end: 2 ** 30 }]), { code: 'INVALID_REQUEST' })
   t.strictSame([await side.offsets(), await side.range()], [[2], [0, 3]])
 })
 

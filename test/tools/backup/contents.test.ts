@@ -178,6 +178,22 @@ t.test('configs, quotas, schemas and snapshots come along, and replication throt
   t.strictSame([snapshot?.offset, Buffer.concat(content).toString()], [3, 'state'])
 })
 
+t.test('a table opens on a restored log with transactions', async (t) => {
+  const site = await Site.start(t, { topics: [] })
+  const options = { initial: () => 0, evolve: (sum: number, change: number) => sum + change }
+  const table = await site.client.table('ledger', options)
+  const producer = site.client.producer({ transactionalId: 'teller' })
+  for (const end of ['abort', 'commit'] as const) {
+    const transaction = producer.transaction()
+    await transaction.send({ topic: 'ledger', key: 'ada', value: '1' })
+    await transaction[end]()
+  }
+  await table.update('ada', () => [10])
+  await site.backup()
+  const { client } = await site.restored()
+  t.equal((await client.table('ledger', options)).get('ada'), 11)
+})
+
 t.test('an incremental backup follows a discard, and the restored cluster can discard too', async (t) => {
   const configs = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '3600000' }
   const site = await Site.start(t, { topics: [{ name: 'events', configs }] })

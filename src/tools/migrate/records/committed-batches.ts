@@ -6,6 +6,7 @@ import { type AbortedTransaction, AbortedTransactions } from '../../../../client
 import * as batch from '../../../records/batch.ts'
 import { expand } from '../../../records/codecs.ts'
 import { MalformedRecords } from '../../../records/errors.ts'
+import type { HiddenRange } from '../../../records/gaps.ts'
 import { withRecords } from '../../../records/recompress.ts'
 import { checkBatch } from '../../../records/scan.ts'
 import { RecordCursor, varintSize, writeVarint } from '../../../records/varints.ts'
@@ -18,6 +19,8 @@ export interface CommittedBatches {
   readonly nextOffset: number
   /** Whether the log lacks offsets below `nextOffset`, as it does after compaction. */
   readonly hasHole: boolean
+  /** The offsets of the transaction markers and aborted batches. */
+  readonly hidden: readonly HiddenRange[]
 }
 
 export const decompressedBytesMax = 256 * 1024 * 1024
@@ -44,6 +47,7 @@ export function committedBatches(
 ): CommittedBatches {
   const aborted = new AbortedTransactions(abortedTransactions)
   const batches: Buffer[] = []
+  const hidden: HiddenRange[] = []
   let nextOffset = from
   let hasHole = false
   for (let at = 0; hasWholeBatch(records, at); at += batch.batchSize(records, at)) {
@@ -54,11 +58,13 @@ export function committedBatches(
     hasHole ||= baseOffset > nextOffset || count <= batch.lastOffsetDelta(bytes, 0)
     const rest = isCommitted && baseOffset < nextOffset ? recordsFrom(bytes, nextOffset) : bytes
     if (isCommitted && rest !== null) batches.push(rest)
+    if (!isCommitted && count > 0)
+      hidden.push({ from: Math.max(baseOffset, nextOffset), end: batch.nextOffset(bytes, 0) })
     nextOffset = batch.nextOffset(bytes, 0)
   }
   if (nextOffset === from && hasWholeBatch(records))
     throw new MalformedRecords(`the fetch at offset ${from} has returned only earlier batches`)
-  return { batches, nextOffset, hasHole }
+  return { batches, nextOffset, hasHole, hidden }
 }
 
 function intactBatch(records: Buffer, at: number): Buffer {

@@ -4,6 +4,7 @@ import { type Cluster, refused } from '../../../../client/internal.ts'
 import { sizeOf } from '../../../base/bytes.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { ImportRecords } from '../../../protocol/apis/import-records.ts'
+import type { HiddenRange } from '../../../records/gaps.ts'
 import { LeaderQueue, type PartitionRoute, type Query, type QueryOutcome } from './leader-queue.ts'
 
 /** The data for one partition in an ImportRecords request. protocol/apis/import-records.ts describes the fields. */
@@ -12,6 +13,7 @@ export interface Import {
   readonly endOffset: number
   readonly logStartOffset: number
   readonly records: readonly Buffer[]
+  readonly hidden?: readonly HiddenRange[]
 }
 
 interface ImportQuery extends Query {

@@ -5,8 +5,9 @@
 import type { TopicPartition } from '../../../../client/client.ts'
 import { sizeOf } from '../../../base/bytes.ts'
 import { sumOf } from '../../../base/sum.ts'
-import { importedOffsetsMax } from '../../../protocol/apis/import-records.ts'
+import { importedMarkersMax, importedOffsetsMax } from '../../../protocol/apis/import-records.ts'
 import { baseOffset, nextOffset, recordCount } from '../../../records/batch.ts'
+import type { HiddenRange } from '../../../records/gaps.ts'
 import { openTransaction } from './compare-partition.ts'
 import { compareContents, type LogPair } from './compare-records.ts'
 import { type CopyContext, openLogs, Retries } from './copy-context.ts'
@@ -200,21 +201,35 @@ export class PartitionMirror {
     Object.assign(progress, { sourceStart: startOffset, sourceEnd: fetched.highWatermark })
     const [first, last] = [batches[0], batches.at(-1)]
     const recordsEnd = last === undefined ? progress.targetEnd : nextOffset(last, 0)
-    const endOffset = isLast ? fetched.nextOffset : recordsEnd
+    const hidden = fetched.hidden.length > 0 && (await this.#keepsEveryEvent()) ? fetched.hidden : []
+    const endOffset = isLast ? fetched.nextOffset : Math.max(recordsEnd, hidden.at(-1)?.end ?? 0)
     const expired = progress.targetEnd > 0 ? Math.min(startOffset, endOffset) - progress.targetEnd : 0
-    const gapEnd = first === undefined ? endOffset : baseOffset(first, 0)
+    const gapEnd = Math.min(
+      first === undefined ? endOffset : baseOffset(first, 0),
+      hidden[0]?.from ?? Infinity,
+    )
     while (gapEnd - progress.targetEnd > importedOffsetsMax / 2)
       await this.#append(logs, [], progress.targetEnd + importedOffsetsMax / 2)
     const topicHash = topicHashOf(logs.source.topicId)
     for (const bytes of batches) stampOrigin(bytes, topicHash)
-    await this.#append(logs, batches, endOffset)
+    for (const part of splitImport(hidden, endOffset)) {
+      const own = batches.filter(
+        (bytes) => baseOffset(bytes, 0) >= progress.targetEnd && baseOffset(bytes, 0) < part.endOffset,
+      )
+      await this.#append(logs, own, part.endOffset, part.hidden)
+    }
     progress.expiredOffsets += Math.max(0, expired)
     progress.copiedRecords += sumOf(batches, (bytes) => recordCount(bytes, 0))
     progress.copiedBytes += sizeOf(batches)
     if (!isLast || !this.#follow) this.#enter('copying')
   }
 
-  async #append({ target }: LogPair, records: readonly Buffer[], endOffset: number): Promise<void> {
+  async #append(
+    { target }: LogPair,
+    records: readonly Buffer[],
+    endOffset: number,
+    hidden: readonly HiddenRange[] = [],
+  ): Promise<void> {
     const { sourceStart, targetEnd: expectedEnd } = this.progress
     const start = (await this.#leavesTrimToSnapshot()) ? this.#targetStart : sourceStart
     const deletableEnd = this.#context.deletableEnd(this.progress)
@@ -223,11 +238,19 @@ export class PartitionMirror {
     const wantedStart = Math.min(start, endOffset, limit)
     const logStartOffset = wantedStart > this.#targetStart ? wantedStart : 0
     if (endOffset === expectedEnd && logStartOffset <= this.#targetStart) return
-    const part = { expectedEnd, endOffset, logStartOffset, records }
+    const part = { expectedEnd, endOffset, logStartOffset, records, hidden }
     await needing('target', 'Write and Delete', this.#context.importer.import(target, part))
     this.progress.targetEnd = endOffset
     this.#targetStart = Math.max(this.#targetStart, logStartOffset)
     this.#retries.progressed()
+  }
+
+  /** Whether tables and snapshot consumers may fold the topic's events. They stop at an empty offset. */
+  async #keepsEveryEvent(): Promise<boolean> {
+    const { isCompacted, retentionMs, retentionBytes } = await this.#context.source.cleanup(
+      this.progress.topic,
+    )
+    return !isCompacted && Math.min(retentionMs, retentionBytes) === Infinity
   }
 
   /**
@@ -265,4 +288,26 @@ export class PartitionMirror {
     if (this.progress.state !== 'stopped') this.#enter('verifying')
     await context.comparisons.run(async () => compareContents(await openLogs(context, this.progress)))
   }
+}
+
+/** Divides an import into consecutive ones, each with at most `importedMarkersMax` hidden offsets. */
+function* splitImport(
+  ranges: readonly HiddenRange[],
+  endOffset: number,
+): Generator<{ hidden: HiddenRange[]; endOffset: number }> {
+  let hidden: HiddenRange[] = []
+  let count = 0
+  for (const range of ranges) {
+    for (let { from } = range; from < range.end; ) {
+      const end = Math.min(range.end, from + importedMarkersMax - count)
+      hidden.push({ from, end })
+      count += end - from
+      from = end
+      if (count < importedMarkersMax) continue
+      yield { hidden, endOffset: end }
+      hidden = []
+      count = 0
+    }
+  }
+  yield { hidden, endOffset }
 }

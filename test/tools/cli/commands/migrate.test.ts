@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import type { Client } from '../../../../client/client.ts'
 import { commitOffsets, outsideGroup } from '../../../../client/consumer/group-offsets.ts'
+import { importedMarkersMax } from '../../../../src/protocol/apis/import-records.ts'
 import type { Cluster, ClusterOptions } from '../../../../src/testkit/embedded/embedded.ts'
 import { newDirectory } from '../../../support/directory.ts'
 import { until } from '../../../support/until.ts'
@@ -467,4 +468,21 @@ t.test('the same cluster on both sides and contradictory flags are refused', asy
     const words = flags.split(' ')
     t.match(await migrate(...words), { code: 2, stderr: words[0] })
   }
+})
+
+t.test('a table opens on the copy of a log with transactions', async (t) => {
+  const { from, to, agree } = await clusters(t)
+  const options = { initial: () => 0, evolve: (sum: number, change: number) => sum + change }
+  const table = await from.table('ledger', options)
+  const producer = from.producer({ transactionalId: 'teller' })
+  const record = { topic: 'ledger', key: 'ada', value: '1' }
+  await producer.transaction((transaction) => transaction.send(record))
+  const aborted = producer.transaction(async (transaction) => {
+    await transaction.sendAll(Array.from({ length: importedMarkersMax + 1 }, () => record))
+    throw new Error('abort')
+  })
+  await t.rejects(aborted, /abort/)
+  await table.update('ada', () => [10])
+  await agree()
+  t.equal(await (await to.table('ledger', options)).update('ada', () => [100]), 111)
 })

@@ -88,9 +88,20 @@ export class Side {
   }
 
   /** Appends batches to partition 0 with ImportRecords, lograft's API for writing records at their original offsets. */
-  async import(records: Buffer[], endOffset: number, logStartOffset = 0): Promise<void> {
+  async import(
+    records: Buffer[],
+    endOffset: number,
+    logStartOffset = 0,
+    hidden: { from: number; end: number }[] = [],
+  ): Promise<void> {
     const log = await this.open()
-    await new Importer(this.cluster).import(log, { expectedEnd: log.end, endOffset, logStartOffset, records })
+    await new Importer(this.cluster).import(log, {
+      expectedEnd: log.end,
+      endOffset,
+      logStartOffset,
+      records,
+      hidden,
+    })
   }
 }
 
