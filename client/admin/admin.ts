@@ -204,10 +204,13 @@ export class Admin {
    * Undoes the newest snapshot of a partition, which `offset` must name. Applications that start afterwards rebuild the
    * state from the snapshot before it. It needs Read and Delete on the topic.
    * @throws KafkaError SNAPSHOT_NOT_FOUND without a snapshot at that offset; POLICY_VIOLATION if a newer one exists, or if
-   *   its records are deleted, which `lograft.snapshot.undo.ms` delays
+   *   its records are deleted, which `lograft.snapshot.undo.ms` delays. Without `allowGaps`, also if they have a gap
    */
-  discardSnapshot(snapshot: TopicPartition & { readonly offset: number }): Promise<void> {
-    return this.#run('discardSnapshot', (cluster) => discardSnapshot(cluster, snapshot))
+  discardSnapshot(
+    snapshot: TopicPartition & { readonly offset: number },
+    options: { readonly allowGaps?: boolean } = {},
+  ): Promise<void> {
+    return this.#run('discardSnapshot', (cluster) => discardSnapshot(cluster, snapshot, options))
   }
 
   /**

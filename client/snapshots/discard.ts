@@ -4,6 +4,7 @@ import { errorName } from '../../src/base/error-codes.ts'
 import { DiscardSnapshot } from '../../src/protocol/apis/discard-snapshot.ts'
 import { snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
 import * as batch from '../../src/records/batch.ts'
+import { batchPositions } from '../../src/records/scan.ts'
 import { BrokerRefused, KafkaError } from '../base/errors.ts'
 import { checkOptions, checkWholeNumber } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
@@ -11,22 +12,37 @@ import type { Cluster } from '../connection/cluster.ts'
 import { findSnapshottedTopic } from './snapshotted-topic.ts'
 import { fetchBatch, findSnapshots, logStartOf } from './stored-snapshots.ts'
 
+const scanBytes = 1024 * 1024
+
 /** @throws as `Admin.discardSnapshot` */
 export async function discardSnapshot(
   cluster: Cluster,
   target: TopicPartition & { readonly offset: number },
+  options: { readonly allowGaps?: boolean },
 ): Promise<void> {
+  checkOptions('discardSnapshot', options, ['allowGaps'])
   checkOptions('discardSnapshot', target, ['topic', 'partition', 'offset', 'sizeBytes', 'savedAtMs'])
   const { partition, offset } = target
   checkWholeNumber('offset', offset)
   const topic = await findSnapshottedTopic(cluster, target)
   const { name, topicId } = topic
-  const snapshot = (await findSnapshots(cluster, topic, [partition])).find((one) => one.offset === offset)
+  const stored = await findSnapshots(cluster, topic, [partition])
+  const snapshot = stored.find((one) => one.offset === offset)
   if (snapshot === undefined)
     throw new KafkaError('SNAPSHOT_NOT_FOUND', `${partitionName(target)} has no snapshot at offset ${offset}`)
   const what = `discarding the snapshot of ${partitionName(target)} at offset ${offset}`
-  if (await isSkipped(cluster, { topic: name, partition, topicId }, offset - 1))
-    throw new BrokerRefused('POLICY_VIOLATION', what, 'it contains records that the log has lost', '')
+  const from = stored.findLast((one) => one.offset < offset)?.offset ?? 0
+  const gap =
+    options.allowGaps === true
+      ? null
+      : await findGap(cluster, { topic: name, partition, topicId }, from, offset)
+  if (gap !== null)
+    throw new BrokerRefused(
+      'POLICY_VIOLATION',
+      what,
+      `it may contain records that the log has lost, from offset ${gap} on`,
+      'if the state does not need them, pass allowGaps (--allow-gaps)',
+    )
   const request = { topicId, index: partition, offset, uploadId: snapshot.uploadId }
   const attempt = async (timeoutMs: number): Promise<void> => {
     const { leader } = await cluster.metadata.leader(snapshotsTopicOf(name), partition)
@@ -39,14 +55,29 @@ export async function discardSnapshot(
   await cluster.retry(what, attempt, { isFinal: ({ code }) => code === 'KAFKA_STORAGE_ERROR' })
 }
 
-/** Whether the log has a gap at this offset, as after a recovery from older disks or from the object store. */
-async function isSkipped(
+/**
+ * Returns an offset from which records below `end` are missing, as after compaction, a repair or a recovery; null if
+ * there is none. A trimmed start does not count, because only the broker can check it atomically.
+ */
+async function findGap(
   cluster: Cluster,
   partition: TopicPartition & { readonly topicId: string },
-  offset: number,
-): Promise<boolean> {
-  if (offset < (await logStartOf(cluster, partition))) return false
-  const fetched = await fetchBatch(cluster, partition, offset)
-  if (fetched === null) return true
-  return batch.baseOffset(fetched.bytes, 0) > offset || batch.recordCount(fetched.bytes, 0) === 0
+  from: number,
+  end: number,
+): Promise<number | null> {
+  for (let offset = from; offset < end; ) {
+    const fetched = await fetchBatch(cluster, partition, offset, scanBytes)
+    if (fetched === null) return offset < (await logStartOf(cluster, partition)) ? null : offset
+    const { bytes } = fetched
+    for (const at of batchPositions(bytes)) {
+      if (offset >= end) break
+      if (
+        batch.baseOffset(bytes, at) > offset ||
+        batch.recordCount(bytes, at) <= batch.lastOffsetDelta(bytes, at)
+      )
+        return offset
+      offset = batch.nextOffset(bytes, at)
+    }
+  }
+  return null
 }

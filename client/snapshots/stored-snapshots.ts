@@ -93,13 +93,17 @@ export async function logStartOf(cluster: Cluster, partition: TopicPartition): P
   return start?.offset ?? 0
 }
 
-/** Fetches the batch at a committed offset, or the next one after a gap. Resolves with null if it was trimmed. */
+/**
+ * Fetches the batch at a committed offset, or the next one after a gap, and further ones up to `bytesMax`. Resolves with
+ * null if it was trimmed.
+ */
 export function fetchBatch(
   cluster: Cluster,
   { topic, partition, topicId }: TopicPartition & { readonly topicId: string },
   offset: number,
+  bytesMax = 1,
 ): Promise<PartitionBatches | null> {
-  const fetch = { topic, topicId, partition, offset, bytesMax: 1, isolation: 'read_uncommitted' } as const
+  const fetch = { topic, topicId, partition, offset, bytesMax, isolation: 'read_uncommitted' } as const
   const what = `offset ${offset} of ${partitionName(fetch)}`
   return cluster.retryUntilTopicExists(what, async () => {
     if ((await cluster.metadata.topic(topic)).topicId !== topicId)

@@ -18,7 +18,7 @@ export interface PeerOffsetsOptions {
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly coordinators: Pick<Coordinators, 'fetchOffsets' | 'partitionOf'>
-  readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'call' | 'callLeader'>
   readonly lostOffsets: Pick<LostOffsets, 'maybeSkip'>
   readonly tieredSnapshots: Pick<TieredSnapshots, 'limitLogStart'>
 }
@@ -51,6 +51,13 @@ export class PeerOffsets {
     calls.serve(peerCalls.logStart, ({ offset, ...id }) => this.#advanceHere(id, offset, null))
     calls.serve(peerCalls.fencedLogStart, ({ offset, fence, ...id }) => this.#advanceHere(id, offset, fence))
     calls.serve(peerCalls.fenceTrims, ({ newestSnapshot, ...id }) => this.#fenceHere(id, newestSnapshot))
+    calls.serve(peerCalls.replicaLogStart, async ({ topicId, index, epoch }) => {
+      const partition = options.partitions.get(topicId, index)
+      // A replica in an earlier epoch may still carry out the trim of a deposed leader.
+      if (partition === undefined || partition.replica.epoch < epoch)
+        throw new Refused('NOT_LEADER_OR_FOLLOWER')
+      return { logStart: proposedStartOf(partition) }
+    })
     calls.serve(peerCalls.committedOffset, async ({ groupId, topic, index }) => ({
       offset: await this.#committedHere(groupId, topic, index),
     }))
@@ -75,8 +82,37 @@ export class PeerOffsets {
   }
 
   /** Resolves with a new fence, and a log start that no trim with an earlier fence can pass. @throws Refused as above */
-  fenceTrims(id: PartitionId, newestSnapshot: number): Promise<{ fence: TrimFence; logStart: number }> {
+  fenceTrims(
+    id: PartitionId,
+    newestSnapshot: number,
+  ): Promise<{ fence: TrimFence; logStart: number; brokers: readonly number[] }> {
     return this.#options.calls.callLeader(id, peerCalls.fenceTrims, { ...id, newestSnapshot })
+  }
+
+  /**
+   * Like `fenceTrims`, but resolves with the highest log start of all replicas, and the brokers that have not told theirs.
+   * On full disks a replica trims before the commit, so it may be ahead of a later leader.
+   */
+  async fenceReplicas(
+    id: PartitionId,
+    newestSnapshot: number,
+  ): Promise<{ logStart: number; unreached: number[] }> {
+    const { fence, logStart, brokers } = await this.fenceTrims(id, newestSnapshot)
+    const startAt = async (broker: number): Promise<number> => {
+      try {
+        return (
+          await this.#options.calls.call(broker, peerCalls.replicaLogStart, { ...id, epoch: fence.epoch })
+        ).logStart
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error
+        return -1
+      }
+    }
+    const starts = await Promise.all(brokers.map(startAt))
+    return {
+      logStart: Math.max(logStart, ...starts),
+      unreached: brokers.filter((_, at) => starts[at] === -1),
+    }
   }
 
   /** The offset that a group has committed for a partition; -1 for none. @throws Refused as above */
@@ -101,7 +137,12 @@ export class PeerOffsets {
     this.#options.lostOffsets.maybeSkip(partition, newestSnapshot)
     const serial = (this.#serials.get(partition) ?? 0) + 1
     this.#serials.set(partition, serial)
-    return { fence: { epoch: partition.replica.epoch, serial }, logStart: proposedStartOf(partition) }
+    const brokers = partition.replica.replicationStatus().map((status) => status.id)
+    return {
+      fence: { epoch: partition.replica.epoch, serial },
+      logStart: proposedStartOf(partition),
+      brokers,
+    }
   }
 
   #isLatest(partition: Partition, fence: TrimFence | null): boolean {

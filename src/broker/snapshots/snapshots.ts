@@ -28,7 +28,7 @@ import { checkedChunks, type StoredSnapshot, storedSnapshots, type Upload } from
 export interface SnapshotsOptions extends AbandonedUploadsOptions, SnapshotAgesOptions {
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'onConfigured'>
-  readonly offsets: Pick<PeerOffsets, 'of' | 'advanceLogStart' | 'fenceTrims' | 'committed'>
+  readonly offsets: Pick<PeerOffsets, 'of' | 'advanceLogStart' | 'fenceTrims' | 'fenceReplicas' | 'committed'>
 }
 
 /** The result of a trim. It holds until the snapshots, the leader or the settings change. */
@@ -90,7 +90,8 @@ export class Snapshots extends BackgroundLoop {
   /**
    * Removes the newest snapshot, and the uploads in progress. It succeeds without a change if that snapshot is gone.
    * @throws Refused POLICY_VIOLATION if a newer snapshot exists, if the log cannot rebuild the state, or for a different
-   *   cleanup.policy; KAFKA_STORAGE_ERROR without disk space for a copy of the other snapshots
+   *   cleanup.policy; KAFKA_STORAGE_ERROR without disk space for a copy of the other snapshots; NOT_ENOUGH_REPLICAS
+   *   while a replica that may have deleted the records is offline
    */
   discard(partition: Partition, target: Pick<Upload, 'offset' | 'uploadId'>): Promise<void> {
     return this.#change(partition, (log) => this.#discard(log, target))
@@ -122,7 +123,10 @@ export class Snapshots extends BackgroundLoop {
       throw new Refused('POLICY_VIOLATION', `a newer snapshot exists at offset ${newest.offset}: ${advice}`)
     }
     if (newest?.offset !== offset || newest.uploadId !== uploadId) return
-    const { logStart } = await this.#options.offsets.fenceTrims({ topicId: topic.id, index }, offset)
+    const { logStart, unreached } = await this.#options.offsets.fenceReplicas(
+      { topicId: topic.id, index },
+      offset,
+    )
     const rebuiltFrom = remaining.at(-1)?.offset ?? 0
     if (logStart > rebuiltFrom) {
       throw new Refused(
@@ -131,8 +135,16 @@ export class Snapshots extends BackgroundLoop {
           'The config lograft.snapshot.undo.ms keeps the records of future snapshots',
       )
     }
-    await keepOnly(this.#copying, log, remaining)
     const name = `${topic.name}-${index}`
+    // Any trim to the newest snapshot would first have removed one that begins before it.
+    if (unreached.length > 0 && !remaining.some(({ firstChunk }) => firstChunk < newest.firstChunk)) {
+      throw new Refused(
+        'NOT_ENOUGH_REPLICAS',
+        `every replica of ${name} must confirm that it has the records, and broker ${unreached.join(' and ')} has not: ` +
+          'start it or move the partition, and raise lograft.snapshot.undo.ms meanwhile',
+      )
+    }
+    await keepOnly(this.#copying, log, remaining)
     this.#options.onEvent({
       level: 'info',
       event: 'snapshot.discarded',
@@ -288,6 +300,8 @@ export class Snapshots extends BackgroundLoop {
     this.#trims.set(partition, null)
     const log = await SettledLog.of(partition, this.#options.clock)
     const kept = keptSnapshots(this.#ages.of(partition, await storedSnapshots(log)), settings)
+    // The replaced snapshots go first, so that a discard can rely on the records after one that remains.
+    if (kept.length > 0) await log.trim(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
     let logStart = 0
     // A log that was trimmed may have had its only snapshot discarded, of which the object store has to learn.
     if (kept.length > 0 || log.start > 0) {
@@ -297,7 +311,6 @@ export class Snapshots extends BackgroundLoop {
       log.checkLeads()
       logStart = await this.#options.offsets.advanceLogStart(id, start, fence)
     }
-    if (kept.length > 0) await log.trim(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
     this.#trims.set(partition, { epoch, settings, kept, logStart })
   }
 

@@ -299,7 +299,15 @@ export const peerCalls = {
     kind: 167,
     timeoutMs: 10_000,
     request: { ...partition, newestSnapshot: int64 },
-    response: { fence: struct(trimFence), logStart: int64 },
+    response: { fence: struct(trimFence), logStart: int64, brokers: array(int32) },
+  }),
+
+  /** To any replica: its log start, including pending trims. It is refused until the replica has reached this epoch. */
+  replicaLogStart: peerCall({
+    kind: 169,
+    timeoutMs: 3000,
+    request: { ...partition, epoch: int32 },
+    response: { logStart: int64 },
   }),
 
   /** Like `logStart`, but it is refused unless the fence is the latest. */

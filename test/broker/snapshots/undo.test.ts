@@ -8,6 +8,7 @@ import { encodeDescription } from '../../../src/protocol/snapshot-format.ts'
 import { type Stage, simulated } from '../../client/simulated.ts'
 import { append, carts, load, logStart, snapshot, storage } from '../../client/snapshots/carts.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { Scene } from '../health/full-disk-scene.ts'
 
 const undo = 'lograft.snapshot.undo.ms'
 const configs = { ...snapshot, [undo]: '60000' }
@@ -160,6 +161,44 @@ test('on a full disk, a discard works if the copy fits into the reserve', async 
   await sleep('3s')
   await discard(client, 3)
   t.strictSame(await load(client), ['s2', '2', '3'])
+})
+
+t.test('a replica that has trimmed without a commit prevents the discard, also while it is offline', (t) =>
+  Scene.run(async (scene) => {
+    const { cluster } = scene
+    const saved = { topic: 'orders', partition: 0, offset: 1 }
+    await cluster.withClient((client) =>
+      client.admin().alterConfigs({ type: 'topic', name: 'orders' }, configs),
+    )
+    await cluster.pass(1000)
+    await cluster.withClient((client) => client.snapshots.save({ ...saved, content: 's1' }))
+    const replica = scene.replica(3)
+    // This is what remains of a trim on full disks when an election drops its entry.
+    replica.space.accept(1, { epoch: replica.epoch, start: 1, manifest: null })
+    await cluster.until(() => replica.log.start === 1)
+    const refusal = () =>
+      cluster.withClient((client) => client.admin().discardSnapshot(saved).catch(String), [1])
+    t.match(await refusal(), /below offset 1 are deleted/)
+    await cluster.stop(3)
+    t.match(await refusal(), /every replica/)
+  }),
+)
+
+t.test('a gap anywhere in the covered records prevents the discard, unless it is allowed', async (t) => {
+  const topics = [{ name: 'carts', configs: { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': 500 } }]
+  await simulated(
+    { topics, settings: { 'log.cleaner.backoff.ms': 500 } },
+    async ({ client, cluster, sleep }) => {
+      for (const key of 'abbc') await client.producer().send({ ...carts, key, value: key })
+      while ((await cluster.records('carts')).length > 3) await sleep(500)
+      await client.admin().alterConfigs(resource, configs)
+      for (const offset of [3, 4]) await save(client, offset)
+      await discard(client, 4)
+      await t.rejects(discard(client, 3), { code: 'POLICY_VIOLATION', message: /log has lost/ })
+      await client.admin().discardSnapshot({ ...carts, offset: 3 }, { allowGaps: true })
+      t.strictSame(await offsets(client), [])
+    },
+  )
 })
 
 t.test("the jump of a leader's clock does not end the period", (t) =>

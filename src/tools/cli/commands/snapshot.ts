@@ -36,6 +36,7 @@ interface RestoreFlags extends ClientFlags {
 interface DiscardFlags extends ClientFlags, ConfirmFlags {
   readonly partition: number
   readonly offset?: number
+  readonly allowGaps?: boolean
 }
 
 export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<void> {
@@ -108,7 +109,9 @@ export function runSnapshotDiscard(topic: string, flags: DiscardFlags): Promise<
     const { partition, offset } = snapshot
     await confirmOnCluster(`discard the ${describe(snapshot)} saved at ${toJson(snapshot).savedAt}?`, flags)
     try {
-      await client.admin().discardSnapshot({ topic, partition, offset })
+      await client
+        .admin()
+        .discardSnapshot({ topic, partition, offset }, { allowGaps: flags.allowGaps === true })
     } catch (error) {
       if (error instanceof KafkaError && error.retriable)
         printWarning(`repeat the command with --offset ${offset}, which cannot discard a second snapshot`)

@@ -54,6 +54,7 @@ to stderr; if the exit code is not 0, discard the output.`,
       'only if the newest snapshot has this offset, so that a script can repeat it',
       offset,
     )
+    .option('--allow-gaps', 'even if compaction, a repair or a recovery has removed some of those records')
     .addOption(yesOption())
     .addHelpText(
       'after',
