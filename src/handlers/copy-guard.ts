@@ -29,6 +29,7 @@ const writes: { readonly [api: string]: Write } = {
   IncrementalAlterConfigs: 'settings',
   CreateAcls: 'settings',
   DeleteRecords: 'other',
+  DiscardSnapshot: 'other',
   AddPartitionsToTxn: 'other',
   TxnOffsetCommit: 'other',
   ShareGroupHeartbeat: 'other',

@@ -116,6 +116,20 @@ t.test('a standby rejects other writers, follows a rewind, and ages without its 
   await target.send(['own'])
 })
 
+t.test("only its migration discards a standby's snapshots, and only until the promotion", async (t) => {
+  const configs = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '3600000' }
+  const sides = await twoTopics(t, { configs })
+  const { source, target } = sides
+  for (const offset of [1, 2]) await source.client.snapshots.save({ ...first, offset, content: 'state' })
+  await migrate(sides, { isReadOnly: true })
+  await t.rejects(target.admin.discardSnapshot({ ...first, offset: 2 }), refusal)
+  await source.admin.discardSnapshot({ ...first, offset: 2 })
+  await migrate(sides)
+  await promote(sides)
+  await t.rejects(new Admin(migratingCluster(sides)).discardSnapshot({ ...first, offset: 1 }), refusal)
+  t.match(await target.client.snapshots.list(topic), [{ offset: 1 }])
+})
+
 t.test('teams move one after another', async (t) => {
   const sides = await twoTopics(t)
   await migrate(sides, { topics: new NameSelection([topic]) })
