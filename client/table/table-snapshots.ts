@@ -52,7 +52,7 @@ export class TableSnapshots {
     if (fold === null) return new TablePartition(partition, logStart)
     const stored = options === undefined ? [] : (await this.#list(partition)).filter(({ hasTail }) => hasTail)
     const problems: string[] = []
-    for (const snapshot of new Set([...stored.slice(-1), ...stored.slice(0, 1)])) {
+    for (const snapshot of new Set(await this.#candidates(stored, logStart))) {
       try {
         return await this.#restore(snapshot, check)
       } catch (error) {
@@ -70,6 +70,21 @@ export class TableSnapshots {
       `the events of partition ${partition} below offset ${logStart} were deleted, and ${why}`,
       "pass the option snapshot with the version of the topic's snapshots, or with a later version and migrate",
     )
+  }
+
+  /**
+   * Old code keeps saving during a deployment. New instances therefore all start from the oldest point, so that they
+   * agree even if `migrate` and a replay give different states.
+   */
+  async #candidates(stored: readonly StoredSnapshot[], logStart: number): Promise<StoredSnapshot[]> {
+    const [oldest, newest] = [stored[0], stored.at(-1)]
+    if (oldest === undefined || newest === undefined) return []
+    const header = await this.#headerOf(newest).catch((error: unknown) => {
+      if (asKafkaError(error).retriable) throw error
+      return null
+    })
+    if (header === null || header.version === this.#model.settings.version) return [newest, oldest]
+    return logStart === 0 ? [] : [oldest, newest]
   }
 
   async #restore(snapshot: StoredSnapshot, check: KeyCheck): Promise<TablePartition> {

@@ -182,3 +182,13 @@ test('a topic that has not chosen an undo period is reported', async (t, { clien
   await addOne(client, first)
   t.match(logged.join(), /lograft.snapshot.undo.ms/)
 })
+
+test('new instances agree although old code saves a snapshot between their starts', async (t, { client }) => {
+  const unlikeReplay = { ...second, snapshot: { version: 2, migrate: (count: number) => count } }
+  await addOne(client, first)
+  const early = await openStock(client, unlikeReplay)
+  await addOne(client, first)
+  const late = await openStock(client, unlikeReplay)
+  await early.refresh()
+  t.strictSame([early.get('lamp'), late.get('lamp')], [200, 200])
+})
