@@ -23,10 +23,10 @@ export interface OriginalPlacement {
 }
 
 export function restoredCluster(old: Readonly<ClusterState>, target: NewCluster): ClusterState {
-  const { acls, groupConfigs, scram, quotas } = old
+  const { acls, groupConfigs, scram, quotas, copies } = old
   const state: ClusterState = {
     ...emptyClusterState(),
-    ...{ acls, groupConfigs, scram, quotas },
+    ...{ acls, groupConfigs, scram, quotas, copies },
     clusterId: target.clusterId,
     finalizedLevel: newestLevel,
     foundingLevel: newestLevel,
