@@ -18,6 +18,8 @@ export const isFollowing = (state: TopicCopyState | undefined): boolean =>
 export const isLive = (state: TopicCopyState | undefined): boolean =>
   state === 'written' || state === 'promoted'
 
+export const standbyRefusal = 'the topic is a read-only standby until `lograft cluster promote`'
+
 /**
  * How far the clients of a migration's topics have moved to the target. Only a migration that is 'copying' may delete
  * records, or change topics, configs, ACLs, snapshots and schemas.

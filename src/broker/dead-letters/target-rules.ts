@@ -5,6 +5,7 @@
  */
 import type { Settings } from '../../config/settings.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import { standbyRefusal } from '../../protocol/migrations.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { reservedNameRefusal } from '../controller/new-topic.ts'
 import { sharedTopicSettings } from '../partitions/component-settings.ts'
@@ -32,6 +33,7 @@ export function namingFault({ settings, image }: Cluster, name: string): string 
 
 /** Returns why a topic may not get dead letters, or null. The topic need not exist. */
 export function targetFault(cluster: Cluster, name: string): string | null {
+  if (cluster.image.copies.states.get(name) === 'standby') return standbyRefusal
   const topic = cluster.image.topics.byName(name)
   // Only the topic's own config counts, because a broker's default would open every topic.
   const hasConsent = topic === undefined || topic.configs.get(consentConfig) === 'true'

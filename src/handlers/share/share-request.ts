@@ -11,6 +11,7 @@ import { partitionKey, type SessionKey } from '../../broker/share/share-session.
 import { checkEnabled } from '../../machines/cluster/features.ts'
 import { onTopic } from '../../protocol/acl.ts'
 import type { ShareAcknowledge } from '../../protocol/apis/share-acknowledge.ts'
+import { standbyRefusal } from '../../protocol/migrations.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { findPartitionOf } from '../find-partition.ts'
 import type { RequestContext } from '../handler.ts'
@@ -96,6 +97,8 @@ export function ledPartition(
       'TOPIC_AUTHORIZATION_FAILED',
       'authorization failed: the operation Read on this topic is not allowed',
     )
+  if (broker.image.copies.states.get(topic.name) === 'standby')
+    throw new Refused('POLICY_VIOLATION', standbyRefusal)
   const partition = findPartitionOf(broker, topic, index)
   if (typeof partition === 'string') throw new Refused(partition)
   const refusal = partition.refusal(-1)
