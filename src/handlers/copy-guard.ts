@@ -5,11 +5,11 @@
 
 import { errorCode } from '../base/error-codes.ts'
 import type { Copies, MigrationRecord } from '../machines/cluster/copies.ts'
-import type { Permission } from '../protocol/acl.ts'
+import { onCluster, type Permission } from '../protocol/acl.ts'
 import type { ConditionalProduce } from '../protocol/apis/conditional-produce.ts'
 import type { OffsetCommit } from '../protocol/apis/offset-commit.ts'
 import type { Produce } from '../protocol/apis/produce.ts'
-import { mayAppend, migrationOfVersion } from '../protocol/migrations.ts'
+import { mayAppend, migrationOfVersion, standbyRefusal } from '../protocol/migrations.ts'
 import type { AnyApi, RequestOf } from '../protocol/notation.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../protocol/snapshot-format.ts'
 import type { Guard, GuardContext, Handled } from './access.ts'
@@ -69,6 +69,9 @@ export function withCopyGuard<A extends AnyApi>(
   return (request, context) => {
     const { image, migrationFence } = context.broker
     const id = migrationOfVersion(context.software.version)
+    if (id !== null && !mayMigrate(context))
+      return handleUnder(() => 'a migration needs ClusterAction on the cluster', request, context)
+    if (id === null && write === 'import') migrationFence.unnamedImporters.set(senderOf(context), true)
     if (id === null && !mayBeUnnamedMigration(write, request, context)) {
       const { copy, standby, agreed } = image.copies.counts
       if (copy + standby + agreed === 0) return handle(request, context)
@@ -89,7 +92,10 @@ function topicOf({ resourceType, resourceName }: Permission): string | null {
   return isSnapshotsTopic(resourceName) ? topicOfSnapshots(resourceName) : resourceName
 }
 
-const readOnly = 'the topic is a read-only standby until `lograft cluster promote`'
+const mayMigrate = ({ permissions }: RequestContext): boolean =>
+  permissions?.has(onCluster('ClusterAction')) !== false
+
+const senderOf = ({ principal, clientHost }: RequestContext): string => `${clientHost} ${principal}`
 
 function clientRule(write: Write, { broker }: RequestContext): Rule {
   return (permission) => {
@@ -100,7 +106,7 @@ function clientRule(write: Write, { broker }: RequestContext): Rule {
       broker.migrationFence.markWritten(topic)
     // A standby's configs stay open, because a reassignment sets its throttles there.
     const isConfig = write === 'settings' && permission.operation !== 'Alter'
-    return state === 'standby' && !isConfig ? readOnly : null
+    return state === 'standby' && !isConfig ? standbyRefusal : null
   }
 }
 
@@ -124,12 +130,18 @@ function migrationRule(write: Write, copies: Copies, migration: MigrationRecord)
   }
 }
 
-/** A migration of release 0.7 does not name itself. Apart from its imports, it looks like any command of that release. */
+/**
+ * A migration of release 0.7 does not name itself. It begins with an import at every broker, and then looks like any command
+ * of that release. A restart makes a broker forget that import, so a promotion fences everyone who could have sent it.
+ */
 function mayBeUnnamedMigration(write: Write, request: unknown, context: RequestContext): boolean {
   if (write === 'import') return true
   const { clientId, software, broker } = context
   if (clientId !== 'lograft-cli' || !software.version.startsWith('0.7.')) return false
-  if (write === 'other' || broker.image.copies.states.size === 0) return false
+  const { states, counts } = broker.image.copies
+  if (write === 'other' || states.size === 0) return false
+  const hasImported = broker.migrationFence.unnamedImporters.has(senderOf(context))
+  if (!hasImported && (counts.promoted === 0 || !mayMigrate(context))) return false
   const { memberId = '', topicData = [], topicId = '' } = request as WriteFields
   if (write !== 'produce') return memberId === ''
   // A migration produces nothing but snapshots.
@@ -151,6 +163,6 @@ function unnamedRule(write: Write, { states, counts }: Copies): Rule {
       return write === 'settings' && counts.agreed + counts.written + counts.promoted > 0 ? ended : null
     const state = states.get(topic)
     if (state === undefined) return permission.operation === 'Create' && counts.promoted > 0 ? ended : null
-    return state === 'copy' ? null : state === 'standby' ? readOnly : ended
+    return state === 'copy' ? null : state === 'standby' ? standbyRefusal : ended
   }
 }

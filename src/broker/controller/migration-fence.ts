@@ -1,6 +1,7 @@
 /** Orders the writes of migrations with the promotions that end them (docs/internals/migrations.md). */
 
 import { Refused } from '../../base/errors.ts'
+import { BoundedMap } from '../../base/maps.ts'
 import type { MigrationReport, Promotion } from '../../machines/cluster/commands.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { checkCopiesEnabled } from '../../machines/cluster/migrations.ts'
@@ -17,7 +18,11 @@ export interface MigrationFenceOptions {
   readonly peers: Pick<ClusterPeers, 'isAlive'>
 }
 
+const importersRememberedMax = 1000
+
 export class MigrationFence {
+  /** The hosts and principals that have sent this broker an import without naming a migration, as release 0.7 does. */
+  readonly unnamedImporters = new BoundedMap<string, true>(importersRememberedMax)
   readonly #options: MigrationFenceOptions
   /** The admitted writes that are in progress. */
   readonly #writes = new Set<Promise<unknown>>()
