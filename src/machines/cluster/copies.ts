@@ -18,6 +18,8 @@ export interface MigrationRecord {
   readonly source: string
   readonly topics: readonly string[]
   readonly isPromoted: boolean
+  /** Whether any of its runs had `--follow`. */
+  readonly isContinuous: boolean
   /** Whether the target has all that the source had at `asOfMs`. Until then, that is the time of the first report. */
   readonly isComplete: boolean
   readonly asOfMs: number
@@ -35,6 +37,7 @@ const migrationsShape = array({
   source: string,
   topics: array(string),
   isPromoted: bool,
+  isContinuous: bool,
   isComplete: bool,
   asOfMs: int64,
   problems: int32,

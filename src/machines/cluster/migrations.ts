@@ -26,11 +26,7 @@ export function reportMigration(state: Readonly<ClusterState>, report: Migration
   const before = new Set(known?.topics)
   const joining = [...report.selected, ...report.claimed].filter((name) => copies.states.has(name))
   const topics = [...new Set([...before, ...joining])]
-  // Deleting the topics that producers have written to ends a rehearsal, so a new run may copy them again.
-  const isInUse = (name: string): boolean =>
-    copies.states.get(name) === 'promoted' ||
-    (copies.states.get(name) === 'written' && state.topics.byName(name) !== undefined)
-  const resumes = report.isStart && !topics.some(isInUse)
+  const resumes = report.isStart && mayResume(state, report, topics)
   const mayClaim = resumes || copies.phaseOf({ topics, isPromoted: false }) === 'copying'
   const all = [...new Set([...topics, ...(mayClaim ? report.claimed : [])])]
   const next = (present: TopicCopyState | undefined): TopicCopyState => {
@@ -41,15 +37,36 @@ export function reportMigration(state: Readonly<ClusterState>, report: Migration
   }
   const { isComplete, asOfMs } = report.isComplete ? report : (known ?? report)
   const added = all.filter((name) => !before.has(name))
+  const isContinuous = report.isContinuous || known?.isContinuous === true
   const isSame =
     added.length === 0 &&
     known?.asOfMs === asOfMs &&
     known.isComplete === isComplete &&
+    known.isContinuous === isContinuous &&
     known.problems === problems
   return changed(
     state,
     all.map((name) => [name, next(copies.states.get(name))]),
-    isSame ? [] : [{ id, source, topics: added, isPromoted: false, isComplete, asOfMs, problems }],
+    isSame
+      ? []
+      : [{ id, source, topics: added, isPromoted: false, isContinuous, isComplete, asOfMs, problems }],
+  )
+}
+
+/** Whether a new run makes its topics copies again. Deleting the topics that clients may use ends a rehearsal. */
+function mayResume(
+  state: Readonly<ClusterState>,
+  report: MigrationReport,
+  topics: readonly string[],
+): boolean {
+  const { states, migrations } = state.copies
+  if (topics.some((name) => states.get(name) === 'promoted')) return false
+  const existing = new Set(topics.filter((name) => state.topics.byName(name) !== undefined))
+  if ([...existing].some((name) => states.get(name) === 'written')) return false
+  if (!report.isContinuous || report.isReadOnly) return true
+  // A `--follow` that has run before may have been restarted by a supervisor, long after consumers have moved.
+  return ![...migrations.values()].some(
+    (one) => one.isContinuous && one.topics.some((name) => existing.has(name)),
   )
 }
 

@@ -14,6 +14,8 @@ export const migrationReportShape = {
   source: string,
   /** Whether this is the first report of a run, which resumes the copy of topics that no client uses. */
   isStart: bool,
+  /** Whether the run has `--follow`. */
+  isContinuous: bool,
   /** Whether the run has found the source and the target equal. */
   hasAgreed: bool,
   isReadOnly: bool,

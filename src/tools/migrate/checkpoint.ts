@@ -2,11 +2,12 @@
  * A checkpoint holds what marks work as done in the source: the offsets of groups, and the deletions of records. The
  * target may get it only when it has every record that was written before, because any of them may be that work's output.
  */
-import type { TopicPartition } from '../../../client/client.ts'
+import { KafkaError, type TopicPartition } from '../../../client/client.ts'
 import { partitionName, partitionsOf } from '../../../client/internal.ts'
+import { abridged } from './findings.ts'
 import type { GroupList, Groups } from './groups.ts'
 import type { PartitionProgress } from './records/record-copier.ts'
-import type { Side } from './side.ts'
+import { type Side, SideError } from './side.ts'
 import type { TopicList } from './topics.ts'
 
 export interface SourceCheckpoint {
@@ -22,11 +23,15 @@ export interface SourceCheckpoint {
 const partitionsIn = ({ pairs }: TopicList): TopicPartition[] =>
   partitionsOf(pairs.map(({ source }) => source))
 
-/** @throws SideError */
+/**
+ * @param copied the partitions whose copy has begun
+ * @throws SideError
+ */
 export async function readCheckpoint(
   source: Side,
   allGroups: Groups,
   listTopics: () => Promise<TopicList>,
+  copied: readonly TopicPartition[],
 ): Promise<SourceCheckpoint> {
   const offsetsAt = async (list: TopicList, at: 'beginning' | 'end') => {
     const queries = partitionsIn(list).map(({ topic, partition }) => ({ topic, partition, at }))
@@ -39,7 +44,23 @@ export async function readCheckpoint(
   const groups = await allGroups.read(earlier.pairs.map(({ name }) => name))
   // List the topics again, because a group may have written to a topic or a partition that is new.
   const list = await listTopics()
+  const unlisted = new Set(copied.map(({ topic }) => topic))
+  for (const { name } of list.pairs) unlisted.delete(name)
+  if (unlisted.size > 0) await checkDeleted(source, [...unlisted])
   return { atMs, groups, list, starts, ends: await offsetsAt(list, 'end') }
+}
+
+/** A list of topics also omits those that the user may not describe, and these may still get records. @throws SideError */
+async function checkDeleted(source: Side, names: readonly string[]): Promise<void> {
+  const { errors } = await source.callCluster('Describe on the topics', (cluster) =>
+    cluster.retry('the missing topics', () => cluster.metadata.fetch(names, false)),
+  )
+  const hidden = names.filter((name) => errors.get(name) !== 'UNKNOWN_TOPIC_OR_PARTITION')
+  if (hidden.length === 0) return
+  const message =
+    `the offsets of groups wait, because the source no longer lists ${abridged(hidden)}. ` +
+    'Give its user Describe on these topics, or restart the command if they were deleted'
+  throw new SideError(message, new KafkaError('TOPIC_AUTHORIZATION_FAILED', message))
 }
 
 /** Returns the names of the partitions whose copies lack records of the checkpoint. */

@@ -28,7 +28,7 @@ import { findForbiddenGroups, findHidden } from './rights.ts'
 import { findSchemaChanges, wholeRegistry } from './schemas.ts'
 import type { NameSelection } from './selection.ts'
 import type { Side } from './side.ts'
-import { findSnapshotChanges } from './snapshots.ts'
+import { findSnapshotChanges, isDiscard } from './snapshots.ts'
 import { TargetState } from './target-state.ts'
 import {
   findForeignTopics,
@@ -125,7 +125,7 @@ export class Migration {
       signal,
       deletableEnd: (partition) => {
         if (this.#targetState.phase !== 'copying') return null
-        return follow ? (this.#reached.starts.get(partitionName(partition)) ?? 0) : Infinity
+        return this.#reached.starts.get(partitionName(partition)) ?? 0
       },
     })
     this.#targetState = new TargetState({
@@ -133,6 +133,7 @@ export class Migration {
       target,
       copier: this.#copier,
       isReadOnly: options.isReadOnly === true,
+      isContinuous: follow,
       health: () => ({ asOfMs: this.#completeAsOfMs, problems: this.#log.problems.length }),
     })
     this.#groups = new Groups(source, target, options.groups)
@@ -155,7 +156,9 @@ export class Migration {
     })
     const failures = [...(await this.#copyAclsAndTopics()), ...(await this.#copySchemas())]
     await this.#copier.finished()
-    failures.push(...(await this.#copyOffsets()), ...(await this.#copySnapshots()))
+    failures.push(...(await this.#copyOffsets()))
+    await this.#copier.copyDeletions()
+    failures.push(...(await this.#copySnapshots()))
     const outcome = await this.#inspect('compacted')
     const causes = new Map(failures.filter(isProblem).map((one) => [resourceKey(one), one]))
     const stopped = this.#recordRemarks()
@@ -313,7 +316,12 @@ export class Migration {
   }
 
   #readCheckpoint(): Promise<SourceCheckpoint> {
-    return readCheckpoint(this.#options.source, this.#groups, () => this.#listTopics())
+    return readCheckpoint(
+      this.#options.source,
+      this.#groups,
+      () => this.#listTopics(),
+      this.#copier.progress(),
+    )
   }
 
   /** Reads a checkpoint, and commits the newest one whose records are copied. */
@@ -356,21 +364,36 @@ export class Migration {
   }
 
   /**
-   * Copies the snapshots (an application's saved state at an offset). They follow a later checkpoint, because a snapshot
+   * Copies the snapshots (an application's saved state at an offset). They follow a checkpoint, because a snapshot
    * marks work as done too, and lets the target delete the records that no known group still needs.
    */
   #copySnapshots(): Promise<Remark[]> {
-    const { source, target } = this.#options
-    return orProblem(wholeCluster, async () => {
-      const untilCheckpoint = async (sinceMs: number): Promise<void> => {
-        while (this.#isFollowing && this.#reached.atMs < sinceMs) await this.#sleep(checkpointPauseMs)
+    const { followIntervalMs = 0 } = this.#options
+    // Discards continue meanwhile, or the target would delete the records before a wrong snapshot.
+    const untilCheckpoint = async (sinceMs: number): Promise<void> => {
+      for (let checkedMs = this.#nowMs; this.#isFollowing && this.#reached.atMs < sinceMs; ) {
+        await this.#sleep(checkpointPauseMs)
+        if (this.#nowMs - checkedMs < Math.max(followIntervalMs, checkpointWaitMs)) continue
+        await this.#copyDiscards()
+        checkedMs = this.#nowMs
       }
+    }
+    return orProblem(wholeCluster, async () => {
       await untilCheckpoint(0)
-      const { pairs } = await this.#listTopics()
-      const findings = await findSnapshotChanges(source, target, pairs, copiedRanges(this.#copier.progress()))
+      const findings = await this.#copyDiscards()
       if (findings.some(isChange)) await untilCheckpoint(this.#nowMs)
-      return this.#copiesSettings ? this.#apply(findings, 'in order') : []
+      return this.#copiesSettings && this.#reached.atMs > -Infinity ? this.#apply(findings, 'in order') : []
     })
+  }
+
+  /** Repeats the source's discards of snapshots, and returns all other findings about snapshots. */
+  async #copyDiscards(): Promise<MigrationFinding[]> {
+    if (!this.#copiesSettings) return []
+    const { source, target } = this.#options
+    const { pairs } = await this.#listTopics()
+    const findings = await findSnapshotChanges(source, target, pairs, copiedRanges(this.#copier.progress()))
+    const failures = await this.#apply(findings.filter(isDiscard), 'in order')
+    return [...failures, ...findings.filter((one) => !isDiscard(one))]
   }
 
   /**

@@ -10,10 +10,24 @@ import {
   partitionName,
   type StoredSnapshot,
 } from '../../../client/internal.ts'
-import { changeTo, forEachResource, type MigrationFinding, noteOn, type Remark } from './findings.ts'
+import {
+  type Change,
+  changeTo,
+  forEachResource,
+  type MigrationFinding,
+  noteOn,
+  type Remark,
+} from './findings.ts'
 import type { CopiedRange } from './offset-plan.ts'
 import type { Side } from './side.ts'
 import type { TopicPair } from './topics.ts'
+
+/** A discard marks no work as done, so it need not wait for a checkpoint. */
+interface Discard extends Change {
+  readonly isDiscard: true
+}
+
+export const isDiscard = (finding: MigrationFinding): finding is Discard => 'isDiscard' in finding
 
 /**
  * Returns the changes that repeat the source's discards in the target, and copy the missing snapshots to it. The caller
@@ -34,7 +48,7 @@ export function findSnapshotChanges(
       const snapshots = await listOf(source, pair.name)
       const discarded = await discardedOf(source, present.filter(isCopied), snapshots)
       const remaining = present.filter((snapshot) => !discarded.includes(snapshot))
-      const discards: MigrationFinding[] = []
+      const discards: (Discard | Remark)[] = []
       const newest = new Map(remaining.map(({ partition, offset }) => [partition, offset]))
       for (const { topic, partition, offset } of discarded.toReversed()) {
         const snapshot = { topic, partition, offset }
@@ -42,7 +56,7 @@ export function findSnapshotChanges(
         const what = `snapshot at offset ${offset}, which the source does not have`
         if (remaining.some((one) => one.partition === partition) || (await hasAllRecords(target, snapshot))) {
           const discard = () => target.call('Delete on the topic', (admin) => admin.discardSnapshot(snapshot))
-          discards.push(changeTo(resource, `discard the ${what}`, discard))
+          discards.push({ ...changeTo(resource, `discard the ${what}`, discard), isDiscard: true })
         } else {
           newest.set(partition, Math.max(offset, newest.get(partition) ?? 0))
           discards.push(noteOn(resource, `the target needs its ${what}, until the source saves a newer one`))

@@ -48,6 +48,7 @@ export interface TargetStateOptions {
   readonly target: Side
   readonly copier: Pick<RecordCopier, 'compare' | 'findWritten'>
   readonly isReadOnly: boolean
+  readonly isContinuous: boolean
   /** The monotonic time up to which the source is copied, and the number of present problems. */
   health(): { readonly asOfMs: number; readonly problems: number }
 }
@@ -89,7 +90,7 @@ export class TargetState {
       return [
         noteOn(
           wholeCluster,
-          `another run has agreed, ${limit}. Restart it if the clients are not moving yet`,
+          `another run has agreed, ${limit}. If the clients are not moving yet, run \`lograft cluster promote --undo\` for its topics`,
         ),
       ]
     const advice = 'To copy everything of the other topics, leave these out with --exclude-topic'
@@ -160,12 +161,13 @@ export class TargetState {
   }
 
   async #request(cluster: Cluster, id: string, report: Report) {
-    const { source, isReadOnly } = this.#options
+    const { source, isReadOnly, isContinuous } = this.#options
     const { asOfMs, problems } = this.#options.health()
     const response = await cluster.request('controller', ReportMigration, {
       id,
       source: addressesOf(source.cluster.settings).slice(0, sourceLengthMax),
       isStart: false,
+      isContinuous,
       hasAgreed: false,
       isReadOnly,
       selected: [],

@@ -274,6 +274,7 @@ export const accessCases: readonly AccessCase[] = [
     id: 'a',
     source: 'kafka:9092',
     isStart: true,
+    isContinuous: false,
     hasAgreed: false,
     isReadOnly: false,
     selected: [],

@@ -376,6 +376,7 @@ t.test('the states of copies apply on every broker and survive an image', async 
       id: fc.constantFrom('one', 'other'),
       source: fc.constant('kafka:9092'),
       isStart: fc.boolean(),
+      isContinuous: fc.boolean(),
       hasAgreed: fc.boolean(),
       isReadOnly: rarely,
       selected: listOf(copiedTopic),

@@ -41,11 +41,16 @@ export const migrate = async (sides: Sides, options: Partial<MigrationOptions> =
   textOf((await migrationOf(sides, options).copy()).findings)
 
 /** Runs a migration that keeps copying from the source until the test ends. */
-export function follow(t: Test, sides: Sides) {
+export function follow(t: Test, sides: Sides, options: Partial<MigrationOptions> = {}) {
   const controller = new AbortController()
   const reported: MigrationFinding[] = []
   const report = async (finding: MigrationFinding) => void reported.push(finding)
-  const migration = migrationOf(sides, { followIntervalMs: 50, signal: controller.signal, report })
+  const migration = migrationOf(sides, {
+    followIntervalMs: 50,
+    signal: controller.signal,
+    report,
+    ...options,
+  })
   const ended = migration.follow().catch((error: unknown) => {
     controller.abort()
     if (error instanceof MigrationRefused) return error

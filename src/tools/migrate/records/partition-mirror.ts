@@ -71,6 +71,12 @@ export class PartitionMirror {
     return { ...this.progress, state: isStale ? 'stale' : state }
   }
 
+  /** Runs a finished one-time copy again if `deletableEnd` now allows a deletion that it has left out. */
+  async copyDeletions(): Promise<void> {
+    const deletableEnd = this.#context.deletableEnd(this.progress) ?? 0
+    if (this.progress.state === 'caught-up' && deletableEnd > this.#targetStart) await this.#run()
+  }
+
   async #run(): Promise<void> {
     for (;;) {
       const problem = await this.#retries.run(

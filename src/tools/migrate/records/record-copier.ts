@@ -124,6 +124,11 @@ export class RecordCopier {
     for (const { finished } of this.#copies.values()) await finished
   }
 
+  /** After `finished`, copies the deletions that `deletableEnd` has allowed since. @throws Aborted if `signal` aborts */
+  async copyDeletions(): Promise<void> {
+    await Promise.all([...this.#copies.values()].map((copy) => copy.copyDeletions()))
+  }
+
   /**
    * Compares each partition in the source with the same partition in the target. Writes nothing, and does not require a
    * call to `add`.
