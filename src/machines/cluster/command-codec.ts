@@ -4,7 +4,7 @@
  */
 
 import type { Reader } from '../../base/bytes.ts'
-import { migrationReportShape } from '../../protocol/apis/migrations.ts'
+import { migrationReportShape } from '../../protocol/apis/report-migration.ts'
 import { array, bool, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec, toBytes } from '../change-codec.ts'
 import { alterQuotasShape } from '../security/alter-quotas.ts'

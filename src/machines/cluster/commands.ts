@@ -250,7 +250,7 @@ export interface DeleteScramCredential {
   readonly mechanism: ScramMechanism
 }
 
-/** protocol/apis/migrations.ts describes the fields of this command and the next. */
+/** The APIs ReportMigration and PromoteTopics describe the fields of this command and the next. */
 export interface MigrationReport extends Omit<MigrationRecord, 'topics' | 'isPromoted'> {
   readonly type: 'reportMigration'
   readonly isStart: boolean

@@ -1,6 +1,6 @@
 /** The part of the cluster's state that says which topics are copies, and which migrations write to them. */
 import { groupBy } from '../../base/maps.ts'
-import { topicStatesShape } from '../../protocol/apis/migrations.ts'
+import { topicStatesShape } from '../../protocol/apis/report-migration.ts'
 import {
   type CopySummary,
   copyStateOf,

@@ -2,7 +2,8 @@
 
 import { KafkaError } from '../../../client/client.ts'
 import { type Cluster, refused } from '../../../client/internal.ts'
-import { DescribeCopies, PromoteTopics } from '../../protocol/apis/migrations.ts'
+import { DescribeCopies } from '../../protocol/apis/describe-copies.ts'
+import { PromoteTopics } from '../../protocol/apis/promote-topics.ts'
 import { type CopySummary, copyStateOf, isLive } from '../../protocol/migrations.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { count, duration } from './format.ts'

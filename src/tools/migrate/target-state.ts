@@ -4,7 +4,7 @@ import { type Cluster, formatAddress, refused } from '../../../client/internal.t
 import { crc32c } from '../../base/crc32c.ts'
 import { xxh32 } from '../../base/xxh32.ts'
 import { Semaphore } from '../../io/waiting.ts'
-import { ReportMigration } from '../../protocol/apis/migrations.ts'
+import { ReportMigration } from '../../protocol/apis/report-migration.ts'
 import {
   copyStateOf,
   isLive,

@@ -1,11 +1,5 @@
-/** lograft's own APIs for the state of migrations in their target. protocol/migrations.ts has the states. */
 import { api, array, bool, int8, int16, int32, int64, string } from '../notation.ts'
 
-const outcome = {
-  throttleTimeMs: int32.or(0),
-  errorCode: int16.or(0),
-  errorMessage: string.nullable.or(null),
-}
 export const topicStatesShape = array({ name: string, state: int8 })
 
 export const migrationReportShape = {
@@ -38,40 +32,11 @@ export const ReportMigration = api({
     /** The target has all records and offsets that the source had this long ago; -1 if the run knows no such time. */
     ageMs: int64,
   },
-  response: { ...outcome, isPromoted: bool.or(false), topics: topicStatesShape },
-})
-
-/** Ends the migrations of topics. The response is sent when that is in force on every reachable broker. */
-export const PromoteTopics = api({
-  key: 30_017,
-  name: 'PromoteTopics',
-  versions: [0, 0],
-  flexible: 0,
-  request: {
-    topics: array(string),
-    /** Whether all migrations and their topics are meant, in addition to `topics`. */
-    isEverything: bool,
-    /** Whether to forget the ends of these migrations instead, so that they may write again. */
-    isUndo: bool,
-  },
-  response: { ...outcome, unreachableBrokers: array(int32) },
-})
-
-export const DescribeCopies = api({
-  key: 30_018,
-  name: 'DescribeCopies',
-  versions: [0, 0],
-  flexible: 0,
-  request: {},
   response: {
-    ...outcome,
-    copies: array({
-      source: string,
-      state: int8,
-      topics: array(string),
-      ageMs: int64,
-      isComplete: bool,
-      problems: int32,
-    }),
+    throttleTimeMs: int32.or(0),
+    errorCode: int16.or(0),
+    errorMessage: string.nullable.or(null),
+    isPromoted: bool.or(false),
+    topics: topicStatesShape,
   },
 })
