@@ -140,7 +140,10 @@ export class Migration {
   }
 
   progress(): MigrationProgress {
-    return progressOf(this.#copier.progress(), this.#comparison)
+    const started = this.#copier.progress()
+    // A partition whose copy has not begun counts too, because it holds back the offsets.
+    const names = new Set([...started.map(partitionName), ...(this.#awaited?.ends.keys() ?? [])])
+    return { ...progressOf(started, this.#comparison), partitions: names.size }
   }
 
   /**
@@ -206,8 +209,12 @@ export class Migration {
     const { signal, followIntervalMs = 0 } = this.#options
     const relaxed = (tookMs: number) => Math.max(followIntervalMs, Math.min(pauseFactor * tookMs, pauseMsMax))
     const close = (tookMs: number) => Math.max(checkpointPauseMs, Math.min(tookMs, checkpointWaitMs))
+    let hasFailed = false
     const run = async (part: Part): Promise<void> => {
-      for (const remark of this.#log.update(part, await part())) await this.#options.report(remark)
+      const remarks = await part()
+      // After one part has ended the run, the others fail only because the caller closes the clusters.
+      if (hasFailed) return
+      for (const remark of this.#log.update(part, remarks)) await this.#options.report(remark)
     }
     const repeat = async (part: Part, pauseAfter: (tookMs: number) => number, firstPauseMs = 0) => {
       for (let pauseMs = firstPauseMs; !signal.aborted; ) {
@@ -234,6 +241,7 @@ export class Migration {
         run(() => this.#leftBehind()),
       ])
     } catch (error) {
+      hasFailed = true
       if (!signal.aborted) throw error
     }
     return this.#log.problems
@@ -359,7 +367,11 @@ export class Migration {
     const findings = this.#groups.plan({ ...groups, pairs }, ranges)
     const failures = await this.#apply(findings.filter(isChange), 'concurrently')
     this.#reached = { atMs, starts }
-    if (![...failures, ...groups.remarks, ...list.remarks].some(isProblem)) this.#completeAsOfMs = atMs
+    // A group with consumers in the target does not get the source's offsets, so its problem makes the copy age.
+    const used = new Set(pairs.filter(({ target }) => target.state !== 'unused').map(resourceKey))
+    const ofUsed = findings.filter((one) => used.has(resourceKey(one)))
+    if (![...failures, ...ofUsed, ...groups.remarks, ...list.remarks].some(isProblem))
+      this.#completeAsOfMs = atMs
     return [...findings.filter((one): one is Remark => !isChange(one)), ...failures]
   }
 

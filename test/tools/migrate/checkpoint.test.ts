@@ -1,6 +1,7 @@
 // @slow
 
 import t, { type Test } from 'tap'
+import { describeCopies } from '../../../src/tools/cli/copies.ts'
 import { until } from '../../support/until.ts'
 import { commit, follow, migrate } from './fixture.ts'
 import { first, type Side, type SidesOptions, startSides, topic } from './records/fixture.ts'
@@ -74,4 +75,27 @@ t.test('offsets wait for a topic that the source hides, but not for one that it 
   await source.client.producer().send({ topic, value: 'c' })
   await commit(source, 'billing', 3)
   await until('the offset is copied', async () => (await offsetOf(target)) === 3)
+})
+
+t.test('a copy ages while a member in the target keeps a group from getting its offsets', async (t) => {
+  const sides = await standby(t)
+  const { source, target, to } = sides
+  await to.clock.advance('10m')
+  await target.admin.createTopics([{ name: 'own', partitions: 1 }])
+  await using member = target.client.consumer({ groupId: 'billing', topics: ['own'] })
+  void member.run(() => {})
+  await until('the member has joined', async () => (await target.admin.listGroups())[0]?.state === 'Stable')
+  await commit(source, 'billing', 2)
+  t.match(await migrate(sides), 'it has members in the target')
+  t.ok(((await describeCopies(target.cluster))[0]?.ageMs ?? 0) >= 600_000)
+})
+
+t.test('a partition whose copy cannot begin counts in the progress', async (t) => {
+  const sides = await standby(t)
+  await sides.source.admin.createTopics([{ name: 'late', partitions: 1 }])
+  await sides.target.admin.createTopics([{ name: 'late', partitions: 2 }])
+  await sides.source.client.producer().send({ topic: 'late', value: 'a' })
+  const { migration, output } = follow(t, sides)
+  await until('the offsets wait', () => output().includes('late-0'))
+  t.equal(migration.progress().partitions, 3)
 })
