@@ -49,6 +49,10 @@ const cluster = new ProcessCluster({
   nodeFlags: [
     '--max-old-space-size=512',
     '--expose-gc',
+    // V8's code statistics leave out much of what its compilers keep, which would count as growth for hours.
+    '--no-opt',
+    '--no-maglev',
+    '--no-sparkplug',
     `--import=${import.meta.resolve('./broker-probe.js')}`,
   ],
   settings: {
