@@ -3,7 +3,7 @@ import type { BenchmarkName } from './benchmarks.ts'
 import { syncingKafka } from './defaults/workloads.ts'
 import { headlines } from './headlines.ts'
 import { bareDisk } from './limits/disk.ts'
-import { originOf, readResults, seriesOf } from './results.ts'
+import { originOf, seriesOf } from './results.ts'
 import { runsOf, saved } from './saved-rows.ts'
 import { costTable, markdownTable, type Row, ratioTable } from './tables.ts'
 import { caveats, caveatsOf } from './verdicts.ts'
@@ -73,12 +73,6 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
   'docs/reference/performance.md': {
     restart: () => tableOf('restart', /start after|MB when/, /partitions/),
     queues: () => tableOf('queues', /jobs\/s|p99/, /^(backlog|live|workers|due|shuffled)$/),
-    tables: () =>
-      Object.keys(readResults('tables')).length === 0
-        ? '`npm run bench -- tables` measures them.'
-        : [tableOf('tables', /updates\/s|longest update|share/), tableOf('tables', /./, /start/)].join(
-            '\n\n',
-          ),
   },
   'docs/internals/benchmarks.md': {
     costs: () => tableOf('defaults', /^CPU µs|kernel|client|compiler|stored/),
