@@ -3,7 +3,7 @@
 import t, { type Test } from 'tap'
 import type { TopicPartition } from '../../../client/client.ts'
 import { Refused } from '../../../src/base/errors.ts'
-import { PeerOffsets } from '../../../src/broker/snapshots/peer-offsets.ts'
+import { SettledLog } from '../../../src/broker/snapshots/settled-log.ts'
 import { WaitList } from '../../../src/io/waiting.ts'
 import { append, carts, load, logStart, snapshot, storage } from '../../client/snapshots/carts.ts'
 import { until } from '../../support/until.ts'
@@ -75,16 +75,16 @@ t.test('a trim that was decided in an earlier leadership spares a snapshot publi
   await untilStored(1)
 
   // The trim that follows the later upload is held back, on broker 1 and on its successor.
-  const { advanceLogStart } = PeerOffsets.prototype
-  t.teardown(() => Object.assign(PeerOffsets.prototype, { advanceLogStart }))
+  const { trim } = SettledLog.prototype
+  t.teardown(() => Object.assign(SettledLog.prototype, { trim }))
   let isFirst = true
-  PeerOffsets.prototype.advanceLogStart = async function (this: PeerOffsets, ...args) {
+  SettledLog.prototype.trim = async function (this: SettledLog, ...args) {
     if (isFirst) {
       isFirst = false
       trimming.resolveAll()
       await mayTrim.wait()
-    } else if (args[1] === 5) throw new Refused('NOT_LEADER_OR_FOLLOWER')
-    return await advanceLogStart.apply(this, args)
+    } else if (args[0] > 0) throw new Refused('NOT_LEADER_OR_FOLLOWER')
+    return await trim.apply(this, args)
   }
   const isTrimming = trimming.wait()
   const late = clientFor(t, cluster).snapshots.save({ ...carts, offset: 5, content: 'five' })
