@@ -77,7 +77,16 @@ export class Workload {
     this.#write(
       'java',
       6_000,
-      java('ConsoleProducer', '--topic', topicOf('java'), '--sync', '--message-send-max-retries', '1000'),
+      java(
+        'ConsoleProducer',
+        '--topic',
+        topicOf('java'),
+        '--sync',
+        '--timeout',
+        '0',
+        '--message-send-max-retries',
+        '1000',
+      ),
     )
     this.#repeat('librdkafka groups', churnPauseMs, () =>
       this.#run([...member(`once-${Date.now()}`), '-c', '1', ...topics], (child) => child.stdout.resume()),
