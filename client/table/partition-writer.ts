@@ -84,7 +84,7 @@ export class PartitionWriter {
   async #run(): Promise<void> {
     this.#isRunning = true
     while (this.#queue.size > 0) {
-      // The callers of this turn of the event loop join the round.
+      // Yielding lets all writes of this turn of the event loop share one append.
       await this.#slice.yieldToEventLoop()
       const round = this.#nextRound()
       await this.#play(round).catch((error: unknown) => this.#roundFailed(round, asKafkaError(error)))

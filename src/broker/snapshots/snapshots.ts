@@ -300,7 +300,7 @@ export class Snapshots extends BackgroundLoop {
     this.#trims.set(partition, null)
     const log = await SettledLog.of(partition, this.#options.clock)
     const kept = keptSnapshots(this.#ages.of(partition, await storedSnapshots(log)), settings)
-    // The replaced snapshots go first, so that a discard can rely on the records after one that remains.
+    // Replaced snapshots are trimmed before the records, because a discard assumes that a stored snapshot still has its tail.
     if (kept.length > 0) await log.trim(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
     let logStart = 0
     // A log that was trimmed may have had its only snapshot discarded, of which the object store has to learn.
