@@ -3,7 +3,7 @@ import type { History, ProcessSample } from './samples.ts'
 
 const panels: readonly (readonly [field: keyof ProcessSample, title: string, unit: number])[] = [
   ['heap', 'Heap without code, MB', 1e6],
-  ['buffers', 'Buffers, MB', 1e6],
+  ['buffers', 'Buffers without caches, MB', 1e6],
   ['peakRss', 'Peak resident memory, MB', 1e6],
   ['descriptors', 'Descriptors', 1],
   ['files', 'Files', 1],

@@ -77,10 +77,12 @@ async function sampleBroker(broker: BrokerProcess, minute: number): Promise<Samp
   const sample = logged()?.sample as ProcessSample
   // The events would count as growth of this process, which is the client.
   broker.events.length = 0
-  const counts = (await callHttp('GET', `${broker.http}/metrics`)).matchAll(
-    /^lograft_request_duration_seconds_count\S* (\d+)/gm,
-  )
-  return { ...sample, minute, requests: [...counts].reduce((sum, [, count]) => sum + Number(count), 0) }
+  const metrics = await callHttp('GET', `${broker.http}/metrics`)
+  const sumOf = (series: RegExp) => [...metrics.matchAll(series)].reduce((sum, [, n]) => sum + Number(n), 0)
+  // Under this light load, the caches take many hours to fill their shares.
+  const cached = sumOf(/^lograft_memory_bytes\{use="(?:free_buffers|tiered_downloads)"\} (\d+)/gm)
+  const requests = sumOf(/^lograft_request_duration_seconds_count\S* (\d+)/gm)
+  return { ...sample, buffers: sample.buffers - cached, minute, requests }
 }
 
 async function record(): Promise<History> {
