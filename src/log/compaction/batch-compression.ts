@@ -4,17 +4,27 @@
  */
 import { Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
-import { expand } from '../../records/codecs.ts'
-import { type Compression, recompress } from '../../records/recompress.ts'
+import { type Codec, expand, expandProduced } from '../../records/codecs.ts'
+import { ExpandedTooLarge } from '../../records/errors.ts'
+import { type Compression, withRecords } from '../../records/recompress.ts'
 import { checkStoredRecords } from '../../records/record-scan.ts'
+import { ReusedBuffer } from '../../records/scratch.ts'
 import type { CompactionOptions } from './options.ts'
 
 /** Smaller batches stay on the event loop: they take less than 0.5 ms, and the round trip to a thread costs 0.1 ms. */
-const threadBytesMin = 16 * 1024
+const threadBytesMin: Readonly<Record<Codec, number>> = {
+  none: Infinity,
+  gzip: 16 * 1024,
+  snappy: 64 * 1024,
+  lz4: 64 * 1024,
+  zstd: 16 * 1024,
+}
+const uncompressed: Compression = { codec: 'none', level: undefined }
 
 export class BatchCompression {
   readonly #thread: NonNullable<CompactionOptions['thread']> | null
   readonly #expandedBytesMax: number
+  readonly #records = new ReusedBuffer()
 
   /** @param thread null: everything runs on the event loop, as the simulation requires */
   constructor(thread: CompactionOptions['thread'] | null, expandedBytesMax: number) {
@@ -24,7 +34,7 @@ export class BatchCompression {
 
   /**
    * The uncompressed records of the batch at `at`, validated: a record that consumers cannot read must neither
-   * replace another one nor be copied into a new batch.
+   * replace another one nor be copied into a new batch. They are valid until the next call.
    * @throws Refused when they cannot be decompressed, or are malformed
    */
   async expandedRecords(buffer: Buffer, at: number): Promise<Buffer> {
@@ -36,21 +46,39 @@ export class BatchCompression {
 
   async #expanded(bytes: Buffer): Promise<Buffer> {
     const codec = batch.codecOf(bytes, 0)
-    if (codec === 'none') return bytes.subarray(batch.batchHeaderSize)
-    const expanded = await this.#byThread(bytes, { codec: 'none', level: undefined })
+    const payload = bytes.subarray(batch.batchHeaderSize)
+    if (codec === 'none') return payload
+    const expanded = bytes.length < threadBytesMin[codec] ? null : await this.#byThread(bytes, uncompressed)
     if (expanded !== null) return expanded.subarray(batch.batchHeaderSize)
-    return expand(codec, bytes.subarray(batch.batchHeaderSize), this.#expandedBytesMax)
+    try {
+      const { records } = expandProduced(codec, payload, this.#expandedBytesMax)
+      // A produce request may overwrite `records` as soon as compaction yields.
+      const copy = this.#records.take(records.length)
+      records.copy(copy)
+      return copy
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      // The fast decoders refuse some forms that may be stored, such as linked lz4 blocks.
+      return expand(codec, payload, this.#expandedBytesMax)
+    }
   }
 
-  /** A copy of the batch with another codec. @throws Refused when its records cannot be read, or are too large */
-  async compressed(bytes: Buffer, compression: Compression): Promise<Buffer> {
-    const found = await this.#byThread(bytes, compression)
-    return found ?? recompress(bytes, compression, this.#expandedBytesMax)
+  /** Returns a new batch of these uncompressed records, in the codec of `header`. @throws Refused if they are too large */
+  async batchOf(header: Buffer, records: Buffer): Promise<Buffer> {
+    const codec = batch.codecOf(header, 0)
+    if (codec !== 'none' && records.length > this.#expandedBytesMax)
+      throw new ExpandedTooLarge(codec, this.#expandedBytesMax)
+    const compression = { codec, level: undefined }
+    const isSmall = records.length < threadBytesMin[codec]
+    const found = isSmall
+      ? null
+      : await this.#byThread(withRecords(header, records, uncompressed), compression)
+    return found ?? withRecords(header, records, compression)
   }
 
-  /** Recompresses the batch on the worker thread. Returns null if the batch is small or there is no thread. */
+  /** Recompresses the batch on the worker thread. Returns null if there is no thread. */
   async #byThread(bytes: Buffer, compression: Compression): Promise<Buffer | null> {
-    if (this.#thread === null || bytes.length < threadBytesMin) return null
+    if (this.#thread === null) return null
     const records = new Uint8Array(bytes)
     const task = { records, compression, expandedBytesMax: this.#expandedBytesMax }
     const outcome = await this.#thread.run(task, [records.buffer])

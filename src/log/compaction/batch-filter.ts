@@ -7,6 +7,7 @@
 import { putInt64 } from '../../base/big-endian.ts'
 import { Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
+import { ReusedBuffer } from '../../records/scratch.ts'
 import { varlongSize, writeVarint, writeVarlong } from '../../records/varints.ts'
 import type { BatchCompression } from './batch-compression.ts'
 import type { OffsetMap } from './offset-map.ts'
@@ -49,6 +50,7 @@ export class BatchFilter {
    * int64.
    */
   readonly #horizonMs: number
+  readonly #joined = new ReusedBuffer()
   #keepsTombstones = false
   /** See `CompactionBacklog.heldOffset`. */
   heldOffset: number | null = null
@@ -138,7 +140,7 @@ export class BatchFilter {
       const isRetained =
         offset >= endOffset ||
         (keyFrom >= 0 &&
-          offset >= offsets.get(records, keyFrom, keyEnd) &&
+          !offsets.isReplaced(records, keyFrom, keyEnd, offset) &&
           // Keep the tombstone while a malformed batch may hold its key, which would otherwise come back.
           (hasValue || this.malformed !== null || !this.mayRemove(buffer, at, offset)))
       if (!isRetained) return
@@ -160,26 +162,21 @@ export class BatchFilter {
     needsHorizon: boolean,
   ): Promise<Buffer> {
     const horizonMs = this.#horizonMs
-    const pieces: Buffer[] = []
-    for (let i = 0; i < runs.length; i += 2) pieces.push(records.subarray(runs[i], runs[i + 1]))
-    let kept: Buffer = Buffer.concat(pieces)
+    const joined = this.#joined.take(records.length)
+    let size = 0
+    for (let i = 0; i < runs.length; i += 2) size += records.copy(joined, size, runs[i], runs[i + 1])
+    let kept = joined.subarray(0, size)
     if (needsHorizon)
       kept = await this.#withShiftedTimestamps(kept, count, batch.baseTimestamp(buffer, at) - horizonMs)
-    const codec = batch.codecOf(buffer, at)
-    const bytes = Buffer.concat([buffer.subarray(at, at + batch.batchHeaderSize), kept])
-    bytes.writeInt32BE(bytes.length - batch.batchOverhead, 8)
-    bytes.writeInt16BE(batch.attributes(buffer, at) & ~batch.attributeBits.codec, 21)
+    const header = Buffer.from(buffer.subarray(at, at + batch.batchHeaderSize))
     if (needsHorizon) {
       // KIP-534: with this bit the base timestamp is the delete horizon.
-      bytes.writeInt16BE(batch.attributes(bytes, 0) | batch.attributeBits.deleteHorizon, 21)
-      putInt64(bytes, 27, horizonMs)
+      header.writeInt16BE(batch.attributes(header, 0) | batch.attributeBits.deleteHorizon, 21)
+      putInt64(header, 27, horizonMs)
     }
-    if (batch.timestampType(buffer, at) === 'CreateTime') putInt64(bytes, 35, maxTimestamp)
-    bytes.writeInt32BE(count, 57)
-    if (codec !== 'none')
-      return await this.#options.compression.compressed(bytes, { codec, level: undefined })
-    batch.writeCrc(bytes, 0)
-    return bytes
+    if (batch.timestampType(buffer, at) === 'CreateTime') putInt64(header, 35, maxTimestamp)
+    header.writeInt32BE(count, 57)
+    return await this.#options.compression.batchOf(header, kept)
   }
 
   /** Copies `count` records, whose timestamp deltas grow by `shiftMs`. */

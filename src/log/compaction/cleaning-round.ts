@@ -58,7 +58,7 @@ export class CleaningRound {
     this.#log = log
     this.#options = options
     this.#range = range
-    this.#offsets = new OffsetMap(hash, range.end - range.from, options.keyMapBytesMax)
+    this.#offsets = new OffsetMap(hash, range, options.keyMapBytesMax)
     options.onKeyMap?.(this.#offsets.bytes)
     this.#compression = new BatchCompression(options.thread, options.settings().expandedBytesMax)
     this.#stopped = new Promise((resolve) => {

@@ -10,7 +10,7 @@ export const compactionBugs: readonly Bug[] = [
     caughtBy: /^table-lost:/,
     seed: 0,
     scenario: compacting(clusterWith(1, [])),
-    edits: [edit('log/compaction/batch-filter', 'offset >= offsets.get(', 'offset > offsets.get(')],
+    edits: [edit('log/compaction/offset-map', 'this.#bitOf(previous)', 'this.#bitOf(offset)')],
   },
   {
     name: 'a follower whose log ends inside an empty batch takes all of it',

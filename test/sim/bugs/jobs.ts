@@ -54,8 +54,8 @@ export const jobBugs: readonly Bug[] = [
     edits: [
       edit(
         'log/compaction/batch-filter',
-        '& ~batch.attributeBits.codec',
-        '& ~batch.attributeBits.codec & ~batch.attributeBits.delayed',
+        'header.writeInt32BE(count, 57);',
+        'header.writeInt32BE(count, 57); header.writeInt16BE(batch.attributes(header, 0) & ~batch.attributeBits.delayed, 21);',
       ),
     ],
   },
