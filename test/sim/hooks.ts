@@ -10,6 +10,7 @@ import { Raft } from '../../src/raft/raft.ts'
 import type { LogEntries } from '../../src/replica/log-entries.ts'
 import { QuorumMember } from '../../src/replica/quorum-member.ts'
 import { isPoisoned } from '../support/poisoned-buffers.ts'
+import { watchRings } from './ring-watch.ts'
 
 export type AnyMachine = ConstructorParameters<typeof MachineState<unknown, unknown>>[0]
 
@@ -71,7 +72,9 @@ export function attachHooks(hooks: Hooks): () => void {
     }
     return deleteReplicas.call(this, names)
   }
+  const unwatchRings = watchRings((what) => hooks.violate(what))
   return () => {
+    unwatchRings()
     DataDirectory.prototype.delete = deleteReplicas
     Executor.open = open
     QuorumMember.prototype.processReady = processReady

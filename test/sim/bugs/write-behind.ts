@@ -22,6 +22,13 @@ const crashesOnFullDisk = every(700, (atMs) => ({
   forMs: 250,
 })).flatMap((fault) => [fault, { kind: 'losePowerOfAll', atMs: fault.atMs + 270, downMs: 100 } as const])
 
+const flushesOnFullDisk = (plan: Plan): Plan =>
+  withSettings(busyBroker(256, crashesOnFullDisk)(plan), {
+    'lograft.disk.free.bytes.min': 0,
+    'lograft.preallocate.bytes.max': 0,
+    checkpointIntervalMs: 30,
+  })
+
 export const writeBehindBugs: readonly Bug[] = [
   {
     name: 'a checkpoint skips a log whose batches are only in the ring',
@@ -47,12 +54,7 @@ export const writeBehindBugs: readonly Bug[] = [
     name: 'a checkpoint frees a file although a full disk has refused the flush',
     caughtBy: violations.lostAtRestart,
     seed: 0,
-    scenario: (plan) =>
-      withSettings(busyBroker(256, crashesOnFullDisk)(plan), {
-        'lograft.disk.free.bytes.min': 0,
-        'lograft.preallocate.bytes.max': 0,
-        checkpointIntervalMs: 30,
-      }),
+    scenario: flushesOnFullDisk,
     edits: [edit('log/segmented-log', 'this.#parts.positions.synced >= readablePosition', 'true')],
   },
   {
@@ -77,7 +79,7 @@ export const writeBehindBugs: readonly Bug[] = [
   },
   {
     name: 'the ring is reused while a flush reads it',
-    caughtBy: violations.wrongBytes,
+    caughtBy: /the ring is reused although the segment/,
     seed: 0,
     scenario: (plan) => smallRing(busyBroker(256, [])(plan)),
     edits: [
@@ -105,6 +107,26 @@ export const writeBehindBugs: readonly Bug[] = [
         'const isInRing = segment.unflushed?.start.position === floor.position; if (isInRing) buffer = segment.unflushed.buffers[0]; const got = isInRing ? buffer.length : this.#readNow(segment, floor.position, buffer);',
       ),
     ],
+  },
+  {
+    name: "a reader gets the ring's memory instead of a copy",
+    caughtBy: /the ring is reused although a reader/,
+    seed: 0,
+    scenario: usesWal,
+    edits: [
+      edit(
+        'log/read/log-reader',
+        'batches: [copy]',
+        'batches: [active.unflushed.buffers.slice(-1).find((last) => last.length === lastBytes && !last.buffer.pool) ?? copy]',
+      ),
+    ],
+  },
+  {
+    name: 'batches stay in the freed ring after a failed flush',
+    caughtBy: /the ring is reused although the segment/,
+    seed: 0,
+    scenario: flushesOnFullDisk,
+    edits: [edit('log/tail/tail', 'this.#parts.segments.active?.unflushed?.detach();', 'void 0;')],
   },
   {
     name: 'a truncation leaves the batches that are only in memory',
