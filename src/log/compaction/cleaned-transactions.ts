@@ -7,7 +7,7 @@
 import * as batch from '../../records/batch.ts'
 import { readEndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import type { AbortedTransaction } from '../log.ts'
-import type { EndedTransaction } from '../state/producers.ts'
+import type { EndedTransaction } from '../state/transactions.ts'
 
 interface OpenTransaction {
   readonly firstOffset: number

@@ -13,7 +13,7 @@ import * as names from '../files/names.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { ProducerSnapshot } from '../state/producer-snapshots.ts'
-import type { AbortedTransactions } from '../state/producers.ts'
+import type { AbortedTransactions } from '../state/transactions.ts'
 import type { CleanedSegment } from './cleaned-segment.ts'
 import type { SegmentCleaner } from './segment-cleaner.ts'
 

@@ -13,7 +13,8 @@ import { scanFile } from '../segment/scan.ts'
 import type { CleanState } from '../state/clean-marker.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 import { decodeSnapshot, type ProducerSnapshot } from '../state/producer-snapshots.ts'
-import { noneAborted, type ProducerEntry, Producers } from '../state/producers.ts'
+import { type ProducerEntry, Producers } from '../state/producers.ts'
+import { noneAborted } from '../state/transactions.ts'
 import type { IntactRun, OffsetRange } from './survey.ts'
 
 export interface ReplacedMarker {

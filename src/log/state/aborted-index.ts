@@ -12,8 +12,8 @@ import type { LogParts } from '../log-parts.ts'
 import { scanFile } from '../segment/scan.ts'
 import { damaged, type Segment } from '../segment/segment.ts'
 import type { TransactionSummary } from './producer-snapshots.ts'
-import type { EndedTransaction } from './producers.ts'
 import { Producers } from './producers.ts'
+import type { EndedTransaction } from './transactions.ts'
 
 /** The number of segments whose rebuilt summaries are kept in memory. */
 const rebuiltMax = 16

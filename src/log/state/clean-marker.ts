@@ -32,7 +32,8 @@ import {
   encodeProducers,
   withChecksum,
 } from './producer-snapshots.ts'
-import type { AbortedTransactions, ProducerEntry } from './producers.ts'
+import type { ProducerEntry } from './producers.ts'
+import type { AbortedTransactions } from './transactions.ts'
 
 const version = 2
 

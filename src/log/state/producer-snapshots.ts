@@ -31,7 +31,8 @@ import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { LogFiles } from '../log-context.ts'
 import type { ControlEntries } from './control-entries.ts'
 import type { ProducerEntry, SequencedBatch } from './producers.ts'
-import { type AbortedTransactions, entriesBelow, noneAborted, type Transactions } from './producers.ts'
+import { entriesBelow } from './producers.ts'
+import { type AbortedTransactions, noneAborted, type Transactions } from './transactions.ts'
 
 const version = 1
 

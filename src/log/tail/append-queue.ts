@@ -11,12 +11,12 @@ import { releaseAll, retain } from '../../base/buffer-pool.ts'
 import { sizeOf } from '../../base/bytes.ts'
 import { Deque } from '../../base/deque.ts'
 import * as batch from '../../records/batch.ts'
-import type { SegmentWrite } from '../durability.ts'
 import type { LogSettings } from '../log.ts'
 import type { LogParts } from '../log-parts.ts'
 import { isTimeToRoll } from '../segment/roll.ts'
 import { indexEntryBytes, relativeOffsetMax } from '../segment/segment-index.ts'
 import type { ProducerEntry } from '../state/producers.ts'
+import type { SegmentWrite } from '../wal/wal-tail.ts'
 
 export class QueuedWrite implements SegmentWrite {
   baseOffset = 0

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { ControlEntries } from '../../../src/log/state/control-entries.ts'
 import { ProducerSnapshots } from '../../../src/log/state/producer-snapshots.ts'
-import { Transactions } from '../../../src/log/state/producers.ts'
+import { Transactions } from '../../../src/log/state/transactions.ts'
 import { Bench, directory } from '../fixture.ts'
 
 t.test('a snapshot that is deleted and written again while it waits for its sync', async (t) => {

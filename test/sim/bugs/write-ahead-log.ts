@@ -79,7 +79,7 @@ export const writeAheadLogBugs: readonly Bug[] = [
     caughtBy: violations.lostAtRestart,
     seed: 2,
     scenario: (plan) => ({ ...busyBroker(256, powerLosses, 1024)(plan), syncMaxMs: 30 }),
-    edits: [edit('log/durability', 'run !== null && run.start <= synced', 'run !== null')],
+    edits: [edit('log/wal/wal-tail', 'run !== null && run.start <= synced', 'run !== null')],
   },
   {
     name: 'the checksum of a frame leaves out the headers of its records',
