@@ -6,7 +6,7 @@
  *   follower -- election timeout --> candidate (pre-vote) -- won --> candidate (vote) -- won --> leader
  *      ^                                      |                               |                      |
  *      |-- lost, or a leader is heard --------|-------------------------------|                      |
- *      |-- a newer epoch, or no contact with a majority for an election timeout --------------------|
+ *      |-- a newer epoch, or no contact with a majority for an election timeout ---------------------|
  *
  *   event.ts, ready.ts     input and output            message.ts     what members send to each other
  *   state.ts               what outlives a role        log-state.ts   the log's ends and epochs

@@ -2,12 +2,8 @@
  * Holds the entries of a log that are not in its files yet. A batch waits in the queue until it is *staged*: added to
  * its segment in memory, where readers can see it. A *flush* then writes the batch to the segment's file:
  *
- *
- *  in the file
- *  staged: readable, but only in memory
- *  queued
- *
- *                   ^ flushed                                      ^ readable ^ end
+ *     | in the file | staged: in the ring, or in their own buffers | queued     |
+ *                   ^ flushed                                      ^ readable   ^ end
  *
  * `#run` performs the actions that `nextTailStep` returns, until the tail is idle or has to wait. `#resume` continues
  * after a wait.
