@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs'
 import { dirname, join, posix, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
+import { eventCatalog } from '../src/base/event-catalog.ts'
 import { pathsBelow } from './support/checkout-files.ts'
 
 const root = resolve(dirname(fileURLToPath(import.meta.url)), '../..')
@@ -582,6 +583,35 @@ t.test(
     )
   },
 )
+
+t.test('every event of the catalog is listed once, and reported somewhere', async (t) => {
+  const names = Object.values(eventCatalog).flatMap((section) => Object.keys(section))
+  // A key of the catalog or a comparison is no report.
+  const literal = /(?<![=!]== |case )'([a-z][a-z.]+)'(?!:)/g
+  const reported = new Set(
+    sources
+      .filter(({ path }) => path.startsWith('src/') && !path.startsWith('src/services/console'))
+      .flatMap(({ text }) => [...text.matchAll(literal)].map(([, name]) => name)),
+  )
+  t.strictSame(
+    names.filter((name, i) => names.indexOf(name) !== i),
+    [],
+    'listed twice',
+  )
+  t.strictSame(
+    names.filter((name) => !reported.has(name)),
+    [],
+    'nothing reports these',
+  )
+})
+
+t.test("the broker imports only the event catalog's types, so it never loads the prose", async (t) => {
+  const wrong = sources.filter(({ text }) => /^import (?!type )[^']*'[^']*\/event-catalog\.ts'/m.test(text))
+  t.strictSame(
+    wrong.map(({ path }) => path),
+    [],
+  )
+})
 
 t.test('types say what they are', async (t) => {
   // The compiler of the protocol's codecs emits code: the one place where a type cannot be known.

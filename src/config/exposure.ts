@@ -1,6 +1,6 @@
 /** What a broker's ports expose to the network: warnings, and the combinations that it refuses to start with. */
 import { Refused } from '../base/errors.ts'
-import type { BrokerEvent } from '../base/event.ts'
+import type { BrokerEvent, EventName } from '../base/event.ts'
 import {
   type ClientListener,
   formatHostPort,
@@ -50,7 +50,7 @@ export function checkListener(settings: Settings, listener: ClientListener): Bro
     )
   }
   const events: BrokerEvent[] = []
-  const warn = (event: string, message: string) =>
+  const warn = (event: EventName<'warn'>, message: string) =>
     events.push({ level: 'warn', event, message, listener: name })
   const clientAuth = own.nameOf('ssl.client.auth')
   const isScoped = clientAuth !== 'ssl.client.auth'
@@ -95,7 +95,9 @@ export function checkPeerPort(
 ): BrokerEvent[] {
   if (isLocal(address)) return []
   const subject = `the port for other brokers, ${formatHostPort(address)},`
-  const warning = (event: string, message: string): BrokerEvent[] => [{ level: 'warn', event, message }]
+  const warning = (event: EventName<'warn'>, message: string): BrokerEvent[] => [
+    { level: 'warn', event, message },
+  ]
   if (security.isAuthenticated) {
     if (security.tls?.mode === 'require' || !listeners.some(({ protocol }) => protocol.endsWith('SSL')))
       return []

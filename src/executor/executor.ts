@@ -18,7 +18,7 @@
 
 import type { ErrorName } from '../base/error-codes.ts'
 import { messageOf, OutOfResources, Refused } from '../base/errors.ts'
-import type { BrokerEvent } from '../base/event.ts'
+import { type BrokerEvent, brokerEvent, type EventLevel, type EventName } from '../base/event.ts'
 import type { StateKind } from '../config/heap-shares.ts'
 import type { MemoryUse } from '../config/memory-budget.ts'
 import { WaitList } from '../io/waiting.ts'
@@ -27,7 +27,6 @@ import { type EncodedChange, encodeDecision } from '../machines/encoded-decision
 import type { Machine, Now, Token } from '../machines/machine.ts'
 import { Diverged } from '../replica/diverged.ts'
 import type { Replica } from '../replica/replica.ts'
-import type { ReplicaEvent } from '../replica/replica-event.ts'
 import { Callers } from './callers.ts'
 import { ChangeBatch } from './change-batch.ts'
 import { type ImageSettings, ImageWriter } from './image-writer.ts'
@@ -493,8 +492,12 @@ export class Executor<
     this.#options.onFailed?.(error)
   }
 
-  #event(level: ReplicaEvent['level'], event: ReplicaEvent['event'], message: string): void {
+  #event<Level extends EventLevel>(level: Level, event: EventName<Level>, message: string): void {
     const { name } = this.#replica
-    this.#options.onEvent({ level, event, message, replica: name, machine: this.#machine.name })
+    this.#options.onEvent({
+      ...brokerEvent(level, event, message),
+      replica: name,
+      machine: this.#machine.name,
+    })
   }
 }

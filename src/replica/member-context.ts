@@ -1,5 +1,6 @@
 /** The state that the components of one replica share. They also report events to each other through `notify`. */
 import { Faulted, type Refused } from '../base/errors.ts'
+import { brokerEvent, type EventLevel, type EventName } from '../base/event.ts'
 import { noItems, withItem } from '../base/short-list.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { Log } from '../log/log.ts'
@@ -10,7 +11,6 @@ import type { Notice, Status } from '../raft/ready.ts'
 import type { LogEntries } from './log-entries.ts'
 import type { HostedMember, MemberHost } from './member-host.ts'
 import { isOffline } from './refusals.ts'
-import type { ReplicaEvent } from './replica-event.ts'
 import type { RequiredFiles } from './required-files.ts'
 
 /** An event that the Raft core or one of a replica's components reports to `QuorumMember`, which routes it. */
@@ -126,7 +126,7 @@ export class MemberContext {
     return isOffline(this.name, this.fault)
   }
 
-  report(level: ReplicaEvent['level'], event: ReplicaEvent['event'], message: string): void {
-    this.host.report({ level, event, message, replica: this.name, epoch: this.raft.epoch })
+  report<Level extends EventLevel>(level: Level, event: EventName<Level>, message: string): void {
+    this.host.report({ ...brokerEvent(level, event, message), replica: this.name, epoch: this.raft.epoch })
   }
 }

@@ -13,7 +13,7 @@
 import { type BufferPool, release } from '../base/buffer-pool.ts'
 import { Malformed, sizeOf } from '../base/bytes.ts'
 import { Faulted, isError, messageOf, Refused } from '../base/errors.ts'
-import type { BrokerEvent } from '../base/event.ts'
+import { type BrokerEvent, brokerEvent, type EventLevel, type EventName } from '../base/event.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import type { Listener } from '../config/listeners.ts'
 import { ProduceOrder, type ProducerConnection } from '../handlers/produce-order.ts'
@@ -488,11 +488,14 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     this.#listener.onClosed(this)
   }
 
-  #report(level: BrokerEvent['level'], event: string, message: string, details: object = {}): void {
+  #report<Level extends EventLevel>(
+    level: Level,
+    event: EventName<Level>,
+    message: string,
+    details: object = {},
+  ): void {
     this.#listener.report({
-      level,
-      event,
-      message: `${this.origin.address}: ${message}`,
+      ...brokerEvent(level, event, `${this.origin.address}: ${message}`),
       connection: this.id,
       ...details,
     })

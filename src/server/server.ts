@@ -34,6 +34,7 @@
  */
 
 import { assert } from '../base/assert.ts'
+import type { EventName } from '../base/event.ts'
 import { anonymous, type RequestOrigin } from '../base/request-origin.ts'
 import type { Broker } from '../broker/broker.ts'
 import { clientAuthOf } from '../config/exposure.ts'
@@ -336,7 +337,7 @@ export class Server {
     return `${connectionsMax} connections are open (max.connections)`
   }
 
-  #report(event: string, { remote }: Connection, why: string): void {
+  #report(event: EventName<'warn'>, { remote }: Connection, why: string): void {
     this.#context.report({ level: 'warn', event, message: `${remoteHostOf(remote)}: ${why}`, remote })
   }
 

@@ -1,8 +1,8 @@
 /** docs/reference/events.md, generated from the event catalog. */
-import { eventCatalog } from './event-catalog.ts'
+import { type EventSection, eventCatalog } from '../../src/base/event-catalog.ts'
 
 export function eventsPage(): string {
-  const sections = Object.entries(eventCatalog).map(([title, events]) => {
+  const sections = Object.entries<EventSection>(eventCatalog).map(([title, events]) => {
     const rows = Object.entries(events)
       .sort(([one], [other]) => (one < other ? -1 : 1))
       .map(([name, [levels, meaning, action = '']]) => `| \`${name}\` | ${levels} | ${meaning} | ${action} |`)
@@ -10,7 +10,7 @@ export function eventsPage(): string {
   })
   return `# Events
 
-<!-- written by \`npm run docs\` from test/docs/event-catalog.ts; a test compares it with the events in src -->
+<!-- written by \`npm run docs\` from src/base/event-catalog.ts -->
 
 A broker writes its events to stderr: as text on a terminal, and otherwise as one JSON object per line.
 

@@ -99,7 +99,7 @@ export const counters: Machine<Counters, Command, Change, Volatile, Replies> = {
   },
   eventsOf: (_state, command) =>
     command.type === 'add' && command.name === 'logged'
-      ? [{ level: 'info', event: 'counter.added', message: `${command.by}` }]
+      ? [{ level: 'info', event: 'config.changed', message: `${command.by}` }]
       : [],
   changes: {
     encode: (change) => ({ key: Buffer.from(change.type), value: Buffer.from(JSON.stringify(change)) }),

@@ -98,7 +98,7 @@ for (const isReplicated of [true, false]) {
       t.equal(await total, isReplicated ? 3 : 2)
       const logged = cluster.brokers
         .flatMap(({ events }) => events)
-        .filter(({ event }) => event === 'counter.added')
+        .filter(({ event }) => event === 'config.changed')
       t.strictSame(logged.map(({ message }) => message).sort(), isReplicated ? ['1', '2'] : ['2'])
     },
   )

@@ -28,7 +28,7 @@ t.test('each name and subject has a limit of its own', async (t) => {
   const { passed, events } = limiter(1)
   events.reportLimited('a', refused)
   events.reportLimited('b', refused)
-  events.reportLimited('a', { ...refused, event: 'connection.closed' })
+  events.reportLimited('a', { ...refused, event: 'connection.waiting' })
   events.reportLimited('a', refused)
   t.equal(passed.length, 3)
   events.report(refused)

@@ -5,7 +5,7 @@
  */
 import { assert } from '../../base/assert.ts'
 import { Refused } from '../../base/errors.ts'
-import type { BrokerEvent } from '../../base/event.ts'
+import { type BrokerEvent, brokerEvent, type EventLevel, type EventName } from '../../base/event.ts'
 import { type DeadLetterConfig, deadLetterTopicConfig } from '../../config/group-settings.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
@@ -244,15 +244,20 @@ export class DeadLetterWriter {
     this.#report('error', 'share.dead.letter.failed', source, config, what)
   }
 
-  #report(
-    level: BrokerEvent['level'],
-    event: string,
+  #report<Level extends EventLevel>(
+    level: Level,
+    event: EventName<Level>,
     { groupId, partition }: DeadLetterSource,
     { topic }: DeadLetterConfig,
     what: string,
   ): void {
     const message = `failed records of share group '${groupId}' in ${partition.name} ${what}`
-    this.#events.reportLimited(groupId, { level, event, message, groupId, partition: partition.name, topic })
+    this.#events.reportLimited(groupId, {
+      ...brokerEvent(level, event, message),
+      groupId,
+      partition: partition.name,
+      topic,
+    })
   }
 }
 

@@ -2,7 +2,8 @@
  * Finds the partitions of the whole cluster that need attention, as this broker's Metadata responses show them. Every
  * broker does so, because a partition is most likely to be leaderless when the controller is missing too.
  */
-import type { BrokerEvent } from '../../base/event.ts'
+
+import type { BrokerEvent, EventName } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import { countSpace, hasProblem, type PartitionProblem, partitionProblems } from './partition-problems.ts'
@@ -18,7 +19,7 @@ export interface PartitionHealthOptions {
 /** The names of the partitions that have each problem. */
 export type UnhealthyPartitions = Readonly<Record<PartitionProblem, ReadonlySet<string>>>
 
-const reports: Readonly<Record<PartitionProblem, { event: string; meaning: string }>> = {
+const reports: Readonly<Record<PartitionProblem, { event: EventName<'warn'>; meaning: string }>> = {
   leaderless: {
     event: 'partitions.leaderless',
     meaning: 'without a leader, so clients cannot use them: start a majority of their replicas',

@@ -32,7 +32,7 @@ export interface WriteAheadLogOptions extends WalGrowth, RingWorld {
   readonly recordBytesMax: number
   /** False while a release that does not replay the write-ahead log may open the data directory. */
   readonly isEnabled: () => boolean
-  readonly onEvent: (event: BrokerEvent<'wal.failed'>) => void
+  readonly onEvent: (event: BrokerEvent) => void
 }
 
 /** Consecutive records of one log. */

@@ -1,5 +1,6 @@
 /** TLS on a listener for Kafka clients: the handshake, and the principal that results from it. */
-import type { BrokerEvent } from '../../base/event.ts'
+
+import type { EventName } from '../../base/event.ts'
 import { anonymous } from '../../base/request-origin.ts'
 import { type Listener, usesSasl } from '../../config/listeners.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
@@ -12,7 +13,7 @@ import type { TlsContext } from './tls-context.ts'
 export interface ClientObserver {
   established(connection: Connection, principal: string): void
   /** The connection is closed. @param event null when there is nothing to report */
-  failed(event: Pick<BrokerEvent, 'event' | 'message'> | null): void
+  failed(event: { readonly event: EventName<'warn'>; readonly message: string } | null): void
 }
 
 /** The limit on handshakes in progress, each of which takes about 50 KiB. */

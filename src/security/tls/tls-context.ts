@@ -2,7 +2,7 @@
 import { constants, type X509Certificate } from 'node:crypto'
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
 import { messageOf, Refused } from '../../base/errors.ts'
-import type { BrokerEvent } from '../../base/event.ts'
+import { type BrokerEvent, brokerEvent, type EventLevel, type EventName } from '../../base/event.ts'
 import { PrincipalRules } from '../../config/principal-rules.ts'
 import type { TlsProperties } from '../../config/tls-table.ts'
 import { invalidSetting } from '../../config/values.ts'
@@ -228,8 +228,8 @@ export class TlsContext {
     this.#report(hasExpired ? 'error' : 'warn', event, message)
   }
 
-  #report(level: BrokerEvent['level'], event: string, message: string): void {
-    this.#options.onEvent({ level, event, message, listener: this.name })
+  #report<Level extends EventLevel>(level: Level, event: EventName<Level>, message: string): void {
+    this.#options.onEvent({ ...brokerEvent(level, event, message), listener: this.name })
   }
 }
 

@@ -8,7 +8,7 @@ import {
   settingsOf,
 } from '../../../client/internal.ts'
 import { Faulted, messageOf } from '../../base/errors.ts'
-import type { BrokerEvent } from '../../base/event.ts'
+import type { BrokerEvent, EventName } from '../../base/event.ts'
 import type { RequestOrigin } from '../../base/request-origin.ts'
 import type { Connection } from '../../io/world.ts'
 import { BatchProducer } from './batch-producer.ts'
@@ -21,7 +21,7 @@ export interface GatewayClientOptions {
   readonly origin: RequestOrigin
   readonly clientId: string
   /** The name of the events that hold the client's log. */
-  readonly event: string
+  readonly event: Extract<EventName, `${string}.client`>
   readonly onEvent: (event: BrokerEvent) => void
 }
 

@@ -10,7 +10,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket, Server as TcpServer } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { Faulted, messageOf, Refused } from '../../base/errors.ts'
-import type { BrokerEvent } from '../../base/event.ts'
+import type { BrokerEvent, EventName } from '../../base/event.ts'
 import { lazyModule } from '../../io/lazy-module.ts'
 import { listenOn } from '../../io/node-listen.ts'
 import { withFakeTicksRunning } from '../../io/test-runner.ts'
@@ -122,7 +122,7 @@ export class HttpPort {
    */
   async secure(identities: HttpIdentities): Promise<void> {
     const { host, isOptional, onEvent } = this.#options
-    const warn = (event: string, message: string) => onEvent({ level: 'warn', event, message })
+    const warn = (event: EventName<'warn'>, message: string) => onEvent({ level: 'warn', event, message })
     try {
       const security = httpSecurity(this.#options, await this.#encrypt(), identities)
       const { closedBecause, warning } = security.policy

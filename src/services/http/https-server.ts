@@ -2,6 +2,7 @@
 
 import type { ServerOptions } from 'node:http'
 import { createServer, type Server } from 'node:https'
+import type { EventName } from '../../base/event.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
 import { describeHandshakeError } from '../../security/tls/handshakes.ts'
 import type { TlsContext } from '../../security/tls/tls-context.ts'
@@ -36,7 +37,7 @@ export function httpsServer(
     socket.destroy()
     // Ignore a TCP health check, which connects and leaves.
     if (code === 'ECONNRESET') return
-    const [event, message] =
+    const [event, message]: [EventName<'warn'>, string] =
       code === 'ERR_SSL_HTTP_REQUEST'
         ? [
             'tls.plaintext',

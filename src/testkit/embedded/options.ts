@@ -1,10 +1,11 @@
 /** The options of `startCluster`, and the settings that follow from them. */
-import type { BrokerEvent } from '../../base/event.ts'
+
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import type { Knobs } from '../../config/knobs.ts'
 import { Settings } from '../../config/settings.ts'
 import type { World } from '../../io/world.ts'
 import { type Check, checkArguments, is, required } from './check-options.ts'
+import type { ObservedEvent } from './observed-event.ts'
 import { checkSecurity, type SecurityOptions } from './security/security-options.ts'
 
 export type ConfigValues = Readonly<Record<string, string | number | boolean>>
@@ -75,7 +76,7 @@ export interface ClusterOptions {
    */
   readonly tieredStorage?: boolean | undefined
   /** Receives the events of all brokers, from 'debug' to 'error'. */
-  readonly onEvent?: ((event: BrokerEvent, nodeId: number) => void) | undefined
+  readonly onEvent?: ((event: ObservedEvent, nodeId: number) => void) | undefined
   /** Replaces Node's clock, disk, network or randomness. */
   readonly world?: Partial<World> | undefined
 }

@@ -70,7 +70,12 @@ export class BrokerLog {
     for (const { event, time } of this.#buffered) this.#log(logger, event, time)
     this.#buffered = []
     if (this.#dropped > 0)
-      logger.warn({ event: 'log.lines.dropped', lines: this.#dropped }, 'log lines were dropped')
+      this.#log(logger, {
+        level: 'warn',
+        event: 'log.lines.dropped',
+        message: 'log lines were dropped',
+        lines: this.#dropped,
+      })
     this.#logger = logger
   }
 

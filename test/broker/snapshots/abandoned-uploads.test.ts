@@ -1,10 +1,10 @@
 // @slow
 /** The chunks of uploads that were never completed are removed, and all snapshots stay. */
 import t, { type Test } from 'tap'
-import type { BrokerEvent } from '../../../src/base/event.ts'
 import { NodeClock } from '../../../src/io/node-clock.ts'
 import { WaitList } from '../../../src/io/waiting.ts'
 import type { Timer } from '../../../src/io/world.ts'
+import type { BrokerEvent } from '../../../src/testkit/embedded/embedded.ts'
 import { SimDisk } from '../../../src/testkit/world/sim-disk.ts'
 import {
   abandonUpload,

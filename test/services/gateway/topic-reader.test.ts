@@ -49,7 +49,12 @@ t.test('a former leader does not serve it as a follower', async (t) => {
     },
   )
   const origin = { listener: 'HTTP', principal: anonymous, address: '127.0.0.1' }
-  const client = new GatewayClient(gateway, { origin, clientId: 'test', event: 'test', onEvent: () => {} })
+  const client = new GatewayClient(gateway, {
+    origin,
+    clientId: 'test',
+    event: 'http.client',
+    onEvent: () => {},
+  })
   const scope = new CancellationScope(nodeTransport.clock)
   t.teardown(async () => {
     scope.cancel(new Error('the test has ended'))

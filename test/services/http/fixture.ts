@@ -1,8 +1,7 @@
 /** A broker in memory with its HTTP port, and requests to it. */
 import type { Test } from 'tap'
 import { Client } from '../../../client/client.ts'
-import type { BrokerEvent } from '../../../src/base/event.ts'
-import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 
 export interface Answer {
   readonly status: number

@@ -1,9 +1,19 @@
-/** Every event that the broker reports. docs/reference/events.md is generated from this, and a test compares it with src. */
+/**
+ * Every event that a broker reports. The type `BrokerEvent` and docs/reference/events.md follow from this catalog.
+ * The broker imports only its types, so the prose is in no bundle.
+ */
 
-type Entry = readonly [levels: string, meaning: string, action?: string]
+export type EventLevel = 'debug' | 'info' | 'warn' | 'error'
+
+/** An event with 'stdout' is not logged: a command prints it as its output. */
+type Levels = EventLevel | `${EventLevel}, ${EventLevel}` | 'debug, info, warn, error' | 'stdout'
+
+export type EventSection = Readonly<
+  Record<string, readonly [levels: Levels, meaning: string, action?: string]>
+>
 
 // biome-ignore format: one line per event keeps the catalog readable as a table
-export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
+export const eventCatalog = {
   'Process and configuration': {
     'ready': ['stdout', 'The broker accepts clients. Printed only with `--json`, with its addresses and cluster id. `bootstrap` is the primary listener. Unless that is the only one and PLAINTEXT, `listeners` has the `name`, `protocol`, `bootstrap` and `advertised` of each. With `--brokers`, `brokers` has the id, pid and addresses of each.'],
     'down': ['stdout', 'A broker of [`lograft dev --json`](../command-line.md#a-local-cluster) has ended.'],
@@ -237,4 +247,4 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'registry.reloaded': ['warn', '`_schemas` was deleted or has lost records, so the registry reads it again.', 'Import missing schemas with their ids before new ones are registered.'],
     'registry.record.ignored': ['warn', 'A record in `_schemas` is not a valid registry record.', 'Let only a schema registry write to this topic.'],
   },
-}
+} as const satisfies Record<string, EventSection>
