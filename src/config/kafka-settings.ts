@@ -4,6 +4,7 @@
  * effect. A few promise something that users rely on: those are refused where that thing is in use.
  * @source ConfigCommand --describe --all of Apache Kafka 4.4.0, and the settings that Kafka 4 has removed
  */
+import type { ConfigLevels } from './row.ts'
 
 const prefixes = [
   'group.consumer.',
@@ -104,32 +105,32 @@ const names: ReadonlySet<string> = new Set([
  * The Kafka settings that can change at run time, and only tune Kafka's threads, its buffers or a feature that is off
  * here.
  */
-const dynamicTuning: ReadonlySet<string> = new Set([
-  'background.threads',
-  'follower.fetch.last.tiered.offset.enable',
-  'group.consumer.assignment.interval.ms',
-  'group.consumer.assignor.offload.enable',
-  'group.coordinator.cached.buffer.max.bytes',
-  'group.share.assignment.interval.ms',
-  'group.share.assignor.offload.enable',
-  'group.streams.assignment.interval.ms',
-  'group.streams.assignor.offload.enable',
-  'log.cleaner.io.buffer.load.factor',
-  'log.cleaner.io.buffer.size',
-  'log.cleaner.threads',
-  'num.io.threads',
-  'num.network.threads',
-  'num.recovery.threads.per.data.dir',
-  'num.replica.fetchers',
-  'remote.fetch.max.wait.ms',
-  'remote.list.offsets.request.timeout.ms',
-  'remote.log.index.file.cache.total.size.bytes',
-  'remote.log.manager.copier.thread.pool.size',
-  'remote.log.manager.expiration.thread.pool.size',
-  'remote.log.manager.follower.thread.pool.size',
-  'remote.log.reader.threads',
-  'replica.alter.log.dirs.io.max.bytes.per.second',
-  'share.coordinator.cached.buffer.max.bytes',
+export const dynamicTuning: ReadonlyMap<string, ConfigLevels> = new Map([
+  ['background.threads', {}],
+  ['follower.fetch.last.tiered.offset.enable', {}],
+  ['group.consumer.assignment.interval.ms', {}],
+  ['group.consumer.assignor.offload.enable', { since: 4 }],
+  ['group.coordinator.cached.buffer.max.bytes', {}],
+  ['group.share.assignment.interval.ms', {}],
+  ['group.share.assignor.offload.enable', { since: 4 }],
+  ['group.streams.assignment.interval.ms', {}],
+  ['group.streams.assignor.offload.enable', { since: 4 }],
+  ['log.cleaner.io.buffer.load.factor', {}],
+  ['log.cleaner.io.buffer.size', {}],
+  ['log.cleaner.threads', {}],
+  ['num.io.threads', {}],
+  ['num.network.threads', {}],
+  ['num.recovery.threads.per.data.dir', {}],
+  ['num.replica.fetchers', {}],
+  ['remote.fetch.max.wait.ms', {}],
+  ['remote.list.offsets.request.timeout.ms', {}],
+  ['remote.log.index.file.cache.total.size.bytes', {}],
+  ['remote.log.manager.copier.thread.pool.size', {}],
+  ['remote.log.manager.expiration.thread.pool.size', {}],
+  ['remote.log.manager.follower.thread.pool.size', {}],
+  ['remote.log.reader.threads', {}],
+  ['replica.alter.log.dirs.io.max.bytes.per.second', { since: 4 }],
+  ['share.coordinator.cached.buffer.max.bytes', {}],
 ])
 
 interface Guarantee {

@@ -1,7 +1,34 @@
 /** One setting: its type, default, bounds and description. table.ts and topic-table.ts hold the rows. */
 export type SettingType = 'boolean' | 'int' | 'long' | 'double' | 'string' | 'list'
 
-export interface Row<T> {
+/**
+ * The feature level from which the cluster may store a config. A broker of an earlier release stops on a topic config
+ * that it cannot parse, and ignores an unknown one, so a cluster that may still run such a broker stores neither.
+ */
+export interface ConfigLevels {
+  /** The level of the first release that can change the config at run time. Only the oldest configs have none. */
+  readonly since?: number
+  /** The levels of the values that later releases have added. */
+  readonly valuesSince?: { readonly [value: string]: number }
+}
+
+/** The lowest feature level at which a config may be set to the canonical `text`. */
+export function levelOfValue({ since = 0, valuesSince = {} }: ConfigLevels, text: string): number {
+  return Object.entries(valuesSince).find(([value]) => value === text)?.[1] ?? since
+}
+
+/** How `lograft migrate` treats a topic config. Without a rule, it copies only a value that is set on the topic. */
+export type MigrationRule =
+  /** The config changes the meaning of the records, so an inherited value is copied too. */
+  | 'always'
+  /** A lower value deletes or rejects more records, so a higher inherited one is copied too. Negative means no limit. */
+  | 'limit'
+  /** The config is copied only to a cluster with an object store. */
+  | 'tiered'
+  /** The config belongs to an operation in the source. */
+  | 'never'
+
+export interface Row<T> extends ConfigLevels {
   readonly type: SettingType
   readonly default: T
   /** Inclusive, as is `max`. */
@@ -35,6 +62,7 @@ export interface Row<T> {
   readonly scope: 'broker' | 'dynamic'
   /** The topic setting that this row is the default of: `segment.bytes` for `log.segment.bytes`. */
   readonly topic?: string
+  readonly migrate?: MigrationRule
   /** Kafka has the setting for topics only, so a broker does not list it. */
   readonly isTopicOnly?: boolean
   /** The value is a password, or contains one. It is never described, logged or quoted in an error. */

@@ -4,7 +4,6 @@
  */
 
 import { editDistance } from '../base/edit-distance.ts'
-import { isIgnoredValue } from './earlier-values.ts'
 import { heapShares, type StateKind } from './heap-shares.ts'
 import { isKafkaOnly, kafkaOnlyFault, kafkaOnlyTlsFault } from './kafka-settings.ts'
 import { defaultKnobs, type Knobs } from './knobs.ts'
@@ -315,4 +314,9 @@ export function mostSimilar(name: string, names: Iterable<string>): string | nul
     }
   }
   return best
+}
+
+/** Whether a value is invalid, but earlier releases ignored its setting. It must not keep a broker from starting. */
+function isIgnoredValue(name: string, text: string): boolean {
+  return name === 'errors.deadletterqueue.auto.create.topics.enable' && !/^(true|false)$/i.test(text.trim())
 }

@@ -411,27 +411,27 @@ export const table = {
   'lograft.balancer.enable': boolean(
     false,
     'Whether the controller moves replicas and leaders by itself: off absent brokers and full disks, and onto new brokers. Drains are carried out either way.',
-    { scope: 'dynamic' },
+    { scope: 'dynamic', since: 4 },
   ),
   'lograft.balancer.absence.ms': long(
     900_000,
     "How long a broker must be unreachable before the balancer replaces its replicas, in ms. Set it above the longest planned outage. The balancer also waits this long after an operator's reassignment.",
-    { min: 100, scope: 'dynamic' },
+    { min: 100, scope: 'dynamic', since: 4 },
   ),
   'lograft.balancer.disk.percent': int(
     80,
     'How full a disk may be before the balancer moves replicas off it; 100 turns that off. It relieves and fills disks to 5 points below this value.',
-    { min: 10, max: 100, scope: 'dynamic' },
+    { min: 10, max: 100, scope: 'dynamic', since: 4 },
   ),
   'lograft.balancer.moves.max': int(
     4,
     'How many partitions the balancer copies at the same time, in the whole cluster. Raise it in a large cluster.',
-    { min: 1, max: 1000, scope: 'dynamic' },
+    { min: 1, max: 1000, scope: 'dynamic', since: 4 },
   ),
   'lograft.balancer.bytes.per.second': long(
     52_428_800,
     "What each broker may send and receive per second for the balancer's moves and for drains. A move finishes only if this exceeds what producers write to the partition.",
-    { min: 1000, scope: 'dynamic' },
+    { min: 1000, scope: 'dynamic', since: 4 },
   ),
   'lograft.reassignments.max': int(
     16,

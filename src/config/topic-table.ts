@@ -18,6 +18,7 @@ const throttledReplicas = row<string>(
       pattern: /^(\*|\d+:\d+(,\d+:\d+)*)?$/,
       description: 'a list of PARTITION:BROKER, or * for all',
     },
+    migrate: 'never',
   },
 )
 const topicOnly = <T>(name: string, { ...of }: Row<T>): Row<T> => ({ ...topic(name, of), isTopicOnly: true })
@@ -33,6 +34,7 @@ export const topicTable = {
       {
         oneOf: ['delete', 'compact', 'compact,delete', 'delete,compact', '', 'snapshot'],
         refusedByBroker: { snapshot: 'is for single topics, whose applications save snapshots' },
+        migrate: 'always',
       },
     ),
   ),
@@ -80,14 +82,17 @@ export const topicTable = {
   ),
   'message.max.bytes': topic(
     'max.message.bytes',
-    int(1_048_588, 'The largest record batch that is accepted, after compression, in bytes.', { min: 0 }),
+    int(1_048_588, 'The largest record batch that is accepted, after compression, in bytes.', {
+      min: 0,
+      migrate: 'limit',
+    }),
   ),
   'max.decompressed.message.bytes': topic(
     'max.decompressed.message.bytes',
     int(
       recordBytesUnlimited,
       'The largest record that is accepted in a compressed batch, after decompression, in bytes. In any case, a whole batch may decompress to 64 MiB at most, or to `max.message.bytes` if that is larger.',
-      { min: 1, max: recordBytesUnlimited },
+      { min: 1, max: recordBytesUnlimited, since: 4, migrate: 'limit' },
     ),
   ),
   'log.message.timestamp.type': topic(
@@ -97,16 +102,23 @@ export const topicTable = {
       'Whether records keep the timestamp of their producer (CreateTime) or get that of the broker (LogAppendTime).',
       {
         oneOf: ['CreateTime', 'LogAppendTime'],
+        migrate: 'always',
       },
     ),
   ),
   'log.message.timestamp.before.max.ms': topic(
     'message.timestamp.before.max.ms',
-    long(unlimited, "How far a record's timestamp may be behind the broker's clock, in ms.", { min: 0 }),
+    long(unlimited, "How far a record's timestamp may be behind the broker's clock, in ms.", {
+      min: 0,
+      migrate: 'limit',
+    }),
   ),
   'log.message.timestamp.after.max.ms': topic(
     'message.timestamp.after.max.ms',
-    long(3_600_000, "How far a record's timestamp may be ahead of the broker's clock, in ms.", { min: 0 }),
+    long(3_600_000, "How far a record's timestamp may be ahead of the broker's clock, in ms.", {
+      min: 0,
+      migrate: 'limit',
+    }),
   ),
   'min.insync.replicas': topic(
     'min.insync.replicas',
@@ -117,7 +129,7 @@ export const topicTable = {
     long(
       -1,
       'The size of a partition, in bytes, above which its oldest segments are removed; -1 for no limit.',
-      { negative: -1 },
+      { negative: -1, migrate: 'limit' },
     ),
   ),
   'log.retention.ms': topic(
@@ -128,6 +140,7 @@ export const topicTable = {
       refusedByBroker: {
         0: 'must not be 0, which would remove the records of every topic; -1 stands for no limit',
       },
+      migrate: 'limit',
     }),
   ),
   'lograft.retention.prompt': topic(
@@ -136,6 +149,7 @@ export const topicTable = {
       true,
       'Whether records are deleted soon after they exceed a limit. Unless they are set, segment.ms and segment.bytes then follow ' +
         'from the retention, and nothing waits for log.retention.check.interval.ms. It defaults to false for topics that were created below feature level 6.',
+      { since: 6 },
     ),
   ),
   'log.cleaner.delete.retention.ms': topic(
@@ -144,7 +158,7 @@ export const topicTable = {
       86_400_000,
       'How long a compacted topic keeps tombstones (records with a null value), in ms. A consumer that reads the topic ' +
         'from its beginning has to reach the end in this time, or it may miss a deletion.',
-      { min: 0 },
+      { min: 0, migrate: 'limit' },
     ),
   ),
   'log.cleaner.min.cleanable.ratio': topic(
@@ -158,7 +172,10 @@ export const topicTable = {
   ),
   'log.cleaner.min.compaction.lag.ms': topic(
     'min.compaction.lag.ms',
-    long(0, 'How long a compacted topic keeps every record, from its arrival on, in ms.', { min: 0 }),
+    long(0, 'How long a compacted topic keeps every record, from its arrival on, in ms.', {
+      min: 0,
+      migrate: 'limit',
+    }),
   ),
   'log.cleaner.max.compaction.lag.ms': topic(
     'max.compaction.lag.ms',
@@ -183,7 +200,7 @@ export const topicTable = {
       false,
       'Whether the topic is the queue of the share group with the same name. Retention then keeps the records that this group has not finished, ' +
         'and a partition refuses producers once it holds retention.bytes from the oldest of them on. `lograft queue create` sets it.',
-      { refusedByBroker: { true: 'is for single topics' } },
+      { refusedByBroker: { true: 'is for single topics' }, since: 6 },
     ),
   ),
   'lograft.snapshot.keep': topicOnly(
@@ -196,7 +213,7 @@ export const topicTable = {
       0,
       'With cleanup.policy=snapshot: the minimum time, in ms, for which the records that a snapshot covers and the snapshots that it replaces ' +
         'are kept. Meanwhile `lograft snapshot discard` can undo it.',
-      { min: 0 },
+      { min: 0, since: 7 },
     ),
   ),
   'lograft.snapshot.pin.groups': topicOnly(
@@ -237,7 +254,11 @@ export const topicTable = {
     boolean(
       false,
       'Whether closed segments are uploaded to the object store. retention.ms and retention.bytes then cover both tiers. Compacted and internal topics cannot be tiered.',
-      { refusedByBroker: { true: 'is for single topics; a broker has remote.log.storage.system.enable' } },
+      {
+        refusedByBroker: { true: 'is for single topics; a broker has remote.log.storage.system.enable' },
+        valuesSince: { true: 4 },
+        migrate: 'tiered',
+      },
     ),
   ),
   'log.local.retention.bytes': topic(
@@ -245,7 +266,7 @@ export const topicTable = {
     long(
       -2,
       'The local size of a tiered partition, in bytes, above which its oldest uploaded segments are removed from the disk; -1 for no limit, -2 for retention.bytes.',
-      { min: -2 },
+      { min: -2, migrate: 'tiered' },
     ),
   ),
   'log.local.retention.ms': topic(
@@ -253,7 +274,7 @@ export const topicTable = {
     long(
       -2,
       'The age, in ms, above which the uploaded segments of a tiered topic are removed from the disk; -1 for no limit, -2 for retention.ms.',
-      { min: -2 },
+      { min: -2, migrate: 'tiered' },
     ),
   ),
   'remote.log.copy.disable': topicOnly(
@@ -261,6 +282,7 @@ export const topicTable = {
     boolean(
       false,
       'Stops the uploads of a tiered topic. What is uploaded stays readable. The local retention must then be -2, or equal the total retention.',
+      { migrate: 'tiered' },
     ),
   ),
   'remote.log.delete.on.disable': topicOnly(
@@ -268,6 +290,7 @@ export const topicTable = {
     boolean(
       false,
       'Must be true for remote.storage.enable to be turned off, which deletes the records that are only in the object store.',
+      { migrate: 'tiered' },
     ),
   ),
   'lograft.restore.source': topicOnly(
@@ -275,7 +298,11 @@ export const topicTable = {
     text(
       '',
       'Set by `lograft topic restore` until it is complete: the cluster id and topic id of the source. Meanwhile the topic serves no client.',
-      { format: { pattern: /^([\w-]{1,64}\/[0-9a-f-]{36})?$/, description: 'CLUSTER-ID/TOPIC-ID' } },
+      {
+        format: { pattern: /^([\w-]{1,64}\/[0-9a-f-]{36})?$/, description: 'CLUSTER-ID/TOPIC-ID' },
+        since: 4,
+        migrate: 'never',
+      },
     ),
   ),
 
@@ -297,13 +324,20 @@ export const topicTable = {
       },
     ),
   ),
-  'log.remote.copy.lag.bytes': topic('remote.copy.lag.bytes', long(-1, copyLag, { min: -1 })),
-  'log.remote.copy.lag.ms': topic('remote.copy.lag.ms', long(0, copyLag, { min: -1 })),
+  'log.remote.copy.lag.bytes': topic(
+    'remote.copy.lag.bytes',
+    long(-1, copyLag, { min: -1, since: 4, migrate: 'tiered' }),
+  ),
+  'log.remote.copy.lag.ms': topic(
+    'remote.copy.lag.ms',
+    long(0, copyLag, { min: -1, since: 4, migrate: 'tiered' }),
+  ),
   'errors.deadletterqueue.group.enable': topicOnly(
     'errors.deadletterqueue.group.enable',
     boolean(
       false,
       'Whether brokers may write the dead letters of share groups to the topic. It must be set on the topic itself.',
+      { since: 4 },
     ),
   ),
   'log.preallocate': topic(
@@ -311,6 +345,7 @@ export const topicTable = {
     boolean(
       false,
       'Whether Kafka creates segments as sparse files of their full size. It has no effect: lograft writes zeros ahead of small batches.',
+      { valuesSince: { true: 4 } },
     ),
   ),
   'log.roll.jitter.ms': topic(

@@ -122,7 +122,7 @@ const endpointsText = ({ endpoints = [] }: RegisteredBroker): string =>
 function mayBeIncomplete(state: Readonly<ClusterState>, broker: RegisteredBroker): boolean {
   const { endpoints = [], hostName = '' } = broker
   if (hostName !== '' && !isEnabled(state, 'hosts')) return true
-  if (broker.hasObjectStore === true && !isEnabled(state, 'addedConfigs')) return true
+  if (broker.hasObjectStore === true && !isEnabled(state, 'tieredStorage')) return true
   const isPlain = endpoints.length <= 1 && endpoints.every(({ protocol }) => protocol === 'PLAINTEXT')
   return !isPlain && !isEnabled(state, 'finalizedLevels')
 }

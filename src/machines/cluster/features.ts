@@ -13,7 +13,10 @@ import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import type { ClusterState } from './state.ts'
 
-/** The lowest level at which each feature may be used. A level that has been released never changes. */
+/**
+ * The lowest level at which each feature may be used. A level that has been released never changes. A config has its
+ * level in its row (config/row.ts).
+ */
 export const featureLevels = {
   acls: 3,
   /** Leaders send consumers to followers, which earlier releases do not serve (KIP-392). */
@@ -36,8 +39,6 @@ export const featureLevels = {
   extendedRegistry: 3,
   /** Acknowledged records may be durable in the write-ahead log alone. */
   writeAheadLog: 3,
-  /** The configs of Kafka 4.4, and a few older ones (config/earlier-values.ts). */
-  addedConfigs: 4,
   /** Replicas have incarnations, and placements have revisions. No replica is moved or replaced without them. */
   incarnations: 4,
   /** Partitions have manifests, and the controller remembers deleted topics that may have objects. */
@@ -60,10 +61,8 @@ export const featureLevels = {
   verbatimJsonSchemas: 5,
   /** Share groups have delayed records, backoff and dead letters, and their stored state holds them. */
   jobQueues: 5,
-  /** `lograft.retention.prompt` can be set, and new topics default to it. */
+  /** New topics default to `lograft.retention.prompt`. */
   promptRetention: 6,
-  /** `lograft.queue` can be set. */
-  declaredQueues: 6,
   /** A share group stores its start position when it subscribes, and leaders ask coordinators about both. */
   startPositions: 6,
   /** The leader epochs of a re-created topic begin above those of its predecessor. */
@@ -80,7 +79,7 @@ export const featureLevels = {
   sharedHistory: 6,
   /** The producer snapshots of older segments keep only their open transactions. */
   partialProducerSnapshots: 7,
-  /** `lograft.snapshot.undo.ms` can be set, and a snapshot can be discarded. */
+  /** A snapshot can be discarded. */
   snapshotUndo: 7,
   /** The controller records which topics are copies of another cluster, and which have been promoted. */
   copies: 7,

@@ -1,9 +1,10 @@
 /** The configs of groups. They are cluster state, because coordinators and partition leaders both need them. */
 import { Refused } from '../../base/errors.ts'
-import { isJobQueueConfig, storedGroupConfig } from '../../config/group-settings.ts'
+import { groupConfigRows, storedGroupConfig } from '../../config/group-settings.ts'
+import { levelOfValue } from '../../config/row.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
-import { checkEnabled } from './features.ts'
+import { checkEnabled, levelTooLow } from './features.ts'
 import type { ClusterState } from './state.ts'
 import { configsToSet } from './stored-configs.ts'
 
@@ -14,8 +15,14 @@ export function checkGroupConfigsEnabled(
   level = state.finalizedLevel,
 ): void {
   checkEnabled(state, 'groupConfigs', 'a group config', level)
-  const name = [...configs.keys()].find(isJobQueueConfig)
-  if (name !== undefined) checkEnabled(state, 'jobQueues', `the group config ${name}`, level)
+  for (const [name, value] of configs) {
+    const row = groupConfigRows.get(name)
+    if (row === undefined) continue
+    // The value is parsed only if the level depends on it, so that a level that is too low is reported first.
+    const needed = levelOfValue(row, row.valuesSince === undefined ? value : storedGroupConfig(name, value))
+    if (state.finalizedLevel < needed)
+      throw new Refused('UNSUPPORTED_VERSION', levelTooLow(`the group config ${name}`, needed, level))
+  }
 }
 
 export function alterGroupConfigs(

@@ -1,9 +1,8 @@
 /** Configs as the cluster stores them: checked, and in a form that every broker at its feature level can apply. */
 import { Refused } from '../../base/errors.ts'
-import { isAddedAtLevel4, settingFeatures } from '../../config/earlier-values.ts'
-import { isKafkaTuning } from '../../config/kafka-settings.ts'
+import { dynamicTuning, isKafkaTuning } from '../../config/kafka-settings.ts'
 import { retiredSettings } from '../../config/retired-settings.ts'
-import type { Row } from '../../config/row.ts'
+import { levelOfValue, type Row } from '../../config/row.ts'
 import { isDynamicStore, parseScopedName } from '../../config/scoped-names.ts'
 import { checkForBroker, isSettingName } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
@@ -55,13 +54,10 @@ export function checkDynamic(name: SettingName): void {
 /** Returns the value of a topic config or broker setting. Throws if the feature level does not allow it yet. */
 function atLevel(state: Readonly<ClusterState>, name: string, text: string): string {
   const setting = isSettingName(name) ? name : topicSettingDefaults.get(name)
-  const feature =
-    settingFeatures.get(setting ?? name) ?? (isAddedAtLevel4(setting ?? name, text) ? 'addedConfigs' : null)
-  if (feature === null || isEnabled(state, feature)) return text
-  throw invalidSetting(
-    name,
-    `cannot be set yet. ${levelTooLow(`'${text}'`, featureLevels[feature], state.finalizedLevel)}`,
-  )
+  const row = setting === undefined ? dynamicTuning.get(name) : table[setting]
+  const needed = levelOfValue(row ?? {}, text)
+  if (state.finalizedLevel >= needed) return text
+  throw invalidSetting(name, `cannot be set yet. ${levelTooLow(`'${text}'`, needed, state.finalizedLevel)}`)
 }
 
 /** Returns the configs to store: all of `set`, except those that are named in `ifAbsent` and already have a value. */

@@ -1,7 +1,8 @@
 /** Decides which configs a topic gets in the target. */
 import type { ConfigEntry } from '../../../client/client.ts'
 import { Refused } from '../../base/errors.ts'
-import { topicSettingDefaults } from '../../config/table.ts'
+import type { MigrationRule } from '../../config/row.ts'
+import { table, topicSettingDefaults } from '../../config/table.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
 
 type DescribedConfig = Pick<ConfigEntry, 'name' | 'value' | 'source' | 'isDefault'>
@@ -27,23 +28,10 @@ export interface ConfigPlan {
   readonly defaults: ConfigDifference[]
 }
 
-/** The configs for which a lower value makes a topic delete or reject more records. A negative value means no limit. */
-const limits = new Set([
-  'retention.ms',
-  'retention.bytes',
-  'delete.retention.ms',
-  'min.compaction.lag.ms',
-  'max.message.bytes',
-  'max.decompressed.message.bytes',
-  'message.timestamp.before.max.ms',
-  'message.timestamp.after.max.ms',
-])
-
-/**
- * These configs change the meaning of a topic's records. So the target always gets the source's value, even if that
- * value is only the source's default.
- */
-const semantics = new Set(['cleanup.policy', 'message.timestamp.type'])
+function ruleOf(name: string): MigrationRule | undefined {
+  const setting = topicSettingDefaults.get(name)
+  return setting === undefined ? undefined : table[setting].migrate
+}
 
 /** Kafka 3.6 split this config into the two `timestampLimits`, and Kafka 4.0 removed it (KIP-937). */
 const timestampDifference = 'message.timestamp.difference.max.ms'
@@ -51,9 +39,8 @@ const timestampLimits = ['message.timestamp.before.max.ms', 'message.timestamp.a
 
 /**
  * Chooses the topic configs to copy. Configs that are set on the source topic itself are always set, because an equal
- * default of the target may change. A value that the topic inherits from its broker is copied in two cases:
- * - The config is in `semantics`.
- * - The target's value would delete or reject more records.
+ * default of the target may change. A value that the topic inherits from its broker is copied only if the
+ * config's `MigrationRule` says so.
  */
 export function planConfigs(source: readonly DescribedConfig[], target: TargetTopic): ConfigPlan {
   const inTarget = new Map(target.configs.map((config) => [config.name, config]))
@@ -67,7 +54,8 @@ export function planConfigs(source: readonly DescribedConfig[], target: TargetTo
     const differs = value !== null && present != null && !isSameValue(name, value, present)
     inTarget.delete(name)
     if (differs && !isOwn(config) && !isSet) defaults.push({ name, source: value, target: present })
-    if (!isOwn(config) && !semantics.has(name) && !(limits.has(name) && isHigher(value, present))) {
+    const rule = ruleOf(name)
+    if (!isOwn(config) && rule !== 'always' && !(rule === 'limit' && isHigher(value, present))) {
       if (differs && isSet) notes.push(`${keptConfig(name, present)}; the source's default is ${value}`)
       continue
     }
@@ -98,7 +86,7 @@ export const hidesConfigs = (source: readonly DescribedConfig[]): boolean =>
       config.value === null &&
       (isOwn(config)
         ? topicSettingDefaults.has(config.name)
-        : limits.has(config.name) || semantics.has(config.name)),
+        : ruleOf(config.name) === 'limit' || ruleOf(config.name) === 'always'),
   )
 
 function withTimestampLimits(configs: readonly DescribedConfig[]): DescribedConfig[] {
@@ -130,9 +118,8 @@ function valueInTarget(
   { replicationFactor, hasObjectStore }: TargetTopic,
 ): { readonly value: string; readonly note?: string } | { readonly reason: string } {
   if (value === null) return { reason: 'the source hides its value' }
-  if (name.endsWith('.throttled.replicas') || name === 'lograft.restore.source')
-    return { reason: 'it belongs to an operation in the source' }
-  if (!hasObjectStore && /^(remote|local\.retention)\./.test(name))
+  if (ruleOf(name) === 'never') return { reason: 'it belongs to an operation in the source' }
+  if (!hasObjectStore && ruleOf(name) === 'tiered')
     return { reason: 'the target has no object store, so it keeps all records on its disks' }
   // Unlike Kafka, lograft rejects acks=all writes if min.insync.replicas exceeds the replication factor.
   if (name === 'min.insync.replicas' && Number(value) > replicationFactor) {
