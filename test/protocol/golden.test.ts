@@ -16,15 +16,10 @@ import {
 } from '../../src/protocol/header.ts'
 import type { AnyApi } from '../../src/protocol/notation.ts'
 import { apiByKey } from './apis.ts'
-import { fromJson, type Golden, readGolden, restrict } from './golden.ts'
+import { fromJson, type Golden, nameOf, ownApisFrom, readGolden, restrict } from './golden.ts'
 
 const golden = readGolden()
 const apis = [...apiByKey.values()]
-
-/** orders-eu.tsv -> OrdersEu */
-function nameOf(file: string): string {
-  return file.replace('.tsv', '').replaceAll(/(^|-)(.)/g, (_, __, letter: string) => letter.toUpperCase())
-}
 
 const apiByName = new Map(apis.map((api) => [api.name, api]))
 const apiByFile = new Map(golden.map(({ file }) => [file, apiByName.get(nameOf(file))]))
@@ -107,9 +102,6 @@ function expectedValue({
 
 const messages = golden.filter(({ direction }) => direction !== 'value')
 
-/** The keys of lograft's own APIs, which no other implementation has. */
-const ownApisFrom = 30_000
-
 t.test("every API of Kafka's in every version has golden bytes", async (t) => {
   for (const api of apis.filter(({ key }) => key < ownApisFrom)) {
     for (let version = api.min; version <= api.max; version++) {
@@ -117,7 +109,8 @@ t.test("every API of Kafka's in every version has golden bytes", async (t) => {
         const found = messages.filter(
           (one) => apiByFile.get(one.file) === api && one.version === version && one.direction === direction,
         )
-        if (!found.some(({ json }) => json !== null)) t.fail(`${api.name} ${direction} v${version}`)
+        if (!found.some(({ json }) => json !== null))
+          t.fail(`${api.name} ${direction} v${version}: run \`npm run record -- ${api.name}\``)
       }
     }
   }

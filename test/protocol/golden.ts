@@ -13,13 +13,26 @@ export interface Golden {
   readonly json: Record<string, unknown> | null
 }
 
-const directory = fileURLToPath(new URL('../../../test/protocol/golden/', import.meta.url))
+export const goldenDirectory = fileURLToPath(new URL('../../../test/protocol/golden/', import.meta.url))
+
+/** The keys of lograft's own APIs, which no other implementation has. */
+export const ownApisFrom = 30_000
+
+/** orders-eu.tsv -> OrdersEu */
+export function nameOf(file: string): string {
+  return file.replace('.tsv', '').replaceAll(/(^|-)(.)/g, (_, __, letter: string) => letter.toUpperCase())
+}
+
+/** OrdersEu -> orders-eu.tsv */
+export function fileOf(name: string): string {
+  return `${name.replaceAll(/\B[A-Z]/g, '-$&').toLowerCase()}.tsv`
+}
 
 /** All messages, one entry for each version of a range. */
 export function readGolden(): Golden[] {
-  const files = readdirSync(directory).filter((name) => name.endsWith('.tsv'))
+  const files = readdirSync(goldenDirectory).filter((name) => name.endsWith('.tsv'))
   return files.flatMap((file) =>
-    readFileSync(directory + file, 'utf8')
+    readFileSync(goldenDirectory + file, 'utf8')
       .trimEnd()
       .split('\n')
       .flatMap((line) => parse(file, line)),
@@ -36,6 +49,25 @@ function parse(file: string, line: string): Golden[] {
     golden.push({ file, direction, version, variant, bytes: Buffer.from(hex, 'hex'), json: value })
   }
   return golden
+}
+
+/** The text of `file`, with its part of `messages`. Consecutive versions with the same bytes and value share a line. */
+export function formatGolden(file: string, messages: readonly Golden[]): string {
+  const lines: { direction: string; first: number; last: number; rest: string }[] = []
+  for (const { direction, version, variant, bytes, json } of messages.filter((one) => one.file === file)) {
+    const rest = [variant, bytes.toString('hex'), ...(json === null ? [] : [JSON.stringify(json)])].join('\t')
+    const line = lines.find(
+      (one) => one.direction === direction && one.last === version - 1 && one.rest === rest,
+    )
+    if (line === undefined) lines.push({ direction, first: version, last: version, rest })
+    else line.last = version
+  }
+  return lines
+    .map(
+      ({ direction, first, last, rest }) =>
+        `${direction}\t${first === last ? first : `${first}-${last}`}\t${rest}\n`,
+    )
+    .join('')
 }
 
 /** A value in Kafka's JSON as the notation has it; fields that are missing stay so. */
