@@ -40,6 +40,7 @@ export class CrashGuard {
   }
 
   failed(lock: RecordLock): void {
+    if (lock.lease !== null) return
     this.#failedHere.add(keyOf(lock))
     if (this.#failedHere.size <= rememberedMax) return
     const [oldest = ''] = this.#failedHere

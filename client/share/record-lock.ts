@@ -3,7 +3,13 @@ import type { LeaseTerms, OutcomeKind } from '../../src/protocol/leases.ts'
 import { ClientClosed, KafkaError } from '../base/errors.ts'
 import { attempt, type FailureDescription } from '../base/failure.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
-import { type DeliveredRecord, Delivery, type Handler, type HandlerContext } from '../handlers/handler.ts'
+import {
+  type DeliveredRecord,
+  Delivery,
+  type Handler,
+  type HandlerContext,
+  isRejection,
+} from '../handlers/handler.ts'
 import type { EndSettlement } from '../telemetry/instruments.ts'
 
 export type ShareRecord = DeliveredRecord
@@ -28,8 +34,8 @@ export interface JobContext extends HandlerContext {
   /**
    * Aborted when the consumer begins to close. The handler then has two choices:
    * - Finish the job. The result is acknowledged as usual.
-   * - Throw `shutdownSignal.reason`, or an error with that reason as its `cause`. A different worker then gets the job.
-   *   On a lograft broker, this does not count as a failed attempt.
+   * - Throw any error but `RejectRecord`. A different worker then gets the job. On a lograft broker, this does not
+   *   count as a failed attempt, provided that the handler has read this property.
    */
   readonly shutdownSignal: AbortSignal
 }
@@ -107,8 +113,9 @@ export class RecordLock extends Delivery implements JobContext {
   /** With OpenTelemetry, from the outcome until its confirmation. */
   endSettlement: EndSettlement | null = null
   readonly #owner: LockOwner
-  /** The controller of `shutdownSignal`, created on first use. */
+  /** The controller of `shutdownSignal`, created when the handler reads that property. */
   #shutdown: AbortController | null = null
+  #shutdownReason: ClientClosed | null = null
   #onAnnounced: ((isConfirmed: boolean) => void) | null = null
 
   constructor(record: ShareRecord, partition: PartitionId, lease: Lease | null, owner: LockOwner) {
@@ -121,19 +128,22 @@ export class RecordLock extends Delivery implements JobContext {
 
   get shutdownSignal(): AbortSignal {
     this.#shutdown ??= new AbortController()
+    if (this.#shutdownReason !== null) this.#shutdown.abort(this.#shutdownReason)
     return this.#shutdown.signal
   }
 
   signalShutdown(): void {
-    this.#shutdown ??= new AbortController()
-    this.#shutdown.abort(new ClientClosed('share consumer'))
+    this.#shutdownReason ??= new ClientClosed('share consumer')
+    this.#shutdown?.abort(this.#shutdownReason)
   }
 
-  /** Whether `thrown` was caused by `shutdownSignal`. Node's APIs wrap the signal's reason in an AbortError. */
+  /**
+   * Whether `shutdownSignal` may have caused `thrown`. Libraries report an abort with errors of their own, so any error
+   * qualifies once the handler has an aborted signal. A rejection is deliberate, unless it wraps the signal's reason.
+   */
   isShutdownError(thrown: unknown): boolean {
-    const signal = this.#shutdown?.signal
-    if (signal?.aborted !== true) return false
-    return thrown === signal.reason || attempt(() => (thrown as Error).cause) === signal.reason
+    if (this.#shutdown?.signal.aborted !== true) return false
+    return !isRejection(thrown) || attempt(() => (thrown as Error).cause) === this.#shutdownReason
   }
 
   /**

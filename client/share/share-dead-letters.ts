@@ -48,7 +48,7 @@ export class ShareDeadLetters {
   }
 
   /** The attempt after which a record that still fails is copied. */
-  attemptsMaxOf({ lease }: RecordLock): number {
+  attemptsMaxOf({ lease }: Pick<RecordLock, 'lease'>): number {
     if (lease === null) return this.#copies.deliveriesMax
     return Math.min(this.#options.deliveriesMax ?? Infinity, lease.deliveryLimit)
   }
@@ -58,11 +58,18 @@ export class ShareDeadLetters {
    * lograft brokers allow one more attempt than other brokers, so the application may not expect this last retry.
    */
   isExtraRetry(lock: RecordLock): boolean {
-    return this.#options.deliveriesMax === undefined && lock.attempt === this.attemptsMaxOf(lock) - 1
+    return (
+      lock.lease !== null &&
+      this.#options.deliveriesMax === undefined &&
+      lock.attempt === this.attemptsMaxOf(lock) - 1
+    )
   }
 
   /** As `DeadLetters.write`. For a plain lock it also keeps the broker from writing a second dead letter. */
-  async write(lock: RecordLock, failure: FailureDescription, isWanted: () => boolean): Promise<boolean> {
+  async write(lock: RecordLock, failure: FailureDescription): Promise<boolean> {
+    // After a lost lock the record comes again, unless this was the last delivery of a plain one.
+    const isLastDelivery = lock.lease === null && lock.attempt > this.attemptsMaxOf(lock)
+    const isWanted = (): boolean => lock.outcome === null && (lock.loss === null || isLastDelivery)
     if (lock.lease !== null) return this.#copies.write(lock, failure, isWanted)
     const [configs, isStored] = await Promise.all([
       this.#configs.recent(),

@@ -1,26 +1,21 @@
-/** Runs the application's handler for acquired records, at most `concurrency` at a time, and decides their outcomes. */
-import { ClientClosed, TimedOut } from '../base/errors.ts'
-import { attempt, type FailureDescription } from '../base/failure.ts'
+/**
+ * Runs the application's handler for acquired records, at most `concurrency` at a time. job-state.ts decides what
+ * becomes of each job. This class starts the work of each state, and turns results, deadlines and shutdowns into events.
+ */
+import { ClientClosed, type KafkaError, TimedOut } from '../base/errors.ts'
 import { partitionName } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import type { Timer } from '../base/transport.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { type FailedDelivery, reportFailure } from '../handlers/failure-hook.ts'
-import { type Invoker, isRejection, isSerdeOutage, RejectRecord } from '../handlers/handler.ts'
-import { handlerDefaults, retryDelayOf } from '../handlers/handler-settings.ts'
+import { type Invoker, isSerdeOutage } from '../handlers/handler.ts'
 import { CrashGuard } from './crash-guard.ts'
-import { type GroupConfigCache, type GroupConfigs, limitDefault } from './group-configs.ts'
-import {
-  causesCrashes,
-  type IsolationMember,
-  isolationOf,
-  type JobIsolation,
-  mustRunAlone,
-} from './isolation.ts'
-import { isPostponement, type PostponeRecord } from './postpone-record.ts'
+import { type GroupConfigs, limitDefault } from './group-configs.ts'
+import { type IsolationMember, isolationOf, type JobIsolation } from './isolation.ts'
+import { type FailureRules, JobFailures } from './job-failures.ts'
+import { firstState, type JobEvent, type JobState, nextState, type WorkerFacts } from './job-state.ts'
+import { JobTable, type StateName } from './job-table.ts'
 import { Prefetch } from './prefetch.ts'
-import type { JobContext, RecordLock, Report } from './record-lock.ts'
-import type { ShareDeadLetters } from './share-dead-letters.ts'
+import type { JobContext, RecordLock } from './record-lock.ts'
 import type { ShareSettings } from './share-settings.ts'
 
 export interface WorkersListener {
@@ -29,50 +24,28 @@ export interface WorkersListener {
   failed(error: unknown): void
 }
 
-/** What decides, besides the settings, what becomes of a failed record. */
-export interface FailureRules {
-  readonly configs: GroupConfigCache
-  readonly deadLetters: ShareDeadLetters | null
-}
-
-/** What a handler has thrown, which may be any value. */
-interface Failure {
-  readonly cause: unknown
-}
-
-/** A prefetched record that waits this long, because the handlers have become slow, is left to other members. */
-const waitingMsMax = 5_000
 /** With more records in their retry delay, the consumer acquires fewer new ones. */
 const delayedMax = 1_000
 
-const unstarted: Report = { kind: 'unstarted' }
+/** The states in which the application's code runs, or will without waiting for other jobs. */
+const handling: readonly StateName[] = ['announcing', 'preparing', 'decoding', 'running', 'awaitingSerde']
+/** The states that count against `concurrency`, and that a shutdown waits for. */
+const active: readonly StateName[] = [...handling, 'failed', 'rejecting']
 
 export class Workers implements IsolationMember {
   readonly #cluster: Cluster
   readonly #settings: ShareSettings
   readonly #invoke: Invoker<JobContext>
-  readonly #deadLetters: ShareDeadLetters | null
-  readonly #configs: GroupConfigCache
+  readonly #rules: FailureRules
+  readonly #failures: JobFailures
   readonly #crashGuard: CrashGuard
   readonly #isolation: JobIsolation
   readonly #listener: WorkersListener
   readonly #prefetch: Prefetch
   readonly #watchdog: ScheduledTask
-  /** The values are monotonic deadlines, in ascending order. */
-  readonly #waiting = new Map<RecordLock, number>()
-  readonly #running = new Map<RecordLock, number>()
-  /** Plain locks in their retry delay, or postponed. Leases wait at the broker instead. */
-  readonly #delayed = new Map<RecordLock, { readonly timer: Timer; readonly cause: unknown }>()
-  /** The records that occupy a handler, or whose dead letter is being written. */
-  readonly #active = new Set<RecordLock>()
-  /** Handlers that are still running after their timeout, with the time at which they stop counting. */
-  readonly #timedOut = new Map<RecordLock, number>()
-  /** Ends the wait for a handler, with the error of its timeout. */
-  readonly #interrupts = new Map<RecordLock, (failure: Failure) => void>()
-  /**
-   * A record that is suspected of crashing workers. It waits here until all other handlers of the process have ended.
-   */
-  #suspect: RecordLock | null = null
+  readonly #jobs = new JobTable()
+  /** The handlers that still run after their timeout, while their jobs have moved on. */
+  readonly #overdueHandlers = new Map<RecordLock, Timer>()
   #isStopped = false
   #onIdle: (() => void) | null = null
 
@@ -80,15 +53,15 @@ export class Workers implements IsolationMember {
     cluster: Cluster,
     settings: ShareSettings,
     invoke: Invoker<JobContext>,
-    { configs, deadLetters }: FailureRules,
+    rules: FailureRules,
     listener: WorkersListener,
   ) {
     this.#cluster = cluster
     this.#settings = settings
     this.#invoke = invoke
-    this.#deadLetters = deadLetters
-    this.#configs = configs
-    this.#crashGuard = new CrashGuard(configs, () => listener.workerFreed())
+    this.#rules = rules
+    this.#failures = new JobFailures(cluster, settings, rules, (error) => listener.failed(error))
+    this.#crashGuard = new CrashGuard(rules.configs, () => listener.workerFreed())
     this.#listener = listener
     this.#prefetch = new Prefetch(settings.concurrency, settings.prefetchMax)
     this.#watchdog = new ScheduledTask(cluster.clock, cluster.scope, () => this.#checkDeadlines())
@@ -100,373 +73,216 @@ export class Workers implements IsolationMember {
   /** The number of further records to acquire. */
   get demand(): number {
     if (this.#isStopped || this.#isolation.isActive || !this.#crashGuard.allowsFetch()) return 0
-    const taken = this.#occupied + this.#waiting.size + Math.max(0, this.#delayed.size - delayedMax)
-    return Math.max(0, this.#settings.concurrency + this.#prefetch.records - taken)
+    const delayed = this.#jobs.count(['backingOff', 'postponed'])
+    const queued = this.#jobs.count(['waiting']) + Math.max(0, delayed - delayedMax)
+    return Math.max(0, this.#freeHandlers + this.#prefetch.records - queued)
   }
 
-  get #occupied(): number {
-    return this.#active.size + this.#timedOut.size
+  get #freeHandlers(): number {
+    return this.#settings.concurrency - this.#jobs.count(active) - this.#overdueHandlers.size
+  }
+
+  get #facts(): WorkerFacts {
+    return {
+      isClosing: this.#isStopped || this.#cluster.scope.isCancelled,
+      hasIsolatedJob: this.#isolation.isActive,
+      handlerTimeoutMs: this.#settings.handlerTimeoutMs,
+      deadLetters: this.#rules.deadLetters,
+    }
   }
 
   hasRunningHandlers(): boolean {
-    return this.#interrupts.size + this.#timedOut.size > 0
+    return this.#jobs.count(handling) + this.#overdueHandlers.size > 0
   }
 
   isolationChanged(): void {
     this.#watchdog.runSoon()
-    this.#listener.workerFreed()
   }
 
   add(locks: readonly RecordLock[]): void {
-    const deadline = this.#cluster.clock.monotonic() + waitingMsMax
     for (const lock of locks) {
       this.#crashGuard.acquired(lock)
-      // Rejecting such a record needs no handler, so it does not wait for one.
-      if (lock.lease !== null && causesCrashes(lock.lease)) void this.#occupy(lock)
-      else if (isSuspect(lock)) this.#isolate(lock)
-      else this.#waiting.set(lock, deadline)
+      lock.isLastAttempt = this.#isLastAttempt(lock, null)
+      this.#enter(lock, firstState(lock, this.#facts))
+      if (this.#isStopped) this.#shutDown(lock)
     }
-    if (this.#isStopped) void this.#giveBackWaiting()
-    this.#watchdog.runAt(deadline)
-    this.#startWaiting()
+    this.#schedule()
   }
 
-  /** Asks for no more records, and gives back those that need no handler before the consumer closes. */
+  /** Asks for no more records, and tells each job of the shutdown. */
   stop(): void {
     this.#isStopped = true
-    for (const lock of this.#delayed.keys()) this.#endDelay(lock)
-    void this.#giveBackWaiting()
-    this.#startSuspect()
-    for (const lock of this.#active) lock.signalShutdown()
+    for (const lock of this.#jobs.entries.keys()) this.#shutDown(lock)
+    this.#schedule()
   }
 
   /** Resolves when all handlers have returned or timed out. */
   idle(): Promise<void> {
     return new Promise((resolve) => {
       this.#onIdle = resolve
-      this.#startWaiting()
+      this.#schedule()
     })
   }
 
-  /** Aborts the handlers of leases. A shutdown is no fault of their records, so these deliveries do not count. */
   interrupt(): void {
-    const reason = new ClientClosed('share consumer')
-    for (const lock of this.#active) {
-      if (lock.lease === null || lock.outcome !== null) continue
-      lock.abort(reason)
-      lock.acknowledge('released', reason, unstarted)
-    }
+    for (const lock of this.#jobs.entries.keys()) this.#apply(lock, { type: 'closeTimeout' })
   }
 
-  /** Releasing a plain lock would start the group's backoff. Closing the session does not, but has to wait for the running handlers. */
-  async #giveBackWaiting(): Promise<void> {
-    const plain: RecordLock[] = []
-    for (const lock of [...this.#waiting.keys()].filter(mayGiveBack)) {
-      if (lock.lease !== null) this.#giveBack(lock)
-      else if (this.#waiting.delete(lock)) plain.push(lock)
-    }
-    if (plain.length > 0 && (await this.#configs.recent())?.hasBackoff === false)
-      for (const lock of plain) lock.acknowledge('released')
+  #shutDown(lock: RecordLock): void {
+    this.#apply(lock, { type: 'shutdown' })
+    if (lock.outcome === null) lock.signalShutdown()
   }
 
-  #giveBack(lock: RecordLock): void {
-    this.#waiting.delete(lock)
-    lock.acknowledge('released', undefined, unstarted)
+  #apply(lock: RecordLock, event: JobEvent): void {
+    const entry = this.#jobs.entries.get(lock)
+    const next = entry === undefined ? null : nextState(entry.state, event, lock, this.#facts)
+    if (next !== null) this.#enter(lock, next)
   }
 
-  /**
-   * Runs the handler of a record that is suspected of crashing the process, with no other handler running. Returns the
-   * record to the broker instead if the workers have stopped, or if a different suspect is already being tested.
-   */
-  #isolate(lock: RecordLock): void {
-    if (this.#isStopped || this.#isolation.isActive) {
-      this.#giveBack(lock)
-      return
-    }
-    this.#suspect = lock
-    lock.signal.addEventListener('abort', () => this.#watchdog.runSoon())
-    this.#isolation.begin(this, lock)
-  }
-
-  #startWaiting(): void {
-    const { clock, scope } = this.#cluster
-    this.#startSuspect()
-    for (const lock of this.#waiting.keys()) {
-      if (this.#isolation.isActive) {
-        // A record that is suspected of crashing the process has to run alone, so start no other record. After a crash,
-        // the broker blames every record that this process held with a lease (lograft's kind of record lock). Return
-        // those records now, so that they are not blamed.
-        if (lock.lease !== null) this.#giveBack(lock)
-        continue
-      }
-      if (scope.isCancelled || (this.#occupied >= this.#settings.concurrency && lock.loss === null)) break
-      this.#waiting.delete(lock)
-      // A handler that has blocked the event loop may have outlasted the lock.
-      if (lock.loss === null && lock.expiresAt > clock.monotonic()) void this.#occupy(lock)
-    }
-    if (this.#active.size === 0) this.#onIdle?.()
-  }
-
-  #startSuspect(): void {
-    const lock = this.#suspect
-    if (lock === null || (this.#mayStart(lock) && !this.#isolation.isProcessIdle)) return
-    this.#suspect = null
-    void this.#occupy(lock)
-  }
-
-  #mayStart(lock: RecordLock): boolean {
-    return !this.#isStopped && lock.loss === null && lock.outcome === null
-  }
-
-  async #occupy(lock: RecordLock): Promise<void> {
-    this.#active.add(lock)
-    await this.#work(lock)
-    this.#active.delete(lock)
-    this.#freed()
-  }
-
-  #freed(): void {
-    this.#startWaiting()
-    this.#listener.workerFreed()
-  }
-
-  async #work(lock: RecordLock): Promise<void> {
-    const { clock } = this.#cluster
-    const { deliveryCount } = lock.record
-    const verdict = this.#verdictOn(lock)
-    if (verdict !== null) {
-      this.#isolation.recordEnded(lock)
-      lock.isDelivered = true
-      return this.#reject(lock, new RejectRecord(verdict))
-    }
-    if (isSuspect(lock) && !(await this.#announceAlone(lock))) {
-      this.#isolation.recordEnded(lock)
-      return this.#giveBack(lock)
-    }
-    // `isLastAttempt` depends on the delivery limit in the group's configs. Skip fetching the configs on the first
-    // attempt, which is never the last because the limit is at least 2. Also skip it if the limit is already known from
-    // a lease (lograft's kind of record lock) or from the option `deadLetter`.
-    const configs =
-      lock.lease === null && lock.attempt > 1 && this.#deadLetters === null
-        ? await this.#configs.recent()
-        : null
-    lock.isLastAttempt = lock.attempt >= this.#attemptsMax(lock, configs)
-    lock.isDelivered = true
-    if (this.#isStopped) lock.signalShutdown()
-    const startedAt = clock.monotonic()
-    const failure = await this.#handleInTime(lock)
-    this.#isolation.recordEnded(lock)
-    this.#prefetch.handled(clock.monotonic() - startedAt, deliveryCount)
-    if (this.#timedOut.has(lock)) this.#prefetch.reset()
-    if (lock.outcome !== null) return
-    if (failure === null) lock.acknowledge('accepted')
-    else if (isSerdeOutage(failure.cause) || lock.isShutdownError(failure.cause))
-      lock.acknowledge('released', failure.cause, unstarted)
-    else if (isPostponement(failure.cause)) this.#postpone(lock, failure.cause)
-    else await this.#fail(lock, failure.cause)
-  }
-
-  /** Returns why a record fails without a handler, if it does. */
-  #verdictOn(lock: RecordLock): string | null {
-    const { lease } = lock
-    const failures = lock.attempt - 1
-    if (lease !== null && causesCrashes(lease))
-      return `${lease.crashes} workers have crashed or stalled with this record, the last one while it ran alone`
-    if (this.#deadLetters === null || failures < this.#attemptsMax(lock)) return null
-    return lease === null
-      ? `none of ${failures} deliveries was acknowledged`
-      : `${failures} attempts have failed`
-  }
-
-  /** This also waits until the records that were given back are safe from a crash. */
-  async #announceAlone(lock: RecordLock): Promise<boolean> {
-    return this.#mayStart(lock) && (await lock.announceAlone()) && this.#mayStart(lock)
-  }
-
-  #attemptsMax(lock: RecordLock, configs: GroupConfigs | null = null): number {
-    return this.#deadLetters?.attemptsMaxOf(lock) ?? (lock.lease ?? configs)?.deliveryLimit ?? limitDefault
-  }
-
-  /** Resolves when the handler has returned or timed out. */
-  #handleInTime(lock: RecordLock): Promise<Failure | null> {
-    return new Promise((resolve) => {
-      this.#interrupts.set(lock, resolve)
-      void this.#handle(lock).then((failure) => {
-        this.#interrupts.delete(lock)
-        this.#running.delete(lock)
-        resolve(failure)
-        this.#endTimedOut(lock)
-      })
+  #enter(lock: RecordLock, state: JobState): void {
+    const deadline = 'forMs' in state ? this.#cluster.clock.monotonic() + state.forMs : Infinity
+    this.#jobs.set(lock, state, deadline)
+    if (deadline < Infinity) this.#watchdog.runAt(deadline)
+    if (!handling.includes(state.name)) this.#isolation.recordEnded(lock)
+    void this.#startWork(lock, state)?.then((event) => {
+      this.#apply(lock, event)
+      this.#schedule()
     })
   }
 
-  /**
-   * While a serde is unavailable the record keeps its lock and its handler, because every other record would fail too.
-   */
-  async #handle(lock: RecordLock): Promise<Failure | null> {
-    const cluster = this.#cluster
-    for (let outages = 0; ; outages++) {
-      try {
-        await this.#invoke(lock, this.#setDeadline)
+  /** Does what a state stands for. Asynchronous work resolves with its result. */
+  #startWork(lock: RecordLock, state: JobState): Promise<JobEvent> | null {
+    switch (state.name) {
+      case 'isolating':
+        lock.signal.addEventListener('abort', () => this.#watchdog.runSoon())
+        this.#isolation.begin(this, lock)
         return null
-      } catch (cause) {
-        if (!isSerdeOutage(cause)) return { cause }
-        this.#running.delete(lock)
-        cluster.delays.warn(
-          { code: cause.code },
-          `share consumer: records wait for a serde: ${cause.message}`,
-        )
-        await cluster.scope.sleep(cluster.retryDelayMs(cause, outages)).catch(() => {})
-        if (this.#isStopped || lock.isAborted || cluster.scope.isCancelled) return { cause }
+      case 'announcing':
+        return lock.announceAlone().then((isConfirmed) => ({ type: 'announced', isConfirmed }))
+      case 'preparing':
+      case 'leaving':
+        return this.#readConfigs(lock)
+      case 'decoding':
+        lock.isDelivered = true
+        return this.#handle(lock)
+      case 'awaitingSerde':
+        return this.#pauseForSerde(state.cause, state.outages)
+      case 'timedOut':
+        this.#timeOut(lock)
+        return null
+      case 'failed':
+        this.#crashGuard.failed(lock)
+        return this.#failures
+          .fail(lock, state.cause, this.#isStopped)
+          .then((delayMs) => ({ type: 'delayChosen', delayMs }))
+      case 'rejecting':
+        lock.isDelivered = true
+        return this.#failures
+          .reject(lock, state.cause)
+          .then((isDone) => ({ type: isDone ? 'rejected' : 'rejectionFailed' }))
+      case 'acknowledged':
+        lock.acknowledge(state.outcome, state.cause, state.report)
+        return null
+      case 'interrupted': {
+        const reason = new ClientClosed('share consumer')
+        lock.abort(reason)
+        lock.acknowledge('released', reason, { kind: 'unstarted' })
+        return null
       }
+      case 'waiting':
+      case 'running':
+      case 'backingOff':
+      case 'postponed':
+      case 'dropped':
+        return null
     }
   }
 
-  readonly #setDeadline = (lock: RecordLock): void => {
-    const deadline = this.#cluster.clock.monotonic() + this.#settings.handlerTimeoutMs
-    this.#running.set(lock, deadline)
-    this.#watchdog.runAt(deadline)
-  }
-
-  /** A plain lock cannot be postponed, so its record waits here and then gets a handler again. */
-  #postpone(lock: RecordLock, cause: PostponeRecord): void {
-    const { delayMs, dueMs } = cause.until
-    if (lock.lease !== null || lock.loss !== null || this.#isStopped) {
-      lock.acknowledge('released', cause, { kind: 'postponed', delayMs, dueMs })
-      return
-    }
+  /** Gives their turn to the jobs that can start now. */
+  #schedule(): void {
     const { clock, scope } = this.#cluster
-    const timer = scope.setTimer(Math.max(delayMs, dueMs - clock.now()), () => {
-      this.#delayed.delete(lock)
-      if (lock.loss !== null) return lock.acknowledge('released', cause)
-      this.#waiting.set(lock, Infinity)
-      this.#startWaiting()
-    })
-    this.#delayed.set(lock, { cause, timer })
-  }
-
-  async #fail(lock: RecordLock, cause: unknown): Promise<void> {
-    const { isLastAttempt } = lock
-    if (isRejection(cause) || (isLastAttempt && this.#deadLetters !== null)) return this.#reject(lock, cause)
-    this.#report(lock, cause, isLastAttempt ? 'discard' : 'retry')
-    if (lock.lease !== null)
-      return lock.acknowledge('released', cause, {
-        kind: 'failed',
-        delayMs: this.#retryDelayMs(lock, lock.lease),
-      })
-    this.#crashGuard.failed(lock)
-    const configs = this.#isStopped || this.#settings.retryDelayMs === 0 ? null : await this.#configs.recent()
-    const delayMs = this.#isStopped || lock.loss !== null ? 0 : this.#retryDelayMs(lock, configs)
-    if (delayMs === 0) return lock.acknowledge('released', cause)
-    this.#delayed.set(lock, {
-      cause,
-      timer: this.#cluster.scope.setTimer(delayMs, () => this.#endDelay(lock)),
-    })
-  }
-
-  async #reject(lock: RecordLock, cause: unknown): Promise<void> {
-    const deadLetters = this.#deadLetters
-    const failure = this.#report(lock, cause, deadLetters === null ? 'discard' : 'deadLetter')
-    // After a lost lock the record comes again, unless this was the last delivery of a plain one.
-    const isLastDelivery =
-      lock.lease === null && lock.attempt > (deadLetters?.attemptsMaxOf(lock) ?? Infinity)
-    const isWanted = (): boolean => lock.outcome === null && (lock.loss === null || isLastDelivery)
-    if (deadLetters === null || (await deadLetters.write(lock, failure, isWanted)))
-      lock.acknowledge('rejected', cause, { kind: 'failed', copyTopic: deadLetters?.topic ?? null })
-    else lock.acknowledge('released', cause, unstarted)
-  }
-
-  #report(lock: RecordLock, error: unknown, action: FailedDelivery['action']): FailureDescription {
-    lock.failure = reportFailure(this.#settings.onFailure, this.#cluster.settings.logger, lock, {
-      error,
-      action,
-    })
-    return lock.failure
-  }
-
-  #retryDelayMs(
-    lock: RecordLock,
-    configs: Pick<GroupConfigs, 'deliveryLimit' | 'hasBackoff'> | null,
-  ): number {
-    if (lock.attempt >= (configs?.deliveryLimit ?? Infinity)) return 0
-    if (configs?.hasBackoff === true && this.#settings.retryDelayMs === handlerDefaults.retryDelayMs) return 0
-    try {
-      return retryDelayOf(this.#settings, lock.attempt)
-    } catch (error) {
-      if (lock.lease !== null && this.#deadLetters?.isExtraRetry(lock) === true)
-        return this.#previousRetryDelayMs(lock)
-      this.#listener.failed(error)
-      return 0
+    if (scope.isCancelled) return
+    for (const lock of this.#jobs.in('isolating')) {
+      if (lock.loss !== null) this.#apply(lock, { type: 'lockLost' })
+      else if (this.#isolation.isProcessIdle) this.#apply(lock, { type: 'turn' })
     }
-  }
-
-  /**
-   * Logs a warning and returns the previous attempt's retry delay. Used when the application's `retryDelayMs` gives no
-   * delay before the last attempt. By default, current lograft brokers allow one more attempt than other brokers. A
-   * list of delays that was written for other brokers is therefore one entry short.
-   */
-  #previousRetryDelayMs({ attempt: failures }: RecordLock): number {
-    this.#cluster.delays.warn(
-      { groupId: this.#settings.groupId },
-      `share consumer: retryDelayMs has no valid delay after attempt ${failures} of ${failures + 1}, so the previous one applies; add a delay, or set deadLetter.deliveriesMax to ${failures}`,
-    )
-    return (failures > 1 ? attempt(() => retryDelayOf(this.#settings, failures - 1)) : undefined) ?? 0
-  }
-
-  #endDelay(lock: RecordLock): void {
-    const delay = this.#delayed.get(lock)
-    this.#delayed.delete(lock)
-    delay?.timer.cancel()
-    lock.acknowledge('released', delay?.cause)
+    for (const lock of this.#jobs.in('waiting')) {
+      if (this.#isolation.isActive) this.#apply(lock, { type: 'isolation' })
+      else if (lock.loss !== null) this.#apply(lock, { type: 'lockLost' })
+      else if (this.#freeHandlers <= 0) break
+      // A handler that has blocked the event loop may have outlasted the lock.
+      else this.#apply(lock, { type: lock.expiresAt > clock.monotonic() ? 'turn' : 'lockLost' })
+    }
+    if (this.#onIdle !== null && this.#jobs.count(active) === 0) this.#onIdle()
     this.#listener.workerFreed()
   }
 
   #checkDeadlines(): void {
     const now = this.#cluster.clock.monotonic()
+    for (const [lock, { state, deadline }] of this.#jobs.entries) {
+      if (deadline > now) continue
+      if (state.name === 'waiting' || state.name === 'running') this.#prefetch.reset()
+      this.#apply(lock, { type: 'deadline' })
+    }
     let next = Infinity
-    for (const [lock, deadline] of this.#running) {
-      if (deadline <= now) this.#timeOut(lock)
-      else next = Math.min(next, deadline)
-    }
-    for (const [lock, deadline] of this.#timedOut) {
-      if (deadline > now) next = Math.min(next, deadline)
-      else this.#endTimedOut(lock)
-    }
-    for (const [lock, deadline] of this.#waiting) {
-      if (deadline > now) next = Math.min(next, deadline)
-      else if (lock.loss !== null || mayGiveBack(lock)) {
-        this.#giveBack(lock)
-        this.#prefetch.reset()
-      }
-    }
+    for (const { deadline } of this.#jobs.entries.values()) next = Math.min(next, deadline)
     this.#watchdog.runAt(next)
-    this.#startWaiting()
+    this.#schedule()
   }
 
-  #endTimedOut(lock: RecordLock): void {
-    if (!this.#timedOut.delete(lock)) return
-    this.#isolation.recordEnded(lock)
-    this.#freed()
+  async #readConfigs(lock: RecordLock): Promise<JobEvent> {
+    const configs = await this.#rules.configs.recent()
+    lock.isLastAttempt = this.#isLastAttempt(lock, configs)
+    return { type: 'configsRead', configs }
+  }
+
+  #isLastAttempt(lock: RecordLock, configs: GroupConfigs | null): boolean {
+    const limit = this.#rules.deadLetters?.attemptsMaxOf(lock) ?? (lock.lease ?? configs)?.deliveryLimit
+    return lock.attempt >= (limit ?? limitDefault)
+  }
+
+  async #handle(lock: RecordLock): Promise<JobEvent> {
+    const { clock } = this.#cluster
+    const { deliveryCount } = lock.record
+    const startedAt = clock.monotonic()
+    let result: JobEvent = { type: 'returned' }
+    try {
+      await this.#invoke(lock, this.#onDecoded)
+    } catch (cause) {
+      result = { type: 'threw', cause, nowMs: clock.now() }
+    }
+    this.#forgetOverdue(lock)
+    if (!lock.isAborted && !(result.type === 'threw' && isSerdeOutage(result.cause)))
+      this.#prefetch.handled(clock.monotonic() - startedAt, deliveryCount)
+    return result
+  }
+
+  readonly #onDecoded = (lock: RecordLock): void => this.#apply(lock, { type: 'decoded' })
+
+  async #pauseForSerde(cause: KafkaError, outages: number): Promise<JobEvent> {
+    const cluster = this.#cluster
+    cluster.delays.warn({ code: cause.code }, `share consumer: records wait for a serde: ${cause.message}`)
+    await cluster.scope.sleep(cluster.retryDelayMs(cause, outages)).catch(() => {})
+    return { type: 'turn' }
   }
 
   /** The handler keeps its place for the same time once more. One that never returns must not stop the consumer. */
   #timeOut(lock: RecordLock): void {
+    const { clock, scope } = this.#cluster
     const { handlerTimeoutMs } = this.#settings
-    this.#running.delete(lock)
-    this.#timedOut.set(lock, this.#cluster.clock.monotonic() + handlerTimeoutMs)
+    const timer = scope.setTimer(handlerTimeoutMs, () => {
+      this.#forgetOverdue(lock)
+      this.#schedule()
+    })
+    this.#overdueHandlers.set(lock, timer)
     const what = `the handler of offset ${lock.offset} of ${partitionName(lock.record)} (handlerTimeoutMs)`
-    const error = new TimedOut(what, handlerTimeoutMs)
-    this.#interrupts.get(lock)?.({ cause: error })
-    this.#interrupts.delete(lock)
-    lock.abort(error)
+    const cause = new TimedOut(what, handlerTimeoutMs)
+    lock.abort(cause)
+    this.#apply(lock, { type: 'threw', cause, nowMs: clock.now() })
   }
-}
 
-function isSuspect({ lease }: RecordLock): boolean {
-  return lease !== null && mustRunAlone(lease)
-}
-
-/** A plain lock on a record that has used up deliveries before needs a handler, because this delivery may be its last. */
-function mayGiveBack(lock: RecordLock): boolean {
-  return lock.lease !== null || lock.record.deliveryCount === 1
+  #forgetOverdue(lock: RecordLock): void {
+    this.#overdueHandlers.get(lock)?.cancel()
+    if (this.#overdueHandlers.delete(lock)) this.#isolation.recordEnded(lock)
+  }
 }

@@ -1,0 +1,79 @@
+/** The work that follows the failure of a job: the call of `onFailure`, and then a retry delay or a dead letter. */
+import { attempt, type FailureDescription } from '../base/failure.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import { type FailedDelivery, reportFailure } from '../handlers/failure-hook.ts'
+import { handlerDefaults, retryDelayOf } from '../handlers/handler-settings.ts'
+import type { GroupConfigCache } from './group-configs.ts'
+import type { RecordLock } from './record-lock.ts'
+import type { ShareDeadLetters } from './share-dead-letters.ts'
+import type { ShareSettings } from './share-settings.ts'
+
+/** What decides, besides the settings, what becomes of a failed record. */
+export interface FailureRules {
+  readonly configs: GroupConfigCache
+  readonly deadLetters: ShareDeadLetters | null
+}
+
+export class JobFailures {
+  readonly #cluster: Cluster
+  readonly #settings: ShareSettings
+  readonly #rules: FailureRules
+  readonly #onInvalidDelay: (error: unknown) => void
+
+  constructor(
+    cluster: Cluster,
+    settings: ShareSettings,
+    rules: FailureRules,
+    onInvalidDelay: (error: unknown) => void,
+  ) {
+    this.#cluster = cluster
+    this.#settings = settings
+    this.#rules = rules
+    this.#onInvalidDelay = onInvalidDelay
+  }
+
+  /** Reports a failed attempt, and resolves with its retry delay. A closing consumer asks no broker for that. */
+  async fail(lock: RecordLock, cause: unknown, isClosing: boolean): Promise<number> {
+    const { retryDelayMs } = this.#settings
+    this.#report(lock, cause, lock.isLastAttempt ? 'discard' : 'retry')
+    if (retryDelayMs === 0 || (isClosing && lock.lease === null)) return 0
+    const terms = lock.lease ?? (await this.#rules.configs.recent())
+    if (lock.attempt >= (terms?.deliveryLimit ?? Infinity)) return 0
+    if (terms?.hasBackoff === true && retryDelayMs === handlerDefaults.retryDelayMs) return 0
+    try {
+      return retryDelayOf(this.#settings, lock.attempt)
+    } catch (error) {
+      if (this.#rules.deadLetters?.isExtraRetry(lock) === true) return this.#previousRetryDelayMs(lock)
+      this.#onInvalidDelay(error)
+      return 0
+    }
+  }
+
+  /** Reports a final failure. Resolves with false if the job needs a dead letter, and that was not stored. */
+  async reject(lock: RecordLock, cause: unknown): Promise<boolean> {
+    const { deadLetters } = this.#rules
+    const failure = this.#report(lock, cause, deadLetters === null ? 'discard' : 'deadLetter')
+    return deadLetters === null || (await deadLetters.write(lock, failure))
+  }
+
+  #report(lock: RecordLock, error: unknown, action: FailedDelivery['action']): FailureDescription {
+    lock.failure = reportFailure(this.#settings.onFailure, this.#cluster.settings.logger, lock, {
+      error,
+      action,
+    })
+    return lock.failure
+  }
+
+  /**
+   * Logs a warning and returns the previous attempt's retry delay. Used when the application's `retryDelayMs` gives no
+   * delay before the last attempt. By default, current lograft brokers allow one more attempt than other brokers. A
+   * list of delays that was written for other brokers is therefore one entry short.
+   */
+  #previousRetryDelayMs({ attempt: failures }: RecordLock): number {
+    this.#cluster.delays.warn(
+      { groupId: this.#settings.groupId },
+      `share consumer: retryDelayMs has no valid delay after attempt ${failures} of ${failures + 1}, so the previous one applies; add a delay, or set deadLetter.deliveriesMax to ${failures}`,
+    )
+    return (failures > 1 ? attempt(() => retryDelayOf(this.#settings, failures - 1)) : undefined) ?? 0
+  }
+}
