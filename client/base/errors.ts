@@ -369,7 +369,7 @@ export class TransactionAborted extends KafkaError {
   constructor(override readonly cause: KafkaError) {
     super(cause.code, `the transaction was aborted: ${cause.message}`, {
       cause,
-      retriable: !hopelessInTransactions.has(cause.code),
+      retriable: cause instanceof RegistryFailed ? cause.retriable : !hopelessInTransactions.has(cause.code),
       advice: cause.advice,
     })
   }
@@ -381,7 +381,19 @@ const hopelessInTransactions = new Set<ErrorCode>([
   'INVALID_ARGUMENT',
   'SERDE_FAILED',
   'MESSAGE_TOO_LARGE',
+  'RECORD_LIST_TOO_LARGE',
   'INVALID_RECORD',
+  'INVALID_TIMESTAMP',
+  'INVALID_TOPIC_EXCEPTION',
+  'INVALID_REQUIRED_ACKS',
+  'INVALID_REQUEST',
+  'INVALID_GROUP_ID',
+  'INVALID_COMMIT_OFFSET_SIZE',
+  'OFFSET_METADATA_TOO_LARGE',
+  'INVALID_TRANSACTION_TIMEOUT',
+  'FENCED_INSTANCE_ID',
+  'UNSUPPORTED_COMPRESSION_TYPE',
+  'UNSUPPORTED_FOR_MESSAGE_FORMAT',
   'UNSUPPORTED_VERSION',
   'TLS_FAILED',
   'SASL_AUTHENTICATION_FAILED',

@@ -1,0 +1,37 @@
+// @slow
+/** The errors that `transform` reports without a retry. transform-retries.test.ts has the others. */
+import t from 'tap'
+import type { Transaction } from '../../../client/client.ts'
+import { failure } from '../failure.ts'
+import { simulated } from '../simulated.ts'
+
+t.test('an error that no retry can cure ends the first attempt', async (t) => {
+  const configs = { 'cleanup.policy': 'compact', 'message.timestamp.after.max.ms': '3600000' }
+  await simulated({ topics: ['jobs', { name: 'bills', configs }] }, async ({ client, send }) => {
+    await send(1)
+    const good = { topic: 'bills', key: 'k', value: 'v' }
+    const sending = (mistake: object) => (transaction: Transaction) =>
+      transaction.sendAll([good, { ...good, ...mistake }])
+    const offsets = [{ topic: 'jobs', partition: 0, offset: 0, metadata: 'x'.repeat(5000) }]
+    const mistakes: [string, (transaction: Transaction) => Promise<unknown>][] = [
+      ['INVALID_RECORD', sending({ key: null })],
+      ['INVALID_TIMESTAMP', sending({ timestamp: Date.now() * 1000 })],
+      ['INVALID_TOPIC_EXCEPTION', sending({ topic: 'bills eu' })],
+      ['INVALID_TOPIC_EXCEPTION', sending({ topic: '__consumer_offsets' })],
+      [
+        'OFFSET_METADATA_TOO_LARGE',
+        (transaction) => transaction.commitOffsets({ groupId: 'other', offsets }),
+      ],
+    ]
+    const consumer = client.consumer({ topics: ['jobs'], groupId: 'g', from: 'beginning', autoCommit: false })
+    const producer = client.producer({ transactionalId: 'id' })
+    for (const [code, mistake] of mistakes) {
+      let attempts = 0
+      const transformed = producer.transform(consumer, (_, transaction) => {
+        if (++attempts > 1) throw new Error(`${code} is retried`)
+        void mistake(transaction)
+      })
+      t.match(await failure(transformed), { code, retriable: false })
+    }
+  })
+})
