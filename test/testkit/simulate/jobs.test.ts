@@ -5,6 +5,8 @@ import { failureOf, quiet } from './failures.ts'
 import { project } from './project.ts'
 
 const work = 'const work = async () => { await new Promise((resolve) => setTimeout(resolve, 2000)) }'
+const helpers = `const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
+  let polls = 0; const poll = () => { if (++polls === 3) process.exit(0) }`
 const path = project(t, {
   'node_modules/tool/exits.js': `${work}; work().then(() => process.exit(0))`,
   'node_modules/tool/ends.js': `${work}; exports.version = 1; work()`,
@@ -16,6 +18,12 @@ const path = project(t, {
   'node_modules/tool/subscriber.js': `${work}; require('bus').subscribe(() => work().then(require('bus').done))`,
   'node_modules/tool/loop.js': 'setInterval(() => {}, 1000)',
   'relay.cjs': 'let polls = 0; setInterval(() => ++polls === 3 && process.exit(0), 1000)',
+  'chain.cjs': `${helpers}; const next = () => { poll(); setTimeout(() => next(), 900 + polls) }; setTimeout(next, 900)`,
+  'sleeps.cjs': `${helpers}; setTimeout(async () => { for (;;) { poll(); await sleep(1000) } }, 1000)`,
+  'refresh.cjs': `${helpers}; const timer = setTimeout(() => { poll(); timer.refresh() }, 1000)`,
+  'late.cjs': `${helpers}; setTimeout(() => setInterval(poll, 700), 1000)`,
+  'steps.cjs': `${helpers}; setTimeout(async () => { await sleep(500); await sleep(500); process.exit(0) }, 1000)`,
+  'retries.mjs': `${helpers}; for (const ms of [1, 1, 1]) await sleep(ms); setTimeout(() => process.exit(0), 1000)`,
   'signals.cjs':
     "process.on('SIGTERM', () => process.exit(0)); setTimeout(() => process.kill(process.pid), 3000)",
   'graceful.cjs': `${work}; exports.work = work; exports.quit = () => void setTimeout(() => process.exit(0))
@@ -101,6 +109,17 @@ t.test('a service that neither listens nor consumes is restarted after an exit w
     ),
   )
   t.match((await outcomeOf('timer.cjs')).warnings, [/has exited with 0 after it was ready, and stays down/])
+})
+
+t.test('a program that repeats a timer after it is ready is a service', async (t) => {
+  const services = ['chain.cjs', 'sleeps.cjs', 'refresh.cjs', 'late.cjs']
+  const entries = [...services, 'steps.cjs', 'retries.mjs']
+  const { value } = await simulate(quiet, async ({ start, sleep }) => {
+    const programs = await Promise.all(entries.map((entry, at) => start(`program-${at}`, path(entry))))
+    await sleep('6s')
+    return entries.filter((_, at) => programs[at]?.starts !== 1)
+  })
+  t.strictSame(value, services)
 })
 
 t.test('a call of a stopped program waits for its restart', async (t) => {

@@ -178,6 +178,8 @@ export class ProgramLife {
       this.#instance.awaited = awaited
     }
     if (this.#phase === 'starting') this.#phase = 'ready'
+    // A loop before this point may be a job that waits for its database.
+    this.#life.timerLoops.watch()
     const watchForEnd = (): void => {
       if (this.#hasEnded()) this.#exitWhenIdle()
       clock.setTimer(endPollMs, watchForEnd)
@@ -345,7 +347,7 @@ export class ProgramLife {
     if (ready !== undefined) return ready === 'exit'
     if (!hasBeenReady) return true
     if (lives.some(({ hasServed }) => hasServed)) return false
-    const isJob = !hasBeenCalled && !this.#actsAsService
+    const isJob = !hasBeenCalled && !this.#actsAsService && !this.#life.timerLoops.hasLoop
     this.#runtime.differences.warn(
       `Instance '${name}' has exited with 0 after it was ready, and ${isJob ? 'stays down' : 'is restarted'}. ` +
         "Pass ready: 'exit' for a job, or ready: () => true for a service.",

@@ -15,6 +15,7 @@ import { simulatedTransport } from '../simulated-transport.ts'
 import { ActiveHandles, heldClock, heldConnection } from './active-handles.ts'
 import { captureStack, framesOf, isApplicationFrame } from './call-stack.ts'
 import { observed, type RequestObserver } from './observed-connection.ts'
+import { TimerLoops } from './timer-loops.ts'
 
 /** Unwinds the stack of a process that has called `process.exit`. */
 export class ProcessExited extends Error {
@@ -111,6 +112,7 @@ export class SimulatedProcess {
   readonly clock: Clock
   readonly transport: Transport
   readonly handles = new ActiveHandles()
+  readonly timerLoops = new TimerLoops()
   /** Returns whether the process has dealt with the error. */
   onUncaught: (error: unknown, origin: ErrorOrigin) => boolean = () => false
   /** Where this process has first used a client that an ended one had created; '' if the place is unknown. */

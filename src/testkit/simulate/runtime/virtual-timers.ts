@@ -9,7 +9,7 @@ import timers from 'node:timers'
 import timerPromises from 'node:timers/promises'
 import type { Timer } from '../../../io/world.ts'
 import type { ActiveHandle } from './active-handles.ts'
-import { callerFiles, packageOf } from './call-stack.ts'
+import { callerFiles, callerFrames, isApplicationFrame, packageOf } from './call-stack.ts'
 import { callOfImmediate, timeouts } from './node-internals.ts'
 import type { Overrides } from './overrides.ts'
 import type { Processes, SimulatedProcess } from './processes.ts'
@@ -48,13 +48,24 @@ export class VirtualTimers {
   install(overrides: Overrides): void {
     const init = (_id: number, type: string, _trigger: number, resource: object): void => {
       if (type !== 'Timeout' && type !== 'Immediate') return
-      const owner = ownerOf(callerFiles(init, framesMax))
+      const files = callerFiles(init, framesMax)
+      const owner = ownerOf(files)
       if (owner === 'test runner') this.#watch.note(runnerTimer, init)
       if (owner !== 'application') return
       this.#sweep()
       const { current } = this.#processes
-      if (type === 'Timeout') this.#adoptTimeout(resource as NodeJS.Timeout, current)
-      else this.#adoptImmediate(resource as NodeJS.Immediate, current)
+      if (type === 'Immediate') {
+        this.#adoptImmediate(resource as NodeJS.Immediate, current)
+        return
+      }
+      const timeout = resource as NodeJS.Timeout
+      const caller = files.find((file) => !file.startsWith('node:'))
+      const callers = () => callerFrames(init, framesMax).filter(isApplicationFrame)
+      const isOwnCode = caller !== undefined && isApplicationFrame(caller)
+      const origin = isOwnCode
+        ? current.timerLoops.originOf(timeouts.callOf(timeout)?.callback, callers)
+        : null
+      this.#adoptTimeout(timeout, origin, current)
     }
     const hook = createHook({ init }).enable()
     overrides.onRestore(() => {
@@ -65,7 +76,11 @@ export class VirtualTimers {
     installTimeoutSignals(overrides)
   }
 
-  #adoptTimeout(timeout: NodeJS.Timeout, { clock, handles }: SimulatedProcess): void {
+  #adoptTimeout(
+    timeout: NodeJS.Timeout,
+    origin: string | null,
+    { clock, handles, timerLoops }: SimulatedProcess,
+  ): void {
     // It restores the application's own AsyncLocalStorages for the callback.
     const context = new AsyncResource('VirtualTimer')
     const delayMs = Math.trunc(timeouts.delayMsOf(timeout))
@@ -84,12 +99,14 @@ export class VirtualTimers {
       virtual?.cancel()
       this.#adopted.add(adopted)
       handles.add(adopted)
+      if (origin !== null) timerLoops.armed(origin)
       virtual = clock.setTimer(delayMs, fire)
       return timeout
     }
     const fire = (): void => {
       const call = timeouts.callOf(timeout)
       if (call === null) return
+      if (origin !== null && timeout.hasRef()) timerLoops.fired(origin)
       if (timeouts.repeats(timeout)) arm()
       else {
         this.#adopted.delete(adopted)
