@@ -19,8 +19,9 @@ export interface ShareConsumerOptions extends HandlerOptions {
   readonly topics: readonly string[]
   /**
    * Whether the group also gets the records that were sent before it first subscribed. Without it, the group config
-   * share.auto.offset.reset applies, by default the end; a declared queue starts at the beginning. The consumer sets that
-   * config if it may. Only Kafka and feature levels below 6 need that, unless the config has this value already.
+   * share.auto.offset.reset applies, by default the end. A declared queue starts at the beginning, and by default so
+   * does an automatically created topic with the group's name. The consumer sets that config if it may. Only Kafka and
+   * feature levels below 6 need that, unless the config has this value already.
    */
   readonly from?: 'beginning' | 'end'
   /**

@@ -30,12 +30,17 @@ export interface DeadLetterConfig {
   readonly copiesRecord: boolean
 }
 
+export type ShareOffsetReset = 'earliest' | 'latest' | number
+
 export interface ShareConfig extends MembershipConfig {
   readonly recordLockDurationMs: number
   readonly deliveryCountLimit: number
   readonly maxRecordLocks: number
-  /** Where a new share partition starts. A number means the first record that is at most this many ms old. */
-  readonly autoOffsetReset: 'earliest' | 'latest' | number
+  /**
+   * Where a new share partition starts; null if the config is not set. A number means the first record that is at most
+   * this many ms old.
+   */
+  readonly autoOffsetReset: ShareOffsetReset | null
   readonly isolationLevel: 'read_uncommitted' | 'read_committed'
   readonly isRenewEnabled: boolean
   readonly backoff: BackoffConfig | null
@@ -125,7 +130,7 @@ export const groupConfigRows: ReadonlyMap<string, Row<unknown>> = new Map<string
     'share.auto.offset.reset',
     text(
       'latest',
-      'Where the group starts in a partition for which it has no state: earliest, latest, or by_duration: with an ISO 8601 duration.',
+      'Where the group starts in a partition for which it has no state: earliest, latest, or by_duration: with an ISO 8601 duration. If it is not set, a group starts at the earliest record of an automatically created topic of its own name.',
     ),
   ],
   [
@@ -169,7 +174,7 @@ export function groupConfigOf(settings: Settings, configs: Configs | undefined):
       recordLockDurationMs: number('share.record.lock.duration.ms'),
       deliveryCountLimit: number('share.delivery.count.limit'),
       maxRecordLocks: number('share.partition.max.record.locks'),
-      autoOffsetReset: parseOffsetReset(configs?.get('share.auto.offset.reset') ?? 'latest') ?? 'latest',
+      autoOffsetReset: parseOffsetReset(configs?.get('share.auto.offset.reset') ?? ''),
       isolationLevel:
         configs?.get('share.isolation.level') === 'read_committed' ? 'read_committed' : 'read_uncommitted',
       isRenewEnabled: configs?.get('share.renew.acknowledge.enable') !== 'false',
@@ -250,7 +255,7 @@ const durationPattern =
   /^([+-]?)P(?=.)(?:([+-]?\d+)D)?(?:T(?=.)(?:([+-]?\d+)H)?(?:([+-]?\d+)M)?(?:([+-]?\d+(?:[.,]\d{0,9})?)S)?)?$/i
 
 /** Returns null for an invalid value. */
-function parseOffsetReset(value: string): ShareConfig['autoOffsetReset'] | null {
+function parseOffsetReset(value: string): ShareOffsetReset | null {
   if (value === 'earliest' || value === 'latest') return value
   const match = durationPattern.exec(/^by_duration:(.*)$/.exec(value)?.[1] ?? '')
   if (match === null) return null

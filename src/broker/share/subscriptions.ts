@@ -2,7 +2,7 @@
 
 import { Refused } from '../../base/errors.ts'
 import { zeroUuid } from '../../base/uuid.ts'
-import type { ShareConfig } from '../../config/group-settings.ts'
+import type { ShareConfig, ShareOffsetReset } from '../../config/group-settings.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
@@ -163,16 +163,20 @@ export function offsetResetOf(
   config: ShareConfig,
   topic: Topic,
   start: PartitionStart | null,
-): ShareConfig['autoOffsetReset'] {
+): ShareOffsetReset {
   const asked = start?.offsetReset
   if (asked === 'earliest' || asked === 'latest') return asked
-  return isQueueOf(topic, groupId) ? 'earliest' : config.autoOffsetReset
+  if (isQueueOf(topic, groupId)) return 'earliest'
+  // A job that precedes `createQueue` auto-creates the topic, and a worker may precede that call too. The choice is
+  // final, so it has to suit the queue that the topic may become.
+  const mayBecomeQueue = topic.name === groupId && topic.isAutoCreated === true
+  return config.autoOffsetReset ?? (mayBecomeQueue ? 'earliest' : 'latest')
 }
 
 /** The first offset that a group must get, by the offsets at its subscription. A duration may move it further back. */
 export function subscribedOffsetOf(
   start: LogOffsets,
-  offsetReset: ShareConfig['autoOffsetReset'],
+  offsetReset: ShareOffsetReset,
   { isolationLevel }: ShareConfig,
 ): number {
   if (offsetReset === 'earliest') return start.logStart

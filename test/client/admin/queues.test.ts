@@ -39,6 +39,65 @@ t.test('a job that is sent before its queue is declared runs, and the queue has 
   }),
 )
 
+t.test('every order of sending, working and declaring runs each job once, and none early', (t) =>
+  run(1, async (admin, client, cluster) => {
+    const producer = client.producer()
+    const orders = [
+      ['send', 'work', 'declare'],
+      ['send', 'declare', 'work'],
+      ['work', 'send', 'declare'],
+      ['work', 'declare', 'send'],
+      ['declare', 'send', 'work'],
+      ['declare', 'work', 'send'],
+      ['send', 'work', 'send', 'declare'],
+    ] as const
+    for (const order of orders) {
+      const topic = order.join('-')
+      const worker = client.shareConsumer({ groupId: topic, topics: [topic] })
+      let [sends, runs] = [0, 0]
+      const jobs = [{ partition: 0 }, { partition: 1 }, { delayMs: 3_600_000 }]
+      const steps = {
+        send: () => producer.sendAll(jobs.map((one) => ({ topic, value: 'x', ...one }))).then(() => sends++),
+        declare: () => admin.createQueue(topic),
+        work() {
+          void worker.run(() => runs++)
+          return cluster.pass(2000)
+        },
+      }
+      for (const step of order) await steps[step]()
+      await cluster.until(() => runs >= 2 * sends)
+      await worker.close()
+      const counts = (await admin.describeQueue(topic)).jobs
+      t.match({ runs, ...counts }, { runs: 2 * sends, ready: 0, delayed: sends }, topic)
+    }
+  }),
+)
+
+t.test('a group starts at the end if it asks for that, or if its topic cannot become its queue', (t) =>
+  run(1, async (admin, client, cluster) => {
+    await admin.createTopics([{ name: 'created' }])
+    await admin.alterConfigs({ type: 'group', name: 'configured' }, { 'share.auto.offset.reset': 'latest' })
+    const producer = client.producer()
+    const cases = {
+      created: {},
+      configured: {},
+      asked: { from: 'end' },
+      shared: { groupId: 'other' },
+    } as const
+    for (const [topic, options] of Object.entries(cases)) {
+      await producer.send({ topic, partition: 0, value: 'early' })
+      const handled: string[] = []
+      const worker = client.shareConsumer({ groupId: topic, topics: [topic], ...options })
+      void worker.run(({ value }) => handled.push(`${value}`))
+      await cluster.until(() => worker.assignment.length > 0)
+      await producer.send({ topic, partition: 0, value: 'late' })
+      await cluster.until(() => handled.includes('late'))
+      await worker.close()
+      t.strictSame(handled, ['late'], topic)
+    }
+  }),
+)
+
 t.test('a topic with a different use does not become a queue', (t) =>
   run(1, async (admin, client, cluster) => {
     await admin.createTopics([{ name: 'created' }])
