@@ -43,6 +43,14 @@ export interface JobContext extends HandlerContext {
 /** A `ShareHandler` that gets a `JobContext`. */
 export type JobHandler<R = ShareRecord> = (record: R, context: JobContext) => unknown
 
+/**
+ * A `JobHandler` as a test double of `run` sees it: the double may pass only `signal`. `run` has this type as the bound of
+ * its handler and `JobHandler` as the default, from which an application's handler gets the complete context. The
+ * signature is that of a method, because only then does the compiler accept a handler that needs all of `JobContext`.
+ */
+export type CallableJobHandler<R = ShareRecord> = JobHandler<R> &
+  { call(record: R, context: HandlerContext & Partial<JobContext>): unknown }['call']
+
 export type Outcome = 'accepted' | 'released' | 'rejected'
 
 export interface Acknowledgement {

@@ -9,13 +9,7 @@
  */
 
 import { channels } from '../base/diagnostics.ts'
-import {
-  asKafkaError,
-  BrokerRefused,
-  ClientClosed,
-  InvalidArgument,
-  type KafkaError,
-} from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, ClientClosed, type KafkaError } from '../base/errors.ts'
 import { describeFailure, oneLine } from '../base/failure.ts'
 import { kitClusterAt } from '../base/kit-clusters.ts'
 import { checkOptions } from '../base/options.ts'
@@ -29,7 +23,7 @@ import { drainTimeOf } from '../handlers/handler-settings.ts'
 import type { Instruments } from '../telemetry/instruments.ts'
 import { GroupConfigCache } from './group-configs.ts'
 import { isPostponement } from './postpone-record.ts'
-import type { JobContext, JobHandler, RecordLock } from './record-lock.ts'
+import type { CallableJobHandler, JobContext, JobHandler, RecordLock } from './record-lock.ts'
 import { ShareDeadLetters } from './share-dead-letters.ts'
 import { ShareFetcher } from './share-fetcher.ts'
 import { ShareMember } from './share-member.ts'
@@ -80,7 +74,7 @@ export class ShareConsumer {
           if (this.#failure !== null) this.#workers?.stop()
           this.#workers?.add(locks)
         },
-        queueFound: (topic, isInQueueGroup) => this.#checkQueue(topic, isInQueueGroup),
+        queueFound: (topic) => this.#warnOfQueue(topic),
         decided: (lock) => this.#traceSettlement(lock),
         settled: (lock, error) => this.#report(lock, error),
         failed: (error) => this.#fail(error),
@@ -99,7 +93,7 @@ export class ShareConsumer {
    * outage of brokers only delays it.
    * @throws KafkaError when the consumer cannot continue, for example without authorization. It is closed then.
    */
-  async run(handler: JobHandler, ...extra: never[]): Promise<void> {
+  async run<H extends CallableJobHandler = JobHandler>(handler: H, ...extra: never[]): Promise<void> {
     refuseOptions(extra)
     return this.runDecoded(handler, (record) => record)
   }
@@ -196,20 +190,16 @@ export class ShareConsumer {
 
   /**
    * Called when this consumer reads a queue's topic, but is not in that queue's share group. Its acknowledgements then
-   * do not finish the queue's jobs.
-   * - If the consumer is in an ordinary share group, logs a warning. The application may want a copy of each job.
-   * - If the consumer is in the group of a different queue, fails the consumer. The application evidently tried to work
-   *   on two queues with one consumer.
+   * do not finish the queue's jobs. That is no error, because the application may want a copy of each job.
    */
-  #checkQueue(topic: string, isInQueueGroup: boolean): void {
+  #warnOfQueue(topic: string): void {
     const { groupId } = this.#settings
     if (this.#otherQueues.has(topic)) return
     this.#otherQueues.add(topic)
     const message =
       `share consumer: group ${groupId} cannot finish the jobs of queue ${topic}, which keeps them for its own workers ` +
       `and fills up without any; to be one, use a consumer with groupId '${topic}' and topics ['${topic}']`
-    if (isInQueueGroup) this.#fail(new InvalidArgument(message))
-    else this.#cluster.settings.logger.warn({ groupId, topic }, message)
+    this.#cluster.settings.logger.warn({ groupId, topic }, message)
   }
 
   #end(): void {

@@ -15,7 +15,7 @@ export interface ShareFetcherListener {
   /** The number of records that the handlers can take now. */
   demand(): number
   acquired(locks: readonly RecordLock[]): void
-  queueFound(topic: string, isInQueueGroup: boolean): void
+  queueFound(topic: string): void
   decided(lock: RecordLock): void
   settled(lock: RecordLock, error: KafkaError | null): void
   /** Trying again would not help. */
@@ -108,8 +108,8 @@ export class ShareFetcher implements SessionListener {
     this.#listener.acquired(locks)
   }
 
-  queueFound(topic: string, isInQueueGroup: boolean): void {
-    this.#listener.queueFound(topic, isInQueueGroup)
+  queueFound(topic: string): void {
+    this.#listener.queueFound(topic)
   }
 
   decided(lock: RecordLock): void {

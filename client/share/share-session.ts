@@ -42,11 +42,8 @@ export interface SessionListener extends LockListener {
   /** The leases that no session holds. */
   readonly unclaimed: HeldLocks
   acquired(locks: readonly RecordLock[]): void
-  /**
-   * Called before the records of a topic are delivered, if the topic is the queue of a different group.
-   * @param isInQueueGroup whether this consumer's own group belongs to a queue
-   */
-  queueFound(topic: string, isInQueueGroup: boolean): void
+  /** Called before the records of a topic are delivered, if the topic is the queue of a different group. */
+  queueFound(topic: string): void
   /** A request has ended, or the connection has. */
   sessionChanged(session: ShareSession, error: KafkaError | null): void
   partitionFetched(partition: NamedPartition, error: KafkaError | null): void
@@ -192,8 +189,7 @@ export class ShareSession {
         const row = rows.get(partitionKey(sent.partition))
         this.#settle(sent, errorOf(sent, row?.acknowledgeErrorCode, row?.acknowledgeErrorMessage))
       }
-      for (const topic of response.otherQueues)
-        this.#listener.queueFound(topic, response.leaseTerms?.isQueue === true)
+      for (const topic of response.otherQueues) this.#listener.queueFound(topic)
       for (const [key, row] of rows) {
         const partition = partitions.get(key)
         if (partition !== undefined) this.#receive(partition, row, response)

@@ -7,7 +7,7 @@ import type { ConsumerRecord } from '../base/record.ts'
 import type { TopicTypes } from '../base/serdes.ts'
 import type { Consumer, ConsumerBatch, ConsumerPosition } from '../consumer/consumer.ts'
 import { type Decoder, type Handler, RejectRecord, refuseOptions } from '../handlers/handler.ts'
-import type { JobHandler } from '../share/record-lock.ts'
+import type { CallableJobHandler, JobHandler } from '../share/record-lock.ts'
 import type { ShareConsumer } from '../share/share-consumer.ts'
 import {
   asUnavailable,
@@ -209,7 +209,10 @@ export class TypedShareConsumer<T extends TopicTypes, N extends TopicName<T>> {
    * Like `ShareConsumer.run`. A record that is not of its topic's type is rejected. An outage of the schema registry
    * only delays the records.
    */
-  async run(handler: JobHandler<TypedShareRecord<T, N>>, ...extra: never[]): Promise<void> {
+  async run<H extends CallableJobHandler<TypedShareRecord<T, N>> = JobHandler<TypedShareRecord<T, N>>>(
+    handler: H,
+    ...extra: never[]
+  ): Promise<void> {
     refuseOptions(extra)
     return this.consumer.runDecoded(handler, decoderOf(this.#topics, undefined))
   }

@@ -30,22 +30,23 @@ for (const [attempts, expected] of [
 t.test('at a shutdown, a job may finish, or give up without using an attempt', async (t) => {
   await simulated({}, async ({ client, send, until }) => {
     await configure(client, 3_600_000, 1)
-    await send(3)
+    await send(4)
     let started = 0
     const handler: JobHandler = async ({ offset }, { shutdownSignal, signal }) => {
       started++
       await once(shutdownSignal, 'abort')
       t.notOk(signal.aborted)
       if (offset === 1) shutdownSignal.throwIfAborted()
+      if (offset === 3) throw new Error('canceled')
       if (offset === 2) await once(signal, 'abort', { signal: shutdownSignal })
     }
-    const first = work(client, handler, { concurrency: 3 })
-    await until(() => started === 3)
+    const first = work(client, handler, { concurrency: 4 })
+    await until(() => started === 4)
     await first.worker.close()
-    t.same(first.results.sort(), ['0#1 accepted', '1#1 released', '2#1 released'])
+    t.same(first.results.sort(), ['0#1 accepted', '1#1 released', '2#1 released', '3#1 released'])
     const { results } = work(client, () => {})
-    await until(() => results.length === 2)
-    t.same(results, ['1#1 accepted', '2#1 accepted'])
+    await until(() => results.length === 3)
+    t.same(results, ['1#1 accepted', '2#1 accepted', '3#1 accepted'])
   })
 })
 
@@ -83,13 +84,15 @@ t.test('the log tells the last failure of a job from one that is retried', async
   })
 })
 
-t.test('a worker of one queue is refused a second, and runs none of its jobs', async (t) => {
-  await simulated({}, async ({ client }) => {
-    for (const name of ['mails', 'texts']) await client.admin().createQueue(name)
-    await client.producer().send({ topic: 'texts', value: 'job' })
-    const { running, results } = work(client, () => {}, { ...mails, topics: ['mails', 'texts'] })
-    await t.rejects(running, { code: 'INVALID_ARGUMENT', message: /cannot finish the jobs of queue texts/ })
-    t.same(results, [])
+t.test('a worker of one queue gets copies of the jobs of a second, with one warning', async (t) => {
+  await simulated({}, async ({ client, logged, until }) => {
+    const topics = ['mails', 'texts']
+    for (const name of topics) await client.admin().createQueue(name)
+    await client.producer().sendAll(topics.map((topic) => ({ topic, value: 'job' })))
+    const { results } = work(client, () => {}, { ...mails, topics })
+    await until(() => results.length === 2)
+    t.match(logged, [/group mails cannot finish the jobs of queue texts/])
+    t.match((await client.admin().describeQueue('texts')).jobs, { ready: 1 })
   })
 })
 
