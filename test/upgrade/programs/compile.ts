@@ -1,7 +1,7 @@
 /** Type-checks the programs of a release's manual, its examples and its type tests. */
 import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { root } from '../../runner/tiers.ts'
 import type { Block } from './manual.ts'
 import type { EntryPoints } from './type-breaks.ts'
@@ -13,6 +13,9 @@ declare const cluster: import('lograft').Cluster
 declare const startCluster: typeof import('lograft').startCluster
 declare const simulate: typeof import('lograft/testing').simulate
 `
+
+/** Today's test doubles are compiled with every release, since its manual has none. */
+const doubles = 'doubles.ts'
 
 export function writePrograms(directory: string, checkout: string, blocks: readonly Block[]): void {
   const write = (name: string, text: string) => writeFileSync(join(directory, name), text)
@@ -30,9 +33,15 @@ export function writePrograms(directory: string, checkout: string, blocks: reado
     if (name.endsWith('.mjs'))
       write(path, readFileSync(join(directory, path), 'utf8').replaceAll('?.#', '.#'))
   }
-  for (const name of readdirSync(join(checkout, 'test/types'))) {
-    const code = readFileSync(join(checkout, 'test/types', name), 'utf8')
-    write(name, code.replace(/'[./]+client\/(?:client|[\w-]+(\/[\w-]+))\.ts'/g, "'lograft/client$1'"))
+  const typeTests = readdirSync(join(checkout, 'test/types')).map((name) =>
+    join(checkout, 'test/types', name),
+  )
+  for (const file of [...typeTests, join(root, 'test/types', doubles)]) {
+    const code = readFileSync(file, 'utf8')
+    write(
+      basename(file),
+      code.replace(/'[./]+client\/(?:client|[\w-]+(\/[\w-]+))\.ts'/g, "'lograft/client$1'"),
+    )
   }
 }
 

@@ -30,6 +30,12 @@ t.test('changes that break a caller or an implementer are found', async (t) => {
     'read().key can now be null': 'declare function read(): Promise<{ key: string«→ | null» }[]>',
     'run(handler)(record).key is missing':
       'declare function run(handler: (record: { «key→id»: 1 }) => void): void',
+    'Worker.run(handler)(job).attempt has become required':
+      'declare class Worker { #private; run(handler: (job: { id: 1«→; attempt: 1» }) => void): void }',
+    'Feed.watch(listener)(at) has become required':
+      'interface Feed { watch(listener: («→at: number») => void): void }',
+    'Store.stat().size has become required':
+      'declare class Store { #private; stat(): { id: 1«→; size: 1» } }',
     'pack(codec) can no longer be "lz4"': "declare function pack(codec: 'gzip' | 'zstd'« | 'lz4'→»): void",
     'keep(value) can no longer be unknown': 'declare function keep<T«→ extends string»>(value: T): void',
   }

@@ -139,6 +139,9 @@ class Comparison {
         this.#checker.getBaseConstraintOfType(type) ?? this.#checker.getUnknownType()
       return old.isThisType ? [] : this.#types(bound(old), bound(now), 'passes', path)
     }
+    // A parameter has become generic, so its bound says what callers may pass and what implementations get.
+    const bound = now.isTypeParameter() ? this.#checker.getBaseConstraintOfType(now) : undefined
+    if (bound !== undefined) return this.#types(old, bound, use, path)
     // A type that is computed from a type parameter has no structure yet. The release's type tests instantiate those.
     if (old.flags & computedTypes && now.flags & computedTypes) return []
     const [source, target] = use === 'receives' ? [now, old] : [old, now]
@@ -184,7 +187,14 @@ class Comparison {
       return this.#overloads(old, now, this.#callsOf, use, path)
     const [before, after] = [this.#membersOf(old), this.#membersOf(now)]
     // An instance of a class or its subclass comes from the current constructor, whoever passes it.
-    if (use !== 'receives' && isKind(old, SymbolFlags.Class)) return this.#types(old, now, 'receives', path)
+    if (use === 'passes' && isKind(old, SymbolFlags.Class)) return this.#types(old, now, 'receives', path)
+    // A test double of a class implements only some methods, so the class may gain members.
+    if (use === 'implements' && isKind(old, SymbolFlags.Class)) {
+      const doubles = [...before]
+        .filter(([, member]) => member.flags & SymbolFlags.Method && !this.#isInternal(member))
+        .flatMap(([name, member]) => this.#members(member, after.get(name), use, `${path}.${name}`))
+      return [...this.#types(old, now, 'receives', path), ...doubles]
+    }
     const required = [...after].filter(
       ([name, member]) => !isOptional(member) && isOptional(before.get(name)),
     )
@@ -234,9 +244,16 @@ class Comparison {
     const resultOf = (signature: Signature) => found(checker.getReturnTypeOfSignature(signature), path)
     const isIgnored = resultOf(use === 'receives' ? old : now).flags & TypeFlags.Void
     const result = isIgnored ? [] : this.#types(resultOf(old), resultOf(now), use, `${path}()`)
-    // An implementation of a method may accept less than its interface declares.
-    if (use === 'implements') return result
     const [before, after] = [old.getParameters(), now.getParameters()]
+    // An implementation of a method may accept less than its interface declares, but it calls the callbacks.
+    if (use === 'implements') {
+      const callbacks = before.flatMap((parameter, i) =>
+        this.#callsOf(this.#typeOf(parameter)).length === 0
+          ? []
+          : this.#members(parameter, after[i], 'receives', `${path}(${parameter.name})`),
+      )
+      return [...result, ...callbacks]
+    }
     const added = use === 'receives' ? after.slice(before.length, now.hasRestParameter ? -1 : undefined) : []
     return [
       ...result,
