@@ -76,9 +76,7 @@ export type JobEvent =
   /** `rejectionFailed` means that the dead letter was not stored before the lock was lost or the consumer closed. */
   | { readonly type: 'rejected' | 'rejectionFailed' }
 
-export type Job = Readonly<
-  Pick<RecordLock, 'lease' | 'attempt' | 'isLastAttempt' | 'loss' | 'isShutdownError'>
->
+type Job = Readonly<Pick<RecordLock, 'lease' | 'attempt' | 'isLastAttempt' | 'loss' | 'isShutdownError'>>
 
 export interface WorkerFacts {
   readonly isClosing: boolean
