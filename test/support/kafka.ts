@@ -34,6 +34,11 @@ export interface KafkaCluster {
   readonly readyMs: number
   /** Kills a node, runs `meanwhile`, and starts the node again. Node ids begin at 1. */
   crash(nodeId: number, meanwhile?: () => Promise<void>): Promise<void>
+  /** Shuts a node down cleanly, which needs a majority of the controllers. */
+  stop(nodeId: number): Promise<void>
+  /** Gives a stopped node an empty, formatted data directory. */
+  replaceDisk(nodeId: number): Promise<void>
+  start(nodeId: number): Promise<void>
   /** Kills the nodes and removes their data. After SIGTERM, the last node would wait minutes for a controller. */
   close(): Promise<void>
 }
@@ -70,27 +75,29 @@ export async function startKafka(options: KafkaOptions = {}, owner?: Owner): Pro
   owner?.teardown(close)
   try {
     const nodes = await Promise.all(Array.from({ length: count }, freeAddresses))
+    const dataDirOf = (nodeId: number) => join(directory, `data-${nodeId}`)
     const files = nodes.map((own, at) => {
       const file = join(directory, `${at + 1}.properties`)
-      const place = { 'node.id': at + 1, 'log.dirs': join(directory, `data-${at + 1}`) }
+      const place = { 'node.id': at + 1, 'log.dirs': dataDirOf(at + 1) }
       writeFileSync(file, formatProperties({ ...place, ...propertiesOf(own, nodes, options) }))
       return file
     })
-    for (const file of files) {
-      const format = ['format', '-t', clusterId, '-c', file, ...(options.formatArguments ?? [])]
-      await promisify(execFile)('java', [
-        ...shortRunFlags,
-        '-cp',
-        classPath,
-        'kafka.tools.StorageTool',
-        ...format,
+    const format = (file: string) =>
+      promisify(execFile)('java', [
+        ...[...shortRunFlags, '-cp', classPath, 'kafka.tools.StorageTool'],
+        ...['format', '-t', clusterId, '-c', file, ...(options.formatArguments ?? [])],
       ])
-    }
+    for (const file of files) await format(file)
     const startMs = performance.now()
     const java = ['java', ...jvmFlags, ...loggingFlags, `-Djava.io.tmpdir=${directory}`, '-cp', classPath]
     const spawnNode = (file: string) => spawnServer([...java, 'kafka.Kafka', file])
     servers.push(...files.map(spawnNode))
     await Promise.all(servers.map(untilStarted))
+    async function start(nodeId: number): Promise<void> {
+      const server = spawnNode(files[nodeId - 1] as string)
+      servers[nodeId - 1] = server
+      await untilStarted(server)
+    }
     return {
       bootstrap: nodes.map(({ clients }) => clients).join(),
       get pids() {
@@ -100,10 +107,14 @@ export async function startKafka(options: KafkaOptions = {}, owner?: Owner): Pro
       async crash(nodeId, meanwhile) {
         await stop((servers[nodeId - 1] as Server).child, 'SIGKILL')
         await meanwhile?.()
-        const server = spawnNode(files[nodeId - 1] as string)
-        servers[nodeId - 1] = server
-        await untilStarted(server)
+        await start(nodeId)
       },
+      stop: (nodeId) => stop((servers[nodeId - 1] as Server).child),
+      async replaceDisk(nodeId) {
+        rmSync(dataDirOf(nodeId), { recursive: true })
+        await format(files[nodeId - 1] as string)
+      },
+      start,
       close,
     }
   } catch (error) {
