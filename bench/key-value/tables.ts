@@ -134,7 +134,8 @@ function starts(keys: number): Measure {
 async function startTwice(server: Server, keys: number): Promise<Sample> {
   const topic = randomUUID()
   await using client = new Client({ bootstrap: server.bootstrap })
-  await client.admin().createTopics([{ name: topic, configs: { 'cleanup.policy': 'snapshot' } }])
+  const configs = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' }
+  await client.admin().createTopics([{ name: topic, configs }])
   const producer = client.producer()
   for (let first = 0; first < keys; first += 500)
     await producer.sendAll(
