@@ -21,10 +21,10 @@ const linesOf = (all: readonly Scenario[]) =>
 
 const list = Object.entries(benchmarks).map(([name, { summary, scenarios, flags }]) =>
   [
-    `  ${name.padEnd(10)}${summary}`,
+    `  ${name.padEnd(12)}${summary}`,
     ...linesOf(scenarios),
     ...(flags.length === 0 ? [] : [`accepts: ${flags.map((flag) => `--${flag}`).join(', ')}`]),
-  ].join(`\n${' '.repeat(14)}`),
+  ].join(`\n${' '.repeat(16)}`),
 )
 
 const usage = `
@@ -42,7 +42,7 @@ ${list.join('\n')}
   --seconds N         the length of a turn, except in the scenario minute
   --build DIRECTORY   compare with this built checkout of lograft instead of Kafka
   --kafka             with --build: compare with both
-  --node PATH         the Node of lograft's brokers; defaults, batch and failover otherwise use the image's
+  --node PATH         the Node of lograft's brokers; defaults, production, batch, failover and start otherwise use the image's
   --alone             run lograft without a peer
   --node-flag=FLAG    pass a flag to lograft's brokers, such as --cpu-prof; repeatable
   --native DIRECTORY  also run node-rdkafka, which is built there if it is missing

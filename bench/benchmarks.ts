@@ -16,6 +16,7 @@ import { load } from './load.ts'
 import { memory } from './memory/memory.ts'
 import { micro } from './micro/micro.ts'
 import { migrate } from './migrate.ts'
+import { production } from './production/production.ts'
 import { queues } from './queues/queues.ts'
 import { scale } from './scale/scale.ts'
 import { share } from './share/share.ts'
@@ -24,6 +25,7 @@ import { tiered } from './tiered/tiered.ts'
 
 const all = {
   defaults,
+  production,
   load,
   batch,
   failover,

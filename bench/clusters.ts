@@ -1,5 +1,6 @@
 /** The clusters that a benchmark compares: this build, and Apache Kafka, a different build or both. */
 import { mkdtempSync, rmSync, statfsSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../client/client.ts'
 import type { Settings } from '../test/support/broker-process.ts'
@@ -9,6 +10,7 @@ import { type ProcessCluster, startProcessCluster } from '../test/support/proces
 import type { Options } from './benchmark.ts'
 import { buildsOf } from './builds.ts'
 import { executable } from './lograft-bench.ts'
+import type { Security } from './security.ts'
 import type { Contestant } from './turns.ts'
 import { untilSettled } from './usage.ts'
 
@@ -17,16 +19,30 @@ export interface Cluster {
   /** Of brokers 1, 2 and so on. */
   readonly pids: readonly number[]
   readonly readyMs: number
+  readonly security?: Security | undefined
   close(): Promise<void>
 }
 
+export interface RestartableCluster extends Cluster {
+  /** Shuts a broker down cleanly. */
+  stop(id: number): Promise<void>
+  /** Gives a stopped broker an empty data directory. */
+  replaceDisk(id: number): Promise<void>
+  start(id: number): Promise<void>
+}
+
+export interface Setup {
+  readonly settings?: Settings
+  /** Secures the listener for clients. Brokers talk to each other in plaintext. */
+  readonly security?: Security | undefined
+}
+
 export interface Product extends Contestant {
-  /** @param parentDirectory where the data goes, instead of the temporary directory */
-  start(brokers: number, parentDirectory?: string, settings?: Settings): Promise<Cluster>
+  start(brokers: number, setup?: Setup): Promise<RestartableCluster>
 }
 
 export interface Running extends Contestant {
-  readonly cluster: Cluster
+  readonly cluster: RestartableCluster
 }
 
 /** The flags that `productsOf` honours. */
@@ -60,25 +76,62 @@ export function startLograft(
   })
 }
 
+async function startBuild(
+  count: number,
+  options: Options,
+  program: string,
+  { settings, security }: Setup = {},
+): Promise<RestartableCluster> {
+  const cluster = await startLograft(count, options, program, undefined, {
+    ...settings,
+    ...security?.lograftSettings,
+  })
+  return {
+    bootstrap: cluster.bootstrap,
+    get pids() {
+      return cluster.pids
+    },
+    readyMs: cluster.readyMs,
+    security,
+    async stop(id) {
+      await cluster.node(id).stop()
+    },
+    replaceDisk: (id) => rm(cluster.node(id).dataDir, { recursive: true }),
+    start: (id) => cluster.start(id),
+    async close() {
+      // Node writes a profile only when it exits by itself.
+      if (options['node-flag'] !== undefined) await Promise.all(cluster.nodes.map((node) => node.stop()))
+      await cluster.close()
+    },
+  }
+}
+
 /** @throws when Kafka is not installed */
 export function kafkaClassPath(): string {
   if (kafkaJars.skip !== false) throw new Error(kafkaJars.skip)
   return kafkaJars.classPath
 }
 
-export function startProductionKafka(
+export async function startProductionKafka(
   count: number,
-  more: Settings = {},
-  parentDirectory?: string,
-): Promise<Cluster> {
+  { settings: more, security }: Setup = {},
+): Promise<RestartableCluster> {
   const settings = {
     'group.initial.rebalance.delay.ms': 0,
     'log.segment.delete.delay.ms': deleteDelayMs,
     ...more,
+    ...security?.kafka.settings,
   }
   // The CPU time of a compiler thread can only be read while the thread exists.
   const jvmFlags = [...productionFlags, '-XX:-UseDynamicNumberOfCompilerThreads']
-  return startKafka({ count, classPath: kafkaClassPath(), jvmFlags, settings, parentDirectory })
+  const cluster = await startKafka({
+    ...security?.kafka,
+    count,
+    classPath: kafkaClassPath(),
+    jvmFlags,
+    settings,
+  })
+  return Object.assign(cluster, { security })
 }
 
 export function productsOf(options: Options): Product[] {
@@ -86,19 +139,10 @@ export function productsOf(options: Options): Product[] {
   const products = buildsOf(options).map(
     (one): Product => ({
       name: one.name,
-      start: (brokers, directory, settings) =>
-        startLograft(brokers, options, one.executable, directory, settings),
+      start: (brokers, setup) => startBuild(brokers, options, one.executable, setup),
     }),
   )
-  return kafka
-    ? [
-        ...products,
-        {
-          name: 'Kafka',
-          start: (brokers, directory, settings) => startProductionKafka(brokers, settings, directory),
-        },
-      ]
-    : products
+  return kafka ? [...products, { name: 'Kafka', start: startProductionKafka }] : products
 }
 
 /** The type that statfs(2) reports for a file system in memory. */
@@ -119,12 +163,11 @@ export function memoryDirectory(): string {
 export async function startAll(
   brokers: number,
   options: Options,
-  parentDirectory?: string,
-  settings?: Settings,
+  setup?: Setup,
 ): Promise<Running[] & AsyncDisposable> {
   const running: Running[] = []
   for (const { name, start } of productsOf(options))
-    running.push({ name, cluster: await start(brokers, parentDirectory, settings) })
+    running.push({ name, cluster: await start(brokers, setup) })
   return Object.assign(running, {
     async [Symbol.asyncDispose]() {
       for (const { cluster } of running) await cluster.close()
@@ -132,19 +175,22 @@ export async function startAll(
   })
 }
 
+export const connectTo = ({ bootstrap, security }: Cluster) =>
+  new Client({ bootstrap, requestTimeoutMs: slowRequestMs, logger: quietLogger, ...security?.clientOptions })
+
 /**
  * Creates a topic with a replica on every broker. Resolves when each partition has accepted a record, so that no turn
  * pays for electing leaders or creating files.
  */
 export async function createTopic(
-  { bootstrap, pids }: Cluster,
+  cluster: Cluster,
   topic: string,
   partitions: number,
   configs: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  await using client = new Client({ bootstrap, requestTimeoutMs: slowRequestMs, logger: quietLogger })
+  await using client = connectTo(cluster)
   const admin = client.admin({ timeoutMs: readyWithinMs })
-  await admin.createTopics([{ name: topic, partitions, replicationFactor: pids.length, configs }])
+  await admin.createTopics([{ name: topic, partitions, replicationFactor: cluster.pids.length, configs }])
   const all = Array.from({ length: partitions }, (_, partition) => ({ topic, partition }))
   // Kafka names a leader before it has created the log. This call waits for that more cheaply than a producer's retries.
   await admin.listOffsets(all.map((one) => ({ ...one, at: 'end' })))
@@ -152,11 +198,11 @@ export async function createTopic(
 }
 
 /** Resolves when the brokers have removed the files. */
-export async function deleteTopic({ bootstrap, pids }: Cluster, topic: string): Promise<void> {
-  await using client = new Client({ bootstrap })
+export async function deleteTopic(cluster: Cluster, topic: string): Promise<void> {
+  await using client = connectTo(cluster)
   await client.admin({ timeoutMs: readyWithinMs }).deleteTopics([topic])
   await sleep(2 * deleteDelayMs)
-  await untilSettled(pids)
+  await untilSettled(cluster.pids)
 }
 
 /** The id of each partition's leader. */

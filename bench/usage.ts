@@ -1,5 +1,5 @@
 /** The CPU time and memory of processes, as Linux reports them. All values are sums over the processes. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 export interface Usage {
@@ -21,6 +21,7 @@ interface Task {
   readonly name: string
   readonly parent: number
   readonly cpuSeconds: number
+  readonly exitedChildrenCpuSeconds: number
 }
 
 function readTask(directory: string): Task {
@@ -30,6 +31,7 @@ function readTask(directory: string): Task {
     name,
     parent: Number(fields[1]),
     cpuSeconds: (Number(fields[11]) + Number(fields[12])) / ticksPerSecond,
+    exitedChildrenCpuSeconds: (Number(fields[13]) + Number(fields[14])) / ticksPerSecond,
   }
 }
 
@@ -61,6 +63,15 @@ type Meter = () => number
 function meterOf(read: () => Map<number, number>): Meter {
   const before = read()
   return () => [...read()].reduce((total, [id, seconds]) => total + seconds - (before.get(id) ?? 0), 0)
+}
+
+/** Meters brokers across restarts. It counts every child of this process that exits, so no other may exit meanwhile. */
+export function meterBrokers(cluster: { readonly pids: readonly number[] }): Meter {
+  const read = () =>
+    cpuSecondsOf(cluster.pids.filter((pid) => existsSync(`/proc/${pid}`))) +
+    readTask('/proc/self').exitedChildrenCpuSeconds
+  const before = read()
+  return () => read() - before
 }
 
 /** Meters the JIT compilers of JVMs. There is no meter for other processes. */

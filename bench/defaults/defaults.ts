@@ -1,16 +1,16 @@
 /** Real clients on each cluster in turns. All settings are the defaults, unless the title of a workload names others. */
 import { execFileSync } from 'node:child_process'
 import type { Benchmark, Options, Sample, Samples } from '../benchmark.ts'
-import { type Cluster, createTopic, memoryDirectory, peerFlags, type Running, startAll } from '../clusters.ts'
+import { type Cluster, createTopic, peerFlags, type Running, startAll } from '../clusters.ts'
 import { bareDisk, writeBare } from '../limits/disk.ts'
 import { evictLogs } from '../page-cache.ts'
 import { diagnostics, latencySample, throughputSample } from '../samples.ts'
 import { inTurns } from '../turns.ts'
 import { meterCompiler, meterKernel, withUsage } from '../usage.ts'
+import { warmTurn, warmUpAll } from '../warm-up.ts'
 import { type ClientReport, Clients } from './clients.ts'
 import { type Loads, openSession, type Session } from './session.ts'
 import { canCountSyscalls, countSyscalls } from './syscalls.ts'
-import { warmTurn, warmUp } from './warm-up.ts'
 import { backlog, syncingKafka, usualTurnSeconds, type Workload, workloads } from './workloads.ts'
 
 export const defaults: Benchmark<Workload> = {
@@ -34,23 +34,15 @@ const bareTurnSecondsMax = 2
 const quickTurnSeconds = 0.3
 const quickBacklogRecords = 20_000
 
-const clusterKinds = [
-  { brokers: 1, isInMemory: false },
-  { brokers: 3, isInMemory: false },
-  { brokers: 3, isInMemory: true },
-]
-
 const readsBacklog = ({ topic, background }: Workload) => (background?.topic ?? topic) === backlog.topic
 
 /** Workloads and rounds share their clusters and client processes, because a JVM takes long to warm up. */
 async function* run(chosen: readonly Workload[], options: Options): AsyncIterable<[Workload, Samples]> {
   await using clients = new Clients(options.node)
-  for (const { brokers, isInMemory } of clusterKinds) {
-    const sharing = chosen.filter(
-      (one) => one.brokers === brokers && (one.isInMemory ?? false) === isInMemory,
-    )
+  for (const brokers of [1, 3]) {
+    const sharing = chosen.filter((one) => one.brokers === brokers)
     if (sharing.length === 0) continue
-    await using running = await startAll(brokers, options, isInMemory ? memoryDirectory() : undefined)
+    await using running = await startAll(brokers, options)
     for (const workload of sharing) {
       if (workload === sharing.find(readsBacklog)) await writeBacklog(clients, running, options)
       const connected: Connected[] = []
@@ -102,17 +94,8 @@ async function measure(
 
   const warmUpSeconds = Math.min(options.seconds ?? seconds, usualTurnSeconds)
   const withoutJvm = isCold ? nodeWarmUpSeconds[workload.brokers] / warmUpSeconds : 1
-  // Kafka comes first, so that its long warm-up also warms the client.
-  const kafkaFirst = connected.toSorted((a, b) => Number(b.name === 'Kafka') - Number(a.name === 'Kafka'))
-  for (const one of quick ? [] : kafkaFirst) {
-    const percents = await warmUp({ max: warmUpTurnsMax[workload.brokers], withoutJvm }, () =>
-      turn(one, warmUpSeconds),
-    )
-    if (percents.length > 0)
-      process.stderr.write(
-        `${workload.name}: ${one.name}'s compiler in the warm-up, %: ${percents.map(Math.round).join(' ')}\n`,
-      )
-  }
+  const turns = { max: warmUpTurnsMax[workload.brokers], withoutJvm }
+  if (!quick) await warmUpAll(workload, connected, turns, (one) => turn(one, warmUpSeconds))
   const contestants = connected.map((one) => ({
     name: one.name,
     turn: () => (quick ? turn(one, seconds) : warmTurn(() => turn(one, seconds))),

@@ -17,8 +17,6 @@ export interface Workload extends Scenario, ClientLoad {
   /** Also the replication factor. */
   readonly brokers: 1 | 3
   readonly partitions: number
-  /** Whether the brokers keep their data on a tmpfs, so that they do not compete for the machine's one disk. */
-  readonly isInMemory?: boolean
   /** Replaces `client` on Kafka. */
   readonly clientOfKafka?: Program
   readonly topicConfigs?: Readonly<Record<string, string>>
@@ -218,13 +216,6 @@ const all: readonly Workload[] = [
     },
     { ...javaProducer('three-6', 3, 6), countsSyscalls: false, targets: replicatedTargets },
     tuned(javaProducer('three-100', 3, 100)),
-    {
-      ...javaProducer('three-memory', 3, 100),
-      title: 'Java producer, 100 partitions, three brokers, data in memory',
-      isInMemory: true,
-      countsSyscalls: false,
-      targets: [aim('MB/s', 1), aim('CPU s/GB', 0.85)],
-    },
   ]),
   ...optional([
     {

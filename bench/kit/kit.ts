@@ -71,7 +71,7 @@ function suite(fetchWaitMs: string, { alone, quick }: Options): Promise<Samples>
 /** Kafka gets the settings that Testcontainers gives it. Formatting its directory and stopping it are not counted. */
 async function runTestsOnKafka(fetchWaitMs: string): Promise<number> {
   const settings = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 }
-  const kafka = await startProductionKafka(1, settings)
+  const kafka = await startProductionKafka(1, { settings })
   try {
     return kafka.readyMs + (await runTests(fetchWaitMs, kafka.bootstrap))
   } finally {

@@ -144,7 +144,7 @@ export const share: Benchmark<ShareScenario> = {
     ].map((scenario) => ({ ...scenario, isOptional: true })),
   ],
   async *run(scenarios, options) {
-    await using running = await startAll(brokers, options, undefined, settings)
+    await using running = await startAll(brokers, options, { settings })
     for (const scenario of scenarios) yield [scenario, await measure(running, scenario, options)]
   },
 }

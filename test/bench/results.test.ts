@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { benchmarks } from '../../bench/benchmarks.ts'
 import { parseCounts } from '../../bench/defaults/syscalls.ts'
-import { warmTurn } from '../../bench/defaults/warm-up.ts'
 import { pages, withTables } from '../../bench/pages.ts'
 import { originOf, ratioIn, readResults, runOf, valueIn } from '../../bench/results.ts'
 import { diagnostics } from '../../bench/samples.ts'
 import { costTable, markdownTable, rowsOf } from '../../bench/tables.ts'
 import { inTurns } from '../../bench/turns.ts'
+import { warmTurn } from '../../bench/warm-up.ts'
 
 const samplesOf = (rates: number[]) => rates.map((rate) => ({ rate }))
 const run = (lograft: number[], Kafka: number[]) =>

@@ -1,13 +1,13 @@
 import t from 'tap'
 import { type Sample, select } from '../../bench/benchmark.ts'
 import { otherBuild } from '../../bench/builds.ts'
-import { warmUp } from '../../bench/defaults/warm-up.ts'
 import { workloads } from '../../bench/defaults/workloads.ts'
 import { bareDisk } from '../../bench/limits/disk.ts'
 import { runOf } from '../../bench/results.ts'
 import { diagnostics } from '../../bench/samples.ts'
 import { markdownTable, rowsOf } from '../../bench/tables.ts'
 import { caveatsOf, verdictsOf } from '../../bench/verdicts.ts'
+import { warmUp } from '../../bench/warm-up.ts'
 
 const { brokerCores, clientCores, compilerPercent } = diagnostics
 

@@ -1,7 +1,8 @@
 /** A JVM compiles after a number of calls and not after some time, so its compiler tells when it is warm. */
-import type { Sample } from '../benchmark.ts'
-import { diagnostics } from '../samples.ts'
-import { compilerPercentMax } from '../verdicts.ts'
+import type { Sample, Scenario } from './benchmark.ts'
+import { diagnostics } from './samples.ts'
+import type { Contestant } from './turns.ts'
+import { compilerPercentMax } from './verdicts.ts'
 
 /** The compiler works in bursts, so a single quiet turn may be a pause. */
 const quietTurnsMin = 2
@@ -24,6 +25,22 @@ export async function warmUp(turns: WarmUpTurns, turn: () => Promise<Sample>): P
     quietTurns = percent < compilerPercentMax ? quietTurns + 1 : 0
   }
   return percents
+}
+
+/** Kafka comes first, so that its long warm-up also warms the client. */
+export async function warmUpAll<C extends Contestant>(
+  scenario: Scenario,
+  contestants: readonly C[],
+  turns: WarmUpTurns,
+  turn: (contestant: C) => Promise<Sample>,
+): Promise<void> {
+  for (const one of contestants.toSorted((a, b) => Number(b.name === 'Kafka') - Number(a.name === 'Kafka'))) {
+    const percents = await warmUp(turns, () => turn(one))
+    if (percents.length > 0)
+      process.stderr.write(
+        `${scenario.name}: ${one.name}'s compiler in the warm-up, %: ${percents.map(Math.round).join(' ')}\n`,
+      )
+  }
 }
 
 /** Runs one measurement, and repeats it if the JVM's JIT compiler was busy meanwhile. Returns the last attempt. */
