@@ -459,7 +459,7 @@ public class ProductionLoad {
 
       Member(int group, BitSet received) {
         this.received = received;
-        consumer = topic.consumer(Map.of("group.id", topic.groupId(group), "auto.offset.reset", "earliest", "auto.commit.interval.ms", 500));
+        consumer = topic.consumer(Map.of("group.id", topic.groupId(group), "auto.offset.reset", "earliest", "auto.commit.interval.ms", 1000));
       }
 
       public void run() {

@@ -8,7 +8,7 @@ import { writeBare } from '../limits/disk.ts'
 import { evictLogs } from '../page-cache.ts'
 import { meterBrokers } from '../usage.ts'
 import { compact, segmentBytes, writeChangelog } from './changelog.ts'
-import type { Load, LoadSpec, Report } from './loads.ts'
+import type { Load, Report } from './loads.ts'
 import { bytesOn, restoreLeaders, untilInSync, untilPolled } from './replicas.ts'
 import { type Context, cpuAim, metered, turnSeconds, type Workload } from './workload.ts'
 
@@ -26,27 +26,26 @@ interface Day extends Context {
 }
 
 const brokerIds = [1, 2, 3]
-const trafficSpec: LoadSpec = {
-  command: ['day', 25, 2, 3],
-  partitions: 12,
-  configs: { 'min.insync.replicas': '2' },
-}
-/** Each record is a request of its own, and two cores must carry the brokers and the clients without saturating. */
-const recordsPerSecond = 250
+/** In the traffic, each record is a request of its own, and two cores must carry all processes without saturating. */
+const usualSizes = { producers: 25, groupSize: 3, recordsPerSecond: 250, backlogRecords: 5_000_000 }
+const quickSizes = { producers: 2, groupSize: 1, recordsPerSecond: 5, backlogRecords: 10_000 }
+const groups = 2
+const partitions = 12
 /** Compilers count calls, so a higher rate shortens the warm-up. */
 const warmUpRecordsPerSecond = 1000
 const usualTurnSeconds = 10
 const changelogRecords = 1_000_000
-const backlogRecords = { usual: 5_000_000, quick: 20_000 }
 const neverSync = '9223372036854775807'
 
+const sizesOf = ({ options }: Context) => (options.quick ? quickSizes : usualSizes)
+
 /** Sends the traffic for as long as `event` takes. */
-async function during({ traffic }: Day, event: () => Promise<unknown>, rate = recordsPerSecond) {
-  await traffic.start(rate)
+async function during(day: Day, event: () => Promise<unknown>, rate = sizesOf(day).recordsPerSecond) {
+  await day.traffic.start(rate)
   const startMs = performance.now()
   await event()
   const eventMs = performance.now() - startMs
-  return { ...(await traffic.finish()), eventMs }
+  return { ...(await day.traffic.finish()), eventMs }
 }
 
 function latenciesOf({ p50, p99, p999, acknowledgementP99 }: TrafficReport): Sample {
@@ -104,11 +103,11 @@ function rollingRestart(day: Day): Promise<Sample> {
 async function replacement(day: Day): Promise<Sample> {
   const { admin, cluster, loads, options } = day
   const id = 3
-  const records = backlogRecords[options.quick ? 'quick' : 'usual']
+  const records = sizesOf(day).backlogRecords
   // Writing the backlog is not measured, and is faster without syncs. It is replicated with each product's default.
   await using backlog = await loads.open(cluster, {
     command: ['backlog', records],
-    partitions: 12,
+    partitions,
     configs: { 'flush.messages': neverSync },
   })
   await admin.alterConfigs({ type: 'topic', name: backlog.topic }, { 'flush.messages': null })
@@ -149,7 +148,12 @@ function row(
     warmUpTurns: { max: 2, withoutJvm: 1 },
     targets: [cpuAim('CPU s')],
     async open(context) {
-      const traffic = await context.loads.open<TrafficReport>(context.cluster, trafficSpec)
+      const { producers, groupSize } = sizesOf(context)
+      const traffic = await context.loads.open<TrafficReport>(context.cluster, {
+        command: ['day', producers, groups, groupSize],
+        partitions,
+        configs: { 'min.insync.replicas': '2' },
+      })
       const client = connectTo(context.cluster)
       const day = { ...context, traffic, admin: client.admin() }
       return {
