@@ -42,10 +42,9 @@ ${list.join('\n')}
   --seconds N         the length of a turn, except in the scenario minute
   --build DIRECTORY   compare with this built checkout of lograft instead of Kafka
   --kafka             with --build: compare with both
-  --node PATH         the Node of lograft's brokers; defaults, production, batch, failover and start otherwise use the image's
+  --node PATH         the Node of lograft's brokers; defaults, production, failover and start otherwise use the image's
   --alone             run lograft without a peer
   --node-flag=FLAG    pass a flag to lograft's brokers, such as --cpu-prof; repeatable
-  --native DIRECTORY  also run node-rdkafka, which is built there if it is missing
 
 The benchmarks need Linux. Kafka and its clients come from \`npm run test:install\`.
 `
@@ -82,7 +81,6 @@ const {
     node: { type: 'string' },
     alone: { type: 'boolean' },
     'node-flag': { type: 'string', multiple: true },
-    native: { type: 'string' },
   },
   args,
 )

@@ -58,8 +58,6 @@ export interface Flags {
   readonly 'node-flag'?: readonly string[] | undefined
   /** Replaces the benchmark's own number of rounds. */
   readonly rounds?: number
-  /** The directory that has node-rdkafka. */
-  readonly native?: string | undefined
 }
 
 export interface Options extends Flags {

@@ -1,5 +1,4 @@
 /** All benchmarks, by the name that `npm run bench` takes. */
-import { batch } from './batch/batch.ts'
 import type { Benchmark } from './benchmark.ts'
 import { brokers } from './brokers/brokers.ts'
 import { client } from './client/client.ts'
@@ -8,8 +7,6 @@ import { defaults } from './defaults/defaults.ts'
 import { failover } from './failover.ts'
 import { kafkajs } from './kafkajs/kafkajs.ts'
 import { tables } from './key-value/tables.ts'
-import { kit } from './kit/kit.ts'
-import { limits } from './limits/limits.ts'
 import { restart } from './limits/restart.ts'
 import { retention } from './limits/retention.ts'
 import { load } from './load.ts'
@@ -19,15 +16,12 @@ import { migrate } from './migrate.ts'
 import { production } from './production/production.ts'
 import { queues } from './queues/queues.ts'
 import { scale } from './scale/scale.ts'
-import { share } from './share/share.ts'
 import { start } from './start.ts'
-import { tiered } from './tiered/tiered.ts'
 
 const all = {
   defaults,
   production,
   load,
-  batch,
   failover,
   start,
   restart,
@@ -37,12 +31,8 @@ const all = {
   kafkajs,
   queues,
   tables,
-  share,
-  kit,
-  limits,
   brokers,
   scale,
-  tiered,
   migrate,
   cutover,
   micro,

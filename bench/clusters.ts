@@ -1,5 +1,4 @@
 /** The clusters that a benchmark compares: this build, and Apache Kafka, a different build or both. */
-import { mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../client/client.ts'
@@ -61,7 +60,6 @@ export function startLograft(
   count: number,
   options: Options,
   program = executable,
-  parentDirectory?: string,
   settings: Settings = {},
 ): Promise<ProcessCluster> {
   const { node = process.execPath, 'node-flag': nodeFlags = [] } = options
@@ -71,7 +69,6 @@ export function startLograft(
     node,
     nodeFlags,
     readyWithinMs,
-    parentDirectory,
     settings,
   })
 }
@@ -82,7 +79,7 @@ async function startBuild(
   program: string,
   { settings, security }: Setup = {},
 ): Promise<RestartableCluster> {
-  const cluster = await startLograft(count, options, program, undefined, {
+  const cluster = await startLograft(count, options, program, {
     ...settings,
     ...security?.lograftSettings,
   })
@@ -143,20 +140,6 @@ export function productsOf(options: Options): Product[] {
     }),
   )
   return kafka ? [...products, { name: 'Kafka', start: startProductionKafka }] : products
-}
-
-/** The type that statfs(2) reports for a file system in memory. */
-const tmpfsMagic = 0x01021994
-
-/**
- * Creates a directory in the in-memory file system /dev/shm. The directory is removed when the process exits.
- * @throws if /dev/shm is not a tmpfs
- */
-export function memoryDirectory(): string {
-  if (statfsSync('/dev/shm').type !== tmpfsMagic) throw new Error('/dev/shm is not a tmpfs')
-  const directory = mkdtempSync('/dev/shm/lograft-bench-')
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
-  return directory
 }
 
 /** Starts one cluster of each product. They run side by side until they are disposed of. */

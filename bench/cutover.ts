@@ -29,7 +29,7 @@ export const cutover: Benchmark<Keys> = {
   ],
   run: oneByOne(async (scenario, options) => {
     const keys = options.quick ? recordsPerSend : scenario.keys
-    const source = await startLograft(1, options, executable, undefined, { 'log.cleaner.enable': 'false' })
+    const source = await startLograft(1, options, executable, { 'log.cleaner.enable': 'false' })
     try {
       await fill(source.bootstrap, keys)
       return await inTurns([{ name: 'lograft' }], { rounds: 1, warmsUp: false, ...options }, () =>
@@ -62,7 +62,7 @@ async function turn(source: string, keys: number, options: Options): Promise<Sam
     'log.cleaner.min.compaction.lag.ms': String(patienceMs),
     'log.cleaner.backoff.ms': '500',
   }
-  const target = await startLograft(1, options, executable, undefined, settings)
+  const target = await startLograft(1, options, executable, settings)
   try {
     await migrate(source, target.bootstrap, options)
     await compact(target.bootstrap, keys)

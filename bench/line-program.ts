@@ -1,10 +1,7 @@
 /** Client programs in other languages, which a benchmark drives line by line. */
 import { type ChildProcessByStdio, spawn } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
-import { notInstalled, toolsDirectory } from '../test/install/cache.ts'
 
 /** A child process that responds to each line of its input with one line of output. */
 export class LineProgram {
@@ -26,11 +23,4 @@ export class LineProgram {
       throw new Error(`${this.child.spawnfile} has exited during '${command}': see its output above`)
     return value
   }
-}
-
-/** Starts a script that imports confluent-kafka. @throws when that is not installed */
-export function startPython(script: string): LineProgram {
-  const python = join(toolsDirectory, 'python/bin/python')
-  if (!existsSync(python)) throw new Error(notInstalled('confluent-kafka for Python'))
-  return new LineProgram(python, [script])
 }

@@ -76,7 +76,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
   },
   'docs/internals/benchmarks.md': {
     costs: () => tableOf('defaults', /^CPU µs|kernel|client|compiler|stored/),
-    syscalls: () => tableOf('defaults', /request/, /^(java-1|java-100|keyed|three-100)$/),
+    syscalls: () => tableOf('defaults', /request/, /^(java-1|java-100|three-100)$/),
     start: () =>
       table(['start', 'restart'], [...saved('start', /./, /three/), ...saved('restart', /./, /log/)]),
     brokers: () => tableOf('brokers', /requests/, /two/),

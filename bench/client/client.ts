@@ -1,13 +1,11 @@
 /** lograft's client compared with other Node clients, on one broker. Each turn runs in a new process. */
 import { execFile } from 'node:child_process'
-import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { type Benchmark, oneByOne, type Sample, type Scenario } from '../benchmark.ts'
 import { createTopic, startLograft } from '../clusters.ts'
 import { lograftBench } from '../lograft-bench.ts'
 import { inTurns } from '../turns.ts'
-import { installRdkafka } from './rdkafka.ts'
 import type { Work } from './work.ts'
 
 type Task = Scenario & Pick<Work, 'kind' | 'valueBytes' | 'count'>
@@ -16,8 +14,8 @@ const topic = 'client'
 const worker = fileURLToPath(new URL('./worker.js', import.meta.url))
 
 export const client: Benchmark<Task> = {
-  summary: 'the client compared with kafkajs, @platformatic/kafka and node-rdkafka',
-  flags: ['native', 'node-flag', 'rounds'],
+  summary: 'the client compared with kafkajs and @platformatic/kafka',
+  flags: ['node-flag', 'rounds'],
   scenarios: [
     { name: 'single', title: 'single sends, 100 B', kind: 'single', valueBytes: 100, count: 5000 },
     {
@@ -40,13 +38,9 @@ export const client: Benchmark<Task> = {
   run: oneByOne(async ({ kind, valueBytes, count: fullCount }, options) => {
     const { quick } = options
     const count = quick ? fullCount / 100 : fullCount
-    const native = options.native === undefined ? null : resolve(options.native)
-    if (native !== null) await installRdkafka(native)
     // The libraries take long to load, and no other benchmark needs them.
     const { libraries } = await import('./libraries.ts')
-    const contestants = Object.keys(libraries)
-      .filter((name) => name !== 'node-rdkafka' || native !== null)
-      .map((name) => ({ name }))
+    const contestants = Object.keys(libraries).map((name) => ({ name }))
 
     const cluster = await startLograft(1, options)
     const { bootstrap } = cluster
@@ -59,7 +53,7 @@ export const client: Benchmark<Task> = {
         flags: { records: count, 'record-size': valueBytes },
       })
     const samples = await inTurns(contestants, { rounds: 5, ...options }, ({ name }) =>
-      inWorker({ library: name, bootstrap, topic, kind, valueBytes, count, native: native ?? '' }),
+      inWorker({ library: name, bootstrap, topic, kind, valueBytes, count }),
     )
     await cluster.close()
     return samples

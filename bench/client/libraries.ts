@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto'
 import { Consumer, Producer } from '@platformatic/kafka'
 import kafkajs from 'kafkajs'
 import { Client } from '../../client/client.ts'
-import { withRdkafka } from './rdkafka.ts'
 import type { Library, Work } from './work.ts'
 
 /** Each entry is a column of the results. A library with the interface of kafkajs can reuse `withKafkajs`. */
@@ -11,7 +10,6 @@ export const libraries: Readonly<Record<string, (work: Work) => Library | Promis
   lograft: ({ bootstrap }) => withLograft(bootstrap),
   kafkajs: ({ bootstrap }) => withKafkajs(kafkajs, bootstrap),
   '@platformatic/kafka': ({ bootstrap }) => withPlatformatic(bootstrap),
-  'node-rdkafka': ({ bootstrap, native, kind }) => withRdkafka(native, bootstrap, kind === 'single' ? 0 : 5),
 }
 
 function withLograft(bootstrap: string): Library {

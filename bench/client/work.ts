@@ -8,8 +8,6 @@ export interface Work {
   readonly valueBytes: number
   /** Records. */
   readonly count: number
-  /** The directory that has node-rdkafka. */
-  readonly native: string
 }
 
 export interface Library {

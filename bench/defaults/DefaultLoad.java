@@ -44,9 +44,7 @@ public class DefaultLoad {
         flood.send(0, Long.parseLong(words[4]));
         flood.close();
       }
-      case "backlog" -> loads.put(key, new Backlog(bootstrap, topic, Integer.parseInt(words[3]), Double.parseDouble(words[4])));
-      case "replay" -> loads.put(key, new Replay(bootstrap, topic));
-      case "count" -> {} // The Java producer always counts its requests.
+      case "backlog" -> loads.put(key, new Backlog(bootstrap, topic, Double.parseDouble(words[3])));
       case "run" -> { return loads.get(key).turn(Double.parseDouble(words[3])); }
       case "close" -> loads.remove(key).close();
       default -> throw new IllegalArgumentException("unknown command " + words[0]);
@@ -325,20 +323,17 @@ public class DefaultLoad {
     }
   }
 
-  /** In each pass, every group reads the same share of the topic up to its end. A turn has one pass or more. */
+  /** In each pass, a consumer reads the same share of the topic up to its end. A turn has one pass or more. */
   static class Backlog implements Load {
     /** A consumer at the end has a fetch waiting for fetch.max.wait.ms, and cannot send the next one before. */
     static final long PENDING_FETCH_MS = 600;
-    /** Shared by all loads, because each thread keeps a direct buffer as large as a response. */
-    static final ExecutorService threads = Executors.newCachedThreadPool();
-    final List<Reader> readers = new ArrayList<>();
+    final Reader reader;
     final double share;
     long endedMs;
 
-    Backlog(String bootstrap, String topic, int groups, double share) throws Exception {
+    Backlog(String bootstrap, String topic, double share) {
       this.share = share;
-      Callable<Reader> join = () -> new Reader(bootstrap, topic);
-      for (var joined : threads.invokeAll(Collections.nCopies(groups, join))) readers.add(joined.get());
+      reader = new Reader(bootstrap, topic);
       endedMs = System.currentTimeMillis();
     }
 
@@ -347,8 +342,7 @@ public class DefaultLoad {
       do {
         Thread.sleep(Math.max(0, endedMs + PENDING_FETCH_MS - System.currentTimeMillis()));
         long start = System.nanoTime(), deadline = start + TIMEOUT_NANOS;
-        var reads = readers.stream().<Callable<Long>>map(reader -> () -> reader.read(reader.rewind(share), deadline)).toList();
-        for (var read : threads.invokeAll(reads)) bytes += read.get();
+        bytes += reader.read(reader.rewind(share), deadline);
         if (System.nanoTime() >= deadline) throw new IllegalStateException("timeout while reading the backlog");
         nanos += System.nanoTime() - start;
         endedMs = System.currentTimeMillis();
@@ -357,26 +351,6 @@ public class DefaultLoad {
     }
 
     public void close() throws Exception {
-      var closes = readers.stream().map(reader -> Executors.callable(() -> reader.consumer.close())).toList();
-      for (var closed : threads.invokeAll(closes)) closed.get();
-    }
-  }
-
-  /** One consumer that reads for the whole turn. It starts over after half of the topic, so it never waits for records. */
-  static class Replay implements Load {
-    final Reader reader;
-
-    Replay(String bootstrap, String topic) {
-      reader = new Reader(bootstrap, topic);
-    }
-
-    public String turn(double seconds) {
-      long start = System.nanoTime(), deadline = start + (long) (seconds * 1e9), bytes = 0;
-      while (System.nanoTime() < deadline) bytes += reader.read(reader.rewind(1) / 2, deadline);
-      return transfer(System.nanoTime() - start, bytes);
-    }
-
-    public void close() {
       reader.consumer.close();
     }
   }

@@ -1,19 +1,19 @@
 /**
  * The client programs, which stay alive between turns so that they stay warm. Each reads lines of
  * `COMMAND BOOTSTRAP TOPIC ARGUMENT...`, responds with a line of JSON, and exits at the end of its input. A workload's
- * own command opens a load; `run SECONDS`, `count` and `close` are the methods of `Load`, and `fill` writes a backlog.
+ * own command opens a load; `run SECONDS` and `close` are the methods of `Load`, and `fill` writes a backlog.
  */
 import { fileURLToPath } from 'node:url'
 import { stop } from '../../test/support/processes.ts'
 import { kafkaClassPath } from '../clusters.ts'
-import { LineProgram, startPython } from '../line-program.ts'
+import { LineProgram } from '../line-program.ts'
 import type { Latency, Transfer } from '../samples.ts'
 import { cpuSecondsOf } from '../usage.ts'
 import type { ClientLoad, Program } from './workloads.ts'
 
 /** What a client reports about one turn. Only workloads with a fixed rate measure latency. */
 export interface ClientReport extends Transfer, Latency {
-  /** Produce requests. Valid after `Load.count`. */
+  /** Produce requests. */
   readonly requests: number
   /** With acks 0 and 1: the share of the sent records that reached the log. Only those count in `records` and `bytes`. */
   readonly storedShare?: number
@@ -23,8 +23,6 @@ export interface ClientReport extends Transfer, Latency {
 /** A workload's clients, connected to one topic. */
 export interface Load {
   run(seconds: number): Promise<ClientReport>
-  /** Makes the client count its requests from now on, which may slow it down. */
-  count(): Promise<unknown>
   close(): Promise<unknown>
 }
 
@@ -41,11 +39,8 @@ const jvmFlags = ['-XX:+UseSerialGC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=
 function startProgram(client: Program, node: string): LineProgram {
   if (client === 'lograft' || client === '@platformatic/kafka')
     return new LineProgram(node, [fileURLToPath(new URL('./node-load.js', import.meta.url)), client])
-  if (client !== 'librdkafka') {
-    const flags = [...heaps[client], ...jvmFlags, '-cp', kafkaClassPath()]
-    return new LineProgram('java', [...flags, sourceOf('DefaultLoad.java')])
-  }
-  return startPython(sourceOf('keyed_load.py'))
+  const flags = [...heaps[client], ...jvmFlags, '-cp', kafkaClassPath()]
+  return new LineProgram('java', [...flags, sourceOf('DefaultLoad.java')])
 }
 
 export class Clients implements AsyncDisposable {
@@ -72,7 +67,6 @@ export class Clients implements AsyncDisposable {
         const report = JSON.parse(await program.request('run', bootstrap, topic, seconds)) as ClientReport
         return { ...report, clientCpuSeconds: cpuSecondsOf(pids) - before }
       },
-      count: () => program.request('count', bootstrap, topic),
       close: () => program.request('close', bootstrap, topic),
     }
   }

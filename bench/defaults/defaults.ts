@@ -8,8 +8,8 @@ import { diagnostics, latencySample, throughputSample } from '../samples.ts'
 import { inTurns } from '../turns.ts'
 import { meterCompiler, meterKernel, withUsage } from '../usage.ts'
 import { warmTurn, warmUpAll } from '../warm-up.ts'
-import { type ClientReport, Clients } from './clients.ts'
-import { type Loads, openSession, type Session } from './session.ts'
+import { type ClientReport, Clients, type Load } from './clients.ts'
+import { openSession, type Session } from './session.ts'
 import { canCountSyscalls, countSyscalls } from './syscalls.ts'
 import { backlog, syncingKafka, usualTurnSeconds, type Workload, workloads } from './workloads.ts'
 
@@ -34,7 +34,7 @@ const bareTurnSecondsMax = 2
 const quickTurnSeconds = 0.3
 const quickBacklogRecords = 20_000
 
-const readsBacklog = ({ topic, background }: Workload) => (background?.topic ?? topic) === backlog.topic
+const readsBacklog = ({ topic }: Workload) => topic === backlog.topic
 
 /** Workloads and rounds share their clusters and client processes, because a JVM takes long to warm up. */
 async function* run(chosen: readonly Workload[], options: Options): AsyncIterable<[Workload, Samples]> {
@@ -90,7 +90,7 @@ async function measure(
     ? (options.seconds ?? quickTurnSeconds)
     : (workload.turnSeconds ?? options.seconds ?? usualTurnSeconds)
   const turn = ({ cluster, session }: Connected, length: number) =>
-    session.turn((loads) => timedTurn(cluster, loads, workload, length))
+    session.turn((load) => timedTurn(cluster, load, workload, length))
 
   const warmUpSeconds = Math.min(options.seconds ?? seconds, usualTurnSeconds)
   const withoutJvm = isCold ? nodeWarmUpSeconds[workload.brokers] / warmUpSeconds : 1
@@ -107,33 +107,30 @@ async function measure(
   if (!workload.countsSyscalls || !canCountSyscalls()) return timed
   const samples: Record<string, readonly Sample[]> = { ...timed }
   for (const { name, cluster, session } of connected.filter((one) => one.name !== syncingKafka))
-    samples[name] = [...(timed[name] ?? []), await session.turn((loads) => countedTurn(cluster, loads))]
+    samples[name] = [...(timed[name] ?? []), await session.turn((load) => countedTurn(cluster, load))]
   return samples
 }
 
 async function timedTurn(
   { pids }: Cluster,
-  loads: Loads,
+  load: Load,
   workload: Workload,
   seconds: number,
 ): Promise<Sample> {
-  const { load, background } = loads
   const { kind, isCold, countsWriteBack } = workload
   if (isCold) evictLogs(pids)
   const [compilerSeconds, kernelSeconds] = [meterCompiler(pids), meterKernel()]
   const report = await withUsage(pids, async () => {
     // Only the first pass over a backlog is cold.
-    const [own, read] = await Promise.all([load.run(isCold ? 0 : seconds), background?.run(seconds)])
-    return { ...(countsWriteBack ? withSync(own) : own), read }
+    const own = await load.run(isCold ? 0 : seconds)
+    return countsWriteBack ? withSync(own) : own
   })
-  const { p50, p99, read, cpuSeconds, clientCpuSeconds, storedShare } = report
+  const { cpuSeconds, clientCpuSeconds, storedShare } = report
   const conditions = {
     [diagnostics.brokerCores]: cpuSeconds / report.seconds,
-    [diagnostics.clientCores]: (clientCpuSeconds + (read?.clientCpuSeconds ?? 0)) / report.seconds,
+    [diagnostics.clientCores]: clientCpuSeconds / report.seconds,
     ...(compilerSeconds && { [diagnostics.compilerPercent]: (100 * compilerSeconds()) / cpuSeconds }),
   }
-  if (read !== undefined)
-    return { 'p50 ms': p50, 'p99 ms': p99, 'backlog MB/s': read.bytes / 1e6 / read.seconds, ...conditions }
   if (kind === 'latency') return { ...latencySample(report), ...conditions }
   const writeBackSeconds = countsWriteBack ? kernelSeconds() : 0
   return {
@@ -157,8 +154,7 @@ function withSync(report: ClientReport): ClientReport {
 }
 
 /** Counting has its own turn, because tracepoints add a little to every system call on the machine. */
-async function countedTurn({ pids }: Cluster, { load }: Loads): Promise<Sample> {
-  await load.count()
+async function countedTurn({ pids }: Cluster, load: Load): Promise<Sample> {
   const [{ records, requests }, counts] = await countSyscalls(pids, () => load.run(countedTurnSeconds))
   return Object.fromEntries(
     Object.entries({ records, ...counts }).map(([name, count]) => [`${name}/request`, count / requests]),

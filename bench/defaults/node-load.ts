@@ -20,7 +20,7 @@ interface Flood {
 
 async function open(bootstrap: string, topic: string, valueBytes: number): Promise<Flood> {
   const name = process.argv[2] ?? ''
-  const work = { library: name, bootstrap, topic, kind: 'batched', valueBytes, count: 0, native: '' } as const
+  const work = { library: name, bootstrap, topic, kind: 'batched', valueBytes, count: 0 } as const
   const library = await libraries[name]?.(work)
   if (library === undefined) throw new Error(`there is no library '${name}'`)
   // Connecting and getting a producer id are not part of a turn.

@@ -5,13 +5,8 @@ import { untilSettled } from '../usage.ts'
 import type { Clients, Load } from './clients.ts'
 import { backlog, type Workload } from './workloads.ts'
 
-export interface Loads {
-  readonly load: Load
-  readonly background: Load | undefined
-}
-
 export interface Session {
-  turn(measure: (loads: Loads) => Promise<Sample>): Promise<Sample>
+  turn(measure: (load: Load) => Promise<Sample>): Promise<Sample>
   close(): Promise<void>
 }
 
@@ -35,13 +30,11 @@ async function connect(clients: Clients, cluster: Cluster, workload: Workload): 
   const ownsTopic = topic !== backlog.topic
   if (ownsTopic) await createTopic(cluster, topic, partitions, topicConfigs)
   const load = await clients.open(workload, cluster.bootstrap)
-  const background = workload.background && (await clients.open(workload.background, cluster.bootstrap))
   await untilSettled(cluster.pids)
   return {
-    turn: (measure) => measure({ load, background }),
+    turn: (measure) => measure(load),
     async close() {
       await load.close()
-      await background?.close()
       if (ownsTopic) await deleteTopic(cluster, topic)
     },
   }

@@ -2,7 +2,7 @@
 import type { Scenario, Target } from '../benchmark.ts'
 
 /** Readers of a backlog have a JVM of their own, so that their garbage does not pause other clients. */
-export type Program = 'java' | 'java-readers' | 'librdkafka' | 'lograft' | '@platformatic/kafka'
+export type Program = 'java' | 'java-readers' | 'lograft' | '@platformatic/kafka'
 
 export interface ClientLoad {
   readonly client: Program
@@ -25,8 +25,6 @@ export interface Workload extends Scenario, ClientLoad {
    * Kafka setups run within one workload, so that they are compared with the same lograft measurement.
    */
   readonly hasSyncingKafka?: boolean
-  /** A reader of the backlog that runs during each turn. */
-  readonly background?: ClientLoad
   /** Whether the logs are evicted from the page cache before each turn. */
   readonly isCold?: boolean
   /** Whether an additional turn counts the system calls per produce request. */
@@ -82,7 +80,7 @@ function javaProducer(
     client: 'java',
     topic: name,
     command: ['flood', 1000, `compression.type=${codec}`, `acks=${acks}`],
-    countsSyscalls: codec === 'none' && acks === 'all' && partitions <= 100,
+    countsSyscalls: codec === 'none' && acks === 'all',
     fillsDisk: true,
     targets: producerAims,
   }
@@ -133,8 +131,8 @@ const nodeStack: Workload = {
   targets: [aim('MB/s', 1)],
 }
 
-/** Each group reads the last `share` of the backlog, again and again. */
-function backlogReaders(name: string, title: string, groups: number, share: number): Workload {
+/** A consumer reads the last `share` of the backlog, again and again. */
+function backlogReader(name: string, title: string, share: number): Workload {
   const { topic, partitions } = backlog
   return {
     name,
@@ -144,7 +142,7 @@ function backlogReaders(name: string, title: string, groups: number, share: numb
     partitions,
     client: 'java-readers',
     topic,
-    command: ['backlog', groups, share],
+    command: ['backlog', share],
     targets: consumerTargets,
   }
 }
@@ -164,11 +162,9 @@ function live(name: string, title: string): Workload {
   }
 }
 
-const keyed = { recordBytes: 500, perSecond: 3000 }
-const tail = { recordBytes: 100, consumers: 4, activePartitions: 10, perSecond: 500 }
+const tail = { recordBytes: 100, perSecond: 500 }
 
 const inPart = (part: string, list: readonly Workload[]) => list.map((workload) => ({ ...workload, part }))
-const optional = (list: readonly Workload[]) => list.map((workload) => ({ ...workload, isOptional: true }))
 
 const all: readonly Workload[] = [
   ...inPart('producers', [
@@ -205,7 +201,7 @@ const all: readonly Workload[] = [
   ...inPart('consumers', [
     live('live', 'producer to tailing consumer'),
     followed('lagging', 'Java producer, and a consumer 300 MB behind', 300),
-    backlogReaders('backlog', 'Java consumer, backlog on 100 partitions', 1, 1),
+    backlogReader('backlog', 'Java consumer, backlog on 100 partitions', 1),
   ]),
   ...inPart('replicated', [
     {
@@ -215,41 +211,12 @@ const all: readonly Workload[] = [
       targets: [...replicatedTargets, aim('MB/s', 0.8)],
     },
     { ...javaProducer('three-6', 3, 6), countsSyscalls: false, targets: replicatedTargets },
-    tuned(javaProducer('three-100', 3, 100)),
   ]),
-  ...optional([
-    {
-      name: 'keyed',
-      title: 'librdkafka, 3,000 keyed records/s, 100 partitions',
-      kind: 'latency',
-      brokers: 1,
-      partitions: 100,
-      client: 'librdkafka',
-      topic: 'keyed',
-      command: ['keyed', keyed.recordBytes, keyed.perSecond],
-      countsSyscalls: true,
-    },
-    followed('tailing', 'Java producer, and a consumer that keeps up', 0),
-    backlogReaders('backlog-4', 'Java consumers, backlog, 4 groups', 4, 0.25),
-    backlogReaders('backlog-20', 'Java consumers, backlog, 20 groups', 20, 0.05),
-    {
-      ...live('live-backlog', 'producer to tailing consumer, while a backlog is read'),
-      background: { client: 'java-readers', topic: backlog.topic, command: ['replay'] },
-    },
-    { ...backlogReaders('backlog-cold', 'Java consumer, backlog, cold page cache', 1, 0.5), isCold: true },
-    { ...javaProducer('java-1000', 1, 1000), targets: [ofPreviousRelease('MB/s', 1)] },
-    {
-      name: 'tail',
-      title: 'consumer group, 1,000 mostly idle partitions',
-      kind: 'latency',
-      brokers: 1,
-      partitions: 1000,
-      client: 'java',
-      topic: 'tail',
-      command: ['tail', tail.recordBytes, tail.consumers, tail.activePartitions, tail.perSecond],
-    },
-    javaProducer('three-1', 3, 1),
-  ]),
+  {
+    ...backlogReader('backlog-cold', 'Java consumer, backlog, cold page cache', 0.5),
+    isCold: true,
+    isOptional: true,
+  },
 ]
 
 export const workloads = all.map(

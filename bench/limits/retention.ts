@@ -4,25 +4,18 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../client/client.ts'
 import type { ProcessCluster } from '../../test/support/process-cluster.ts'
-import { type Benchmark, type Options, oneByOne, type Sample, type Scenario } from '../benchmark.ts'
+import { type Benchmark, type Options, oneByOne, type Sample } from '../benchmark.ts'
 import { buildsOf } from '../builds.ts'
 import { quietLogger, startLograft } from '../clusters.ts'
 import { inTurns } from '../turns.ts'
 import { cpuSecondsOf, megabytesOf, untilSettled } from '../usage.ts'
 import { stopCleanly } from './restart.ts'
 
-interface Slow extends Scenario {
-  readonly topics: number
-  readonly turn: (broker: Broker, options: Options) => Promise<Sample>
-}
-
 interface Broker {
   readonly name: string
   readonly cluster: ProcessCluster
   readonly topics: readonly string[]
   readonly partitions: number
-  /** By how much its clock is ahead. */
-  aheadMs: number
 }
 
 /** Each partition gets a record this often, so that nearly every record begins a segment of a prompt topic. */
@@ -31,15 +24,13 @@ const writesPerDay = 12
 const configs = { 'retention.ms': '86400000', 'message.timestamp.after.max.ms': '172500000' }
 const slowCallMs = 170_000
 
-export const retention: Benchmark<Slow> = {
+export const retention: Benchmark = {
   summary: 'files, start and CPU time of slowly written partitions that keep one day',
   flags: ['build', 'node', 'node-flag', 'rounds'],
   scenarios: [
     {
       name: 'start',
       title: '10,000 partitions',
-      topics: 10,
-      turn: startAndIdle,
       targets: ['start, ms', 'idle CPU, %'].map((metric) => ({
         kind: 'aim',
         metric,
@@ -47,19 +38,18 @@ export const retention: Benchmark<Slow> = {
         peer: 'other build',
       })),
     },
-    { name: 'writes', title: '1,000 partitions, two hours later', topics: 1, turn: writeLater },
   ],
-  run: oneByOne(async ({ topics: count, turn }, options) => {
-    const topics = Array.from({ length: count }, (_, index) => `slow-${index}`)
+  run: oneByOne(async (_, options) => {
+    const topics = Array.from({ length: 10 }, (_, index) => `slow-${index}`)
     const brokers: Broker[] = []
     for (const { name, executable } of buildsOf(options)) {
       const cluster = await startLograft(1, options, executable)
-      const broker = { name, cluster, topics, partitions: options.quick ? 2 : 1000, aheadMs: 0 }
+      const broker = { name, cluster, topics, partitions: options.quick ? 2 : 1000 }
       await fill(broker, options)
       brokers.push(broker)
     }
     const samples = await inTurns(brokers, { rounds: 3, warmsUp: false, ...options }, async (broker) => {
-      const sample = await turn(broker, options)
+      const sample = await startAndIdle(broker, options)
       await stopCleanly(broker.cluster)
       return sample
     })
@@ -82,18 +72,6 @@ async function startAndIdle(broker: Broker, options: Options): Promise<Sample> {
   const idlePercent = (100_000 * (cpuSecondsOf(cluster.pids) - before)) / idleMs
   const files = readdirSync(directoriesOf(cluster).at(-1) ?? '').length
   return { 'files per partition': files, ...started, 'idle CPU, %': idlePercent }
-}
-
-/** Includes the deletions that have come due meanwhile. */
-async function writeLater(broker: Broker, options: Options): Promise<Sample> {
-  const { cluster, topics, partitions } = broker
-  await startAt(broker, broker.aheadMs + writeEveryMs, options)
-  const before = cpuSecondsOf(cluster.pids)
-  for (const topic of topics) await write(cluster, topic, partitions)
-  await untilSettled(cluster.pids)
-  return {
-    'CPU ms per partition': (1000 * (cpuSecondsOf(cluster.pids) - before)) / (topics.length * partitions),
-  }
 }
 
 /** Writes one partition for a day by a shifted clock, and copies its files to all others. The broker stops. */
@@ -137,7 +115,6 @@ function directoriesOf(cluster: ProcessCluster): string[] {
 async function startAt(broker: Broker, aheadMs: number, options: Options): Promise<void> {
   const node = broker.cluster.node(1)
   const shift = `--import=data:text/javascript,const{now}=Date;Date.now=()=>now()+(${aheadMs})`
-  broker.aheadMs = aheadMs
   // Without this file the broker accepts the new time at once.
   rmSync(join(node.dataDir, 'clock'), { force: true })
   // The scrubber reads each segment once after a start, which is no part of the idle time.

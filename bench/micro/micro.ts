@@ -1,30 +1,13 @@
 /** Single functions in CPU time, which other processes disturb less than elapsed time. */
-import { type Benchmark, type Options, oneByOne, type Samples, type Scenario } from '../benchmark.ts'
+import { type Benchmark, type Options, oneByOne, type Samples } from '../benchmark.ts'
 import { inTurns } from '../turns.ts'
-import type { Micro, MicroGroup } from './group.ts'
+import { type Micro, recordMicros } from './records.ts'
 
-/** A group is loaded only when it runs, so that no other code has trained the compiler. */
-const groupOf = (name: string, load: () => Promise<{ open(): MicroGroup | Promise<MicroGroup> }>) => ({
-  name,
-  title: name,
-  load,
-})
-
-export const micro: Benchmark<Scenario & ReturnType<typeof groupOf>> = {
+export const micro: Benchmark = {
   summary: 'the CPU time of single functions; --save before a change, to compare with it afterwards',
   flags: [],
-  scenarios: [
-    groupOf('records', () => import('./records.ts')),
-    groupOf('protocol', () => import('./protocol.ts')),
-    groupOf('log', () => import('./log.ts')),
-    groupOf('raft', () => import('./raft.ts')),
-  ],
-  run: oneByOne(async ({ load }, options) => {
-    const group = await (await load()).open()
-    const samples = await measure(group.micros, options)
-    await group.close?.()
-    return samples
-  }),
+  scenarios: [{ name: 'records', title: 'records' }],
+  run: oneByOne((_, options) => measure(recordMicros(), options)),
 }
 
 async function measure(micros: readonly Micro[], { quick }: Options): Promise<Samples> {

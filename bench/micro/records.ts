@@ -5,12 +5,19 @@ import { codecs, compress, expand, expandProduced } from '../../src/records/code
 import { scanRecords } from '../../src/records/record-scan.ts'
 import { BatchBuilder, forEachRecord } from '../../src/records/records.ts'
 import { validateHeader, validateRecords } from '../../src/records/validate.ts'
-import type { Micro, MicroGroup } from './group.ts'
 import { payload } from './payload.ts'
+
+export interface Micro {
+  readonly what: string
+  /** Should take at least a microsecond, and may do its work several times for that. */
+  readonly run: () => unknown
+  /** How often `run` does its work. Default: 1. */
+  readonly pieces?: number
+}
 
 const bytes = 65_536
 
-export function open(): MicroGroup {
+export function recordMicros(): Micro[] {
   const large = Buffer.alloc(bytes, 'lograft')
   const { batch, records } = payload(100, bytes)
   const value = Buffer.alloc(100, 'x')
@@ -32,7 +39,7 @@ export function open(): MicroGroup {
     topic,
     request: { version: 9, nowMs: Date.now(), allowsDelays: true },
   }
-  const micros = [
+  return [
     { what: 'crc32c of 100 B', pieces: 100, run: () => times(100, () => crc32c(value)) },
     { what: 'crc32c of 64 KiB', run: () => crc32c(large) },
     {
@@ -60,7 +67,6 @@ export function open(): MicroGroup {
     },
     ...codecMicros(),
   ]
-  return { micros }
 }
 
 /** Text as applications send it: most of each record is like the one before. */

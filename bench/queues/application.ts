@@ -14,13 +14,13 @@ export class Application implements AsyncDisposable {
   }
 
   /** Without a worker. */
-  static async create(server: QueueServer, name: string = randomUUID()): Promise<Application> {
-    return new Application(await server.createQueue(name))
+  static async create(server: QueueServer): Promise<Application> {
+    return new Application(await server.createQueue(randomUUID()))
   }
 
   /** With a worker that has completed a first job. */
-  static async start(server: QueueServer, name?: string): Promise<Application> {
-    const application = await Application.create(server, name)
+  static async start(server: QueueServer): Promise<Application> {
+    const application = await Application.create(server)
     application.startWorker()
     await application.runReady(1)
     return application
@@ -42,12 +42,6 @@ export class Application implements AsyncDisposable {
   async runReady(count: number): Promise<Report> {
     await this.addInBulk(count, () => this.ledger.job())
     return this.ledger.report()
-  }
-
-  /** A ready job follows them. When it is confirmed, a share group has passed them all, and has stored their times. */
-  async addDistant(count: number): Promise<void> {
-    await this.addInBulk(count, () => this.ledger.distantJob())
-    await this.runReady(1)
   }
 
   /** Waits for the open jobs. @throws unless the server is then left with as many jobs as are not due */

@@ -58,7 +58,6 @@ async function startRedis(flags: readonly string[]): Promise<QueueServer> {
   if ((await nextLine(server, /Ready to accept connections/, 30_000)) === null)
     throw new Error('redis-server ended before it was ready')
   return {
-    pids: [server.child.pid ?? -1],
     createQueue: (name) => createQueue(name, port),
     async [Symbol.asyncDispose]() {
       // Unlike SIGKILL, SIGTERM also ends a child that is rewriting the append-only file.

@@ -28,7 +28,6 @@ export interface JobQueue {
 }
 
 export interface QueueServer extends AsyncDisposable {
-  readonly pids: readonly number[]
   /** @param partitions for products that have them; 1 by default */
   createQueue(name: string, partitions?: number): Promise<JobQueue>
 }

@@ -6,8 +6,6 @@ import type { Job, WorkerListener } from './job-queue.ts'
 export interface Report {
   /** From the first call of the handler to the last confirmation. */
   readonly jobsPerSecond: number
-  /** The first call of the handler, on the clock of `performance.now`. */
-  readonly startMs: number
   /** From the due time to the call of the handler, for each delayed job. */
   readonly latenessMs: readonly number[]
 }
@@ -69,6 +67,6 @@ export class Ledger implements WorkerListener {
     if (this.#failure !== null) throw this.#failure
     const { startMs, endMs, confirmed, latenessMs } = this.#period
     this.#period = emptyPeriod()
-    return { jobsPerSecond: (confirmed * 1000) / (endMs - startMs), startMs, latenessMs }
+    return { jobsPerSecond: (confirmed * 1000) / (endMs - startMs), latenessMs }
   }
 }

@@ -1,27 +1,20 @@
 /** A queue in lograft: a topic and a share group, with default settings. */
 
-import { Client, type ProducerRecord } from '../../client/client.ts'
+import { Client } from '../../client/client.ts'
 import { sumOf } from '../../src/base/sum.ts'
-import { deliverAtHeader } from '../../src/records/deliver-at.ts'
 import type { Options } from '../benchmark.ts'
 import { type Cluster, quietLogger, startLograft } from '../clusters.ts'
-import type { Job, JobQueue, QueueProduct, QueueServer } from './job-queue.ts'
+import type { Job, JobQueue, QueueProduct } from './job-queue.ts'
 
-type Delay = (dueMs: number) => Partial<ProducerRecord>
-
-const byOption: Delay = (deliverAt) => ({ deliverAt })
-/** As other producers do it. Unlike `deliverAt`, this does not limit the size of a batch. */
-export const byHeader: Delay = (dueMs) => ({ headers: { [deliverAtHeader]: `${dueMs}` } })
-
-export const lograftOf = (options: Options, delay?: Delay): QueueProduct => ({
+export const lograftOf = (options: Options): QueueProduct => ({
   name: 'lograft',
-  start: async () => serverOf(await startLograft(1, options), delay),
-})
-
-export const serverOf = (cluster: Cluster, delay = byOption): QueueServer => ({
-  pids: cluster.pids,
-  createQueue: (name, partitions = 1) => createQueue(cluster, name, partitions, delay),
-  [Symbol.asyncDispose]: () => cluster.close(),
+  async start() {
+    const cluster = await startLograft(1, options)
+    return {
+      createQueue: (name, partitions = 1) => createQueue(cluster, name, partitions),
+      [Symbol.asyncDispose]: () => cluster.close(),
+    }
+  },
 })
 
 const jobIn = ({ value }: { value: Buffer | null }) => JSON.parse(String(value)) as Job
@@ -30,7 +23,6 @@ async function createQueue(
   { bootstrap, pids }: Cluster,
   topic: string,
   partitions: number,
-  delay: Delay,
 ): Promise<JobQueue> {
   const client = new Client({ bootstrap, logger: quietLogger })
   const [admin, producer] = [client.admin(), client.producer()]
@@ -38,7 +30,7 @@ async function createQueue(
   const recordOf = (job: Job) => ({
     topic,
     value: JSON.stringify(job),
-    ...(job.dueMs > 0 && delay(job.dueMs)),
+    ...(job.dueMs > 0 && { deliverAt: job.dueMs }),
   })
   return {
     add: (job) => producer.send(recordOf(job)),

@@ -4,18 +4,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { percentile } from '../../test/nemesis/downtime.ts'
 import { randomFor } from '../../test/support/random.ts'
 import type { Sample } from '../benchmark.ts'
-import { type Cluster, leadersOf } from '../clusters.ts'
-import { megabytesOf, megabytesReadBy, untilSettled, withUsage } from '../usage.ts'
 import { Application, concurrency, repeat } from './application.ts'
-import type { QueueProduct, QueueServer, WorkerListener } from './job-queue.ts'
+import type { QueueServer, WorkerListener } from './job-queue.ts'
 import type { Report } from './ledger.ts'
-import { serverOf } from './lograft.ts'
 
 const readyJobs = 20_000
 const slowJobs = 3000
 /** One becomes due in each millisecond. */
 const dueJobs = 2000
-export const million = 1_000_000
 
 export async function drainBacklog(server: QueueServer, scale: number): Promise<Sample> {
   await using application = await Application.create(server)
@@ -99,63 +95,4 @@ export async function becomeDueShuffled(
   if (isInTime) return latenessOf(report)
   if (attempt === 3) throw new Error('jobs were due before all were added: the machine is too busy')
   return await becomeDueShuffled(server, scale, among, attempt + 1)
-}
-
-async function memoryGrowth({ pids }: QueueServer, work: () => Promise<void>): Promise<Sample> {
-  const before = megabytesOf(pids, 'VmRSS')
-  const { peakMegabytes } = await withUsage(pids, () => work().then(() => untilSettled(pids)))
-  return {
-    'memory growth, MB': megabytesOf(pids, 'VmRSS') - before,
-    'at its peak, MB': peakMegabytes - before,
-  }
-}
-
-export async function holdWaiting(product: QueueProduct, scale: number): Promise<Sample> {
-  await using server = await product.start()
-  await using loaded = await Application.start(server)
-  const memory = await memoryGrowth(server, () => loaded.addDistant(million * scale))
-
-  // The usual rate is that of a second server, so that the two can alternate.
-  await using emptyServer = await product.start()
-  await using empty = await Application.start(emptyServer)
-  const rateOf = async (one: Application) => (await one.runReady(readyJobs * scale)).jobsPerSecond
-  const ratios: number[] = []
-  for (const endMs = performance.now() + 6000 * scale; ratios.length < 4 || performance.now() < endMs; )
-    ratios.push((await rateOf(loaded)) / (await rateOf(empty)))
-  await loaded.finish()
-  // The first quarter warms up.
-  return { ...memory, 'ready jobs, % of usual rate': 100 * percentile(ratios.slice(ratios.length >> 2), 50) }
-}
-
-/** What the same traffic costs without delays: caches, buffers and a larger heap. */
-export async function holdBacklog(product: QueueProduct, scale: number): Promise<Sample> {
-  await using server = await product.start()
-  await using application = await Application.create(server)
-  return await memoryGrowth(server, () =>
-    application.addInBulk(million * scale, () => application.ledger.job()),
-  )
-}
-
-export async function failOver(cluster: Cluster, scale: number): Promise<Sample> {
-  const topic = 'failover'
-  await using server = serverOf(cluster)
-  await using application = await Application.start(server, topic)
-  await application.addDistant(million * scale)
-  await untilSettled(server.pids)
-  const leaderPid = async () => {
-    const [leader = -1] = await leadersOf(cluster, topic)
-    const pid = server.pids[leader - 1]
-    if (pid === undefined) throw new Error(`${topic} has no leader`)
-    return pid
-  }
-  const readBefore = new Map(server.pids.map((pid) => [pid, megabytesReadBy([pid])]))
-  process.kill(await leaderPid(), 'SIGKILL')
-  const killedMs = performance.now()
-  const { startMs } = await application.runReady(1)
-  const successor = await leaderPid()
-  // Reads in the background count too.
-  await untilSettled([successor])
-  const read = megabytesReadBy([successor]) - (readBefore.get(successor) ?? Number.NaN)
-  await application.finish()
-  return { 'next job, ms': startMs - killedMs, 'MB read by the new leader': read }
 }

@@ -5,6 +5,7 @@
 import { execFileSync } from 'node:child_process'
 import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
+import { fileURLToPath } from 'node:url'
 import { sizeOf } from '../../src/base/bytes.ts'
 import { nodeWorld } from '../../src/io/node-world.ts'
 import type { ObjectStore } from '../../src/io/object-store.ts'
@@ -97,9 +98,13 @@ async function measure(open: () => Promise<Store>): Promise<Figures> {
 }
 
 async function compare(): Promise<void> {
-  const { newOwner, programOf, startMemoryS3 } = await import('./stores.ts')
-  await using owner = newOwner()
-  const { endpoint, env } = await startMemoryS3(owner)
+  const { nextLine, spawnServer, stop } = await import('../../test/support/processes.ts')
+  const { isolatedAwsEnv } = await import('../../test/support/s3-servers.ts')
+  const programOf = (name: string) => fileURLToPath(new URL(`./${name}.js`, import.meta.url))
+  const server = spawnServer([process.execPath, programOf('memory-s3')])
+  const endpoint = await nextLine(server, /^http/, 60_000)
+  if (endpoint === null) throw new Error('the S3 server ended before it was ready')
+  const env = { ...isolatedAwsEnv, AWS_ACCESS_KEY_ID: 'bench', AWS_SECRET_ACCESS_KEY: 'bench' }
   const samples = new Map<string, number[]>()
   for (let pair = 0; pair < pairs; pair++) {
     for (const client of pair % 2 === 0 ? ['lograft', 'sdk'] : ['sdk', 'lograft']) {
@@ -109,6 +114,7 @@ async function compare(): Promise<void> {
         samples.set(`${name}, ${client}`, [...(samples.get(`${name}, ${client}`) ?? []), value])
     }
   }
+  await stop(server.child)
   for (const [name, values] of samples) {
     const sorted = values.toSorted((a, b) => a - b).map((value) => value.toFixed(1))
     process.stdout.write(`${name}: ${sorted[pairs >> 1]} (${sorted[0]}-${sorted.at(-1)})\n`)

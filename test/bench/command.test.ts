@@ -1,14 +1,12 @@
-// @needs kafka python bullmq nats
+// @needs kafka bullmq nats
 // @slow runs every benchmark
 // @release
 /** Runs each benchmark in its smallest form. The figures mean nothing, so only their presence is checked. */
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { benchmarks } from '../../bench/benchmarks.ts'
 import { natsSkip } from '../../bench/key-value/counters.ts'
 import { bullmqSkip } from '../../bench/queues/bullmq.ts'
-import { notInstalled, toolsDirectory } from '../install/cache.ts'
 import { root } from '../runner/tiers.ts'
 import { kafkaJars } from '../support/java.ts'
 import { attempt } from '../wire/clients.ts'
@@ -36,7 +34,7 @@ t.test('what it cannot honour is refused', async (t) => {
     'defaults --seconds 2 --save': /--save excludes --quick, --seconds/,
     'defaults --build . --save': /--build without --kafka/,
     'defaults --kafka --alone': /exclude each other/,
-    'batch --node /nonexistent': /--node takes a path/,
+    'load --node /nonexistent': /--node takes a path/,
     'micro --alone': /micro does not accept --alone/,
   }
   for (const [line, message] of Object.entries(refusals))
@@ -51,21 +49,24 @@ interface Case {
   readonly skip?: string | false
 }
 
-const skipPython = !existsSync(join(toolsDirectory, 'python')) && notInstalled('confluent-kafka for Python')
-
 const cases: readonly Case[] = [
   {
-    args: ['defaults', '--alone', '--only', 'java-1,acks-0,minute,tailing,live-backlog,backlog-cold'],
+    args: ['defaults', '--alone', '--only', 'java-1,acks-0,minute,lagging,live,backlog-cold'],
     metric: 'MB/s',
     // The first row also has the bare disk, and the ratio to it.
     columns: 3,
     skip: kafkaJars.skip,
   },
   { args: ['defaults', '--only', 'comparisons'], metric: 'MB/s', columns: 3, skip: kafkaJars.skip },
-  { args: ['defaults', '--alone', '--only', 'keyed'], metric: 'p99 ms', columns: 1, skip: skipPython },
+  { args: ['production', '--only', 'one'], metric: 'commits/s', columns: 3, skip: kafkaJars.skip },
+  {
+    args: ['production', '--alone', '--only', 'three'],
+    metric: 'p99.9 ms',
+    columns: 1,
+    skip: kafkaJars.skip,
+  },
   { args: ['load', '--build', root, '--only', 'produce-1'], metric: 'MB/s', columns: 3 },
   { args: ['load', '--alone', '--only', 'consume,latency'], metric: 'p99 ms', columns: 1 },
-  { args: ['batch', '--build', root, '--only', 'allocations'], metric: 'heap bytes/batch', columns: 3 },
   { args: ['failover', '--alone'], metric: 'interruption, ms', columns: 1 },
   { args: ['brokers', '--only', 'two'], metric: 'requests/s', columns: 3 },
   { args: ['start', '--only', 'one'], metric: 'start, ms', columns: 3, skip: kafkaJars.skip },
@@ -76,22 +77,13 @@ const cases: readonly Case[] = [
   { args: ['kafkajs', '--only', 'batched,each-message'], metric: 'messages/s', columns: 3 },
   { args: ['queues'], metric: 'jobs/s', columns: 5, skip: bullmqSkip },
   { args: ['tables', '--only', 'three-hot,start-large'], metric: 'updates/s', columns: 3, skip: natsSkip },
-  {
-    args: ['share', '--alone', '--only', 'java-even,librdkafka-skewed'],
-    metric: 'jobs/s',
-    columns: 1,
-    skip: kafkaJars.skip || skipPython,
-  },
-  { args: ['kit', '--only', 'one', '--runs', '2'], metric: 'restore, ms', columns: 1 },
-  { args: ['limits', '--only', 'synced,fetch,start'], metric: 'MB/s', columns: 3 },
-  { args: ['tiered', '--only', 'produce-1,backlog-latency,move,memory'], metric: 'seconds', columns: 2 },
   { args: ['migrate', '--only', 'few'], metric: 'MB/s', columns: 3, skip: kafkaJars.skip },
   { args: ['cutover', '--only', 'million'], metric: 'peak MB', columns: 1 },
-  { args: ['micro'], metric: 'proposal to a quorum of one, µs', columns: 1 },
+  { args: ['micro'], metric: 'crc32c of 64 KiB, µs', columns: 1 },
 ]
 
 /** These default to the image's Node, for which they would download and compile the lz4 addon. */
-const onImageNode = new Set<unknown>(['defaults', 'batch', 'failover', 'start'])
+const onImageNode = new Set<unknown>(['defaults', 'production', 'failover', 'start'])
 
 for (const { args, metric, columns, skip = false } of cases) {
   t.test(args.join(' ').replace(root, '.'), { skip }, async (t) => {

@@ -11,8 +11,6 @@ import type { Owner } from './process-cluster.ts'
 import { nextLine, type Server, spawnServer, stop } from './processes.ts'
 
 export interface KafkaOptions {
-  /** The directory in which the data is stored; by default the temporary directory. */
-  readonly parentDirectory?: string | undefined
   /** Each node is a broker and a controller. Default: 1. */
   readonly count?: number
   /** Of the listener CLIENTS. Nodes talk to each other over plaintext listeners, as User:ANONYMOUS. */
@@ -66,7 +64,7 @@ type Addresses = Readonly<Record<'clients' | 'internal' | 'controller', string>>
 /** Resolves when all nodes serve. Without an owner, the caller closes the cluster. */
 export async function startKafka(options: KafkaOptions = {}, owner?: Owner): Promise<KafkaCluster> {
   const { count = 1, classPath = kafkaJars.classPath, jvmFlags = shortRunFlags } = options
-  const directory = mkdtempSync(join(options.parentDirectory ?? tmpdir(), 'lograft-kafka-'))
+  const directory = mkdtempSync(join(tmpdir(), 'lograft-kafka-'))
   const servers: Server[] = []
   async function close(): Promise<void> {
     await Promise.all(servers.map(({ child }) => stop(child, 'SIGKILL')))

@@ -16,8 +16,6 @@ export interface ProcessClusterOptions extends Omit<Partial<BrokerOptions>, 'id'
   /** Whether each broker has an HTTP port, which it keeps across restarts. */
   readonly http?: boolean
   readonly readyWithinMs?: number
-  /** The directory in which the data is stored; by default the temporary directory. */
-  readonly parentDirectory?: string | undefined
 }
 
 /** Ports are reserved for this many brokers beyond `count`, because --voters may name them before they are added. */
@@ -31,7 +29,7 @@ export class ProcessCluster {
 
   constructor(options: ProcessClusterOptions) {
     this.#options = options
-    this.directory = mkdtempSync(join(options.parentDirectory ?? tmpdir(), 'lograft-cluster-'))
+    this.directory = mkdtempSync(join(tmpdir(), 'lograft-cluster-'))
   }
 
   /** Starts the first brokers. When they are ready, they have elected a controller. */
