@@ -2,7 +2,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ClientOptions } from '../client/index.ts'
+import type { ClientOptions } from '../client/client.ts'
 import type { Settings } from '../test/support/broker-process.ts'
 import { CertificateAuthority } from '../test/support/certificates.ts'
 import type { KafkaOptions } from '../test/support/kafka.ts'

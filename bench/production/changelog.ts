@@ -1,6 +1,6 @@
 /** A partition that waits to be compacted. */
 import { execFileSync } from 'node:child_process'
-import type { Admin } from '../../client/index.ts'
+import type { Admin } from '../../client/client.ts'
 import { untilSettled } from '../usage.ts'
 import type { Load, Report } from './loads.ts'
 import type { Context } from './workload.ts'

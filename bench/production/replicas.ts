@@ -1,6 +1,6 @@
 /** Observes replicas through Kafka's protocol, so that both products are asked in the same way. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Admin } from '../../client/index.ts'
+import type { Admin } from '../../client/client.ts'
 
 /** The brokers pay for each poll within the measurement, so polls are rare. */
 const pollIntervalMs = 250

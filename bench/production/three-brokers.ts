@@ -1,7 +1,7 @@
 /** The rows in which three brokers serve a fixed rate of small records, undisturbed or during maintenance. */
 import { execFileSync } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Admin } from '../../client/index.ts'
+import type { Admin } from '../../client/client.ts'
 import type { Sample } from '../benchmark.ts'
 import { connectTo } from '../clusters.ts'
 import { writeBare } from '../limits/disk.ts'
