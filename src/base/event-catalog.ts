@@ -107,6 +107,7 @@ export const eventCatalog = {
     'disk.low': ['error', 'Free disk space is below `lograft.disk.free.bytes.min`, or the file system refuses writes. Other replicas take over where they are a majority; elsewhere producers get KAFKA_STORAGE_ERROR.', 'Free some space, or shorten the retention of topics. See [a full disk](../operations.md#a-full-disk).'],
     'disk.minimum.capped': ['info', '`lograft.disk.free.bytes.min` is set above a sixteenth of the disk. The message names the value in force.'],
     'disk.room': ['info', 'There is enough free disk space again, and records are accepted.'],
+    'disk.withheld': ['error', 'The file system does not give back the space that the broker frees, so the broker stops releasing its reserve.', 'Remove other files, raise the quota, or delete snapshots of the file system. See [disk space](operations.md#disk-space).'],
     'disk.unknown': ['error', 'The free disk space cannot be determined. The last known value is used.', 'Check the disk.'],
     'log.waiting': ['warn', 'Writes to a log are paused, because the disk is full or no file descriptor is left. They resume automatically.', 'Free some space, or raise `ulimit -n`.'],
     'log.resumed': ['info', 'The writes that `log.waiting` reported have resumed.'],
