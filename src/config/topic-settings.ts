@@ -50,7 +50,7 @@ export interface TopicSettings {
   /** 'CLUSTER ID/TOPIC ID' while the topic is being restored from the object store, else null. */
   readonly restoreSource: string | null
   readonly segmentBytes: number
-  /** Whether the segment size is configured explicitly. If not, the broker may use smaller segments on a small disk. */
+  /** Whether the segment size is configured explicitly. If not, the broker limits it, so that a full disk can be freed. */
   readonly isSegmentBytesSet: boolean
   /**
    * The time after which a new segment begins. In a compacted topic it is capped at `maxCompactionLagMs`, because only

@@ -190,7 +190,7 @@ export const topicTable = {
     int(
       1_073_741_824,
       'The size of a segment, in bytes, at which a new one begins. Unless it is set, prompt retention lowers it to a tenth of retention.bytes, or to 16 KiB if that is more. ' +
-        'The default is also lowered for a compacted topic and on a disk below 32 GiB, so that a full disk can be freed.',
+        'The default is also lowered to three eighths of lograft.disk.free.bytes.min, usually 96 MiB, so that a full disk can be freed.',
       { min: 1024 },
     ),
   ),
