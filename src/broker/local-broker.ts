@@ -52,7 +52,7 @@ import { BatchValidator } from './partitions/batch-validator.ts'
 import { hostSettings } from './partitions/component-settings.ts'
 import { DirectWrites } from './partitions/direct-writes.ts'
 import { HostedPartitions } from './partitions/hosted-partitions.ts'
-import { groupsTopicName, logKindOfDirectory, transactionsTopicName } from './partitions/internal-topics.ts'
+import { groupsTopicName, transactionsTopicName } from './partitions/internal-topics.ts'
 import { LogCleaner, type RecompressionThread } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import { Purgatory } from './partitions/purgatory.ts'
@@ -238,10 +238,11 @@ export class LocalBroker implements Broker {
         clock,
         disk: given.world.disk,
         dataDir,
-        freeBytesMin: settings.get('lograft.disk.free.bytes.min'),
-        reserveBytesMax: settings.knobs.reserveBytesMax,
-        brokers: options.brokersOnHost,
-        logKinds: (name) => logKindOfDirectory(name, (id) => image.topics.byId(id)?.name),
+        settings: {
+          freeBytesMin: settings.get('lograft.disk.free.bytes.min'),
+          reserveBytesMax: settings.knobs.reserveBytesMax,
+          brokers: options.brokersOnHost ?? 1,
+        },
         onEvent,
       })
       disk.source = space
@@ -260,7 +261,7 @@ export class LocalBroker implements Broker {
         appendTime: (voters) => broker?.agreedClock.appendTime(voters) ?? clock.now(),
         onEvent,
       })
-      const partitions = new HostedPartitions(settings, space.segmentLimits)
+      const partitions = new HostedPartitions(settings, space)
       const follower = new ImageFollower(image, onEvent)
       const clusterLog = await openClusterLog({
         nodeId,
@@ -492,9 +493,8 @@ export class LocalBroker implements Broker {
     space.start({
       diskHasSpace: () => reconciler.diskHasSpace(),
       diskLacksSpace: () => this.#reclaimer.reclaim(),
-      stored: () => partitions.stored,
-      unwrittenBytes: () => partitions.unwrittenBytes,
-      isWriteRefused: () => partitions.isWriteRefused,
+      segmentLimitChanged: () => partitions.configureAll(),
+      logUsage: () => partitions.logUsage,
     })
     this.retention.start()
     const isController = () => this.controllerId === nodeId

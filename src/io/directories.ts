@@ -23,7 +23,7 @@ export async function moveDirectory(
 ): Promise<void> {
   await new TaskScope(clock).retryOnError(
     retryMs,
-    () => disk.rename(from, to),
+    () => disk.rename(from, to, 'control'),
     (error, failures) => error instanceof FileHeld && failures < triesMax,
   )
 }

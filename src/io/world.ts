@@ -64,6 +64,21 @@ export interface Timer {
   cancel(): void
 }
 
+/**
+ * Why a broker writes, which decides how much of a nearly full disk the write may use (broker/storage/space-plan.ts). A
+ * write without a purpose never uses the reserve. Only the broker's own layer of the disk reads it.
+ */
+export type WritePurpose =
+  | 'optional'
+  | 'records'
+  | 'replica'
+  | 'progress'
+  | 'upload'
+  | 'snapshot'
+  | 'coordinator'
+  | 'rewrite'
+  | 'control'
+
 export interface RemoveOptions {
   /** Whether the file does no harm if a crash brings it back, so that `syncFolder` need not wait while it is held. */
   readonly isGarbage?: boolean
@@ -80,15 +95,15 @@ export interface RemoveOptions {
  */
 export interface Disk {
   /** 'read' and 'write' need an existing file; 'create' also creates it. None of them truncates. */
-  open(path: string, mode: 'read' | 'write' | 'create'): File
+  open(path: string, mode: 'read' | 'write' | 'create', purpose?: WritePurpose): File
   /** Creates the directory and its parents where they do not exist. */
-  mkdir(path: string): void
+  mkdir(path: string, purpose?: WritePurpose): void
   /** The names in a directory, sorted, without those of foreign-files.ts. Throws ENOENT when it does not exist. */
   list(path: string): string[]
   /** null when the path does not exist. */
   stat(path: string): { size: number; isFolder: boolean; modifiedMs: number } | null
   /** Renames a file. Close `to` first, as Windows cannot replace an open file. For directories, see `moveDirectory`. */
-  rename(from: string, to: string): void
+  rename(from: string, to: string, purpose?: WritePurpose): void
   /** Removes a file, if it exists. The space of a large file is freed later. */
   remove(path: string, options?: RemoveOptions): void
   /** Removes a directory with its contents, if it exists. */

@@ -1,5 +1,5 @@
 import type { BufferPool } from '../base/buffer-pool.ts'
-import type { Clock, Disk, Random } from '../io/world.ts'
+import type { Clock, Disk, Random, WritePurpose } from '../io/world.ts'
 import type { OnLogEvent } from './events.ts'
 import type { FilePool } from './files/file-pool.ts'
 import type { LogSettings } from './log.ts'
@@ -31,6 +31,8 @@ export interface LogContext extends LogFiles {
   readonly allowsPlaceholder?: boolean | undefined
   /** The broker's free disk space. Without it the disk is assumed to have space. */
   readonly space?: SharedSpace | undefined
+  /** The purpose for which batches are written. */
+  readonly purpose: WritePurpose
   /** The broker's limit for producer states. Without it only `producersMax` bounds them. */
   readonly producerMemory?: ProducerMemory | undefined
   /** The broker's limit for indexes. Without it they stay in memory once they are read. */

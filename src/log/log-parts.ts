@@ -47,7 +47,7 @@ function logFaulted({ disk, directory, onEvent }: LogContext, { message }: Fault
     folder: directory,
   })
   try {
-    disk.open(`${directory}/${syncFailedName}`, 'create').close()
+    disk.open(`${directory}/${syncFailedName}`, 'create', 'control').close()
   } catch (error) {
     if (!(error instanceof Faulted)) throw error
   }

@@ -1,7 +1,7 @@
 import { unpooledBuffers } from '../base/buffer-pool.ts'
 import { Faulted, type OutOfResources } from '../base/errors.ts'
 import { withItem } from '../base/short-list.ts'
-import type { World } from '../io/world.ts'
+import type { World, WritePurpose } from '../io/world.ts'
 import { LogCompaction } from './compaction/compaction.ts'
 import { isWorthCopying } from './compaction/deleted-records.ts'
 import type {
@@ -64,6 +64,8 @@ export interface OpenLogOptions {
   /** What the logs of the broker share. */
   readonly memory?: LogMemory
   readonly space?: SharedSpace
+  /** The purpose for which batches are written; 'progress' by default. */
+  readonly purpose?: WritePurpose | undefined
   /** The write-ahead log files to replay. Required for a log of a data directory. */
   readonly walFiles?: WalFiles
   /** The write-ahead log, which writes to `walFiles`. */
@@ -94,6 +96,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     random: world.random,
     allowsPlaceholder: options.allowsPlaceholder,
     space: options.space,
+    purpose: options.purpose ?? 'progress',
     wal: options.wal,
     producerMemory: options.memory?.producers,
     indexCache: options.memory?.indexes,

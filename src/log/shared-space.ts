@@ -1,14 +1,14 @@
-/**
- * Tracks the free disk space that all logs of a broker share. The limits on its use are defined in
- * broker/storage/write-purposes.ts.
- */
+import type { WritePurpose } from '../io/world.ts'
+
+/** The disk space that all writers of a broker share. broker/storage/space-plan.ts has the rules. */
 export interface SharedSpace {
-  /** The bytes that may be used to preallocate files. */
-  readonly spareBytes: number
+  /** How many bytes a write for this purpose may use now. */
+  allowance(purpose: WritePurpose): number
   /** Counts bytes that are in use, or will be when they are written. */
   take(bytes: number): void
-  /** Whether the log in `directory` may write this many bytes of batches. */
-  allowsAppend(directory: string, bytes: number): boolean
-  /** Measures the free disk space again. Returns the most bytes that compaction may write to one new segment. */
-  rewriteBytesMax(): number
+  /**
+   * Creates a small, unsynced file without allocating a block or an inode. After a crash its content may be arbitrary.
+   * Returns false if that is not possible.
+   */
+  createFromReserve(path: string, content: readonly Buffer[]): boolean
 }

@@ -49,7 +49,7 @@ export class WatermarkFile {
     const slot = Buffer.alloc(slotSize)
     putInt64(slot, 4, position)
     slot.writeUInt32BE(crc32c(slot.subarray(4)), 0)
-    const file = this.#files.open(this.#path, 'create')
+    const file = this.#files.open(this.#path, 'create', 'control')
     try {
       file.write([slot], this.#slot * slotSize)
     } catch (error) {

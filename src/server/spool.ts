@@ -14,8 +14,8 @@ import { applyKeystream } from './spool-cipher.ts'
 export interface SpoolOptions {
   readonly world: Pick<World, 'disk' | 'clock' | 'buffers' | 'random'>
   readonly dataDir: string
-  /** The disk space that the logs can do without (broker/storage/disk-space.ts). */
-  readonly space: { readonly spareBytes: number; take(bytes: number): void }
+  /** The disk space that the logs can do without (broker/storage/space-plan.ts). */
+  readonly space: { allowance(purpose: 'optional'): number; take(bytes: number): void }
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -88,7 +88,7 @@ export class Spool {
 
   /** For SpoolFile. The spool leaves as much spare disk space as it takes, so it never fills the disk. */
   allocate(bytes: number): boolean {
-    if (this.bytes + bytes > Math.min(spoolBytesMax, this.#space.spareBytes - bytes)) {
+    if (this.bytes + bytes > Math.min(spoolBytesMax, this.#space.allowance('optional') - bytes)) {
       this.#reportUnavailable(`it holds ${this.bytes} bytes, and may take no more disk space`)
       return false
     }

@@ -1,7 +1,6 @@
 /** The batches of a producer without idempotence are stored in the order of its connection. */
 import t from 'tap'
 import { errorName } from '../../src/base/error-codes.ts'
-import { Refused } from '../../src/base/errors.ts'
 import { Partition } from '../../src/broker/partitions/partition.ts'
 import type { ApiHandler } from '../../src/handlers/handler.ts'
 import { produceHandler } from '../../src/handlers/records/produce.ts'
@@ -19,7 +18,7 @@ async function start(configs: Record<string, string> = {}) {
   const [replica] = replicas
   replica.voters = [1, 2, 3]
   const state = { isOpen: true, isDiskFull: false, startedRequests: 0 }
-  const space = { refusal: () => (state.isDiskFull ? new Refused('KAFKA_STORAGE_ERROR') : null) }
+  const space = { allowance: () => (state.isDiskFull ? 0 : Infinity) }
   const lookups: ((isRegistered: boolean | Promise<boolean>) => void)[] = []
   const schemas = {
     isKnown: (id: number) => id === 1,

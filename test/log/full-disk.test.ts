@@ -1,8 +1,10 @@
 /** A log whose disk is full, or which gets no descriptor: it goes on when there is room, without a restart. */
+
 import t from 'tap'
 import type { Faulted } from '../../src/base/errors.ts'
 import { journalName, temporarySuffix } from '../../src/log/files/names.ts'
 import type { DiskOperation } from '../../src/testkit/world/sim-disk.ts'
+import { fixedSpace } from './fixed-space.ts'
 import { append, Bench, flush, readAll, startEpoch } from './fixture.ts'
 
 const codeOf = (error: Faulted | null): unknown => (error?.cause as NodeJS.ErrnoException | undefined)?.code
@@ -65,12 +67,7 @@ t.test(
 t.test('records wait while the rest of the disk is kept for deletions', async (t) => {
   const made = new Bench()
   let isAllowed = true
-  made.space = {
-    spareBytes: 0,
-    take: () => {},
-    allowsAppend: () => isAllowed,
-    rewriteBytesMax: () => Infinity,
-  }
+  made.space = fixedSpace({ optional: () => 0, progress: () => (isAllowed ? Infinity : 0) })
   const log = await made.open()
   startEpoch(log)
   append(log)
@@ -90,8 +87,7 @@ t.test('records wait while the rest of the disk is kept for deletions', async (t
 function benchWithLimit() {
   const made = new Bench({ settings: { segmentBytesMax: 1 << 20 } })
   const space = { bytesMax: Infinity }
-  const allowsAppend = (_: string, bytes: number) => bytes <= space.bytesMax
-  made.space = { spareBytes: 0, take: () => {}, allowsAppend, rewriteBytesMax: () => Infinity }
+  made.space = fixedSpace({ optional: () => 0, progress: () => space.bytesMax })
   return { made, space }
 }
 

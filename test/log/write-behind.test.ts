@@ -1,8 +1,10 @@
 /** Small batches wait in the ring, and reach their segment files in chunks. */
+
 import t from 'tap'
 import { Faulted } from '../../src/base/errors.ts'
 import type { Log } from '../../src/log/log.ts'
 import type { DiskOperation } from '../../src/testkit/world/sim-disk.ts'
+import { fixedSpace } from './fixed-space.ts'
 import { readAll, recordsOf } from './fixture.ts'
 import { type Partition, Store, type StoreOptions } from './wal/fixture.ts'
 
@@ -211,18 +213,15 @@ for (const code of ['ENOSPC', 'EIO']) {
 
 t.test('the disk space of batches in memory is not given to others', async (t) => {
   const store = new Store({ partitions: 2, ringBytes: mebibyte })
-  const asked: number[] = []
-  store.bench.space = {
-    spareBytes: Infinity,
-    take: () => {},
-    allowsAppend: (_, bytes) => asked.push(bytes) > 0,
-    rewriteBytesMax: () => Infinity,
-  }
+  let allowedBytes = Infinity
+  store.bench.space = fixedSpace({ progress: () => allowedBytes })
   await store.prepare()
-  const bytes = store.first.log.sizeBytes
-  asked.length = 0
+  allowedBytes = 4 * store.first.log.sizeBytes
   await store.rounds(2)
-  t.same(asked, [bytes, 2 * bytes, 3 * bytes, 4 * bytes])
+  t.equal(store.first.log.writeStall, null)
+  store.first.append()
+  store.first.log.stage()
+  t.not(store.first.log.writeStall, null, 'the four batches of both logs have used the allowance')
 })
 
 t.test('a full disk that refuses a block of the index does not interrupt a write', async (t) => {

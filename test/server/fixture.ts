@@ -77,7 +77,7 @@ export async function startServer(
   const resolve = async (host: string) => (host === 'client.test' ? ['10.0.0.1'] : [])
   const addressOverrides = await addressOverridesOf(held, resolve, () => {})
   const disk = new SimDisk()
-  const space = { spareBytes: Infinity, take: () => {} }
+  const space = { spareBytes: Infinity, allowance: (): number => space.spareBytes, take: () => {} }
   const spool = new Spool({
     world: { ...broker.world, disk: disk.mount(), random: new SeededRandom(1) },
     dataDir: '/data',

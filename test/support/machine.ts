@@ -262,7 +262,7 @@ export class Machine {
 
   /** The disk space that the broker has set aside for use when the disk is full. */
   get reserveBytes(): number {
-    return new Reserve(this.#disk.mount(), this.dataDir, Infinity).bytes
+    return new Reserve(this.#disk.mount(), this.dataDir).bytes
   }
 
   get freeBytes(): number {

@@ -37,7 +37,7 @@ export async function saveTime(
   const fields = [steadyMs, wallMs, steadyMs + (jump?.byMs ?? 0), jump?.waitedMs ?? 0]
   const text = fields.map((ms) => String(Math.round(ms)).padStart(digits, '0')).join(' ')
   try {
-    const file = disk.open(`${dataDir}/clock`, 'create')
+    const file = disk.open(`${dataDir}/clock`, 'create', 'control')
     try {
       file.write([Buffer.from(`${text}\n`)], 0)
       await file.sync()

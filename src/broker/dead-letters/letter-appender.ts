@@ -160,7 +160,14 @@ class LetterAppender {
       if (partition.replica.epoch !== epoch)
         throw new Refused('NOT_LEADER_OR_FOLLOWER', `${partition.name} has a new leader`)
       const nowMs = this.#options.clock.now()
-      partition.append(verdict.records, { version: Produce.clientMax, nowMs, isForAll: true, verdict })
+      // A failed job holds its queue's segments until its dead letter is written, so the letter may use the reserve.
+      partition.append(verdict.records, {
+        version: Produce.clientMax,
+        nowMs,
+        isForAll: true,
+        verdict,
+        purpose: 'progress',
+      })
     } finally {
       proposalQueue.leave(verdict)
     }

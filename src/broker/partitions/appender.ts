@@ -1,8 +1,10 @@
 /** Decides whether a produced batch may enter the log of a partition, and proposes it. */
 
+import { sizeOf } from '../../base/bytes.ts'
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import type { WritePurpose } from '../../io/world.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import * as batch from '../../records/batch.ts'
@@ -10,15 +12,14 @@ import type { ProduceCircumstances, ProduceRules, ValidBatch, Verdict } from '..
 import { validateHeader, validateRecords } from '../../records/validate.ts'
 import type { Proposed } from '../../replica/replica.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
-import { purposesOfLogs, type WritePurpose } from '../storage/write-purposes.ts'
-import { logKindOf } from './internal-topics.ts'
+import { diskFull } from '../storage/space-plan.ts'
 import { type QueuePartition, queueLimitRefusal } from './queue-limit.ts'
 import { type TrafficMeter, UncommittedBatches } from './traffic.ts'
 import { checkTransaction, type TransactionVerification } from './transactions.ts'
 
 export interface AppenderOptions {
   /** Refuses batches while disk space is low. Without it, free space is not checked. */
-  readonly space?: Pick<DiskSpace, 'refusal'>
+  readonly space?: Pick<DiskSpace, 'allowance'>
   /** Counts the committed batches, if present. */
   readonly meter?: TrafficMeter | undefined
   readonly onEvent: (event: BrokerEvent) => void
@@ -30,6 +31,8 @@ export interface AppendOptions {
   readonly nowMs: number
   /** True for acks=all, which refuses the batch while fewer than `min.insync.replicas` are in sync. */
   readonly isForAll?: boolean
+  /** Set for a batch that is more urgent on a full disk than those of the topic's producers. */
+  readonly purpose?: WritePurpose
   /** For the first batch of a transaction: the result of `startVerification`, once the coordinator has agreed. */
   readonly verification?: TransactionVerification | null
   /** The result of `BatchValidator`, whose batch is appended in place of `records`. Without it, `append` validates. */
@@ -67,7 +70,7 @@ export class Appender {
   constructor(partition: AppendTarget, options: AppenderOptions) {
     this.#partition = partition
     this.#options = options
-    this.#purpose = purposesOfLogs[logKindOf(partition.topic.name)].produce
+    this.#purpose = isSnapshotsTopic(partition.topic.name) ? 'upload' : 'records'
     this.uncommitted = options.meter && new UncommittedBatches(options.meter)
   }
 
@@ -102,7 +105,7 @@ export class Appender {
       )
     // Skip the checks for an import without batches: it only deletes records, which must work on a full disk.
     if (batches.length === 0) return
-    const refusal = inSyncRefusal(partition) ?? this.#options.space?.refusal() ?? replica.space.refusal(name)
+    const refusal = inSyncRefusal(partition) ?? this.#spaceRefusal('records', sizeOf(batches))
     if (refusal) throw refusal
     for (const bytes of batches) {
       const { baseOffset, epoch } = replica.propose(bytes)
@@ -161,8 +164,7 @@ export class Appender {
     const partition = this.#partition
     const refusal =
       (options.isForAll === true ? inSyncRefusal(partition) : null) ??
-      this.#options.space?.refusal(this.#purpose, records.length) ??
-      partition.replica.space.refusal(partition.name, this.#purpose !== 'data') ??
+      this.#spaceRefusal(options.purpose ?? this.#purpose, records.length) ??
       options.refusal ??
       options.overtaking ??
       (partition.settings.isQueue ? queueLimitRefusal(partition) : null)
@@ -170,6 +172,12 @@ export class Appender {
     const proposed = partition.replica.propose(records)
     this.uncommitted?.add(proposed, records.length)
     return proposed
+  }
+
+  #spaceRefusal(purpose: WritePurpose, bytes: number): Refused | null {
+    const { space } = this.#options
+    if (space !== undefined && space.allowance(purpose) < bytes) return diskFull(purpose)
+    return this.#partition.replica.space.refusal(this.#partition.name, purpose !== 'records')
   }
 }
 

@@ -9,7 +9,6 @@ import type { TopicRules } from '../../records/produce-rules.ts'
 import type { Compression } from '../../records/recompress.ts'
 import type { ReplicaSettings } from '../../replica/replica.ts'
 import type { HostSettings } from '../../replica/replica-host.ts'
-import { noSegmentLimits } from '../storage/segment-limits.ts'
 
 /** The limit for the records of a batch after decompression, unless `max.message.bytes` is higher. */
 const expandedBytesMax = 67_108_864
@@ -40,14 +39,14 @@ export function expandedBytesMaxOf(topic: TopicSettings): number {
 /**
  * @param key identifies the partition, and must be the same on all replicas so that they roll segments at the same
  *   times
+ * @param diskLimit see `SpacePlan.segmentBytesMax`
  */
 export function logSettings(
   topic: TopicSettings,
   settings: Settings,
   key = '',
-  limits = noSegmentLimits,
+  diskLimit = Infinity,
 ): LogSettings {
-  const diskLimit = topic.isCompacted ? limits.compacted : limits.uncompacted
   return {
     segmentBytesMax: topic.isSegmentBytesSet ? topic.segmentBytes : Math.min(topic.segmentBytes, diskLimit),
     segmentMs: topic.segmentMs,

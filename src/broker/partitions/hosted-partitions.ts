@@ -2,23 +2,24 @@
  * The partitions that are open on this broker, and the faults of those that are offline. replicas/reconciler.ts opens
  * and closes them.
  */
-import { type Faulted, OutOfResources } from '../../base/errors.ts'
+import { type Faulted, isDiskFull } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
-import type { SegmentLimits } from '../storage/segment-limits.ts'
+import type { DiskSpace } from '../storage/disk-space.ts'
+import type { LogUsage } from '../storage/space-plan.ts'
 import { logSettings, replicaSettings, sharedTopicSettings } from './component-settings.ts'
 import type { Partition } from './partition.ts'
 import { keyOf, PartitionTable } from './partition-table.ts'
 
 export class HostedPartitions {
   readonly #settings: Settings
-  readonly #segmentLimits: SegmentLimits
+  readonly #space: Pick<DiskSpace, 'plan'>
   readonly #open = new PartitionTable<Partition>()
   readonly #faults = new PartitionTable<Faulted>()
   readonly #listeners: ((partition: Partition) => void)[] = []
 
-  constructor(settings: Settings, segmentLimits: SegmentLimits) {
-    this.#segmentLimits = segmentLimits
+  constructor(settings: Settings, space: Pick<DiskSpace, 'plan'>) {
+    this.#space = space
     this.#settings = settings
   }
 
@@ -38,29 +39,16 @@ export class HostedPartitions {
     return this.#faults.get(topicId, index)
   }
 
-  /** The size of all records that were accepted and are not in a file yet. */
-  get unwrittenBytes(): number {
-    let bytes = 0
-    for (const { replica } of this.all()) bytes += replica.log.unwrittenBytes
-    return bytes
-  }
-
-  /** The number of open logs, and the total size of their segments. */
-  get stored(): { logs: number; bytes: number } {
-    const stored = { logs: 0, bytes: 0 }
+  get logUsage(): LogUsage {
+    const usage = { count: 0, bytes: 0, unwrittenBytes: 0, isStalled: false }
     for (const { replica } of this.all()) {
-      stored.logs++
-      stored.bytes += replica.log.sizeBytes
+      usage.count++
+      usage.bytes += replica.log.sizeBytes
+      usage.unwrittenBytes += replica.log.unwrittenBytes
+      usage.isStalled ||= isDiskFull(replica.log.writeStall)
     }
-    return stored
-  }
-
-  /** Whether a log is waiting, or cannot be opened, because the file system has refused it space. */
-  get isWriteRefused(): boolean {
-    for (const { replica } of this.all()) if (replica.log.writeStall?.isDiskFull === true) return true
-    for (const fault of this.#faults.values())
-      if (fault instanceof OutOfResources && fault.isDiskFull) return true
-    return false
+    for (const fault of this.#faults.values()) usage.isStalled ||= isDiskFull(fault)
+    return usage
   }
 
   /** Calls the listener with each partition that is added, and again whenever its settings may have changed. */
@@ -93,12 +81,21 @@ export class HostedPartitions {
     }
   }
 
+  configureAll(): void {
+    for (const partition of this.all()) this.#configure(partition)
+  }
+
   #configure(partition: Partition): void {
     const effective = sharedTopicSettings(this.#settings, partition.topic)
     partition.configure(effective)
     partition.replica.configure(replicaSettings(effective, this.#settings))
     partition.replica.maintenance.configure(
-      logSettings(effective, this.#settings, keyOf(partition.topic.id, partition.index), this.#segmentLimits),
+      logSettings(
+        effective,
+        this.#settings,
+        keyOf(partition.topic.id, partition.index),
+        this.#space.plan.segmentBytesMax,
+      ),
     )
     for (const listener of this.#listeners) listener(partition)
   }

@@ -3,9 +3,10 @@
  * says which topics there are; the internal topics of consumer groups and of transactions, which are created when
  * the first client looks for a coordinator; and the topics that hold the snapshots of applications.
  */
+
+import type { WritePurpose } from '../../io/world.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
-import type { LogKind } from '../storage/write-purposes.ts'
-import { keyOf, parseDirectory } from './partition-table.ts'
+import { keyOf } from './partition-table.ts'
 
 /** The topic id of the metadata log, the same as in Kafka. */
 export const clusterTopicId = '00000000-0000-0000-0000-000000000001'
@@ -35,21 +36,10 @@ export function isClosedToClients(name: string): boolean {
   return hasMachine(name) || name === shareStateTopicName
 }
 
-export function logKindOf(topic: string): LogKind {
+/** The purpose for which a replica of the topic writes the batches that its leader has accepted. */
+export function appendPurposeOf(topic: string): WritePurpose {
   if (hasMachine(topic)) return 'coordinator'
-  return isSnapshotsTopic(topic) ? 'snapshots' : 'records'
-}
-
-/**
- * Returns the kind of data that a replica's log holds, given the name of the replica's directory.
- * @param nameOf returns the name of a topic by its id
- */
-export function logKindOfDirectory(
-  directoryName: string,
-  nameOf: (id: string) => string | undefined,
-): LogKind {
-  const topicId = parseDirectory(directoryName)?.topicId ?? ''
-  return topicId === clusterTopicId ? 'metadata' : logKindOf(nameOf(topicId) ?? '')
+  return isSnapshotsTopic(topic) ? 'snapshot' : 'progress'
 }
 
 /** Whether the records of the topic are the changes of a replicated state machine, which only brokers write. */

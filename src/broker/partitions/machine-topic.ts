@@ -14,7 +14,7 @@ import { executorSettings } from './component-settings.ts'
 import type { Partition } from './partition.ts'
 
 export interface MachineTopicOptions {
-  readonly space: Pick<DiskSpace, 'allows'>
+  readonly space: Pick<DiskSpace, 'allowance'>
   readonly clock: Clock
   readonly settings: Settings
   readonly onEvent: (event: BrokerEvent) => void

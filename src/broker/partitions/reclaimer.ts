@@ -49,7 +49,11 @@ export class Reclaimer {
   reclaim(): void {
     if (this.#isBusy || this.#scope.isCancelled) return
     this.#isBusy = true
-    this.#scope.spawn(() => this.#pass().finally(() => (this.#isBusy = false)))
+    this.#scope.spawn(async () => {
+      const freedBytes = await this.#pass().finally(() => (this.#isBusy = false))
+      // A deletion in many partitions may have reached some of them only after their turn.
+      if (freedBytes > 0) this.reclaim()
+    })
   }
 
   /**
@@ -60,33 +64,38 @@ export class Reclaimer {
     return this.#scope.close()
   }
 
-  async #pass(): Promise<void> {
+  /** Resolves with the bytes of deleted records that it has freed. */
+  async #pass(): Promise<number> {
     const { clock, loopBudget, files, partitions, logCleaner } = this.#options
     const startMs = clock.monotonic()
     files.trimAll()
+    let freedBytes = 0
     for (const partition of partitions.all()) {
       await loopBudget.yieldIfSpent()
-      if (this.#scope.isCancelled) return
-      await this.#reclaimDeleted(partition)
+      if (this.#scope.isCancelled) return 0
+      freedBytes += await this.#reclaimDeleted(partition)
     }
     await logCleaner.cleanDue()
     await this.#scope.sleep(Math.min(10_000, pauseFactor * (clock.monotonic() - startMs)))
+    return freedBytes
   }
 
-  async #reclaimDeleted(partition: Partition): Promise<void> {
+  async #reclaimDeleted(partition: Partition): Promise<number> {
     const { loopBudget, onEvent } = this.#options
     const { name, replica, isClosed, lastStableOffset } = partition
-    if (isClosed || replica.fault !== null) return
+    if (isClosed || replica.fault !== null) return 0
     try {
       const bytes = await replica.maintenance.reclaimDeleted(lastStableOffset, loopBudget)
-      if (bytes === 0) return
+      if (bytes === 0) return 0
       const message = `${bytes} bytes of deleted records were removed from the first segment of ${name}`
       onEvent({ level: 'info', event: 'log.reclaimed', message, partition: name, bytes })
+      return bytes
     } catch (error) {
       // An I/O fault does not end the pass: the next pass retries, and the log itself reports a failed disk.
       if (!(error instanceof Faulted)) throw error
       if (error.source === 'bytes') partition.damaged(error)
       else if (error instanceof OutOfResources) this.#reportShortage(partition, error)
+      return 0
     }
   }
 

@@ -284,7 +284,7 @@ export class KeptCopySweeper {
   #rename(copy: KeptCopy, reason: KeptReason): KeptCopy {
     const { world, dataDirectory } = this.#options
     const path = keptPath(dataDirectory.path, { ...copy, reason })
-    world.disk.rename(copy.path, path)
+    world.disk.rename(copy.path, path, 'control')
     return { ...copy, reason, path }
   }
 

@@ -10,7 +10,7 @@ import { incarnationOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import { topicSettings } from '../../config/topic-settings.ts'
-import type { World } from '../../io/world.ts'
+import type { World, WritePurpose } from '../../io/world.ts'
 import type { FilePool } from '../../log/files/file-pool.ts'
 import type { Log } from '../../log/log.ts'
 import { requireImage } from '../../log/recovery/missing-files.ts'
@@ -32,7 +32,7 @@ import { logSettings, replicaSettings } from '../partitions/component-settings.t
 import { clusterLogName } from '../partitions/internal-topics.ts'
 import { directoryOf } from '../partitions/partition-table.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
-import type { SegmentLimits } from '../storage/segment-limits.ts'
+import type { DiskSpace } from '../storage/disk-space.ts'
 import { type OpenAttempt, planOpen } from '../storage/standing.ts'
 import { isUnfinishedCopy, UnfinishedCopy } from './earlier-copies.ts'
 import { keepTail, type StoredReplica, setAsideDiverged } from './lost-histories.ts'
@@ -52,7 +52,7 @@ export interface LocalReplicasOptions {
   readonly files: FilePool
   readonly walFiles: WalFiles
   readonly logMemory: BrokerLogMemory
-  readonly space: SharedSpace & { readonly segmentLimits: SegmentLimits }
+  readonly space: SharedSpace & Pick<DiskSpace, 'plan'>
   /** Returns the timestamp for records appended to a partition, based on the clocks of its voters. */
   readonly appendTime: (voters: readonly number[]) => number
   readonly onEvent: (event: BrokerEvent) => void
@@ -84,13 +84,15 @@ export interface ReplicaOptions {
   readonly settings: TopicSettings
   /** Whether the log holds the changes of a replicated state machine. It is then trimmed only below an image. */
   readonly hasMachine: boolean
+  /** See `OpenLogOptions`. */
+  readonly purpose?: WritePurpose
   /** Replaces the voters of the log before the replica opens. */
   readonly forced?: ForcedVoters | undefined
 }
 
 export type ReplicaName = Pick<ReplicaOptions, 'name' | 'title' | 'member'>
 
-type LogOptions = Pick<ReplicaOptions, 'name' | 'member' | 'settings'>
+type LogOptions = Pick<ReplicaOptions, 'name' | 'member' | 'settings' | 'purpose'>
 
 export class LocalReplicas {
   readonly #options: LocalReplicasOptions
@@ -391,12 +393,13 @@ export class LocalReplicas {
       files,
       memory: logMemory,
       space,
+      purpose: options.purpose,
       appendTime,
       walFiles: this.#options.walFiles,
       // The metadata log does not use the shared write-ahead log. It must open even on a full disk, and replaying the
       // write-ahead log needs disk space.
       ...(name !== clusterLogName && { wal: this.#wal }),
-      settings: logSettings(settings, this.#options.settings, name, space.segmentLimits),
+      settings: logSettings(settings, this.#options.settings, name, space.plan.segmentBytesMax),
       onEvent: (event) => onEvent({ partition: name, ...event }),
     })
   }

@@ -19,7 +19,7 @@ import { keptPath, recoveryAdvice } from '../storage/kept-copies.ts'
 export interface LostHistoriesOptions {
   readonly world: Pick<World, 'disk' | 'clock'>
   readonly files: FilePool
-  readonly space: Pick<SharedSpace, 'spareBytes'>
+  readonly space: Pick<SharedSpace, 'allowance'>
   readonly dataDirectory: DataDirectory
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -36,7 +36,7 @@ const readBytes = 1_048_576
 
 /** The limit for all copies in doubt together. It is 0 before the disk refuses records. @throws Faulted */
 export function doubtBytesMax({ world, space, dataDirectory }: LostHistoriesOptions): number {
-  return Math.max(0, Math.min(space.spareBytes, world.disk.freeBytes(dataDirectory.path)) / 2)
+  return Math.max(0, Math.min(space.allowance('optional'), world.disk.freeBytes(dataDirectory.path)) / 2)
 }
 
 /**
@@ -106,6 +106,7 @@ export async function keepTail(
           next = read.nextOffset
         }
       },
+      'optional',
     )
     for (const directory of [path, `${dataDirectory.path}/damaged`, dataDirectory.path])
       await disk.syncFolder(directory)

@@ -12,13 +12,13 @@ import { historyOf, moveOf, type Topic } from '../../machines/cluster/state.ts'
 import { haveSameMembers } from '../../raft/membership.ts'
 import type { ForcedVoters } from '../../replica/force-voters.ts'
 import { sharedTopicSettings } from '../partitions/component-settings.ts'
-import { hasMachine, logKindOf } from '../partitions/internal-topics.ts'
+import { appendPurposeOf, hasMachine } from '../partitions/internal-topics.ts'
 import { type DamageExtent, Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
 import type { RegisteredSchemas } from '../partitions/schema-validation.ts'
 import type { Traffic } from '../partitions/traffic.ts'
-import { type DiskSpace, replicaBytes } from '../storage/disk-space.ts'
-import { purposesOfLogs } from '../storage/write-purposes.ts'
+import type { DiskSpace } from '../storage/disk-space.ts'
+import { replicaBytes } from '../storage/space-plan.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import type { LogCopy } from './stranded-quorum.ts'
 
@@ -36,7 +36,7 @@ export interface PartitionOpenerOptions {
   readonly settings: Settings
   readonly loopBudget: LoopBudget
   readonly replicas: LocalReplicas
-  readonly space: Pick<DiskSpace, 'refusal' | 'allows'>
+  readonly space: Pick<DiskSpace, 'allowance'>
   readonly schemas?: RegisteredSchemas | undefined
   readonly traffic?: Traffic | undefined
   readonly remoteReader?: RemoteLogs | undefined
@@ -108,10 +108,9 @@ export class PartitionOpener {
     const settings = sharedTopicSettings(this.#options.settings, topic)
     const { founders, kept, members, revision } = historyOf(topic, index)
     const name = keyOf(topic.id, index)
-    if (
-      !space.allows(purposesOfLogs[logKindOf(topic.name)].create, replicaBytes) &&
-      !replicas.exists({ name, member })
-    )
+    // A cluster's first consumer needs the coordinator's topic, so its replicas may be created in the reserve.
+    const purpose = hasMachine(topic.name) ? 'coordinator' : 'replica'
+    if (space.allowance(purpose) < replicaBytes && !replicas.exists({ name, member }))
       throw new OutOfResources('disk', `create ${topic.name}-${index}: the disk is full`)
     const replica = await replicas.open({
       name,
@@ -131,6 +130,7 @@ export class PartitionOpener {
         (revision === 0 && !haveSameMembers(founders, members)),
       settings,
       hasMachine: hasMachine(topic.name),
+      purpose: appendPurposeOf(topic.name),
       forced,
     })
     const meter = traffic?.open(topic.id)

@@ -38,7 +38,7 @@ export interface ReconcilerOptions {
   readonly dataDirectory: DataDirectory
   readonly replicas: LocalReplicas
   readonly partitions: HostedPartitions
-  readonly space: Pick<DiskSpace, 'refusal' | 'allows'>
+  readonly space: Pick<DiskSpace, 'allowance'>
   readonly schemas?: RegisteredSchemas | undefined
   readonly traffic?: Traffic | undefined
   readonly remoteReader?: RemoteLogs | undefined

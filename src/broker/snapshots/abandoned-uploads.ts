@@ -13,7 +13,7 @@ export interface AbandonedUploadsOptions {
   readonly clock: Clock
   readonly loopBudget: LoopBudget
   readonly settings: Settings
-  readonly space: Pick<DiskSpace, 'allows'>
+  readonly space: Pick<DiskSpace, 'allowance'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 

@@ -17,7 +17,7 @@ import { appendSnapshot, checkedChunks, type StoredSnapshot } from './stored-sna
 
 export interface SnapshotCopying {
   readonly loopBudget: LoopBudget
-  readonly space: Pick<DiskSpace, 'allows'>
+  readonly space: Pick<DiskSpace, 'allowance'>
   readonly scope: TaskScope
 }
 
@@ -32,7 +32,7 @@ export async function keepOnly(
   horizon = log.partition.highWatermark,
 ): Promise<void> {
   const bytes = snapshots.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-  if (bytes > 0 && !context.space.allows('snapshot', bytes))
+  if (bytes > context.space.allowance('snapshot'))
     throw new Refused('KAFKA_STORAGE_ERROR', `a copy of the snapshots needs ${bytes} bytes of disk space`)
   for (const snapshot of snapshots) {
     const chunks = checkedChunks(log.partition, snapshot, snapshot.at, context.loopBudget)

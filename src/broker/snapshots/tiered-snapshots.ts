@@ -20,6 +20,7 @@ import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
+import { diskFull } from '../storage/space-plan.ts'
 import { SettledLog } from './settled-log.ts'
 import { appendSnapshot, checkedChunks, storedSnapshots } from './stored-snapshots.ts'
 
@@ -29,7 +30,7 @@ export interface TieredSnapshotsOptions {
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
-  readonly space: Pick<DiskSpace, 'refusal'>
+  readonly space: Pick<DiskSpace, 'allowance'>
   readonly remoteTier: Pick<RemoteTier, 'downloadSnapshot' | 'awaitSnapshot' | 'maintain'> | null
   /** Runs `act` while no snapshot of the partition is published or trimmed. */
   readonly inTurn: <Result>(partition: Partition, act: () => Promise<Result>) => Promise<Result>
@@ -181,8 +182,7 @@ export class TieredSnapshots implements SavedSnapshots {
     const { key: uploadId, ...description } = snapshot
     try {
       await appendSnapshot(log, { ...description, uploadId }, remoteTier.downloadSnapshot(snapshot), () => {
-        const refusal = space.refusal()
-        if (refusal !== null) throw refusal
+        if (space.allowance('records') === 0) throw diskFull('records')
       })
       return true
     } catch (error) {

@@ -264,7 +264,7 @@ export class DataDirectory {
     // Find a free name: below feature level 4, a partition that moves away and back reuses its directory name.
     let to = `${this.path}/deleted/${name}`
     while (this.#disk.stat(to) !== null) to += '-'
-    this.#disk.rename(this.partitionDirectory(name), to)
+    this.#disk.rename(this.partitionDirectory(name), to, 'control')
     return true
   }
 
@@ -288,7 +288,7 @@ export class DataDirectory {
   async setAside(name: string, nowMs: number, reason: KeptReason): Promise<string> {
     const to = keptPath(this.path, { name, keptAtMs: nowMs, reason })
     if (this.hasPartition(name)) {
-      this.#disk.mkdir(`${this.path}/damaged`)
+      this.#disk.mkdir(`${this.path}/damaged`, 'control')
       await this.#disk.syncFolder(this.path)
       await moveDirectory(this.#world, this.partitionDirectory(name), to)
       this.onKept(to)
@@ -303,10 +303,10 @@ export class DataDirectory {
   async moveOrphansAside(isKnown: (name: string) => boolean, nowMs: number): Promise<string[]> {
     const orphans = replicaDirectoriesIn(this.#disk, this.path).filter((name) => !isKnown(name))
     if (orphans.length === 0) return []
-    this.#disk.mkdir(`${this.path}/orphans`)
+    this.#disk.mkdir(`${this.path}/orphans`, 'control')
     const moved = orphans.map((name) => {
       const to = keptPath(this.path, { name, keptAtMs: nowMs, reason: 'orphan' })
-      this.#disk.rename(this.partitionDirectory(name), to)
+      this.#disk.rename(this.partitionDirectory(name), to, 'control')
       return to
     })
     await this.#disk.syncFolder(this.path)

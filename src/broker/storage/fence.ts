@@ -23,7 +23,7 @@ export function checkStartable(disk: Disk, directory: string): void {
 
 /** @throws Faulted */
 export async function fenceDirectory(disk: Disk, directory: string): Promise<DataFolderRefused> {
-  disk.open(`${directory}/${fencedName}`, 'create').close()
+  disk.open(`${directory}/${fencedName}`, 'create', 'control').close()
   await disk.syncFolder(directory)
   return fenced(directory)
 }

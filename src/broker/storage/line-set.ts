@@ -101,7 +101,7 @@ export class LineSet {
   }
 
   async #write(bytes: Buffer, slot: number): Promise<void> {
-    const file = this.#disk.open(this.#path, 'create')
+    const file = this.#disk.open(this.#path, 'create', 'control')
     try {
       file.write([bytes], slot * slotBytes)
       await file.sync()

@@ -1,83 +1,100 @@
 /**
- * A disk that handles an out-of-space error by releasing space that the broker has reserved (reserve.ts), and retrying
- * the operation. Both steps happen in one turn of the event loop, so other programs have almost no time to take the
- * space. A failed asynchronous write gets here too, because the file pool repeats it synchronously.
+ * A disk on which a write that names its purpose may use the reserve. The release and the retry happen in one turn of
+ * the event loop, so other programs have almost no time to take the space. A failed asynchronous write gets here too,
+ * because the file pool repeats it synchronously.
  */
 import { sizeOf } from '../../base/bytes.ts'
-import { isDiskFull } from '../../base/errors.ts'
 import { ForwardingDisk } from '../../io/forwarding-disk.ts'
-import type { File } from '../../io/world.ts'
+import type { File, RawSocket, WritePurpose } from '../../io/world.ts'
 
 export interface ReserveSource {
-  /** Frees up to `bytes` of reserved disk space for a write to `path`. Returns false if that write may use no more. */
-  release(path: string, bytes: number): boolean
-  /** Called when an operation has succeeded only after reserved disk space was released for it. */
-  reserveUsed(): void
+  /**
+   * Repeats a write of `bytes` with space from the reserve, if `refusal` says that the disk is full.
+   * @throws `refusal` if that does not help
+   */
+  retry<Result>(refusal: unknown, purpose: WritePurpose, bytes: number, write: () => Result): Result
 }
 
-/**
- * The extra reserved bytes to release for the first, second and third retry of a write. A file system needs space for
- * its own metadata too.
- */
-const overheads = [16_384, 131_072, 1_048_576]
-
 export class ReserveDisk extends ForwardingDisk {
-  /** The object to ask for reserved disk space when a write fails. Null until the data directory is locked. */
+  /** null until the data directory is locked. */
   source: ReserveSource | null = null
 
-  override open(path: string, mode: 'read' | 'write' | 'create'): File {
-    if (mode === 'read') return super.open(path, mode)
-    const file = this.#attempt(path, () => super.open(path, mode))
-    const write = file.write.bind(file)
-    file.write = (buffers, position) => {
-      try {
-        write(buffers, position)
-      } catch (error) {
-        this.#repeatWrite(error, path, write, buffers, position)
-      }
-    }
-    return file
+  override open(path: string, mode: 'read' | 'write' | 'create', purpose?: WritePurpose): File {
+    const file = this.#attempt(purpose, () => super.open(path, mode))
+    return purpose === undefined ? file : new ReserveBackedFile(file, purpose, this)
   }
 
-  override mkdir(path: string): void {
-    this.#attempt(path, () => super.mkdir(path))
+  override mkdir(path: string, purpose?: WritePurpose): void {
+    this.#attempt(purpose, () => super.mkdir(path))
   }
 
-  override rename(from: string, to: string): void {
-    this.#attempt(to, () => super.rename(from, to))
+  override rename(from: string, to: string, purpose?: WritePurpose): void {
+    this.#attempt(purpose, () => super.rename(from, to))
   }
 
-  #attempt<Result>(path: string, operation: () => Result): Result {
+  #attempt<Result>(purpose: WritePurpose | undefined, operation: () => Result): Result {
     try {
       return operation()
     } catch (error) {
-      return this.#repeat(error, path, 0, operation)
+      if (purpose === undefined || this.source === null) throw error
+      return this.source.retry(error, purpose, 0, operation)
+    }
+  }
+}
+
+class ReserveBackedFile implements File {
+  readonly path: string
+  readonly #file: File
+  readonly #purpose: WritePurpose
+  readonly #disk: ReserveDisk
+
+  constructor(file: File, purpose: WritePurpose, disk: ReserveDisk) {
+    this.path = file.path
+    this.#file = file
+    this.#purpose = purpose
+    this.#disk = disk
+  }
+
+  write(buffers: readonly Buffer[], position: number): void {
+    const file = this.#file
+    try {
+      file.write(buffers, position)
+    } catch (error) {
+      const { source } = this.#disk
+      if (source === null) throw error
+      // A closure in place of `bind` would allocate on every call.
+      source.retry(error, this.#purpose, sizeOf(buffers), file.write.bind(file, buffers, position))
     }
   }
 
-  /** Retries a failed write. It is a separate method because a closure in `write` would allocate on every call. */
-  #repeatWrite(
-    error: unknown,
-    path: string,
-    write: File['write'],
-    ...[buffers, at]: Parameters<File['write']>
-  ): void {
-    this.#repeat(error, path, sizeOf(buffers), () => write(buffers, at))
+  writeAsync(buffers: readonly Buffer[], position: number): Promise<void> {
+    return this.#file.writeAsync(buffers, position)
   }
-
-  #repeat<Result>(firstError: unknown, path: string, bytes: number, operation: () => Result): Result {
-    const { source } = this
-    let error = firstError
-    for (const [attempt, overhead] of overheads.entries()) {
-      if (!isDiskFull(error) || source?.release(path, (attempt === 0 ? bytes : 0) + overhead) !== true) break
-      try {
-        const result = operation()
-        source.reserveUsed()
-        return result
-      } catch (next) {
-        error = next
-      }
-    }
-    throw error
+  read(into: Buffer, position: number): number {
+    return this.#file.read(into, position)
+  }
+  readAsync(into: Buffer, position: number): Promise<number> {
+    return this.#file.readAsync(into, position)
+  }
+  prefetch(position: number, length: number): Promise<boolean> {
+    return this.#file.prefetch?.(position, length) ?? Promise.resolve(false)
+  }
+  sendTo(socket: RawSocket, position: number, length: number): number | null {
+    return this.#file.sendTo?.(socket, position, length) ?? null
+  }
+  sync(): Promise<void> {
+    return this.#file.sync()
+  }
+  writeThrough(bytes: Buffer, position: number): Promise<boolean> {
+    return this.#file.writeThrough?.(bytes, position) ?? Promise.resolve(false)
+  }
+  truncate(size: number): void {
+    this.#file.truncate(size)
+  }
+  size(): number {
+    return this.#file.size()
+  }
+  close(): void {
+    this.#file.close()
   }
 }

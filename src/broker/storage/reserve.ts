@@ -1,13 +1,14 @@
 /**
  * The disk reserve: filler files in the directory `reserve`, which keep other programs from taking the last disk space.
- * The space is released to writes that help to free more space (write-purposes.ts). Only the sizes of the files matter,
+ * The space is released to writes that help to free more space (space-plan.ts). Only the sizes of the files matter,
  * so they are never read or synced, and any state is valid after a crash. There are several files because btrfs at its
  * quota can remove a file but cannot truncate it.
  */
+import { sizeOf } from '../../base/bytes.ts'
 import { Faulted } from '../../base/errors.ts'
 import type { Disk, File } from '../../io/world.ts'
 
-export type ReserveFiles = Pick<Disk, 'open' | 'stat' | 'list' | 'mkdir' | 'remove'>
+export type ReserveFiles = Pick<Disk, 'open' | 'stat' | 'list' | 'mkdir' | 'remove' | 'rename'>
 
 interface Piece {
   readonly number: number
@@ -15,57 +16,44 @@ interface Piece {
 }
 
 /**
- * The reserved disk space is split into about this many files. Their size is capped, because a file system frees the
- * space of a large file only after a delay.
+ * Returns the size of the file at `index`. The first files are small, because `convert` uses up a whole one. The size is
+ * capped, because a file system frees the space of a large file only after a delay.
  */
-const pieceCount = 32
-const pieceBytesMin = 65_536
-const pieceBytesMax = 2_097_152
+function pieceBytesAt(index: number): number {
+  return index < 256 ? 65_536 : 2_097_152
+}
 
 export class Reserve {
   readonly #disk: ReserveFiles
   readonly #directory: string
-  readonly #pieceBytes: number
   /** The filler files that hold the reserved disk space, ordered by number. */
   readonly #pieces: Piece[]
   #bytes: number
-  #filledBytes: number
 
   /** @throws Faulted if the directory `reserve` exists but cannot be read */
-  constructor(disk: ReserveFiles, dataDir: string, bytesMax: number) {
+  constructor(disk: ReserveFiles, dataDir: string) {
     const directory = `${dataDir}/reserve`
     const names = disk.stat(directory)?.isFolder === true ? disk.list(directory) : []
     this.#disk = disk
     this.#directory = directory
-    this.#pieceBytes = Math.min(pieceBytesMax, Math.max(pieceBytesMin, Math.ceil(bytesMax / pieceCount)))
     this.#pieces = names
       .filter((name) => /^(0|[1-9]\d{0,8})$/.test(name))
       .map((name) => ({ number: Number(name), bytes: disk.stat(`${directory}/${name}`)?.size ?? 0 }))
       .sort((one, other) => one.number - other.number)
-    this.#bytes = this.#filledBytes = this.#pieces.reduce((sum, { bytes }) => sum + bytes, 0)
-    this.shrinkTo(bytesMax)
+    this.#bytes = this.#pieces.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
   get bytes(): number {
     return this.#bytes
   }
 
-  /**
-   * How many bytes of reserved disk space were given up so that writes could proceed, and still have to be replaced.
-   */
-  get releasedBytes(): number {
-    return Math.max(0, this.#filledBytes - this.#bytes)
-  }
-
   /** Reserves `bytes` more of disk space. Returns false if a write fails. */
   grow(bytes: number): boolean {
     const end = this.#bytes + bytes
-    const isGrown = succeeds(() => {
+    return succeeds(() => {
       this.#disk.mkdir(this.#directory)
       while (this.#bytes < end) this.#extend(end - this.#bytes)
     })
-    this.#filledBytes = Math.max(this.#filledBytes, this.#bytes)
-    return isGrown
   }
 
   /** Releases reserved disk space until at most `bytes` remain. Returns whether any space was released. */
@@ -78,12 +66,22 @@ export class Reserve {
   }
 
   /**
-   * Shrinks the reserved disk space to at most `bytes`, permanently. The freed bytes do not count in `releasedBytes`,
-   * which is the amount that the broker has to reserve again.
+   * Overwrites the smallest file that can hold `content`, and moves it to `path`. Unlike a release, this works where
+   * freed blocks do not return to the broker. Returns false if it fails, as on a copy-on-write file system.
    */
-  shrinkTo(bytes: number): void {
-    this.releaseTo(bytes)
-    this.#filledBytes = Math.min(this.#filledBytes, bytes)
+  convert(path: string, content: readonly Buffer[]): boolean {
+    const size = sizeOf(content)
+    const [piece] = this.#pieces.filter(({ bytes }) => bytes >= size).sort((a, b) => a.bytes - b.bytes)
+    if (piece === undefined) return false
+    return succeeds(() => {
+      this.#change(piece, (file) => {
+        file.write(content, 0)
+        file.truncate(size)
+      })
+      this.#disk.rename(`${this.#directory}/${piece.number}`, path)
+      this.#pieces.splice(this.#pieces.indexOf(piece), 1)
+      this.#bytes -= piece.bytes
+    })
   }
 
   /**
@@ -92,10 +90,10 @@ export class Reserve {
    */
   #extend(bytes: number): void {
     const last = this.#pieces.at(-1)
-    if (last === undefined || last.bytes >= this.#pieceBytes)
+    if (last === undefined || last.bytes >= pieceBytesAt(this.#pieces.length - 1))
       this.#pieces.push({ number: (last?.number ?? -1) + 1, bytes: 0 })
     const piece = this.#pieces.at(-1) as Piece
-    const added = noise(Math.min(bytes, this.#pieceBytes - piece.bytes), this.#bytes)
+    const added = noise(Math.min(bytes, pieceBytesAt(this.#pieces.length - 1) - piece.bytes), this.#bytes)
     this.#change(piece, (file) => {
       file.write([added], piece.bytes)
       // The truncation frees the blocks that XFS has preallocated beyond the end of the file.

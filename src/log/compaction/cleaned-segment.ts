@@ -101,14 +101,14 @@ export class CleanedSegment implements SegmentStore {
 
   /** Renames the batch file to its `.swap` name, from which recovery can complete the swap; see segment-swap.ts. */
   rename(path: string): void {
-    this.#options.files.rename(this.segment.file, path)
+    this.#options.files.rename(this.segment.file, path, 'control')
   }
 
   /** Gives the files the names of a segment. */
   moveInPlace(): void {
     const { segments, files, baseOffset } = this.#options
-    files.rename(this.segment.file, segments.path(baseOffset, 'batches'))
-    files.rename(this.segment.index.file, segments.path(baseOffset, 'index'))
+    files.rename(this.segment.file, segments.path(baseOffset, 'batches'), 'control')
+    files.rename(this.segment.index.file, segments.path(baseOffset, 'index'), 'control')
     this.#isInPlace = true
   }
 
@@ -134,7 +134,7 @@ export class CleanedSegment implements SegmentStore {
   }
 
   openBatches(): File {
-    return this.#options.files.open(this.#temporaryPath('batches'), 'create')
+    return this.#options.files.open(this.#temporaryPath('batches'), 'create', 'rewrite')
   }
 
   openIndex(baseOffset: number, isNew: boolean): SegmentIndex {
@@ -142,7 +142,7 @@ export class CleanedSegment implements SegmentStore {
     if (this.#isInPlace) return segments.openIndex(baseOffset, isNew)
     const path = this.#temporaryPath('index')
     disk.remove(path)
-    return new SegmentIndex(files.open(path, 'create'), baseOffset, true)
+    return new SegmentIndex(files.open(path, 'create', 'rewrite'), baseOffset, true)
   }
 
   indexRebuilt(segment: Segment, why: string): void {

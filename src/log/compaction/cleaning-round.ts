@@ -225,7 +225,7 @@ export class CleaningRound {
  * @throws Faulted if the free disk space cannot be read
  */
 export function rewriteBytesMax({ space, disk, directory }: LogContext): number {
-  return space?.rewriteBytesMax() ?? disk.freeBytes(directory)
+  return space?.allowance('rewrite') ?? disk.freeBytes(directory)
 }
 
 /** The error for a segment whose remaining records do not fit on the disk. */

@@ -30,7 +30,8 @@ export function isWorthCopying(log: CompactedLog, segment: Segment, context: Log
   const deletedBytes = segment.floorOfOffset(offset).position
   const keptBytes = segment.bytes - deletedBytes
   if (deletedBytes < Math.max(freedBytesMin, keptBytes * freedShareMin)) return false
-  const bytesMax = rewriteBytesMax(context)
+  // Unlike a compaction, this copy is sure to free space. So it continues when earlier copies have ended the shortage.
+  const bytesMax = Math.max(rewriteBytesMax(context), context.space?.allowance('progress') ?? 0)
   if (keptBytes > bytesMax) throw rewriteShortage(context, segment.baseOffset, keptBytes, bytesMax)
   return true
 }

@@ -19,7 +19,7 @@
 import { assert } from '../../base/assert.ts'
 import { Faulted, isDiskFull, OutOfResources } from '../../base/errors.ts'
 import { Semaphore } from '../../io/waiting.ts'
-import type { Disk, File, RawSocket } from '../../io/world.ts'
+import type { Disk, File, RawSocket, WritePurpose } from '../../io/world.ts'
 
 export interface FilePoolOptions {
   readonly disk: Pick<Disk, 'open' | 'stat' | 'rename'>
@@ -64,14 +64,14 @@ export class FilePool {
   }
 
   /** Like `Disk.open`, but the file is not opened or created before its first use. */
-  open(path: string, mode: 'read' | 'write' | 'create'): File {
-    return new PooledFile(this, path, mode)
+  open(path: string, mode: 'read' | 'write' | 'create', purpose?: WritePurpose): File {
+    return new PooledFile(this, path, mode, purpose)
   }
 
   /** Renames a file of this pool. Operations in progress on it continue. @throws Faulted */
-  rename(file: File, path: string): void {
+  rename(file: File, path: string, purpose?: WritePurpose): void {
     assert(file instanceof PooledFile, 'a pool renames its own files')
-    this.#disk.rename(file.path, path)
+    this.#disk.rename(file.path, path, purpose)
     file.path = path
   }
 
@@ -149,14 +149,14 @@ export class FilePool {
   }
 
   /** Opens the file. When sockets have taken the last descriptors, the pool closes one of its own and tries again. */
-  #open({ path, mode }: PooledFile): File {
+  #open({ path, mode, purpose }: PooledFile): File {
     try {
-      return this.#disk.open(path, mode)
+      return this.#disk.open(path, mode, purpose)
     } catch (error) {
       const victim = error instanceof OutOfResources ? this.#idleFile() : null
       if (victim === null) throw error
       this.release(victim)
-      return this.#disk.open(path, mode)
+      return this.#disk.open(path, mode, purpose)
     }
   }
 
@@ -270,7 +270,12 @@ class PooledFile implements File {
   #trimmedWrites = 0
   #failure: Faulted | null = null
 
-  constructor(pool: FilePool, path: string, mode: 'read' | 'write' | 'create') {
+  constructor(
+    pool: FilePool,
+    path: string,
+    mode: 'read' | 'write' | 'create',
+    readonly purpose: WritePurpose | undefined,
+  ) {
     this.#pool = pool
     this.path = path
     this.mode = mode

@@ -66,7 +66,7 @@ export class TwoSlotFile {
   /** Creates the file with its first value. It is durable once the caller has synced the directory. */
   async create(value: Buffer): Promise<void> {
     await replaceWholeFile({ disk: this.#disk, files: this.#files }, this.#path, this.#firstSlots(value))
-    this.#file = this.#files.open(this.#path, 'write')
+    this.#file = this.#files.open(this.#path, 'write', 'control')
     this.#value = value
   }
 
@@ -78,7 +78,7 @@ export class TwoSlotFile {
       this.#disk.remove(this.#path)
       throw error
     }
-    this.#file = this.#files.open(this.#path, 'write')
+    this.#file = this.#files.open(this.#path, 'write', 'control')
     this.#value = value
     this.#isSynced = false
   }
@@ -122,7 +122,7 @@ export class TwoSlotFile {
   }
 
   #load(): void {
-    const file = this.#files.open(this.#path, 'write')
+    const file = this.#files.open(this.#path, 'write', 'control')
     loaded.fill(0, file.read(loaded, 0))
     const [first, second] = loadedSlots
     const newestFirst = int64At(first, 4) >= int64At(second, 4) ? [first, second] : [second, first]

@@ -1,5 +1,5 @@
 /** Small files that are read and replaced as a whole. */
-import type { Disk, File } from '../../io/world.ts'
+import type { Disk, File, WritePurpose } from '../../io/world.ts'
 import type { FilePool } from './file-pool.ts'
 import { temporarySuffix } from './names.ts'
 
@@ -38,7 +38,7 @@ export function readExistingFile(options: Files, path: string): Buffer {
 
 /** Writes `content` at the start of the file, without a sync. The file is created if necessary. @throws Faulted */
 export function overwriteFile({ files }: Files, path: string, content: readonly Buffer[]): void {
-  const file = files.open(path, 'create')
+  const file = files.open(path, 'create', 'control')
   try {
     file.write(content, 0)
   } finally {
@@ -56,10 +56,11 @@ export async function replaceWholeFile(
   { disk, files }: Files,
   path: string,
   content: readonly Buffer[] | ((file: File) => Promise<void>),
+  purpose: WritePurpose = 'control',
 ): Promise<void> {
   const temporary = `${path}${temporarySuffix}`
   disk.remove(temporary)
-  const file = files.open(temporary, 'create')
+  const file = files.open(temporary, 'create', purpose)
   try {
     if (typeof content === 'function') await content(file)
     else file.write(content, 0)
@@ -67,5 +68,5 @@ export async function replaceWholeFile(
   } finally {
     file.close()
   }
-  disk.rename(temporary, path)
+  disk.rename(temporary, path, purpose)
 }

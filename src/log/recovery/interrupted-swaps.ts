@@ -23,7 +23,7 @@ export async function completeSwaps(
       }
     }
     await disk.syncFolder(directory)
-    disk.rename(`${directory}/${name}`, names.segmentPath(directory, swap.baseOffset))
+    disk.rename(`${directory}/${name}`, names.segmentPath(directory, swap.baseOffset), 'control')
   }
   return disk.list(directory)
 }

@@ -150,12 +150,12 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
 }
 
 /** Lists the log's directory, which it creates if necessary. @throws Faulted */
-function listOrCreate({ disk, directory }: LogContext): string[] {
+function listOrCreate({ disk, directory, purpose }: LogContext): string[] {
   try {
     return disk.list(directory)
   } catch (error) {
     if (!(error instanceof Faulted)) throw error
-    disk.mkdir(directory)
+    disk.mkdir(directory, purpose)
     return disk.list(directory)
   }
 }
@@ -295,7 +295,7 @@ function setAside({ disk, directory, onEvent }: LogContext, baseOffset: number, 
     baseOffset,
     endOffset: end,
   })
-  disk.rename(path, `${path}${names.setAsideSuffix}`)
+  disk.rename(path, `${path}${names.setAsideSuffix}`, 'control')
   disk.remove(names.segmentPath(directory, baseOffset, 'index'))
 }
 

@@ -246,7 +246,7 @@ class Salvage {
     const { to: offset, lastCrc, path } = run
     const position = this.#wasControlLogComplete ? controlEntries.positionOf(offset) : null
     const endPositionMax = next?.path === path ? next.position : Infinity
-    const file = this.#options.files.open(path, 'write')
+    const file = this.#options.files.open(path, 'write', 'control')
     let end = run.endPosition
     try {
       for (const chunk of continuationOf(
@@ -281,7 +281,7 @@ class Salvage {
     }
     const [first] = runs
     if (first?.position !== 0) return this.#setAside(baseOffset)
-    const file = files.open(path, 'write')
+    const file = files.open(path, 'write', 'control')
     try {
       if (first.endPosition < file.size()) {
         if (isCorrupt) await this.#copy(path, first.endPosition, file.size(), this.#asidePath(baseOffset))
@@ -376,7 +376,7 @@ class Salvage {
         offset = next
       }
       this.#removeIndex(segmentBase)
-      await replaceWholeFile(this.#options, this.#path(segmentBase), batches.splice(0))
+      await replaceWholeFile(this.#options, this.#path(segmentBase), batches.splice(0), 'rewrite')
     }
   }
 
@@ -414,16 +414,21 @@ class Salvage {
   async #copy(path: string, from: number, to: number, target: string): Promise<void> {
     const source = this.#options.files.open(path, 'read')
     const chunk = Buffer.allocUnsafe(copyBytes)
-    await replaceWholeFile(this.#options, target, async (copy) => {
-      for (let at = from, got = 1; at < to && got > 0; at += got) {
-        got = await source.readAsync(chunk.subarray(0, Math.min(copyBytes, to - at)), at)
-        copy.write([chunk.subarray(0, got)], at - from)
-      }
-    }).finally(() => source.close())
+    await replaceWholeFile(
+      this.#options,
+      target,
+      async (copy) => {
+        for (let at = from, got = 1; at < to && got > 0; at += got) {
+          got = await source.readAsync(chunk.subarray(0, Math.min(copyBytes, to - at)), at)
+          copy.write([chunk.subarray(0, got)], at - from)
+        }
+      },
+      'rewrite',
+    ).finally(() => source.close())
   }
 
   #setAside(baseOffset: number): void {
-    this.#options.disk.rename(this.#path(baseOffset), this.#asidePath(baseOffset))
+    this.#options.disk.rename(this.#path(baseOffset), this.#asidePath(baseOffset), 'control')
     this.#removeIndex(baseOffset)
   }
 

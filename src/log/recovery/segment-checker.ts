@@ -228,7 +228,11 @@ export class SegmentChecker {
     const { files, fileNames } = this.#options
     if (!fileNames.includes(offsetName(baseOffset, segmentSuffixes.index))) return null
     const file = files.open(this.#path(baseOffset), 'read')
-    const index = new SegmentIndex(files.open(this.#path(baseOffset, 'index'), 'create'), baseOffset, false)
+    const index = new SegmentIndex(
+      files.open(this.#path(baseOffset, 'index'), 'create', 'control'),
+      baseOffset,
+      false,
+    )
     let checked: CheckedSegment | null = null
     try {
       checked = await check(file, index)

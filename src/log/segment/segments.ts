@@ -48,14 +48,14 @@ export class Segments implements SegmentStore, IndexOwner {
   }
 
   openBatches(baseOffset: number): File {
-    return this.#context.files.open(this.path(baseOffset, 'batches'), 'create')
+    return this.#context.files.open(this.path(baseOffset, 'batches'), 'create', this.#context.purpose)
   }
 
   openIndex(baseOffset: number, isNew: boolean): SegmentIndex {
     const { disk, files } = this.#context
     const path = this.path(baseOffset, 'index')
     if (isNew) disk.remove(path)
-    return new SegmentIndex(files.open(path, 'create'), baseOffset, isNew).ownedBy(this)
+    return new SegmentIndex(files.open(path, 'create', 'control'), baseOffset, isNew).ownedBy(this)
   }
 
   indexRebuilt({ baseOffset, file }: Segment, why: string): void {

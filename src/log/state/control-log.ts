@@ -52,7 +52,7 @@ export class ControlLog {
   ) {
     this.#options = options
     this.#path = `${options.directory}/${journalName}`
-    this.#file = options.files.open(this.#path, 'create')
+    this.#file = options.files.open(this.#path, 'create', 'control')
     this.controlEntries = controlEntries
     this.#bytes = bytes
     this.#isDirty = bytes > 0 // a crash may have come between the write and the sync
@@ -249,15 +249,15 @@ export class ControlLog {
   #createTemporary(): File {
     const path = `${this.#path}${temporarySuffix}`
     this.#options.disk.remove(path)
-    return this.#options.files.open(path, 'create')
+    return this.#options.files.open(path, 'create', 'control')
   }
 
   #replaceFile(file: File, bytes: number): void {
     const { disk, files } = this.#options
     file.close()
     this.#file.close()
-    disk.rename(file.path, this.#path)
-    this.#file = files.open(this.#path, 'write')
+    disk.rename(file.path, this.#path, 'control')
+    this.#file = files.open(this.#path, 'write', 'control')
     this.#bytes = bytes
   }
 

@@ -54,7 +54,7 @@ export class ImageFiles implements Images {
   async #write(offset: number, epoch: number, image: Buffer): Promise<void> {
     const { disk, directory } = this.#options
     const id = { offset, epoch }
-    await replaceWholeFile(this.#options, this.#path(id), [headerOf(id, image, version), image])
+    await replaceWholeFile(this.#options, this.#path(id), [headerOf(id, image, version), image], 'rewrite')
     await disk.syncFolder(directory)
     for (const other of this.#list())
       if (compare(other, id) < 0) disk.remove(this.#path(other), { isGarbage: true })
@@ -70,7 +70,7 @@ export class ImageFiles implements Images {
       const image = this.#read(id)
       if (image !== null) return { ...id, image }
       const path = this.#path(id)
-      disk.rename(path, `${path}.damaged`)
+      disk.rename(path, `${path}.damaged`, 'control')
       onEvent({
         level: 'error',
         event: 'log.image.damaged',

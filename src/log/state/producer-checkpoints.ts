@@ -52,7 +52,7 @@ export class ProducerCheckpoints {
     const interval = (settings().recoveryPointBytes ?? Infinity) * Math.max(1, states / statesPerInterval)
     return (
       Math.min(this.bytes, segments.active?.bytes ?? 0) >= interval * shares[kind] &&
-      (space?.spareBytes ?? Infinity) >= interval
+      (space?.allowance('optional') ?? Infinity) >= interval
     )
   }
 

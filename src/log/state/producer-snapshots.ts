@@ -23,12 +23,12 @@
 
 import { Malformed, Reader } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
-import { OutOfResources } from '../../base/errors.ts'
+import { isDiskFull, OutOfResources } from '../../base/errors.ts'
 import { Writer } from '../../base/writer.ts'
 import type { File, RemoveOptions } from '../../io/world.ts'
 import { offsetsIn, snapshotPath, snapshotSuffix, temporarySuffix } from '../files/names.ts'
 import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
-import type { LogFiles } from '../log-context.ts'
+import type { LogContext, LogFiles } from '../log-context.ts'
 import type { ControlEntries } from './control-entries.ts'
 import type { ProducerEntry, SequencedBatch } from './producers.ts'
 import { entriesBelow } from './producers.ts'
@@ -55,8 +55,10 @@ export interface TransactionSummary {
   readonly firstOpen: number
 }
 
+type SnapshotFiles = LogFiles & Pick<LogContext, 'space'>
+
 export class ProducerSnapshots {
-  readonly #log: LogFiles
+  readonly #log: SnapshotFiles
   readonly #transactions: Transactions
   /** A cache of the summary that `transactionsAbove` has read last. */
   #summary: TransactionSummary | null = null
@@ -71,7 +73,7 @@ export class ProducerSnapshots {
   /** Rises whenever a file is written or deleted. */
   revision = 0
 
-  constructor(log: LogFiles, transactions: Transactions, names: readonly string[], base: number) {
+  constructor(log: SnapshotFiles, transactions: Transactions, names: readonly string[], base: number) {
     this.#log = log
     this.#transactions = transactions
     this.#offsets = offsetsIn(names, snapshotSuffix)
@@ -193,7 +195,7 @@ export class ProducerSnapshots {
     const above = this.#offsets.findIndex((other) => other > offset)
     this.#offsets.splice(above < 0 ? this.#offsets.length : above, 0, offset)
     try {
-      this.#write(offset, encodeSnapshot(snapshot))
+      this.#create(offset, encodeSnapshot(snapshot))
     } catch (error) {
       if (error instanceof OutOfResources) this.#remove(offset)
       throw error
@@ -310,9 +312,23 @@ export class ProducerSnapshots {
     return this.#offsets.findLast((candidate) => candidate <= offset)
   }
 
+  /** A log's last segment can be deleted only after this write, so it has to work where no block can be allocated. */
+  #create(offset: number, pieces: readonly Buffer[]): void {
+    try {
+      this.#write(offset, pieces)
+    } catch (error) {
+      if (!isDiskFull(error)) throw error
+      const { files, space } = this.#log
+      const path = this.#path(offset)
+      this.#unsynced.get(offset)?.close()
+      if (space?.createFromReserve(path, pieces) !== true) throw error
+      this.#unsynced.set(offset, files.open(path, 'write'))
+    }
+  }
+
   #write(offset: number, pieces: readonly Buffer[]): void {
     this.#changed()
-    const file = this.#log.files.open(this.#path(offset), 'create')
+    const file = this.#log.files.open(this.#path(offset), 'create', 'control')
     this.#unsynced.get(offset)?.close()
     this.#unsynced.set(offset, file)
     file.write(pieces, 0)

@@ -215,8 +215,11 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   }
   /** Whether the disk has space for the next write and all unflushed batches. A write waits until this is true. */
   get hasDiskSpace(): boolean {
-    const { directory, space } = this.#parts.context
-    return space?.allowsAppend(directory, this.#next.bytes + (this.#flusher?.unflushedBytes ?? 0)) !== false
+    const { purpose, space } = this.#parts.context
+    return (
+      space === undefined ||
+      space.allowance(purpose) >= this.#next.bytes + (this.#flusher?.unflushedBytes ?? 0)
+    )
   }
   get hasSeveralBatches(): boolean {
     return this.#next.batches.length > 1
@@ -419,7 +422,8 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   #flushOnLoop(flush: Flush): void {
     const { context, durability } = this.#parts
     // Preallocation only speeds up syncs of the segment, so skip it while the write-ahead log provides durability.
-    const spareBytes = durability.walTail?.isInUse === true ? 0 : (context.space?.spareBytes ?? Infinity)
+    const spareBytes =
+      durability.walTail?.isInUse === true ? 0 : (context.space?.allowance('optional') ?? Infinity)
     try {
       const zeros = flush.segment.flush(Math.min(context.settings().preallocatedBytesMax, spareBytes))
       context.space?.take(zeros)

@@ -113,7 +113,7 @@ export class WalFiles {
 
   #capacityOf({ holders }: WalFile, { fileBytes, space }: WalGrowth): number {
     const wanted = Math.min(growthMax * fileBytes, (fileBytes * holders.size) / logsPerFile)
-    return Math.max(fileBytes, Math.min(wanted, (space?.spareBytes ?? Infinity) / filesMax))
+    return Math.max(fileBytes, Math.min(wanted, (space?.allowance('optional') ?? Infinity) / filesMax))
   }
 
   /**
@@ -126,7 +126,8 @@ export class WalFiles {
     if (isDue) this.#startCheckpoint()
     await this.#freeUnheld()
     const spare = this.#spare
-    const hasSpace = Math.min(space?.spareBytes ?? Infinity, disk.freeBytes(dataDir)) >= filesMax * fileBytes
+    const hasSpace =
+      Math.min(space?.allowance('optional') ?? Infinity, disk.freeBytes(dataDir)) >= filesMax * fileBytes
     if (spare === null && (this.#inUse.length >= filesMax || !hasSpace)) return null
 
     const name = { generation: this.#nextGeneration++, id: newFileId(random) }

@@ -151,7 +151,7 @@ export class WriteAheadLog {
    * On a nearly full disk, also deletes the write-ahead log's files instead of keeping them for reuse.
    */
   async checkpointIfIdle(): Promise<void> {
-    if (this.#options.space?.spareBytes === 0) this.erase(Infinity)
+    if (this.#options.space?.allowance('optional') === 0) this.erase(Infinity)
     const isIdle = this.#running === null && this.#seenRounds === this.#metrics.rounds
     this.#seenRounds = this.#metrics.rounds
     if (isIdle) await this.#options.files.checkpoint()

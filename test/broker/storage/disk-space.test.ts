@@ -5,19 +5,15 @@
 import { deflateRawSync } from 'node:zlib'
 import t from 'tap'
 import { Faulted, isDiskFull } from '../../../src/base/errors.ts'
-import { clusterLogName, logKindOfDirectory } from '../../../src/broker/partitions/internal-topics.ts'
-import { DiskSpace, type DiskSpaceOptions } from '../../../src/broker/storage/disk-space.ts'
+import { DiskSpace } from '../../../src/broker/storage/disk-space.ts'
 import { Reserve } from '../../../src/broker/storage/reserve.ts'
 import { ReserveDisk } from '../../../src/broker/storage/reserve-disk.ts'
+import type { SpaceSettings } from '../../../src/broker/storage/space-plan.ts'
+import type { WritePurpose } from '../../../src/io/world.ts'
 import { type DiskFault, type DiskOperation, SimDisk } from '../../../src/testkit/world/sim-disk.ts'
 import { VirtualClock } from '../../../src/testkit/world/virtual-clock.ts'
 
 const minBytes = 1_600_000
-const topics = ['orders', '__snapshots.orders', '__consumer_offsets']
-const [orders = '', snapshots = '', groups = ''] = topics.map(
-  (_, at) => `partitions/${`${at + 1}`.repeat(36)}-0`,
-)
-const segment = '00000000000000000000.log'
 
 /** One broker's simulated disk. The broker's logs are assumed to hold `storedBytes`. */
 class Scene {
@@ -36,38 +32,39 @@ class Scene {
   space!: DiskSpace
 
   constructor() {
-    for (const directory of [orders, snapshots, groups, `partitions/${clusterLogName}`, 'wal'])
-      this.mount.mkdir(`/data/${directory}`)
+    this.mount.mkdir('/data')
   }
 
-  async start(options: Partial<DiskSpaceOptions> = {}): Promise<this> {
+  async start(settings: Partial<SpaceSettings> = {}): Promise<this> {
     this.space?.stop()
     this.disk.source = this.space = new DiskSpace({
       clock: this.clock,
       disk: this.mount,
       dataDir: '/data',
-      freeBytesMin: minBytes,
-      logKinds: (name) => logKindOfDirectory(name, (id) => topics[Number(id[0]) - 1]),
+      settings: { freeBytesMin: minBytes, reserveBytesMax: Infinity, brokers: 1, ...settings },
       onEvent: ({ event }) => this.events.push(event),
-      ...options,
     })
     this.space.start({
       diskHasSpace: () => {},
       diskLacksSpace: () => {},
-      unwrittenBytes: () => this.unwrittenBytes,
-      stored: () => ({ logs: 1, bytes: this.storedBytes }),
-      isWriteRefused: () => this.isWriteRefused,
+      segmentLimitChanged: () => {},
+      logUsage: () => ({
+        count: 1,
+        bytes: this.storedBytes,
+        unwrittenBytes: this.unwrittenBytes,
+        isStalled: this.isWriteRefused,
+      }),
     })
     await this.clock.advance(100)
     return this
   }
 
   get reserveBytes(): number {
-    return new Reserve(this.mount, '/data', Infinity).bytes
+    return new Reserve(this.mount, '/data').bytes
   }
 
   get isLow(): boolean {
-    return this.space.refusal() !== null
+    return this.space.allowance('records') === 0
   }
 
   /** Fills the disk until `leftBytes` are free, and waits for the next check of the free space. */
@@ -77,8 +74,8 @@ class Scene {
   }
 
   /** Appends to a file until the disk is full. Returns the file's size. */
-  exhaust(path: string): number {
-    const file = this.disk.open(`/data/${path}`, 'create')
+  exhaust(purpose?: WritePurpose): number {
+    const file = this.disk.open(`/data/${purpose}`, 'create', purpose)
     try {
       for (;;) file.write([Buffer.alloc(10_000)], file.size())
     } catch (error) {
@@ -98,7 +95,7 @@ t.test('a disk that cannot report its free space is reported once, and the last 
   t.same(scene.events, ['disk.unknown'])
   t.notOk(scene.isLow)
   scene.space.take(200)
-  t.equal(scene.space.refusal()?.code, 'KAFKA_STORAGE_ERROR', 'appends are still counted')
+  t.ok(scene.isLow, 'appends are still counted')
 })
 
 t.test('records that are accepted and not written yet count as used space', async (t) => {
@@ -138,7 +135,7 @@ t.test('brokers that share a disk divide the reserve and the spare space', async
   const scene = await new Scene().start({ brokers: 4 })
   t.equal(scene.reserveBytes, minBytes / 4)
   await scene.fill(2 * minBytes + 400)
-  t.equal(scene.space.spareBytes, 100)
+  t.equal(scene.space.allowance('optional'), 100)
   scene.space.take(minBytes / 4 + 100)
   t.notOk(scene.isLow)
   scene.space.take(1)
@@ -175,7 +172,7 @@ t.test('the reserve writes different bytes to each file, from the same memory', 
     }
     return file
   }
-  t.ok(new Reserve(mount, '/data', 4 * 65_536).grow(4 * 65_536))
+  t.ok(new Reserve(mount, '/data').grow(4 * 65_536))
   t.equal(memories.size, 1)
   const contents = [0, 1, 2, 3].map((number) => device.bytesOf(`/data/reserve/${number}`).toString('hex'))
   t.equal(new Set(contents).size, 4)
@@ -200,30 +197,20 @@ t.test('each purpose leaves a part of the reserve to those below it', async (t) 
   const scene = await new Scene().start()
   await scene.fill(0)
   t.equal(scene.reserveBytes, minBytes, 'nothing is released before a write needs it')
-  t.equal(scene.space.refusal('upload', 1_000_000), null)
-  t.match(scene.space.refusal('upload', 1_000_001)?.message, 'too little space left for this snapshot')
-  t.ok(scene.space.allowsAppend(`/data/${orders}`, 800_000))
-  t.notOk(scene.space.allowsAppend(`/data/${orders}`, 800_001))
-  t.equal(scene.space.rewriteBytesMax(), 1_400_000)
-  const paths = [
-    'wal/1.wal',
-    `${orders}/${segment}`,
-    `${snapshots}/${segment}`,
-    `${groups}/${segment}`,
-    `${orders}/${segment}.cleaned.tmp`,
-    `partitions/${clusterLogName}/${segment}`,
-    `${orders}/journal`,
-  ]
+  t.equal(scene.space.allowance('upload'), 1_000_000)
+  t.equal(scene.space.allowance('progress'), 800_000)
+  t.equal(scene.space.allowance('rewrite'), 1_400_000)
+  const purposes = [undefined, 'progress', 'snapshot', 'coordinator', 'rewrite', 'control'] as const
   t.same(
-    paths.map((path) => scene.exhaust(path)),
-    [0, 800_000, 400_000, 100_000, 100_000, 100_000, 100_000],
+    purposes.map((purpose) => scene.exhaust(purpose)),
+    [0, 800_000, 400_000, 100_000, 100_000, 200_000],
   )
 })
 
 t.test('the reserve is refilled before records are accepted again, also after a restart', async (t) => {
   const scene = await new Scene().start()
   await scene.fill(0)
-  scene.exhaust(`${orders}/${segment}`)
+  scene.exhaust('progress')
   await scene.start()
   await scene.fill(1.2 * minBytes)
   t.equal(scene.reserveBytes, minBytes)
@@ -240,11 +227,11 @@ t.test(
     let quotaBytes = usedBytes()
     scene.onOperation = ({ growth = 0 }) =>
       growth > 0 && usedBytes() + growth > quotaBytes ? { code: 'EDQUOT' } : undefined
-    scene.disk.open(`/data/${orders}/${segment}`, 'create').write([Buffer.alloc(100_000)], 0)
+    scene.disk.open('/data/segment', 'create', 'progress').write([Buffer.alloc(100_000)], 0)
     await scene.clock.advance(5000)
     t.ok(scene.isLow)
-    t.equal(scene.space.refusal('upload', 500_000), null)
-    t.not(scene.space.refusal('upload', 1_000_000), null)
+    t.ok(scene.space.allowance('upload') >= 500_000)
+    t.ok(scene.space.allowance('upload') < 1_000_000)
     quotaBytes += 1_000_000
     await scene.clock.advance(2000)
     t.same(scene.events, ['disk.low', 'disk.room'])
@@ -256,6 +243,46 @@ t.test('a file system that cannot truncate a file gets whole files of the reserv
   const scene = await new Scene().start()
   await scene.fill(0)
   scene.onOperation = ({ kind }) => (kind === 'truncate' ? { code: 'EDQUOT' } : undefined)
-  t.ok(scene.exhaust(`${orders}/${segment}`) >= 800_000)
+  t.ok(scene.exhaust('progress') >= 800_000)
   t.ok(scene.reserveBytes > 800_000 - 65_536)
+})
+
+t.test('the reserve shrinks after a deletion, and follows the size of the disk', async (t) => {
+  const scene = await new Scene().start({ freeBytesMin: 2 * minBytes })
+  t.equal(scene.reserveBytes, minBytes)
+  scene.mount.totalBytes = () => 20 * minBytes
+  await scene.clock.advance(1100)
+  t.equal(scene.reserveBytes, 1.25 * minBytes)
+  scene.storedBytes = 0
+  await scene.clock.advance(1100)
+  t.equal(scene.reserveBytes, 65_536)
+})
+
+t.test('a file system that keeps freed blocks is reported, and does not drain the reserve', async (t) => {
+  const scene = await new Scene().start()
+  scene.onOperation = ({ growth = 0 }) => (growth > 0 ? { code: 'ENOSPC' } : undefined)
+  scene.exhaust('control')
+  const { reserveBytes } = scene
+  t.ok(reserveBytes > 500_000)
+  for (let retry = 0; retry < 20; retry++) {
+    scene.exhaust('control')
+    await scene.clock.advance(500)
+  }
+  t.equal(scene.reserveBytes, reserveBytes)
+  t.ok(scene.space.createFromReserve('/data/small', [Buffer.from('state')]))
+  t.equal(scene.device.bytesOf('/data/small').toString(), 'state')
+  scene.onOperation = null
+  await scene.clock.advance(2000)
+  t.same(scene.events, ['disk.low', 'disk.withheld', 'disk.room'])
+  t.equal(scene.reserveBytes, minBytes)
+})
+
+t.test('failed attempts to create a file from the reserve cost at most one of its files', async (t) => {
+  for (const refused of ['write', 'rename']) {
+    const scene = await new Scene().start()
+    scene.onOperation = ({ kind }) => (kind === refused ? { code: 'ENOSPC' } : undefined)
+    for (let retry = 0; retry < 5; retry++)
+      t.notOk(scene.space.createFromReserve('/data/small', [Buffer.from('state')]))
+    t.ok(scene.reserveBytes > minBytes - 65_536)
+  }
 })

@@ -2,13 +2,11 @@
 /** Tests that the default segments are small enough for retention and compaction to free space on a full disk. */
 import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
-import { segmentLimitsOf } from '../../../src/broker/storage/segment-limits.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
 import { Node } from '../../support/node.ts'
 
-const mebibyte = 1_048_576
 const capacityBytes = 8_000_000
 const valueBytes = 40_000
 /**
@@ -119,11 +117,11 @@ for (const policy of ['delete', 'compact']) {
   )
 }
 
-t.test('a large disk limits only the segments of compacted topics', async (t) => {
-  t.strictSame(segmentLimitsOf(50e9, 256 * mebibyte), { compacted: 96 * mebibyte, uncompacted: Infinity })
-})
-
-t.test('a tiny reserve does not cause tiny segments', async (t) => {
-  t.equal(segmentLimitsOf(50e9, 40_000).compacted, 16 * mebibyte)
-  t.equal(segmentLimitsOf(64 * mebibyte, 40_000).compacted, mebibyte)
+t.test('an open log gets larger segments when its disk grows', async (t) => {
+  const node = await Node.start(t, { capacityBytes })
+  const topicId = await node.createTopic('large', 1)
+  node.disk.totalBytes = () => 10 * capacityBytes
+  await passSeconds(node)
+  for (let key = 0; key < 25; key++) t.ok(await produce(node, key))
+  t.equal(node.files(new RegExp(`${topicId}-0/.*\\.log$`)).length, 1)
 })

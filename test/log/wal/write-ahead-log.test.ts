@@ -1,6 +1,7 @@
 import t from 'tap'
 import { verify } from '../../../src/log/recovery/verify.ts'
 import { compactionOptions } from '../compaction/keyed-log.ts'
+import { fixedSpace } from '../fixed-space.ts'
 import { LogModel } from '../model.ts'
 import { Store, type StoreOptions } from './fixture.ts'
 
@@ -60,12 +61,7 @@ t.test(
 
 t.test('it is not created on a disk that is nearly full', async (t) => {
   const store = new Store({ partitions: 1 })
-  store.bench.space = {
-    spareBytes: 3 << 20,
-    take: () => {},
-    allowsAppend: () => true,
-    rewriteBytesMax: () => Infinity,
-  }
+  store.bench.space = fixedSpace({ optional: () => 3 << 20 })
   await store.prepare()
   await store.rounds(2)
   t.same(store.walPaths, [])
@@ -119,12 +115,7 @@ t.test(
     /** The size of the first file when it is full, in multiples of `fileBytes`. */
     const growthOf = async (partitions: number, spareBytes = Infinity) => {
       const store = new Store({ partitions, fileBytes })
-      store.bench.space = {
-        spareBytes,
-        take: () => {},
-        allowsAppend: () => true,
-        rewriteBytesMax: () => Infinity,
-      }
+      store.bench.space = fixedSpace({ optional: () => spareBytes })
       await store.prepare()
       await store.rounds(1)
       const [first] = store.walPaths

@@ -91,6 +91,6 @@ export const fullMajorityBugs: readonly Bug[] = [
     caughtBy: /^offset commits on full disks/,
     seed: 0,
     scenario: fullMajority({ full: [1, 2, 3], dead: [] }),
-    edits: [edit('broker/storage/write-purposes', 'coordinator: 3 / 16', 'coordinator: 1')],
+    edits: [edit('broker/storage/space-plan', 'coordinator: 3 / 16', 'coordinator: 1')],
   },
 ]

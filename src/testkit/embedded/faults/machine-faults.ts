@@ -56,7 +56,7 @@ export function limitSpace(
   state: FaultState,
 ): void {
   const limit = {
-    freeBytes: freeBytes ?? Math.max(0, (node.instance?.broker?.space.freeBytesMin ?? 0) - 1),
+    freeBytes: freeBytes ?? Math.max(0, (node.instance?.broker?.space.plan.freeBytesMin ?? 0) - 1),
     exempts: (path: string) =>
       path.startsWith(`${node.dataDir}/partitions/${clusterLogName}/`) && path.endsWith('.log'),
     freezes: (path: string) => path.startsWith(`${node.dataDir}/reserve/`),
