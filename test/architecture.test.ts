@@ -205,6 +205,8 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     // The rules that the command line shares with the console.
     'src/services/http/admin/full-brokers.ts',
     'src/services/http/admin/retention-preview.ts',
+    'src/services/http/admin/space-advice.ts',
+    'src/services/http/admin/space-needs.ts',
     'src/services/http/operations/emptying-obstacle.ts',
     'src/services/http/operations/retention-holds.ts',
     'src/services/http/records/field-filter.ts',
@@ -451,6 +453,7 @@ const readOnlyViews = [
   'src/broker/readiness/readiness.ts',
   'src/broker/share/share-metrics.ts',
   'src/broker/snapshots/snapshot-log-start.ts',
+  'src/broker/storage/space-plan.ts',
   'src/log/wal/wal-metrics.ts',
   'src/machines/security/authorizer.ts',
   'src/remote/remote-metrics.ts',

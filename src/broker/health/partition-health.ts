@@ -6,6 +6,7 @@
 import type { BrokerEvent, EventName } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
+import { hasMachine } from '../partitions/internal-topics.ts'
 import { countSpace, hasProblem, type PartitionProblem, partitionProblems } from './partition-problems.ts'
 
 export interface PartitionHealthOptions {
@@ -69,6 +70,7 @@ export class PartitionHealth {
         const replicas = move === undefined ? placement.length : Math.min(move.from.length, move.to.length)
         const { full, inSyncWithSpace } = countSpace({ replicas: placement, inSync: isr }, isOutOfSpace)
         const counts = {
+          hasMachine: hasMachine(topic.name),
           hasLeader: leaderId >= 0,
           inSync: isr.length,
           replicas,

@@ -4,6 +4,8 @@ export const partitionProblems = ['leaderless', 'underReplicated', 'underMinInSy
 export type PartitionProblem = (typeof partitionProblems)[number]
 
 export interface ReplicaCounts {
+  /** Whether it is a coordinator's partition, which is written even on full disks. */
+  readonly hasMachine: boolean
   readonly hasLeader: boolean
   readonly inSync: number
   /** The expected number of replicas. During a reassignment, it is the smaller of the old and the new number. */
@@ -27,10 +29,11 @@ export function countSpace(
 
 /** Whether the partition has `problem`. A leaderless one has no other, as only a leader knows who is in sync. */
 export function hasProblem(
-  { hasLeader, inSync, replicas, minInSync, full, inSyncWithSpace }: ReplicaCounts,
+  { hasMachine, hasLeader, inSync, replicas, minInSync, full, inSyncWithSpace }: ReplicaCounts,
   problem: PartitionProblem,
 ): boolean {
   if (problem === 'leaderless') return !hasLeader
-  if (problem === 'withoutSpace') return hasLeader && full > 0 && inSyncWithSpace <= replicas / 2
+  if (problem === 'withoutSpace')
+    return hasLeader && !hasMachine && full > 0 && inSyncWithSpace <= replicas / 2
   return hasLeader && inSync < (problem === 'underReplicated' ? replicas : minInSync)
 }

@@ -242,6 +242,16 @@ export function parsePosition(text: string): Position {
   )
 }
 
+/** A position, or the oldest `percent` of each partition's offsets. */
+export type TrimPosition = Position | { readonly percent: number }
+
+export function parseTrimPosition(text: string): TrimPosition {
+  if (!text.endsWith('%')) return parsePosition(text)
+  const percent = Number.parseFloat(text)
+  if (/^\d+(\.\d+)?%$/.test(text) && percent <= 100) return { percent }
+  throw new InvalidArgumentError('A share must be between 0% and 100%.')
+}
+
 /** Returns milliseconds. A number without a unit is rejected, since it may be meant as seconds or as milliseconds. */
 export function parseDelay(text: string): number {
   const ms = text.trim() === '0' ? 0 : parseDuration(text)

@@ -2,6 +2,7 @@
  * Finds the largest topics on the brokers that are out of disk space. The result contains only the topics that the
  * requesting user is allowed to describe.
  */
+
 import {
   type Admin,
   type Client,
@@ -11,9 +12,11 @@ import {
 } from '../../../../client/client.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { sumOf } from '../../../base/sum.ts'
+import { table } from '../../../config/table.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../../protocol/snapshot-format.ts'
 import type { TopicConfigs } from './retention-preview.ts'
 import { adviseOnDisk, adviseOnSpace, type SpaceAdvice, type TopicOnDisk } from './space-advice.ts'
+import { spaceNeedsOf } from './space-needs.ts'
 
 export interface FullBroker {
   readonly nodeId: number
@@ -43,27 +46,48 @@ export async function describeFullBrokers(
 ): Promise<FullBroker[]> {
   if (nodeIds.length === 0) return []
   const admin = client.admin({ timeoutMs })
-  const listed = await orNull(admin.listTopics({ internal: true }))
+  const listed = await nullIfRefused(admin.listTopics({ internal: true }))
   const visible = new Map(listed?.map((topic) => [topic.name, topic]))
   const describe = async (nodeId: number): Promise<FullBroker> => {
-    const [disk] = (await orNull(admin.describeLogDirs([nodeId]))) ?? []
-    if (disk === undefined) return { nodeId, otherBytes: null, logBytes: null, firstStep: null, topics: [] }
-    const topics = largestTopics(disk, visible).map(async ({ topic, bytes, partition }) => ({
-      name: topic.name,
-      bytes,
-      ...adviseOnSpace(await inspect(client, admin, topic, partition), clusterFlags),
-    }))
-    const logBytes = sumOf(disk.partitions, ({ bytes }) => bytes)
-    const otherBytes = Math.max(0, disk.totalBytes - disk.usableBytes - logBytes)
-    const firstStep = adviseOnDisk({
-      totalBytes: disk.totalBytes,
-      freeBytes: disk.usableBytes,
-      logBytes,
-      otherBytes,
-    })
+    const disk = await inspectDisk(admin, nodeId)
+    if (disk === null) return { nodeId, otherBytes: null, logBytes: null, firstStep: null, topics: [] }
+    const { logDir, contents, needs } = disk
+    const topics = largestTopics(logDir, visible).map(
+      async ({ topic, bytes, partition, partitionBytes }) => ({
+        name: topic.name,
+        bytes,
+        ...adviseOnSpace(
+          { ...(await inspect(client, admin, topic, partition)), partitionBytes, needs },
+          clusterFlags,
+        ),
+      }),
+    )
+    const { logBytes, otherBytes } = contents
+    const firstStep = adviseOnDisk(contents)
     return { nodeId, otherBytes, logBytes, firstStep, topics: await Promise.all(topics) }
   }
   return await Promise.all(nodeIds.map(describe))
+}
+
+/** Returns what a broker's disk holds and needs; null if the broker does not say. */
+export async function inspectDisk(admin: Admin, nodeId: number) {
+  const minimumName = 'lograft.disk.free.bytes.min'
+  const [logDirs, configs] = await Promise.all([
+    nullIfRefused(admin.describeLogDirs([nodeId])),
+    nullIfRefused(admin.describeConfigs({ type: 'broker', name: `${nodeId}` }, [minimumName])),
+  ])
+  const logDir = logDirs?.[0]
+  if (logDir === undefined) return null
+  const { totalBytes, usableBytes: freeBytes } = logDir
+  const logBytes = sumOf(logDir.partitions, ({ bytes }) => bytes)
+  const contents = {
+    totalBytes,
+    freeBytes,
+    logBytes,
+    otherBytes: Math.max(0, totalBytes - freeBytes - logBytes),
+  }
+  const minimum = Number(configs?.[0]?.value ?? table[minimumName].default)
+  return { logDir, contents, needs: spaceNeedsOf(contents, minimum) }
 }
 
 /** Returns the largest topics in a log directory, each with the index of its largest partition. */
@@ -73,7 +97,10 @@ function largestTopics({ partitions }: LogDir, visible: ReadonlyMap<string, Topi
     .flatMap(([name, replicas]) => {
       const topic = visible.get(name)
       const partition = replicas[0]?.partition ?? 0
-      return topic === undefined ? [] : { topic, partition, bytes: sumOf(replicas, ({ bytes }) => bytes) }
+      const partitionBytes = replicas.map(({ bytes }) => bytes)
+      return topic === undefined
+        ? []
+        : { topic, partition, partitionBytes, bytes: sumOf(replicas, ({ bytes }) => bytes) }
     })
     .sort((a, b) => b.bytes - a.bytes)
     .slice(0, topicsMax)
@@ -84,24 +111,24 @@ async function inspect(
   admin: Admin,
   { name, isInternal }: TopicMetadata,
   partition: number,
-): Promise<TopicOnDisk> {
+): Promise<Omit<TopicOnDisk, 'partitionBytes' | 'needs'>> {
   const snapshotsOf = isSnapshotsTopic(name) ? topicOfSnapshots(name) : null
   const [entries, described] = await Promise.all([
-    orNull(admin.describeConfigs({ type: 'topic', name: snapshotsOf ?? name })),
-    isInternal ? null : orNull(admin.describeRetention([{ topic: name, partition }])),
+    nullIfRefused(admin.describeConfigs({ type: 'topic', name: snapshotsOf ?? name })),
+    isInternal ? null : nullIfRefused(admin.describeRetention([{ topic: name, partition }])),
   ])
   const configs: TopicConfigs | null =
     entries && Object.fromEntries(entries.map((entry) => [entry.name, entry.value ?? '']))
   const snapshots =
     !isInternal && configs?.['cleanup.policy'] === 'snapshot'
-      ? await orNull(client.snapshots.list(name, { partitions: [partition], timeoutMs }))
+      ? await nullIfRefused(client.snapshots.list(name, { partitions: [partition], timeoutMs }))
       : null
   const snapshotOffset = snapshots?.at(-1)?.offset ?? null
   return { name, isInternal, snapshotsOf, configs, largest: described?.[0] ?? null, snapshotOffset }
 }
 
 /** Resolves with null if a request is refused or gets no response. */
-async function orNull<Result>(response: Promise<Result>): Promise<Result | null> {
+export async function nullIfRefused<Result>(response: Promise<Result>): Promise<Result | null> {
   try {
     return await response
   } catch (error) {

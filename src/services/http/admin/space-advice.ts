@@ -1,13 +1,26 @@
 /** Decides which command frees the disk space of a topic. `cluster status` and the console show the result. */
-import type { PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
+import type { PartitionRetention } from '../../../../client/client.ts'
 import { sumOf } from '../../../base/sum.ts'
 import { listItems } from '../../../config/values.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import { pinnedGroups, type TopicConfigs, undoMsOf } from './retention-preview.ts'
+import {
+  bytesToFree,
+  type DiskContents,
+  hasAmpleSpace,
+  localSegments,
+  type SpaceNeeds,
+  sizeLimitFor,
+  sizeOfSegments,
+  trimOffsetFor,
+} from './space-needs.ts'
 
 export interface TopicOnDisk {
   readonly name: string
   readonly isInternal: boolean
+  /** The sizes of its replicas on the broker. */
+  readonly partitionBytes: readonly number[]
+  readonly needs: SpaceNeeds
   /** If this topic stores the snapshots of another topic, the name of that topic; otherwise null. */
   readonly snapshotsOf: string | null
   /**
@@ -48,26 +61,17 @@ const dirtyShareMin = 0.1
 const otherWays = 'Enlarge the disk, or move replicas to other brokers.'
 const restoreLater = 'Restore the old configs afterwards.'
 
-export interface DiskContents {
-  readonly totalBytes: number
-  readonly freeBytes: number
-  readonly logBytes: number
-  readonly otherBytes: number
-}
-
-/**
- * If a broker reports a full disk while more than this fraction is free, the cause must be a quota or lack of inodes.
- */
-const ampleFreeShare = 1 / 8
-
 /**
  * Returns advice for a disk that is full for a reason other than Kafka records, such as a quota or other programs'
  * files. Returns null if the records are the main cause.
  */
-export function adviseOnDisk({ totalBytes, freeBytes, logBytes, otherBytes }: DiskContents): string | null {
-  if (freeBytes > totalBytes * ampleFreeShare)
+export function adviseOnDisk(disk: DiskContents): string | null {
+  if (hasAmpleSpace(disk))
     return 'The file system refuses writes although it has free space. Check its quota and its inodes first.'
-  if (otherBytes <= logBytes) return null
+  // A broker stops at its minimum, so a disk without a free byte was filled by something else.
+  if (disk.freeBytes === 0)
+    return 'Other files have taken the last free space. Remove those of other programs or enlarge the disk first: if root has used its reserved blocks (5% of ext4 by default), deletions refill those before the broker gains any space, and only whole segments can be deleted.'
+  if (disk.otherBytes <= disk.logBytes) return null
   return 'Other files take more space than the topics. Remove those of other programs or enlarge the disk first: the commands below act on all brokers, and may not free enough.'
 }
 
@@ -88,7 +92,7 @@ export function adviseOnSpace(topic: TopicOnDisk, clusterFlags: readonly string[
 }
 
 function shellWord(word: string): string {
-  return /^\w[\w.,:/=@-]*$|^[-./][\w.,:/=@-]*$/.test(word)
+  return /^\w[\w.,:/=@%-]*$|^[-./][\w.,:/=@-]*$/.test(word)
     ? word
     : `'${word.replaceAll("'", String.raw`'\''`)}'`
 }
@@ -113,33 +117,56 @@ function remedyOf(topic: TopicOnDisk): Remedy {
         'An open transaction keeps its records. This lists the transactions; `lograft transaction abort` ends one.',
     }
   if (configs['remote.storage.enable'] === 'true') return forTiered(name, configs, largest)
-  if (configs['lograft.queue'] === 'true') return forQueue(name, largest)
+  if (configs['lograft.queue'] === 'true') return forQueue(topic, largest)
   const policies = listItems(configs['cleanup.policy'] ?? '')
   if (policies.includes('snapshot')) return forSnapshotted(topic, configs, largest)
   if (policies.includes('compact') && dirtyShareOf(largest) >= dirtyShareMin)
     return byCompaction(name, configs)
-  if (policies.includes('delete')) return byDeletion(name, largest)
-  if (!policies.includes('compact')) return byEmptying(name)
+  if (policies.includes('delete'))
+    return tooSmall(topic) ?? bySizeLimit(topic, largest) ?? byTrimming(topic, largest)
+  if (!policies.includes('compact')) return tooSmall(topic) ?? byTrimming(topic, largest)
   return none(`It is compacted already, so any deletion would lose the latest values of keys. ${otherWays}`)
 }
 
-function byDeletion(name: string, largest: PartitionRetention): Remedy {
-  const limit = halvingLimitOf(largest)
-  if (limit === null) return byEmptying(name)
+const topicBytesOf = ({ partitionBytes }: TopicOnDisk): number => sumOf(partitionBytes, (bytes) => bytes)
+
+function tooSmall(topic: TopicOnDisk): Remedy | null {
+  const missingBytes = Math.ceil(topic.needs.missingBytes)
+  if (topicBytesOf(topic) >= missingBytes) return null
+  return none(`It is too small to help by itself: the broker needs at least ${missingBytes} more bytes.`)
+}
+
+/** Returns null if the segments are so large that retention might delete twice as much as is needed. */
+function bySizeLimit(topic: TopicOnDisk, largest: PartitionRetention): Remedy | null {
+  const segments = localSegments(largest)
+  const segmentBytes = segments.reduce((most, { bytes }) => Math.max(most, bytes), 0)
+  const keptBytes = sizeLimitFor(topic.partitionBytes, bytesToFree(topic.needs, topicBytesOf(topic)))
+  if (segmentBytes > Math.min(keptBytes / 2, sizeOfSegments(segments) - keptBytes)) return null
   const delay = largest.outlook?.isPrompt === true ? '' : ', at the next retention check'
   return alter(
-    name,
-    { 'retention.bytes': limit },
-    `Deletes the oldest records of every partition above that size${delay}. That is about half of the largest partition on this broker, and can be more of those on others. ${restoreLater}`,
+    topic.name,
+    // Retention keeps up to a segment more than its limit.
+    { 'retention.bytes': roundDown(keptBytes - segmentBytes, 3) },
+    `Deletes the oldest records of every partition above that size${delay}, also on other brokers. ${restoreLater}`,
   )
 }
 
-function byEmptying(name: string): Remedy {
+function byTrimming(topic: TopicOnDisk, largest: PartitionRetention, warning = ''): Remedy {
+  const { name, needs } = topic
+  const { logStart, highWatermark } = largest
+  const bytes = topicBytesOf(topic)
+  const offset = trimOffsetFor(largest, bytesToFree(needs, bytes) / bytes, needs.copyBytesMax)
+  const percent = Math.ceil((100 * (offset - logStart)) / (highWatermark - logStart))
+  if (percent < 100)
+    return {
+      words: ['topic', 'trim', '--before', `${percent}%`],
+      topic: name,
+      explanation: `Deletes the oldest ${percent}% of the records of every partition.${warning}`,
+    }
   return {
     words: ['topic', 'empty'],
     topic: name,
-    explanation:
-      'Deletes all records of all partitions. To keep the newest records, use `lograft topic trim` instead.',
+    explanation: `Deletes all records of all partitions, because a trim would free too little.${warning}`,
   }
 }
 
@@ -156,19 +183,15 @@ function byCompaction(name: string, configs: TopicConfigs): Remedy {
   )
 }
 
-function forQueue(name: string, largest: PartitionRetention): Remedy {
+function forQueue(topic: TopicOnDisk, largest: PartitionRetention): Remedy {
   if (localSegments(largest)[0]?.holdAtExpiry !== 'unfinished jobs')
     return alter(
-      name,
+      topic.name,
       { 'retention.ms': shortMs },
       `Deletes finished jobs, and keeps all others. ${restoreLater}`,
     )
-  return {
-    words: ['topic', 'empty'],
-    topic: name,
-    explanation:
-      'The oldest segment has unfinished jobs, and this gives up all jobs. To keep them, let workers finish them first.',
-  }
+  const warning = ' This gives up unfinished jobs. To keep them, let workers finish them first.'
+  return tooSmall(topic) ?? byTrimming(topic, largest, warning)
 }
 
 function forTiered(name: string, configs: TopicConfigs, largest: PartitionRetention): Remedy {
@@ -253,7 +276,7 @@ function undoWarning(configs: TopicConfigs): string {
  */
 function halvingLimitOf(partition: PartitionRetention): number | null {
   const segments = localSegments(partition)
-  const half = bytesOf(segments) / 2
+  const half = sizeOfSegments(segments) / 2
   let rest = 2 * half
   let limit = rest
   for (const { bytes } of segments) {
@@ -261,20 +284,21 @@ function halvingLimitOf(partition: PartitionRetention): number | null {
     if (Math.abs(rest - half) < Math.abs(limit - half)) limit = rest
   }
   if (limit === 0 || Math.abs(limit - half) > half / 2) return null
-  // Round down to two significant digits, which are easier to read.
-  return limit - (limit % 10 ** Math.max(0, String(limit).length - 2))
+  return roundDown(limit)
+}
+
+/** Keeps the leading digits of a size, which is then easier to read. */
+function roundDown(bytes: number, digits = 2): number {
+  return bytes - (bytes % 10 ** Math.max(0, String(bytes).length - digits))
 }
 
 function dirtyShareOf(partition: PartitionRetention): number {
   const segments = localSegments(partition)
-  return bytesOf(segments.filter(({ compaction }) => compaction !== 'compacted')) / (bytesOf(segments) || 1)
+  return (
+    sizeOfSegments(segments.filter(({ compaction }) => compaction !== 'compacted')) /
+    (sizeOfSegments(segments) || 1)
+  )
 }
-
-function localSegments({ segments }: PartitionRetention): SegmentRetention[] {
-  return segments.filter(({ tier, bytes }) => tier !== 'remote' && bytes > 0)
-}
-
-const bytesOf = (segments: readonly SegmentRetention[]): number => sumOf(segments, ({ bytes }) => bytes)
 
 function alter(
   topic: string,

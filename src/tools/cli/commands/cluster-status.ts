@@ -24,6 +24,7 @@ import {
 import { sharingHost } from '../../../base/hosts.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { countSpace, hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
+import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
 import { copyLines, describeCopies } from '../copies.ts'
 import { CommandError } from '../errors.ts'
 import { findFailingUploads, printFailingUploads } from '../failing-uploads.ts'
@@ -179,6 +180,7 @@ function toStatus({
   const having = (problem: PartitionProblem) =>
     partitions.filter(({ topic, partition, leader, replicas, inSync }) => {
       const counts = {
+        hasMachine: hasMachine(topic),
         hasLeader: leader !== null,
         inSync: inSync.length,
         replicas: replicas.length - (moving.get(`${topic}-${partition}`) ?? 0),

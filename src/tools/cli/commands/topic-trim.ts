@@ -6,8 +6,10 @@ import { emptyingObstacle } from '../../../services/http/operations/emptying-obs
 import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { findIncompleteEnds } from '../incomplete-ends.ts'
+import type { TrimPosition } from '../option-values.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClientOptions } from '../with-client.ts'
+import { fullBrokersOf, warnIfStillFull, warnOfLargeSegments } from './topic-trim-space.ts'
 
 interface TrimFlags extends ClientFlags, ConfirmFlags {
   readonly partition?: readonly number[]
@@ -21,7 +23,10 @@ interface Trim extends TopicPartition {
   readonly end: number
 }
 
-export function runTopicTrim(topic: string, before: Position, flags: TrimFlags): Promise<void> {
+/** The warnings about full disks are optional, so a missing controller must not hold up the deletion. */
+const adviceTimeoutMs = 1500
+
+export function runTopicTrim(topic: string, before: TrimPosition, flags: TrimFlags): Promise<void> {
   return withClientOptions(flags, async (options) => {
     const cluster = new Cluster(settingsOf(options))
     try {
@@ -32,7 +37,12 @@ export function runTopicTrim(topic: string, before: Position, flags: TrimFlags):
   })
 }
 
-async function trimTopic(cluster: Cluster, topic: string, before: Position, flags: TrimFlags): Promise<void> {
+async function trimTopic(
+  cluster: Cluster,
+  topic: string,
+  before: TrimPosition,
+  flags: TrimFlags,
+): Promise<void> {
   const admin = new Admin(cluster)
   const [described] = await admin.describeTopics([topic])
   const obstacle =
@@ -46,6 +56,11 @@ async function trimTopic(cluster: Cluster, topic: string, before: Position, flag
   const partitions = [...new Set(flags.partition ?? all)].map((partition) => ({ topic, partition }))
   const trims = await planTrims(cluster, partitions, before)
   const moved = trims.filter(({ from, to }) => to > from)
+  const replicasOf = new Map(described?.partitions.map(({ index, replicas }) => [index, replicas]))
+  const placed = moved.map((trim) => ({ ...trim, replicas: replicasOf.get(trim.partition) ?? [] }))
+  const adviser = new Admin(cluster, { timeoutMs: adviceTimeoutMs })
+  const full = await fullBrokersOf(adviser, placed)
+  for (const nodeId of full) await warnOfLargeSegments(adviser, nodeId, placed)
   if (flags.dryRun === true || moved.length === 0) return printTrims(trims, flags)
   if (willAsk(flags)) {
     await printTrims(moved, {})
@@ -55,6 +70,7 @@ async function trimTopic(cluster: Cluster, topic: string, before: Position, flag
   }
   await admin.deleteRecords(moved.map(({ partition, to }) => ({ topic, partition, before: to })))
   await printTrims(trims, flags)
+  if (full.length > 0) await warnIfStillFull(adviser, placed)
 }
 
 /** The policy must be known, because a broker lets DeleteRecords remove records that no snapshot covers. */
@@ -72,7 +88,7 @@ async function policyObstacle(admin: Admin, name: string): Promise<string | null
 export async function planTrims(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-  before: Position,
+  before: TrimPosition,
 ): Promise<Trim[]> {
   const list = async (
     some: readonly TopicPartition[],
@@ -89,8 +105,9 @@ export async function planTrims(
   const starts = await list(partitions, 'beginning')
   const incomplete = await findIncompleteEnds(cluster, partitions, starts)
   const complete = partitions.filter(({ partition }) => !incomplete.has(partition))
+  const isShare = typeof before === 'object' && 'percent' in before
   // In this order, records that arrive meanwhile cannot put the wanted offset above the later two.
-  const wanteds = await list(before === 'end' ? complete : partitions, before)
+  const wanteds = isShare ? null : await list(before === 'end' ? complete : partitions, before)
   const ends = await list(complete, 'end')
   const stables = await list(complete, 'end', 'read_committed')
   return partitions.map(({ topic, partition }) => {
@@ -98,7 +115,9 @@ export async function planTrims(
     const from = starts.get(partition) ?? 0
     const end = known?.highWatermark ?? ends.get(partition) ?? 0
     const stable = known?.lastStableOffset ?? stables.get(partition) ?? 0
-    const asked = wanteds.get(partition) ?? Infinity
+    const asked = isShare
+      ? from + Math.floor(((end - from) * before.percent) / 100)
+      : (wanteds?.get(partition) ?? Infinity)
     if (known !== undefined && asked > end)
       printWarning(
         `partition ${partition} keeps its records from offset ${end}, because its leader does not know yet whether ` +

@@ -131,7 +131,11 @@ Internal topics are refused, as are those with the cleanup policy snapshot, or c
       )
   add('trim')
     .description('Delete the records before an offset or a time.')
-    .requiredOption('--before <POSITION>', positionHelp, values.parsePosition)
+    .requiredOption(
+      '--before <POSITION>',
+      `${positionHelp}; or a share of each partition, such as 25%`,
+      values.parseTrimPosition,
+    )
     .action(async (name, options) => (await load()).runTopicTrim(name, options.before, options))
   add('empty')
     .description('Delete all records, and keep the topic.')

@@ -3,6 +3,7 @@
  * Tests what the HTTP API reports about a broker whose disk is full. The report suggests commands that free space;
  * cluster-status-space.test.ts tests those commands.
  */
+
 import t from 'tap'
 import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
 import {
@@ -10,6 +11,7 @@ import {
   adviseOnSpace,
   type TopicOnDisk,
 } from '../../../../src/services/http/admin/space-advice.ts'
+import { spaceNeedsOf } from '../../../../src/services/http/admin/space-needs.ts'
 import { until } from '../../../support/until.ts'
 import { SecuredBrokers } from '../access/secured.ts'
 
@@ -35,7 +37,7 @@ t.test('a user sees only the topics and configs that they may describe', async (
       nodeId: 1,
       topics: [
         { name: 'named', command: null, explanation: /DescribeConfigs/ },
-        { name: 'open', command: /^lograft topic empty open --bootstrap / },
+        { name: 'open', command: null, explanation: /too small to help/ },
       ],
     },
   ])
@@ -52,6 +54,8 @@ const orders: TopicOnDisk = {
   ...{ name: 'orders', isInternal: false, snapshotsOf: null, snapshotOffset: null },
   configs: { 'cleanup.policy': 'delete' },
   largest,
+  partitionBytes: [400],
+  needs: { missingBytes: 10, wantedBytes: 100, copyBytesMax: 100 },
 }
 
 t.test('the words of a command are quoted for the shell', async (t) => {
@@ -105,19 +109,33 @@ t.test('an explanation names all that its command deletes', async (t) => {
     })
 })
 
-t.test('a size limit is advised only if it removes between a quarter and three quarters', async (t) => {
-  const commandFor = (...sizes: number[]) => {
-    const segments = sizes.map((bytes) => ({ ...segment, bytes }))
-    return adviseOnSpace({ ...orders, largest: { ...largest, segments } }, []).command
+t.test('the advice for a full disk of 40 GB is the smallest deletion that helps', async (t) => {
+  const needs = spaceNeedsOf({ totalBytes: 40e9, freeBytes: 250e6, logBytes: 39e9, otherBytes: 750e6 }, 256e6)
+  const commandFor = (partitions: number, count: number, bytes: number) => {
+    const segments = Array.from({ length: count }, (_, at) => ({
+      ...segment,
+      bytes,
+      baseOffset: 1000 * at,
+      endOffset: 1000 * (at + 1),
+    }))
+    const partitionBytes = Array<number>(partitions).fill(count * bytes)
+    return adviseOnSpace(
+      { ...orders, needs, partitionBytes, largest: { ...largest, highWatermark: 1000 * count, segments } },
+      [],
+    ).command
   }
-  t.equal(commandFor(40, 960), 'lograft topic empty orders')
-  t.equal(commandFor(960, 40), 'lograft topic empty orders')
-  t.equal(commandFor(40, 560, 400), 'lograft topic alter orders --config retention.bytes=400')
+  t.equal(commandFor(1, 390, 100e6), 'lograft topic alter orders --config retention.bytes=38100000000')
+  t.equal(commandFor(48, 8, 100e6), 'lograft topic trim orders --before 3%')
+  t.equal(commandFor(1000, 1, 39e6), 'lograft topic trim orders --before 23%', 'less is not worth a copy')
+  t.equal(commandFor(39, 1, 1e9), 'lograft topic trim orders --before 66%', 'a larger rest cannot be copied')
+  t.equal(commandFor(1, 1, 40e6), 'lograft topic empty orders')
+  t.equal(commandFor(1, 1, 205e3), null)
 })
 
 t.test('other files, a quota and inodes are named before any deletion of records', async (t) => {
   const disk = { totalBytes: 100, freeBytes: 2 }
   t.equal(adviseOnDisk({ ...disk, logBytes: 90, otherBytes: 8 }), null)
   t.match(adviseOnDisk({ ...disk, logBytes: 1, otherBytes: 97 }), /^Other files/)
+  t.match(adviseOnDisk({ ...disk, freeBytes: 0, logBytes: 90, otherBytes: 10 }), /reserved blocks/)
   t.match(adviseOnDisk({ ...disk, freeBytes: 90, logBytes: 2, otherBytes: 8 }), /quota and its inodes/)
 })

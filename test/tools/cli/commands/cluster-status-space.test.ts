@@ -18,7 +18,11 @@ import { until } from '../../../support/until.ts'
 import { commandsFor, executable } from '../executable.ts'
 
 async function start(t: Test) {
-  const cluster = await startCluster({ http: true, tieredStorage: true })
+  const cluster = await startCluster({
+    http: true,
+    tieredStorage: true,
+    settings: { 'lograft.disk.free.bytes.min': 65_536 },
+  })
   const client = new Client({ bootstrap: cluster.bootstrap })
   t.teardown(async () => {
     await client.close()
@@ -34,9 +38,9 @@ async function start(t: Test) {
   return {
     ...{ cluster, client, cwd, run },
     /** Creates a topic with eight records of one key, by default in eight segments. */
-    async fill(name: string, configs: Record<string, string | number> = {}): Promise<void> {
+    async fill(name: string, configs: Record<string, string | number> = {}, bytes = 3000): Promise<void> {
       await client.admin().createTopics([{ name, configs: { 'segment.bytes': 4096, ...configs } }])
-      for (let n = 0; n < 8; n++) await producer.send({ topic: name, key: 'key', value: 'x'.repeat(3000) })
+      for (let n = 0; n < 8; n++) await producer.send({ topic: name, key: 'key', value: 'x'.repeat(bytes) })
     },
     async advice(): Promise<FullBroker['topics']> {
       const [status] = await json('cluster', 'status')
@@ -62,14 +66,16 @@ t.test('topics that are deleted, compacted or tiered', async (t) => {
   const oneSegment = { 'segment.bytes': '1GiB' }
   await fill('--clicks')
   await fill('small', oneSegment)
+  await fill('burst', oneSegment, 10_000)
   await fill('prices', { ...oneSegment, 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '1d' })
   await fill('events', { 'remote.storage.enable': 'true' })
   t.strictSame(await advice(), [], 'a broker with space gets no advice')
   cluster.faults.fillDisk()
   const topics = await advice()
   t.strictSame(commandsOf(topics), {
-    '--clicks': 'lograft topic alter --config retention.bytes=12000 -- --clicks',
+    '--clicks': 'lograft topic alter --config retention.bytes=9210 -- --clicks',
     small: 'lograft topic empty small',
+    burst: 'lograft topic trim burst --before 50%',
     prices:
       'lograft topic alter prices --config max.compaction.lag.ms=10000 --config min.compaction.lag.ms=0',
     events: 'lograft topic alter events --config local.retention.bytes=12000',
@@ -111,7 +117,7 @@ t.test('queues and topics with snapshots', async (t) => {
   const topics = await advice()
   t.strictSame(commandsOf(topics), {
     done: 'lograft topic alter done --config retention.ms=10000',
-    waiting: 'lograft topic empty waiting',
+    waiting: 'lograft topic trim waiting --before 50%',
     ledger: 'lograft snapshot save ledger --partition 0 --offset 8 --file ./ledger-0.snapshot',
     pinned:
       'lograft topic alter pinned --config lograft.snapshot.keep=1 --config lograft.snapshot.pin.groups=',
@@ -121,4 +127,17 @@ t.test('queues and topics with snapshots', async (t) => {
   fault.undo()
   await writeFile(`${cwd}/ledger-0.snapshot`, 'state')
   for (const topic of topics) await follow(topic)
+})
+
+t.test('a trim says when it frees no disk space', async (t) => {
+  const { cluster, fill, run } = await start(t)
+  await fill('large', { 'segment.bytes': '1GiB' }, 50_000)
+  await t.rejects(run('topic', 'trim', 'large', '--before', '101%'), /between 0% and 100%/)
+  t.equal((await run('topic', 'trim', 'large', '--before', '25%', '--dry-run')).stderr, '')
+  cluster.faults.fillDisk()
+  t.match(await run('topic', 'trim', 'large', '--before', '25%'), {
+    code: 0,
+    stdout: /\n0 +0 +2 +8\n/,
+    stderr: /may free no disk space.*about offset 7 frees it\n.*broker 1 is still out of disk space/,
+  })
 })

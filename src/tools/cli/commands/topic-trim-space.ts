@@ -1,0 +1,64 @@
+/** Tells the user of `topic trim` and `topic empty` when the deletion does not help a broker whose disk is full. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Admin, TopicPartition } from '../../../../client/client.ts'
+import { inspectDisk, nullIfRefused } from '../../../services/http/admin/full-brokers.ts'
+import { adviseOnDisk } from '../../../services/http/admin/space-advice.ts'
+import { copyableOffset } from '../../../services/http/admin/space-needs.ts'
+import { printWarning } from '../terminal.ts'
+
+export interface PlacedTrim extends TopicPartition {
+  readonly to: number
+  readonly replicas: readonly number[]
+}
+
+const waitSeconds = 5
+const pollsPerSecond = 4
+
+/** The brokers of these partitions that are out of space; none if the cluster does not say, or the user may not know. */
+export async function fullBrokersOf(admin: Admin, trims: readonly PlacedTrim[]): Promise<number[]> {
+  const { brokers = [] } = (await nullIfRefused(admin.describeBalancer())) ?? {}
+  return brokers
+    .filter(
+      ({ nodeId, isOutOfSpace }) => isOutOfSpace && trims.some(({ replicas }) => replicas.includes(nodeId)),
+    )
+    .map(({ nodeId }) => nodeId)
+}
+
+/** Warns of the trims that end in a segment which the full broker is unlikely to be able to copy. */
+export async function warnOfLargeSegments(
+  admin: Admin,
+  nodeId: number,
+  trims: readonly PlacedTrim[],
+): Promise<void> {
+  const disk = await inspectDisk(admin, nodeId)
+  if (disk === null) return
+  const hosted = trims.filter(({ replicas }) => replicas.includes(nodeId))
+  const asked = hosted.map(({ topic, partition }) => ({ topic, partition }))
+  for (const described of (await nullIfRefused(admin.describeRetention(asked))) ?? []) {
+    const to = hosted.find(({ partition }) => partition === described.partition)?.to ?? 0
+    const offset = copyableOffset(described, to, disk.needs.copyBytesMax)
+    if (offset > to)
+      printWarning(
+        `the segment of partition ${described.partition} at offset ${to} may free no disk space, because broker ${nodeId} ` +
+          `has too little to copy the records that stay. A trim before about offset ${offset} frees it`,
+      )
+  }
+}
+
+/** Gives the brokers time to free the space, and warns of those that stay full. */
+export async function warnIfStillFull(admin: Admin, trims: readonly PlacedTrim[]): Promise<void> {
+  let full = await fullBrokersOf(admin, trims)
+  for (let polls = 0; full.length > 0 && polls < waitSeconds * pollsPerSecond; polls++) {
+    await sleep(1000 / pollsPerSecond)
+    full = await fullBrokersOf(admin, trims)
+  }
+  for (const nodeId of full) {
+    const disk = await inspectDisk(admin, nodeId)
+    const advice =
+      (disk && adviseOnDisk(disk.contents)) ??
+      'If that lasts, `lograft cluster status` says what frees enough.'
+    printWarning(
+      `the records are deleted, but after ${waitSeconds} s broker ${nodeId} is still out of disk space. ${advice}`,
+    )
+  }
+}
