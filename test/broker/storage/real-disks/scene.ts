@@ -1,13 +1,13 @@
 /** Broker processes on small disks, and a producer that remembers which records the brokers have acknowledged. */
 import { randomBytes } from 'node:crypto'
-import { mkdirSync } from 'node:fs'
+import { chmodSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { Client } from '../../../../client/client.ts'
 import type { BrokerOptions, BrokerProcess } from '../../../support/broker-process.ts'
 import { ProcessCluster } from '../../../support/process-cluster.ts'
 import { until } from '../../../support/until.ts'
-import { type FileSystem, mebibyte, SmallDisk } from './small-disk.ts'
+import { type FileSystem, mebibyte, SmallDisk, unprivileged } from './small-disk.ts'
 
 export interface Setup {
   readonly fileSystem: FileSystem
@@ -16,6 +16,8 @@ export interface Setup {
   readonly isShared?: boolean
   readonly filler: 'the broker' | 'another program'
   readonly partitions: number
+  /** A disk of realistic size, on which the broker has its default minimum of free space. */
+  readonly large?: { readonly imageBytes: number; readonly freeBytes: number }
 }
 
 export interface Stored {
@@ -43,18 +45,23 @@ export class Scene extends ProcessCluster {
 
   constructor(setup: Setup, options: Partial<BrokerOptions> = {}) {
     const settings = {
-      'lograft.disk.free.bytes.min': 4 * mebibyte,
+      ...(setup.large === undefined && { 'lograft.disk.free.bytes.min': 4 * mebibyte }),
       'offsets.topic.num.partitions': 3,
       'log.retention.check.interval.ms': 1000,
       'remote.log.storage.system.enable': true,
       'remote.log.manager.task.interval.ms': 500,
     }
-    super({ ...options, count: setup.brokers, settings, readyWithinMs: timeoutMs })
+    super({ ...options, count: setup.brokers, settings, prefix: unprivileged, readyWithinMs: timeoutMs })
     this.setup = setup
     mkdirSync(join(this.directory, 'store'))
+    chmodSync(join(this.directory, 'store'), 0o777)
+    chmodSync(this.directory, 0o755)
     const [count, freeBytes] = setup.isShared ? [1, setup.brokers * diskBytes] : [setup.brokers, diskBytes]
     const paths = Array.from({ length: count }, (_, at) => join(this.directory, `disk-${at}`))
-    this.disks = paths.map((path) => new SmallDisk(path, setup.fileSystem, freeBytes))
+    this.disks = paths.map(
+      (path) =>
+        new SmallDisk(path, setup.fileSystem, setup.large?.freeBytes ?? freeBytes, setup.large?.imageBytes),
+    )
   }
 
   protected override placeOf(id: number): BrokerOptions {
@@ -110,7 +117,7 @@ export class Scene extends ProcessCluster {
       const number = this.#sent++
       const partition = number % partitions
       const key = `${Math.floor(number / partitions) % keysPerPartition}`
-      const value = randomBytes(valueBytes)
+      const value = randomBytes(this.setup.large === undefined ? valueBytes : 10 * valueBytes)
       const { offset } = await producer.send({ topic, partition, key, value })
       acknowledged.push({ partition, offset, key, tag: value.toString('hex', 0, 8) })
     }

@@ -1,15 +1,6 @@
 /** A real file system with little free space, which a test mounts and fills. */
 import { execFileSync, spawnSync } from 'node:child_process'
-import {
-  closeSync,
-  mkdirSync,
-  openSync,
-  rmSync,
-  statfsSync,
-  truncateSync,
-  writeFileSync,
-  writeSync,
-} from 'node:fs'
+import { chmodSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { notInstalled } from '../../../install/cache.ts'
 
@@ -17,8 +8,12 @@ export type FileSystem = 'ext4' | 'xfs' | 'tmpfs' | 'btrfs'
 
 export const mebibyte = 1024 * 1024
 /** The smallest size that XFS accepts. A filler file occupies the space that the test does not want to be free. */
-const imageBytes = 320 * mebibyte
-const mkfsFlags = { ext4: ['-q', '-m', '0', '-b', '4096'], xfs: ['-q'], btrfs: ['-q'] }
+const imageBytesMin = 320 * mebibyte
+/** Runs a command as `nobody`, who cannot use ext4's reserved blocks. It may read the build wherever that is. */
+export const unprivileged = [
+  ...['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'],
+  ...['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search'],
+]
 
 /** The reason to skip a test on this file system, or false. */
 export function unavailable(fileSystem: FileSystem): string | false {
@@ -38,6 +33,7 @@ export class SmallDisk {
     readonly path: string,
     fileSystem: FileSystem,
     freeBytes: number,
+    imageBytes = imageBytesMin,
   ) {
     mkdirSync(path)
     if (fileSystem === 'tmpfs') run('mount', '-t', 'tmpfs', '-o', 'size=128m', 'lograft-small', path)
@@ -45,9 +41,10 @@ export class SmallDisk {
       const image = `${path}.img`
       writeFileSync(image, '')
       truncateSync(image, imageBytes)
-      run(`mkfs.${fileSystem}`, ...mkfsFlags[fileSystem], image)
+      run(`mkfs.${fileSystem}`, '-q', image)
       run('mount', '-o', fileSystem === 'btrfs' ? 'loop,compress-force=zstd' : 'loop', image, path)
     }
+    chmodSync(path, 0o777)
     if (fileSystem === 'btrfs') {
       run('btrfs', 'quota', 'enable', path)
       run('btrfs', 'quota', 'rescan', '-w', path)
@@ -61,16 +58,13 @@ export class SmallDisk {
   }
 
   /** Acts as another program that takes every block which it can get. */
-  fill(): void {
-    const fd = openSync(join(this.path, 'other'), 'a')
-    for (const bytes of [mebibyte, 4096]) {
-      try {
-        for (let left = imageBytes; left > 0; left -= bytes) writeSync(fd, Buffer.alloc(bytes))
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error
-      }
+  fill(user: 'nobody' | 'root' = 'nobody'): void {
+    const append = ['dd', 'if=/dev/zero', `of=${join(this.path, 'other')}`, 'oflag=append', 'conv=notrunc']
+    for (const bytes of [mebibyte, 1024]) {
+      const command = ['LC_ALL=C', ...(user === 'root' ? [] : unprivileged), ...append, `bs=${bytes}`]
+      const { stderr } = spawnSync('env', command, { encoding: 'utf8' })
+      if (!stderr.includes('No space left')) throw new Error(`the disk was not filled: ${stderr}`)
     }
-    closeSync(fd)
   }
 
   /** Frees the space that `fill` took, by deleting the file that it wrote. */
