@@ -91,7 +91,7 @@ export const fullDiskBugs: readonly Bug[] = [
   {
     name: 'replicated records use the room that deletions need',
     caughtBy: /has used up its reserve/,
-    seed: 0,
+    seed: 1,
     scenario: committingOffsets,
     edits: [edit('broker/storage/space-plan', 'Math.ceil(keptShares[purpose] * reserveTarget)', '0')],
   },

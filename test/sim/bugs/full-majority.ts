@@ -79,7 +79,7 @@ export const fullMajorityBugs: readonly Bug[] = [
   {
     name: 'a record that waits for disk space keeps its segment from being deleted',
     caughtBy: stuck,
-    seed: 0,
+    seed: 4,
     scenario: fullMajority(
       { full: [2, 3], fullness: 0, hasLargeRecord: true, dead: [] },
       { segmentBytes: 1 << 30 },
