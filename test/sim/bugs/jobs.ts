@@ -123,7 +123,7 @@ export const jobBugs: readonly Bug[] = [
   {
     name: 'a dead letter is written before the failure of its job is stored',
     caughtBy: /^dead-letter-accepted:/,
-    seed: 2,
+    seed: 3,
     // The coordinator pauses, so that failures are not stored. Then the queue's leader crashes and forgets them.
     scenario: withJobs(
       { delays: 'none' },
