@@ -44,12 +44,17 @@ export interface JobContext extends HandlerContext {
 export type JobHandler<R = ShareRecord> = (record: R, context: JobContext) => unknown
 
 /**
- * A `JobHandler` as a test double of `run` sees it: the double may pass only `signal`. `run` has this type as the bound of
- * its handler and `JobHandler` as the default, from which an application's handler gets the complete context. The
- * signature is that of a method, because only then does the compiler accept a handler that needs all of `JobContext`.
+ * The parameter of `run`. In a call, `Side` has its default `never`, which leaves a plain `JobHandler`. A test double of
+ * `run` sees the bound of `Side` instead, and may pass only `signal`. That signature is a method's, because only then
+ * does the compiler accept a handler that needs all of `JobContext`. `JobHandler` comes last, because inference uses the
+ * last signature.
  */
-export type CallableJobHandler<R = ShareRecord> = JobHandler<R> &
-  { call(record: R, context: HandlerContext & Partial<JobContext>): unknown }['call']
+export type CallableJobHandler<R, Side extends 'double'> = {
+  call(record: R, context: { double: PartialJobContext }[Side]): unknown
+}['call'] &
+  JobHandler<R>
+
+type PartialJobContext = HandlerContext & Partial<JobContext>
 
 export type Outcome = 'accepted' | 'released' | 'rejected'
 

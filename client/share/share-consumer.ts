@@ -23,7 +23,7 @@ import { drainTimeOf } from '../handlers/handler-settings.ts'
 import type { Instruments } from '../telemetry/instruments.ts'
 import { GroupConfigCache } from './group-configs.ts'
 import { isPostponement } from './postpone-record.ts'
-import type { CallableJobHandler, JobContext, JobHandler, RecordLock } from './record-lock.ts'
+import type { CallableJobHandler, JobContext, JobHandler, RecordLock, ShareRecord } from './record-lock.ts'
 import { ShareDeadLetters } from './share-dead-letters.ts'
 import { ShareFetcher } from './share-fetcher.ts'
 import { ShareMember } from './share-member.ts'
@@ -93,7 +93,10 @@ export class ShareConsumer {
    * outage of brokers only delays it.
    * @throws KafkaError when the consumer cannot continue, for example without authorization. It is closed then.
    */
-  async run<H extends CallableJobHandler = JobHandler>(handler: H, ...extra: never[]): Promise<void> {
+  async run<Side extends 'double' = never>(
+    handler: CallableJobHandler<ShareRecord, Side>,
+    ...extra: never[]
+  ): Promise<void> {
     refuseOptions(extra)
     return this.runDecoded(handler, (record) => record)
   }

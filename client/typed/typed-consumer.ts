@@ -7,7 +7,7 @@ import type { ConsumerRecord } from '../base/record.ts'
 import type { TopicTypes } from '../base/serdes.ts'
 import type { Consumer, ConsumerBatch, ConsumerPosition } from '../consumer/consumer.ts'
 import { type Decoder, type Handler, RejectRecord, refuseOptions } from '../handlers/handler.ts'
-import type { CallableJobHandler, JobHandler } from '../share/record-lock.ts'
+import type { CallableJobHandler } from '../share/record-lock.ts'
 import type { ShareConsumer } from '../share/share-consumer.ts'
 import {
   asUnavailable,
@@ -209,8 +209,8 @@ export class TypedShareConsumer<T extends TopicTypes, N extends TopicName<T>> {
    * Like `ShareConsumer.run`. A record that is not of its topic's type is rejected. An outage of the schema registry
    * only delays the records.
    */
-  async run<H extends CallableJobHandler<TypedShareRecord<T, N>> = JobHandler<TypedShareRecord<T, N>>>(
-    handler: H,
+  async run<Side extends 'double' = never>(
+    handler: CallableJobHandler<TypedShareRecord<T, N>, Side>,
     ...extra: never[]
   ): Promise<void> {
     refuseOptions(extra)

@@ -75,3 +75,13 @@ export async function callers(worker: Worker, typed: TypedWorker): Promise<void>
   // @ts-expect-error A record has no such property.
   await worker.run((job: ShareRecord & { id: string }) => job.id)
 }
+
+declare function logged<R, C>(handler: (job: R, context: C) => unknown): (job: R, context: C) => unknown
+declare function traced<F extends (...args: never[]) => unknown>(handler: F): F
+
+/** A handler also has its complete context if its type is inferred through a wrapper. */
+export async function indirectCallers(worker: Worker, typed: TypedWorker): Promise<void> {
+  await worker.run(logged(({ offset }, { attempt }) => offset + attempt))
+  await worker.run(traced(({ offset }, { attempt }) => offset + attempt))
+  await typed.run(logged(({ value }, { attempt }) => value.repeat(attempt)))
+}
