@@ -116,6 +116,7 @@ export interface ClientOptions {
 }
 
 export type ClientSettings = Required<Omit<ClientOptions, 'bootstrap' | 'signal' | 'tls' | 'sasl'>> & {
+  readonly signal?: AbortSignal | undefined
   readonly tls: TlsSettings | null
   readonly sasl: Mechanism | null
   readonly bootstrap: readonly Address[]

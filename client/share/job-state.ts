@@ -13,6 +13,7 @@
  * Only plain locks pass through the states in parentheses. The diagram omits shutdowns and lost locks.
  */
 import type { KafkaError } from '../base/errors.ts'
+import { describeFailure } from '../base/failure.ts'
 import { isRejection, isSerdeOutage, RejectRecord } from '../handlers/handler.ts'
 import type { GroupConfigs } from './group-configs.ts'
 import { causesCrashes, mustRunAlone } from './isolation.ts'
@@ -37,7 +38,7 @@ export type JobState =
   | { readonly name: 'awaitingSerde'; readonly outages: number; readonly cause: KafkaError }
   /** The worker aborts the handler, and reports `threw` on its behalf. */
   | { readonly name: 'timedOut' }
-  /** The attempt counts. The worker calls `onFailure`, and chooses the retry delay. */
+  /** The attempt counts. The worker calls `onFailure`, and chooses the retry delay, which is 0 after the last attempt. */
   | { readonly name: 'failed'; readonly cause: unknown }
   /** The job has failed for good. The worker calls `onFailure`, and writes the dead letter if it has that option. */
   | { readonly name: 'rejecting'; readonly cause: unknown }
@@ -60,7 +61,10 @@ export type JobState =
 export type JobEvent =
   /** What the job has waited for has come: a free handler, an idle process, or the end of a pause. */
   | { readonly type: 'turn' }
-  /** This replaces `turn` for a job that has not started. A running handler learns of the loss from its signal. */
+  /**
+   * This replaces `turn` for a job that has not started. A running handler learns of the loss from its signal, and a
+   * paused job at the end of its pause.
+   */
   | { readonly type: 'lockLost' }
   /** A different job of the process has to run alone. */
   | { readonly type: 'isolation' }
@@ -76,10 +80,14 @@ export type JobEvent =
   /** `rejectionFailed` means that the dead letter was not stored before the lock was lost or the consumer closed. */
   | { readonly type: 'rejected' | 'rejectionFailed' }
 
-type Job = Readonly<Pick<RecordLock, 'lease' | 'attempt' | 'isLastAttempt' | 'loss' | 'isShutdownError'>>
+type Job = Readonly<
+  Pick<RecordLock, 'lease' | 'attempt' | 'isLastAttempt' | 'loss' | 'hasReadShutdownSignal'>
+>
 
 export interface WorkerFacts {
   readonly isClosing: boolean
+  /** Whether the option `signal` of the consumer or of its client is aborted. Handlers may use that signal too. */
+  readonly isAborted: boolean
   /** Whether a job of the process runs alone, or waits to. */
   readonly hasIsolatedJob: boolean
   readonly handlerTimeoutMs: number
@@ -174,8 +182,25 @@ function afterError(
   if (isSerdeOutage(cause))
     return mayKeep(job, worker) ? { name: 'awaitingSerde', outages, cause } : givenBack(cause)
   if (isPostponement(cause)) return policyOf(job).postpone(cause, nowMs, mayKeep(job, worker))
-  // Once a handler's `shutdownSignal` has fired, only a deliberate rejection counts against the job.
-  return job.isShutdownError(cause) ? givenBack(cause) : afterFailure(cause, job, worker)
+  const isForgiven = isCausedByShutdown(cause, job, worker) && policyOf(job).canRunAgain(job)
+  return isForgiven ? givenBack(cause) : afterFailure(cause, job, worker)
+}
+
+/**
+ * Libraries report an abort with errors of their own. If the handler may hold an aborted signal, every error but a
+ * deliberate rejection is therefore attributed to the shutdown.
+ */
+function isCausedByShutdown(cause: unknown, job: Job, { isClosing, isAborted }: WorkerFacts): boolean {
+  if (!isClosing) return false
+  return isCancellation(cause) || ((job.hasReadShutdownSignal || isAborted) && !isRejection(cause))
+}
+
+/** Whether the error, or one of its causes, comes from an aborted call or from a closed producer or consumer. */
+function isCancellation(cause: unknown): boolean {
+  const failure = describeFailure(cause)
+  return [failure, ...failure.causes].some(
+    ({ className, code }) => className === 'AbortError' || code === 'CLIENT_CLOSED',
+  )
 }
 
 /** Without the option `deadLetter`, the broker ends a job that has failed its last attempt. */
@@ -207,6 +232,8 @@ interface LockPolicy {
   stopWaiting(reason: 'deadline' | 'isolation' | 'shutdown', job: Job): JobState | null
   retry(cause: unknown, delayMs: number, mayWaitHere: boolean): JobState
   postpone(cause: PostponeRecord, nowMs: number, mayWaitHere: boolean): JobState
+  /** Whether a job that is given back gets another attempt. */
+  canRunAgain(job: Job): boolean
   readonly atCloseTimeout: JobState | null
   describeExhaustion(failures: number): string
 }
@@ -224,6 +251,7 @@ const leasePolicy: LockPolicy = {
   stopWaiting: () => givenBack(),
   retry: (cause, delayMs) => released(cause, { kind: 'failed', delayMs }),
   postpone: (cause) => released(cause, { kind: 'postponed', ...cause.until }),
+  canRunAgain: () => true,
   atCloseTimeout: { name: 'interrupted' },
   describeExhaustion: (failures) => `${failures} attempts have failed`,
 }
@@ -247,6 +275,7 @@ const plainLockPolicy: LockPolicy = {
       ? { name: 'postponed', cause, forMs: Math.max(delayMs, dueMs - nowMs) }
       : released(cause)
   },
+  canRunAgain: ({ isLastAttempt }) => !isLastAttempt,
   // The lock ends with the session, which aborts the handler.
   atCloseTimeout: null,
   describeExhaustion: (failures) => `none of ${failures} deliveries was acknowledged`,

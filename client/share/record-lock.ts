@@ -1,15 +1,9 @@
 /** One delivery of a record to a share consumer, from its acquisition until its acknowledgement. */
 import type { LeaseTerms, OutcomeKind } from '../../src/protocol/leases.ts'
 import { ClientClosed, KafkaError } from '../base/errors.ts'
-import { attempt, type FailureDescription } from '../base/failure.ts'
+import type { FailureDescription } from '../base/failure.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
-import {
-  type DeliveredRecord,
-  Delivery,
-  type Handler,
-  type HandlerContext,
-  isRejection,
-} from '../handlers/handler.ts'
+import { type DeliveredRecord, Delivery, type Handler, type HandlerContext } from '../handlers/handler.ts'
 import type { EndSettlement } from '../telemetry/instruments.ts'
 
 export type ShareRecord = DeliveredRecord
@@ -150,13 +144,8 @@ export class RecordLock extends Delivery implements JobContext {
     this.#shutdown?.abort(this.#shutdownReason)
   }
 
-  /**
-   * Whether `shutdownSignal` may have caused `thrown`. Libraries report an abort with errors of their own, so any error
-   * qualifies once the handler has an aborted signal. A rejection is deliberate, unless it wraps the signal's reason.
-   */
-  isShutdownError(thrown: unknown): boolean {
-    if (this.#shutdown?.signal.aborted !== true) return false
-    return !isRejection(thrown) || attempt(() => (thrown as Error).cause) === this.#shutdownReason
+  get hasReadShutdownSignal(): boolean {
+    return this.#shutdown !== null
   }
 
   /**

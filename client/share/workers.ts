@@ -85,6 +85,7 @@ export class Workers implements IsolationMember {
   get #facts(): WorkerFacts {
     return {
       isClosing: this.#isStopped || this.#cluster.scope.isCancelled,
+      isAborted: this.#settings.signal?.aborted === true || this.#cluster.settings.signal?.aborted === true,
       hasIsolatedJob: this.#isolation.isActive,
       handlerTimeoutMs: this.#settings.handlerTimeoutMs,
       deadLetters: this.#rules.deadLetters,

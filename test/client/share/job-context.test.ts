@@ -50,6 +50,32 @@ t.test('at a shutdown, a job may finish, or give up without using an attempt', a
   })
 })
 
+t.test("a shutdown uses no attempt if it interrupts a handler by the application's own means", async (t) => {
+  await simulated({}, async ({ client, connect, sleep, until }) => {
+    for (const means of ['client-signal', 'worker-signal', 'own-signal', 'producer']) {
+      await client.admin().createQueue(means, { attempts: 1 })
+      const controller = new AbortController()
+      const { signal } = controller
+      const service = connect('service', means === 'client-signal' ? { signal } : {})
+      const producer = service.producer()
+      await producer.send({ topic: means, value: 'job' })
+      let isStarted = false
+      const handler = async () => {
+        isStarted = true
+        await once(signal, 'abort')
+        if (means === 'producer') await sleep(100).then(() => producer.send({ topic: 'jobs', value: 'x' }))
+        throw new Error('the export has failed', means === 'own-signal' ? { cause: signal.reason } : {})
+      }
+      const options = { groupId: means, topics: [means], ...(means === 'worker-signal' && { signal }) }
+      const { worker } = work(service, handler, options)
+      await until(() => isStarted)
+      controller.abort()
+      await Promise.all([worker.close(), producer.close()])
+      t.match((await client.admin().describeQueue(means)).jobs, { ready: 1, failed: 0 }, means)
+    }
+  })
+})
+
 t.test('a handler can create a producer and an admin while its client closes, but no consumer', async (t) => {
   await simulated({}, async ({ client, cluster, until }) => {
     await client.admin().createQueue('mails', { attempts: 1 })

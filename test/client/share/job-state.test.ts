@@ -10,7 +10,13 @@ import {
 import { type Lease, RecordLock } from '../../../client/share/record-lock.ts'
 
 const lease: Lease = { deliveryLimit: 1, hasBackoff: true, isQueue: true, crashes: 0, hasCrashedAlone: false }
-const open: WorkerFacts = { isClosing: false, hasIsolatedJob: false, handlerTimeoutMs: 1, deadLetters: null }
+const open: WorkerFacts = {
+  isClosing: false,
+  isAborted: false,
+  hasIsolatedJob: false,
+  handlerTimeoutMs: 1,
+  deadLetters: null,
+}
 const closing = { ...open, isClosing: true }
 const cause = new KafkaError('SERDE_UNAVAILABLE', 'no luck')
 const running: JobState = { name: 'running', outages: 0, forMs: 1 }

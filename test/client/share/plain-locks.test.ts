@@ -2,7 +2,7 @@
 /** The share consumer with brokers that grant no leases, as Apache Kafka and lograft below level 6. */
 import { once } from 'node:events'
 import t from 'tap'
-import { PostponeRecord, type ShareHandler } from '../../../client/client.ts'
+import { type JobHandler, PostponeRecord, type ShareHandler } from '../../../client/client.ts'
 import { errorCode } from '../../../src/base/error-codes.ts'
 import { defaultKnobs } from '../../../src/config/knobs.ts'
 import { ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
@@ -171,5 +171,24 @@ t.test('a postponed record keeps its lock, and gets a handler again in the same 
     await until(() => results.length === 1)
     t.same(results, ['0#1 accepted'])
     t.equal(Math.round(((startedAt[2] ?? 0) - (startedAt[0] ?? 0)) / 1000), 4)
+  })
+})
+
+t.test('onFailure learns of a job whose last delivery a shutdown has interrupted', async (t) => {
+  await simulated({}, async ({ client, send, until }) => {
+    await configure(client, 0, 2)
+    await send(1)
+    const actions: string[] = []
+    for (const expected of [[], ['discard']]) {
+      let isStarted = false
+      const handler: JobHandler = (_, { shutdownSignal }) => {
+        isStarted = true
+        return once(shutdownSignal, 'abort').then(fail)
+      }
+      const { worker } = work(client, handler, { onFailure: ({ action }) => void actions.push(action) })
+      await until(() => isStarted)
+      await worker.close()
+      t.strictSame(actions, expected)
+    }
   })
 })
