@@ -250,6 +250,13 @@ export class RecordTooLarge extends KafkaError {
   }
 }
 
+/** @internal The application's partitioner has thrown `cause`. */
+export class PartitionerFailed extends KafkaError {
+  constructor(cause: unknown) {
+    super('UNKNOWN_SERVER_ERROR', messageOf(cause), { cause })
+  }
+}
+
 /** The producer's buffer stayed full, or too many records wait for it. */
 export class BufferExhausted extends KafkaError {
   override name = 'BufferExhausted'
@@ -369,10 +376,16 @@ export class TransactionAborted extends KafkaError {
   constructor(override readonly cause: KafkaError) {
     super(cause.code, `the transaction was aborted: ${cause.message}`, {
       cause,
-      retriable: cause instanceof RegistryFailed ? cause.retriable : !hopelessInTransactions.has(cause.code),
+      retriable: isCurable(cause),
       advice: cause.advice,
     })
   }
+}
+
+function isCurable(error: KafkaError): boolean {
+  if (error instanceof RegistryFailed || error instanceof PartitionerFailed) return error.retriable
+  // A garbled response has the code INVALID_REQUEST, but the next connection may work.
+  return error instanceof NotKafka || !hopelessInTransactions.has(error.code)
 }
 
 /** Errors after which a retry of the same transaction would fail again. */

@@ -15,8 +15,9 @@ import {
   asKafkaError,
   BufferExhausted,
   InvalidArgument,
-  type KafkaError,
+  KafkaError,
   NoSuchPartition,
+  PartitionerFailed,
   RecordTooLarge,
   TimedOut,
 } from '../base/errors.ts'
@@ -464,14 +465,18 @@ export class RecordAccumulator implements SenderListener {
   }
 
   /**
-   * Returns the partition that the record must go to; undefined if it may go to any partition. An error thrown by the
-   * application's partitioner propagates to the caller.
-   * @throws InvalidArgument if the partitioner returns a partition that does not exist
+   * Returns the partition that the record must go to; undefined if it may go to any partition.
+   * @throws PartitionerFailed; InvalidArgument if the partitioner returns a partition that does not exist
    */
   #requiredPartition(topic: TopicQueue, content: RecordContent): number | undefined {
     const partitions = topic.metadata?.partitions ?? []
     const { partitioner } = this.#settings
-    const custom = partitioner?.({ topic: topic.name, key: content.key, partitions }) ?? null
+    let custom: number | null
+    try {
+      custom = partitioner?.({ topic: topic.name, key: content.key, partitions }) ?? null
+    } catch (cause) {
+      throw cause instanceof KafkaError ? cause : new PartitionerFailed(cause)
+    }
     if (custom !== null) {
       if (partitions[custom] !== undefined) return custom
       const range = `from 0 to ${partitions.length - 1}`

@@ -45,7 +45,7 @@ export function clientPage(): string {
   const declarations = clientDeclarations()
   const section = (name: string): string => declarationSection(declarations, name, defaults[name])
   const errors = [...declarations.values()]
-    .filter(({ base }) => base === 'KafkaError')
+    .filter(({ base, doc }) => base === 'KafkaError' && !doc.includes('@internal'))
     .sort((one, other) => (one.name < other.name ? -1 : 1))
     .map(({ name, body, doc }) => [
       `\`${name}\``,

@@ -1,6 +1,7 @@
 // @slow
 /** The errors that `transform` reports without a retry. transform-retries.test.ts has the others. */
 import t from 'tap'
+import { NotKafka, TransactionAborted } from '../../../client/base/errors.ts'
 import type { Transaction } from '../../../client/client.ts'
 import { failure } from '../failure.ts'
 import { simulated } from '../simulated.ts'
@@ -18,13 +19,20 @@ t.test('an error that no retry can cure ends the first attempt', async (t) => {
       ['INVALID_TIMESTAMP', sending({ timestamp: Date.now() * 1000 })],
       ['INVALID_TOPIC_EXCEPTION', sending({ topic: 'bills eu' })],
       ['INVALID_TOPIC_EXCEPTION', sending({ topic: '__consumer_offsets' })],
+      ['UNKNOWN_SERVER_ERROR', sending({ key: 'unknown tenant' })],
       [
         'OFFSET_METADATA_TOO_LARGE',
         (transaction) => transaction.commitOffsets({ groupId: 'other', offsets }),
       ],
     ]
     const consumer = client.consumer({ topics: ['jobs'], groupId: 'g', from: 'beginning', autoCommit: false })
-    const producer = client.producer({ transactionalId: 'id' })
+    const producer = client.producer({
+      transactionalId: 'id',
+      partitioner({ key }) {
+        if (`${key}` === 'unknown tenant') throw new Error('the tenant has no partition')
+        return null
+      },
+    })
     for (const [code, mistake] of mistakes) {
       let attempts = 0
       const transformed = producer.transform(consumer, (_, transaction) => {
@@ -34,4 +42,9 @@ t.test('an error that no retry can cure ends the first attempt', async (t) => {
       t.match(await failure(transformed), { code, retriable: false })
     }
   })
+})
+
+t.test('a garbled response is retried, although it has the code of an invalid request', async (t) => {
+  const cause = new NotKafka('proxy:9092', 'it sent a response without a request')
+  t.match(new TransactionAborted(cause), { code: 'INVALID_REQUEST', retriable: true })
 })
