@@ -23,6 +23,7 @@ const path = project(t, {
   'refresh.cjs': `${helpers}; const timer = setTimeout(() => { poll(); timer.refresh() }, 1000)`,
   'late.cjs': `${helpers}; setTimeout(() => setInterval(poll, 700), 1000)`,
   'steps.cjs': `${helpers}; setTimeout(async () => { await sleep(500); await sleep(500); process.exit(0) }, 1000)`,
+  'batches.cjs': `${helpers}; setTimeout(async () => { for (const ms of [9, 9, 9]) await sleep(ms) }, 1000)`,
   'retries.mjs': `${helpers}; for (const ms of [1, 1, 1]) await sleep(ms); setTimeout(() => process.exit(0), 1000)`,
   'signals.cjs':
     "process.on('SIGTERM', () => process.exit(0)); setTimeout(() => process.kill(process.pid), 3000)",
@@ -120,6 +121,10 @@ t.test('a program that repeats a timer after it is ready is a service', async (t
     return entries.filter((_, at) => programs[at]?.starts !== 1)
   })
   t.strictSame(value, services)
+})
+
+t.test('a job whose loop of sleeps ends by itself stays down', async (t) => {
+  t.match((await outcomeOf('batches.cjs')).value, { starts: 1, isRunning: false })
 })
 
 t.test('a call of a stopped program waits for its restart', async (t) => {

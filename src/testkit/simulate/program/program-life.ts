@@ -75,8 +75,8 @@ export class ProgramLife {
   #isExiting = false
   #isAwaitingIdle = false
   /**
-   * Whether the program looks like a long-running service rather than a one-off job: it has sent itself a signal, or it
-   * has been idle with a `setInterval` timer running.
+   * Whether the program looks like a long-running service rather than a one-off job: it has sent itself a signal, it
+   * has been idle with a `setInterval` timer running, or it has called `process.exit` after a loop of timers.
    */
   #actsAsService = false
   #consumesSinceMs = Infinity
@@ -302,7 +302,9 @@ export class ProgramLife {
     const exit = new ProcessExited(`process.exit(${code}) was called`)
     const place = framesOf(exit.stack ?? '').find(isApplicationFrame)
     if (place !== undefined) exit.message += ` ${place}`
-    const { scenario, isAlive } = this.#life
+    const { scenario, isAlive, timerLoops } = this.#life
+    // A poller has to call `process.exit`. A loop that ends by itself has finished a job.
+    this.#actsAsService ||= timerLoops.hasLoop
     this.#exitWith(code, exit)
     // The simulated `process.exit` works by throwing an exception. Report a program that catches the exception and
     // keeps running. The program's timers and I/O have stopped, but its code could still call a mocked module.
@@ -347,7 +349,7 @@ export class ProgramLife {
     if (ready !== undefined) return ready === 'exit'
     if (!hasBeenReady) return true
     if (lives.some(({ hasServed }) => hasServed)) return false
-    const isJob = !hasBeenCalled && !this.#actsAsService && !this.#life.timerLoops.hasLoop
+    const isJob = !hasBeenCalled && !this.#actsAsService
     this.#runtime.differences.warn(
       `Instance '${name}' has exited with 0 after it was ready, and ${isJob ? 'stays down' : 'is restarted'}. ` +
         "Pass ready: 'exit' for a job, or ready: () => true for a service.",
