@@ -183,7 +183,9 @@ async function checkTopicCanBeQueue(
   const use = isQueue ? null : await otherUseOf(cluster, name, configs)
   if (use !== null)
     throw new KafkaError('TOPIC_ALREADY_EXISTS', `topic ${name} exists, and is not a queue: ${use}`, {
-      advice: `to make its records jobs, set its config ${queueConfig}=true, and create the queue again`,
+      advice:
+        `to make its records jobs, set its config ${queueConfig}=true, and create the queue again; ` +
+        `records from before a worker's first start run only after you reset share group ${name} to the beginning`,
     })
   const fault = await sizeFaultOf(cluster, topic)
   // If sending a job auto-created the topic, it has the cluster's defaults and may not match the options. Only warn in
