@@ -38,17 +38,18 @@ export interface JobContext extends HandlerContext {
 export type JobHandler<R = ShareRecord> = (record: R, context: JobContext) => unknown
 
 /**
- * The parameter of `run`. In a call, `Side` has its default `never`, which leaves a plain `JobHandler`. A test double of
- * `run` sees the bound of `Side` instead, and may pass only `signal`. That signature is a method's, because only then
- * does the compiler accept a handler that needs all of `JobContext`. `JobHandler` comes last, because inference uses the
- * last signature.
+ * The parameter of `run`. In a call and in `Parameters`, `Side` is `never`, which leaves a plain `JobHandler`. Only inside
+ * a test double of `run` is it unresolved, and there the handler may be called with just `signal`. That signature is a
+ * method's, because only then does the compiler accept a handler that needs all of `JobContext`. `JobHandler` comes
+ * last, because inference uses the last signature.
  */
-export type CallableJobHandler<R, Side extends 'double'> = {
-  call(record: R, context: { double: PartialJobContext }[Side]): unknown
+export type CallableJobHandler<R, Side> = {
+  call(
+    record: R,
+    context: { double: HandlerContext & Partial<JobContext> }[[Side] extends [never] ? never : 'double'],
+  ): unknown
 }['call'] &
   JobHandler<R>
-
-type PartialJobContext = HandlerContext & Partial<JobContext>
 
 export type Outcome = 'accepted' | 'released' | 'rejected'
 

@@ -93,7 +93,7 @@ export class ShareConsumer {
    * outage of brokers only delays it.
    * @throws KafkaError when the consumer cannot continue, for example without authorization. It is closed then.
    */
-  async run<Side extends 'double' = never>(
+  async run<Side extends never>(
     handler: CallableJobHandler<ShareRecord, Side>,
     ...extra: never[]
   ): Promise<void> {

@@ -209,7 +209,7 @@ export class TypedShareConsumer<T extends TopicTypes, N extends TopicName<T>> {
    * Like `ShareConsumer.run`. A record that is not of its topic's type is rejected. An outage of the schema registry
    * only delays the records.
    */
-  async run<Side extends 'double' = never>(
+  async run<Side extends never>(
     handler: CallableJobHandler<TypedShareRecord<T, N>, Side>,
     ...extra: never[]
   ): Promise<void> {

@@ -51,7 +51,7 @@ export const workers: Worker[] = [
 
 export class WorkerDouble implements Worker {
   async run(handler: Parameters<Worker['run']>[0]): Promise<void> {
-    await handler(record, { signal })
+    await handler(record, context)
   }
 }
 
@@ -79,8 +79,10 @@ export async function callers(worker: Worker, typed: TypedWorker): Promise<void>
 declare function logged<R, C>(handler: (job: R, context: C) => unknown): (job: R, context: C) => unknown
 declare function traced<F extends (...args: never[]) => unknown>(handler: F): F
 
-/** A handler also has its complete context if its type is inferred through a wrapper. */
+/** A handler also has its complete context if its type is derived from `run`, or inferred through a wrapper. */
 export async function indirectCallers(worker: Worker, typed: TypedWorker): Promise<void> {
+  const derived: Parameters<Worker['run']>[0] = ({ offset }, { attempt }) => offset + attempt
+  await worker.run(derived)
   await worker.run(logged(({ offset }, { attempt }) => offset + attempt))
   await worker.run(traced(({ offset }, { attempt }) => offset + attempt))
   await typed.run(logged(({ value }, { attempt }) => value.repeat(attempt)))
