@@ -79,13 +79,15 @@ t.test('dead letters wait for min.insync.replicas, and the retries leave no dupl
   }),
 )
 
-t.test('dead letters wait for disk space', (t) =>
+t.test('a dead letter that exceeds its share of the reserve waits for disk space', (t) =>
   Queue.run({ settings: { 'lograft.disk.free.bytes.min': 100_000_000 } }, async (queue) => {
     const { disk } = queue.cluster.machine(1)
     await queue.createTarget()
-    await queue.send(1)
+    await queue.configure({ 'errors.deadletterqueue.copy.record.enable': 'true' })
+    await queue.send(1, 'x'.repeat(900_000))
     queue.work(async () => {
-      disk.fill(80_000_000)
+      await queue.cluster.pass(3000)
+      disk.fill(0)
       await queue.cluster.until(() => queue.cluster.eventsOf(1, 'disk.low').length > 0)
       await reject()
     })

@@ -10,7 +10,11 @@ t.test('each of 2,000 topics is found by search, by sorting and by paging', asyn
   await client.admin().createTopics(names.map((name) => ({ name, partitions: 1 })))
   await client.producer().send({ topic: 'topic-2999', value: 'x' })
   const last = { items: [{ name: 'topic-2999' }] }
-  for (const path of ['topics?search=2999', 'stats/topics?search=2999', 'stats/topics?sort=bytes&order=desc'])
+  for (const path of [
+    'topics?search=2999',
+    'stats/topics?search=2999',
+    'stats/topics?sort=bytes&order=desc&limit=1',
+  ])
     t.match((await request('GET', `/api/${path}`)).body, last, path)
   const paged: string[] = []
   for (const offset of [0, 700, 1400]) {
