@@ -52,16 +52,14 @@ export async function describeFullBrokers(
     const disk = await inspectDisk(admin, nodeId)
     if (disk === null) return { nodeId, otherBytes: null, logBytes: null, firstStep: null, topics: [] }
     const { logDir, contents, needs } = disk
-    const topics = largestTopics(logDir, visible).map(
-      async ({ topic, bytes, partition, partitionBytes }) => ({
-        name: topic.name,
-        bytes,
-        ...adviseOnSpace(
-          { ...(await inspect(client, admin, topic, partition)), partitionBytes, needs },
-          clusterFlags,
-        ),
-      }),
-    )
+    const topics = largestTopics(logDir, visible).map(async ({ topic, bytes, partition, replicas }) => ({
+      name: topic.name,
+      bytes,
+      ...adviseOnSpace(
+        { ...(await inspect(client, admin, topic, partition)), replicas, needs },
+        clusterFlags,
+      ),
+    }))
     const { logBytes, otherBytes } = contents
     const firstStep = adviseOnDisk(contents)
     return { nodeId, otherBytes, logBytes, firstStep, topics: await Promise.all(topics) }
@@ -97,10 +95,9 @@ function largestTopics({ partitions }: LogDir, visible: ReadonlyMap<string, Topi
     .flatMap(([name, replicas]) => {
       const topic = visible.get(name)
       const partition = replicas[0]?.partition ?? 0
-      const partitionBytes = replicas.map(({ bytes }) => bytes)
       return topic === undefined
         ? []
-        : { topic, partition, partitionBytes, bytes: sumOf(replicas, ({ bytes }) => bytes) }
+        : { topic, partition, replicas, bytes: sumOf(replicas, ({ bytes }) => bytes) }
     })
     .sort((a, b) => b.bytes - a.bytes)
     .slice(0, topicsMax)
@@ -111,7 +108,7 @@ async function inspect(
   admin: Admin,
   { name, isInternal }: TopicMetadata,
   partition: number,
-): Promise<Omit<TopicOnDisk, 'partitionBytes' | 'needs'>> {
+): Promise<Omit<TopicOnDisk, 'replicas' | 'needs'>> {
   const snapshotsOf = isSnapshotsTopic(name) ? topicOfSnapshots(name) : null
   const [entries, described] = await Promise.all([
     nullIfRefused(admin.describeConfigs({ type: 'topic', name: snapshotsOf ?? name })),

@@ -9,17 +9,18 @@ import {
   type DiskContents,
   hasAmpleSpace,
   localSegments,
+  type ReplicaSize,
   type SpaceNeeds,
   sizeLimitFor,
   sizeOfSegments,
-  trimOffsetFor,
+  trimFor,
 } from './space-needs.ts'
 
 export interface TopicOnDisk {
   readonly name: string
   readonly isInternal: boolean
-  /** The sizes of its replicas on the broker. */
-  readonly partitionBytes: readonly number[]
+  /** Its replicas on the broker, largest first. */
+  readonly replicas: readonly ReplicaSize[]
   readonly needs: SpaceNeeds
   /** If this topic stores the snapshots of another topic, the name of that topic; otherwise null. */
   readonly snapshotsOf: string | null
@@ -122,13 +123,17 @@ function remedyOf(topic: TopicOnDisk): Remedy {
   if (policies.includes('snapshot')) return forSnapshotted(topic, configs, largest)
   if (policies.includes('compact') && dirtyShareOf(largest) >= dirtyShareMin)
     return byCompaction(name, configs)
-  if (policies.includes('delete'))
-    return tooSmall(topic) ?? bySizeLimit(topic, largest) ?? byTrimming(topic, largest)
+  if (policies.includes('delete')) {
+    const remedy = tooSmall(topic) ?? bySizeLimit(topic, largest) ?? byTrimming(topic, largest)
+    return policies.includes('compact')
+      ? withWarning(remedy, 'The deleted records include the latest values of keys.')
+      : remedy
+  }
   if (!policies.includes('compact')) return tooSmall(topic) ?? byTrimming(topic, largest)
   return none(`It is compacted already, so any deletion would lose the latest values of keys. ${otherWays}`)
 }
 
-const topicBytesOf = ({ partitionBytes }: TopicOnDisk): number => sumOf(partitionBytes, (bytes) => bytes)
+const topicBytesOf = ({ replicas }: TopicOnDisk): number => sumOf(replicas, ({ bytes }) => bytes)
 
 function tooSmall(topic: TopicOnDisk): Remedy | null {
   const missingBytes = Math.ceil(topic.needs.missingBytes)
@@ -140,7 +145,7 @@ function tooSmall(topic: TopicOnDisk): Remedy | null {
 function bySizeLimit(topic: TopicOnDisk, largest: PartitionRetention): Remedy | null {
   const segments = localSegments(largest)
   const segmentBytes = segments.reduce((most, { bytes }) => Math.max(most, bytes), 0)
-  const keptBytes = sizeLimitFor(topic.partitionBytes, bytesToFree(topic.needs, topicBytesOf(topic)))
+  const keptBytes = sizeLimitFor(topic.replicas, bytesToFree(topic.needs, topicBytesOf(topic)))
   if (segmentBytes > Math.min(keptBytes / 2, sizeOfSegments(segments) - keptBytes)) return null
   const delay = largest.outlook?.isPrompt === true ? '' : ', at the next retention check'
   return alter(
@@ -151,23 +156,29 @@ function bySizeLimit(topic: TopicOnDisk, largest: PartitionRetention): Remedy | 
   )
 }
 
-function byTrimming(topic: TopicOnDisk, largest: PartitionRetention, warning = ''): Remedy {
-  const { name, needs } = topic
-  const { logStart, highWatermark } = largest
-  const bytes = topicBytesOf(topic)
-  const offset = trimOffsetFor(largest, bytesToFree(needs, bytes) / bytes, needs.copyBytesMax)
-  const percent = Math.ceil((100 * (offset - logStart)) / (highWatermark - logStart))
+function byTrimming({ name, replicas, needs }: TopicOnDisk, largest: PartitionRetention): Remedy {
+  if (largest.highWatermark <= largest.logStart)
+    return none(
+      `The records of its largest partition are deleted already. If their space stays in use, see the broker's log.`,
+    )
+  const { percent, partitions } = trimFor(replicas, largest, needs)
+  const flags = partitions.flatMap((partition) => ['-p', `${partition}`])
+  const scope = partitions.length === 0 ? 'every partition' : 'each partition that it names'
   if (percent < 100)
     return {
-      words: ['topic', 'trim', '--before', `${percent}%`],
+      words: ['topic', 'trim', '--before', `${percent}%`, ...flags],
       topic: name,
-      explanation: `Deletes the oldest ${percent}% of the records of every partition.${warning}`,
+      explanation: `Deletes the oldest ${percent}% of the records of ${scope}.`,
     }
   return {
-    words: ['topic', 'empty'],
+    words: ['topic', 'empty', ...flags],
     topic: name,
-    explanation: `Deletes all records of all partitions, because a trim would free too little.${warning}`,
+    explanation: `Deletes all records of ${scope}, because a trim would free too little.`,
   }
+}
+
+function withWarning(remedy: Remedy, warning: string): Remedy {
+  return remedy.words === null ? remedy : { ...remedy, explanation: `${remedy.explanation} ${warning}` }
 }
 
 function byCompaction(name: string, configs: TopicConfigs): Remedy {
@@ -190,8 +201,8 @@ function forQueue(topic: TopicOnDisk, largest: PartitionRetention): Remedy {
       { 'retention.ms': shortMs },
       `Deletes finished jobs, and keeps all others. ${restoreLater}`,
     )
-  const warning = ' This gives up unfinished jobs. To keep them, let workers finish them first.'
-  return tooSmall(topic) ?? byTrimming(topic, largest, warning)
+  const warning = 'This gives up unfinished jobs. To keep them, let workers finish them first.'
+  return tooSmall(topic) ?? withWarning(byTrimming(topic, largest), warning)
 }
 
 function forTiered(name: string, configs: TopicConfigs, largest: PartitionRetention): Remedy {

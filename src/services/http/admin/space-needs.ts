@@ -10,6 +10,11 @@ export interface DiskContents {
   readonly otherBytes: number
 }
 
+export interface ReplicaSize {
+  readonly partition: number
+  readonly bytes: number
+}
+
 export interface SpaceNeeds {
   /** The broker accepts no records until at least this much is freed. */
   readonly missingBytes: number
@@ -30,9 +35,11 @@ export function spaceNeedsOf(disk: DiskContents, configuredMin: number): SpaceNe
   const minimum = minimumOf(configuredMin, totalBytes)
   const reserveBytes = Math.min(minimum, reserveFor({ count: 0, bytes: logBytes }))
   const rewriteBytes = reserveBytes * (keptShares.progress - keptShares.rewrite)
-  // The limit is then unknown, so the size of the logs is the only measure.
-  if (hasAmpleSpace(disk) || freeBytes >= resumeBytes(minimum))
-    return { missingBytes: reserveBytes / 8, wantedBytes: logBytes / 4, copyBytesMax: rewriteBytes }
+  if (hasAmpleSpace(disk) || freeBytes >= resumeBytes(minimum)) {
+    // The broker has reached an unknown limit, which may be far smaller than the disk.
+    const wantedBytes = Math.min(logBytes / 4, 4 * minimum || Infinity)
+    return { missingBytes: reserveBytes / 8, wantedBytes, copyBytesMax: rewriteBytes }
+  }
   return {
     missingBytes: resumeBytes(minimum) - freeBytes,
     wantedBytes: 4 * minimum - freeBytes,
@@ -45,11 +52,11 @@ export function bytesToFree({ missingBytes, wantedBytes }: SpaceNeeds, topicByte
   return Math.min(topicBytes, Math.max(1.25 * missingBytes, Math.min(wantedBytes, topicBytes / 2)))
 }
 
-/** The largest size to which the partitions can be limited so that they lose `bytes` together. */
-export function sizeLimitFor(partitionBytes: readonly number[], bytes: number): number {
+/** The largest size to which the replicas, largest first, can be limited so that they lose `bytes` together. */
+export function sizeLimitFor(replicas: readonly ReplicaSize[], bytes: number): number {
   let [sum, limit] = [0, 0]
-  for (const [at, size] of partitionBytes.toSorted((a, b) => b - a).entries()) {
-    sum += size
+  for (const [at, replica] of replicas.entries()) {
+    sum += replica.bytes
     limit = Math.max(limit, (sum - bytes) / (at + 1))
   }
   return Math.floor(limit)
@@ -62,14 +69,66 @@ export function sizeLimitFor(partitionBytes: readonly number[], bytes: number): 
 const gainShareMin = 2 / 9
 const gainBytesMin = 32_768
 
+export interface TrimAdvice {
+  /** The share of each partition's records to delete, from 1 to 100. */
+  readonly percent: number
+  /** Empty for all partitions. */
+  readonly partitions: readonly number[]
+}
+
+/** A command names at most this many partitions, so that it stays readable. */
+const namedPartitionsMax = 32
+
+/**
+ * Chooses a trim that frees enough. It covers all partitions, unless that would delete more than twice what is needed
+ * and a few of them can free as much.
+ * @param replicas largest first
+ * @param largest must have records. The other partitions are assumed to have segments like its first.
+ */
+export function trimFor(
+  replicas: readonly ReplicaSize[],
+  largest: PartitionRetention,
+  needs: SpaceNeeds,
+): TrimAdvice {
+  const { logStart, highWatermark } = largest
+  const segments = localSegments(largest)
+  const recordsFor = (share: number) => trimOffsetFor(largest, share, needs.copyBytesMax) - logStart
+  const topicBytes = sumOf(replicas, ({ bytes }) => bytes)
+  const neededBytes = bytesToFree(needs, topicBytes)
+  const trimBytesMin = Math.floor((sizeOfSegments(segments) * recordsFor(0)) / (highWatermark - logStart))
+  let sumBytes = 0
+  // Each choice relies on the `count` largest replicas, so its share has to free space even in the last of them.
+  const choices = replicas.map(({ bytes }, at) => {
+    sumBytes += bytes
+    const share = Math.max(neededBytes / sumBytes, trimBytesMin / Math.max(bytes, segments[0]?.bytes ?? 0))
+    return { count: at + 1, share, lostBytes: share * sumBytes }
+  })
+  const evenShare = choices.reduce((least, { share }) => Math.min(least, share), 1)
+  const lostBytesMax = 2 * Math.max(neededBytes, trimBytesMin)
+  const few = choices
+    .slice(0, namedPartitionsMax)
+    .findLast(({ share, lostBytes }) => share < 1 && lostBytes <= lostBytesMax)
+  const { count, share } =
+    few !== undefined && evenShare * topicBytes > lostBytesMax ? few : { count: 0, share: evenShare }
+  return {
+    percent: Math.min(100, Math.ceil((100 * recordsFor(share)) / (highWatermark - logStart))),
+    partitions: replicas
+      .slice(0, count)
+      .map(({ partition }) => partition)
+      .sort((a, b) => a - b),
+  }
+}
+
 /** The lowest offset to which the partition can be trimmed so that about `share` of its bytes leave the disk. */
-export function trimOffsetFor(partition: PartitionRetention, share: number, copyBytesMax: number): number {
+function trimOffsetFor(partition: PartitionRetention, share: number, copyBytesMax: number): number {
   const segments = localSegments(partition)
   let leftBytes = share * sizeOfSegments(segments)
   for (const segment of segments) {
     if (leftBytes <= segment.bytes) {
       const gainBytes = Math.max(leftBytes, gainBytesMin, gainShareMin * segment.bytes)
-      return copyableOffset(partition, offsetAt(partition, segment, gainBytes), copyBytesMax)
+      // The records below the log start are no gain, because an earlier copy may have dropped them.
+      const from = Math.max(partition.logStart, segment.baseOffset)
+      return copyableOffset(partition, offsetAt(segment, from, gainBytes), copyBytesMax)
     }
     leftBytes -= segment.bytes
   }
@@ -83,15 +142,12 @@ export function copyableOffset(partition: PartitionRetention, offset: number, co
   const segment = segments[at]
   if (segment === undefined) return offset
   const excessBytes = segment.bytes - copyBytesMax - sizeOfSegments(segments.slice(0, at))
-  return Math.max(offset, offsetAt(partition, segment, excessBytes))
+  // A segment that is too large to copy still has the records that earlier trims have deleted.
+  return Math.max(offset, offsetAt(segment, segment.baseOffset, excessBytes))
 }
 
-/**
- * The offset below which a segment has at least `bytes`, if its records are of equal size. Those below the log start do
- * not count, because an earlier copy may have dropped them.
- */
-function offsetAt({ logStart }: PartitionRetention, segment: SegmentRetention, bytes: number): number {
-  const from = Math.max(logStart, segment.baseOffset)
+/** The offset below which a segment has at least `bytes`, if its records begin at `from` and are of equal size. */
+function offsetAt(segment: SegmentRetention, from: number, bytes: number): number {
   return from + Math.ceil((segment.endOffset - from) * Math.min(1, bytes / segment.bytes))
 }
 

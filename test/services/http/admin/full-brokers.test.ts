@@ -54,7 +54,7 @@ const orders: TopicOnDisk = {
   ...{ name: 'orders', isInternal: false, snapshotsOf: null, snapshotOffset: null },
   configs: { 'cleanup.policy': 'delete' },
   largest,
-  partitionBytes: [400],
+  replicas: [{ partition: 0, bytes: 400 }],
   needs: { missingBytes: 10, wantedBytes: 100, copyBytesMax: 100 },
 }
 
@@ -109,27 +109,69 @@ t.test('an explanation names all that its command deletes', async (t) => {
     })
 })
 
-t.test('the advice for a full disk of 40 GB is the smallest deletion that helps', async (t) => {
-  const needs = spaceNeedsOf({ totalBytes: 40e9, freeBytes: 250e6, logBytes: 39e9, otherBytes: 750e6 }, 256e6)
-  const commandFor = (partitions: number, count: number, bytes: number) => {
-    const segments = Array.from({ length: count }, (_, at) => ({
-      ...segment,
-      bytes,
-      baseOffset: 1000 * at,
-      endOffset: 1000 * (at + 1),
-    }))
-    const partitionBytes = Array<number>(partitions).fill(count * bytes)
-    return adviseOnSpace(
-      { ...orders, needs, partitionBytes, largest: { ...largest, highWatermark: 1000 * count, segments } },
-      [],
-    ).command
+const fullDisk = { totalBytes: 40e9, freeBytes: 250e6, logBytes: 39e9, otherBytes: 750e6 }
+
+/** A topic on `fullDisk` whose partitions each have `count` segments of 1000 records. */
+function evenTopic(partitions: number, count: number, bytes: number, logStart = 0): TopicOnDisk {
+  const segments = Array.from({ length: count }, (_, at) => ({
+    ...segment,
+    bytes,
+    baseOffset: 1000 * at,
+    endOffset: 1000 * (at + 1),
+  }))
+  return {
+    ...orders,
+    needs: spaceNeedsOf(fullDisk, 256e6),
+    replicas: Array.from({ length: partitions }, (_, partition) => ({ partition, bytes: count * bytes })),
+    largest: { ...largest, logStart, highWatermark: 1000 * count, segments },
   }
-  t.equal(commandFor(1, 390, 100e6), 'lograft topic alter orders --config retention.bytes=38100000000')
-  t.equal(commandFor(48, 8, 100e6), 'lograft topic trim orders --before 3%')
-  t.equal(commandFor(1000, 1, 39e6), 'lograft topic trim orders --before 23%', 'less is not worth a copy')
-  t.equal(commandFor(39, 1, 1e9), 'lograft topic trim orders --before 66%', 'a larger rest cannot be copied')
-  t.equal(commandFor(1, 1, 40e6), 'lograft topic empty orders')
-  t.equal(commandFor(1, 1, 205e3), null)
+}
+
+const commandFor = (topic: TopicOnDisk) => adviseOnSpace(topic, []).command
+
+t.test('the advice for a full disk of 40 GB is the smallest deletion that helps', async (t) => {
+  t.equal(
+    commandFor(evenTopic(1, 390, 100e6)),
+    'lograft topic alter orders --config retention.bytes=38100000000',
+  )
+  t.equal(commandFor(evenTopic(48, 8, 100e6)), 'lograft topic trim orders --before 3%')
+  t.equal(commandFor(evenTopic(1, 1, 40e6)), 'lograft topic empty orders')
+  t.equal(commandFor(evenTopic(1, 1, 205e3)), null)
+})
+
+t.test('only some partitions are trimmed if a trim of all would have to delete far more', async (t) => {
+  t.equal(commandFor(evenTopic(39, 1, 1e9)), 'lograft topic trim orders --before 66% -p 0 -p 1')
+  t.match(commandFor(evenTopic(1000, 1, 39e6)), /--before 63%( -p \d+){32}$/)
+  t.equal(
+    commandFor(evenTopic(10_000, 1, 3.9e6)),
+    'lograft topic trim orders --before 23%',
+    'a few hold too little',
+  )
+})
+
+t.test('the advice does not count on partitions in which its share frees nothing', async (t) => {
+  const replicas = evenTopic(100, 1, 39e6).replicas.with(0, { partition: 0, bytes: 500e6 })
+  t.equal(commandFor({ ...evenTopic(1, 5, 100e6), replicas }), 'lograft topic trim orders --before 25%')
+})
+
+t.test('the advice allows for an earlier trim that has freed nothing', async (t) => {
+  t.equal(commandFor(evenTopic(1, 1, 1e9, 450)), 'lograft topic trim orders --before 50%')
+  t.equal(commandFor(evenTopic(39, 1, 1e9, 1000)), null, 'an emptied partition says nothing about the others')
+})
+
+t.test('a broker that seems to have space is not advised to delete a quarter of large logs', async (t) => {
+  for (const freeBytes of [300e6, 20e9])
+    t.equal(spaceNeedsOf({ ...fullDisk, freeBytes }, 256e6).wantedBytes, 4 * 256e6)
+})
+
+t.test('a deletion from a compacted topic warns that keys lose their values', async (t) => {
+  const segments = [{ ...segment, compaction: 'compacted' as const }]
+  const topic = {
+    ...orders,
+    configs: { 'cleanup.policy': 'compact,delete' },
+    largest: { ...largest, segments },
+  }
+  t.match(adviseOnSpace(topic, []).explanation, /latest values/)
 })
 
 t.test('other files, a quota and inodes are named before any deletion of records', async (t) => {
