@@ -352,7 +352,9 @@ export class ProducerSnapshots {
 
   #read(offset: number): ProducerSnapshot | null {
     if (!this.#offsets.includes(offset)) return null
-    return decodeSnapshot(readWholeFile(this.#log, this.#path(offset)))
+    const snapshot = decodeSnapshot(readWholeFile(this.#log, this.#path(offset)))
+    // After a power loss, a file that came from the reserve may have its earlier content.
+    return snapshot?.offset === offset ? snapshot : null
   }
 
   #path(offset: number): string {

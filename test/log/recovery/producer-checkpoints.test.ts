@@ -4,6 +4,7 @@
  */
 import t from 'tap'
 import type { Log } from '../../../src/log/log.ts'
+import { encodeSnapshot } from '../../../src/log/state/producer-snapshots.ts'
 import type { DiskOperation } from '../../../src/testkit/world/sim-disk.ts'
 import { KeyedLog } from '../compaction/keyed-log.ts'
 import { append, Bench, batchAt, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
@@ -85,6 +86,11 @@ t.test('damage to the files of a producer checkpoint only makes recovery read mo
     'a torn end of the index': ['.index', (bytes) => bytes.subarray(0, -7), 60_000],
     'a hole in the index': ['.index', (bytes) => bytes.fill(0, 9000, 9500), 200_000],
     'an empty index': ['.index', () => Buffer.alloc(0), 340_000],
+    'snapshots of a different log': [
+      '.producers',
+      () => Buffer.concat(encodeSnapshot({ offset: 5, epoch: 1, entries: [] })),
+      340_000,
+    ],
     'torn snapshots': ['.producers', (bytes) => bytes.subarray(0, 9), 340_000],
   }
   for (const [name, [suffix, damage, bytesMax]] of Object.entries(damages)) {
