@@ -73,10 +73,12 @@ export type WritePurpose =
   | 'records'
   | 'replica'
   | 'progress'
+  | 'registration'
   | 'upload'
   | 'snapshot'
   | 'coordinator'
   | 'rewrite'
+  | 'metadata'
   | 'control'
 
 export interface RemoveOptions {

@@ -133,7 +133,7 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
     isOnlyReplica: isOnlyController(dataDirectory),
     settings: topicSettings(settings, configs),
     hasMachine: true,
-    purpose: 'control',
+    purpose: 'metadata',
   })
   replica.onChange(reportFault(options))
   if (!isOnlyController(dataDirectory) || replica.voters.length > 1) replica.onChange(reportLeader(options))

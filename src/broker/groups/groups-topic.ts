@@ -60,7 +60,7 @@ export class GroupsTopic extends MachineTopic<
     const { image } = this.#options
     return groupsMachine(settings, {
       topics: image.topics,
-      hasSpace: () => this.#options.space.allowance('progress') > 0,
+      hasSpace: () => this.#options.space.allowance('registration') > 0,
       timingOf: (groupId, type) =>
         groupConfigOf(this.#options.settings, image.groupConfigs.get(groupId))[type],
     })

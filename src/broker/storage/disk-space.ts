@@ -43,6 +43,8 @@ const resizeStepBytes = 524_288
 const resizePauseMs = 2
 /** What each retry of a write releases besides its size, because a file system needs space for its own metadata. */
 const overheads = [16_384, 131_072, 1_048_576]
+/** Smaller changes of the disk's size are ignored: on ZFS it fluctuates, and a new size may reconfigure every log. */
+const resizeShareMin = 1 / 32
 
 export class DiskSpace implements SharedSpace, ReserveSource {
   readonly #options: DiskSpaceOptions
@@ -66,6 +68,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     this.#facts = {
       settings,
       previous: 'available',
+      previousTarget: this.#reserve.bytes,
       diskBytes: disk.totalBytes(dataDir),
       freeBytes: disk.freeBytes(dataDir),
       logs: null,
@@ -175,7 +178,8 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   #factsWith(changes: Partial<SpaceFacts>): SpaceFacts {
     const facts = this.#facts
     const freeBytes = facts.freeBytes - this.#takenBytes * facts.settings.brokers
-    return { ...facts, previous: this.#plan.state, freeBytes, reserveBytes: this.#reserve.bytes, ...changes }
+    const { state: previous, reserveTarget: previousTarget } = this.#plan
+    return { ...facts, previous, previousTarget, freeBytes, reserveBytes: this.#reserve.bytes, ...changes }
   }
 
   #replan(changes: Partial<SpaceFacts>): void {
@@ -248,9 +252,10 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   #measure(): Partial<SpaceFacts> {
     const { disk, dataDir, onEvent } = this.#options
     try {
-      const measured = { freeBytes: disk.freeBytes(dataDir), diskBytes: disk.totalBytes(dataDir) }
+      const [freeBytes, diskBytes] = [disk.freeBytes(dataDir), disk.totalBytes(dataDir)]
+      const isResized = Math.abs(diskBytes - this.#facts.diskBytes) > resizeShareMin * diskBytes
       this.#isUnknown = false
-      return measured
+      return isResized ? { freeBytes, diskBytes } : { freeBytes }
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
       const message =

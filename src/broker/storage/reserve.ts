@@ -66,7 +66,7 @@ export class Reserve {
   }
 
   /**
-   * Overwrites the smallest file that can hold `content`, and moves it to `path`. Unlike a release, this works where
+   * Moves the smallest file that can hold `content` to `path`, and overwrites it. Unlike a release, this works where
    * freed blocks do not return to the broker. Returns false if it fails, as on a copy-on-write file system.
    */
   convert(path: string, content: readonly Buffer[]): boolean {
@@ -74,13 +74,18 @@ export class Reserve {
     const [piece] = this.#pieces.filter(({ bytes }) => bytes >= size).sort((a, b) => a.bytes - b.bytes)
     if (piece === undefined) return false
     return succeeds(() => {
-      this.#change(piece, (file) => {
-        file.write(content, 0)
-        file.truncate(size)
-      })
+      // The trial uses filler, because content that stayed in the reserve could reappear in a later file after a crash.
+      this.#change(piece, (file) => file.write([noise(size, piece.number)], 0))
       this.#disk.rename(`${this.#directory}/${piece.number}`, path)
       this.#pieces.splice(this.#pieces.indexOf(piece), 1)
       this.#bytes -= piece.bytes
+      const file = this.#disk.open(path, 'write')
+      try {
+        file.write(content, 0)
+        file.truncate(size)
+      } finally {
+        file.close()
+      }
     })
   }
 

@@ -1,22 +1,23 @@
 /**
  * Decides whether a broker is out of disk space, and how many bytes each write may use. A writer names its purpose, and
- * is refused or waits if it needs more than that purpose's allowance. disk-space.ts measures the facts and applies the
- * plan.
+ * may use that purpose's allowance. Beyond it, what a log has accepted waits, as an offset commit does, and all else is
+ * refused. disk-space.ts measures the facts and applies the plan.
  *
  * The *minimum* is `lograft.disk.free.bytes.min`. The *reserve* is space that the broker allocates in advance for the
- * writes that free space (reserve.ts). From the least to the most urgent:
+ * writes that free space (reserve.ts). Its fractions are those of its target. From the least to the most urgent:
  *
- *     purpose      writes                                                     must leave
- *     optional     preallocation, the write-ahead log, the spool              twice the minimum free
- *     records      new records of producers                                   the minimum free (see `DiskState`)
- *     replica      a new replica of a topic                                   half the minimum free
- *     progress     accepted records, markers, dead letters, a new group       1/2 of the reserve
- *                  or transactional id
- *     upload       new chunks of an application's snapshot                    3/8 of the reserve
- *     snapshot     accepted chunks, the copy that drops an abandoned upload   1/4 of the reserve
- *     coordinator  offset commits, acknowledgements, transaction states       3/16 of the reserve
- *     rewrite      a compacted or trimmed copy of a segment, an image         1/8 of the reserve
- *     control      metadata, votes, control entries, producer snapshots       nothing
+ *     purpose       writes                                                     must leave
+ *     optional      preallocation, the write-ahead log, the spool              twice the minimum free
+ *     records       new records of producers                                   the minimum free (see `DiskState`)
+ *     replica       a new replica of a topic                                   half the minimum free
+ *     progress      accepted records, markers, dead letters                    1/2 of the reserve
+ *     registration  the first write of a group or a transactional id           7/16 of the reserve
+ *     upload        new chunks of an application's snapshot                    3/8 of the reserve
+ *     snapshot      accepted chunks, the copy that drops an abandoned upload   1/4 of the reserve
+ *     coordinator   offset commits, acknowledgements, transaction states       3/16 of the reserve
+ *     rewrite       a compacted or trimmed copy of a segment, an image         1/8 of the reserve
+ *     metadata      changes of topics, configs and ACLs                        1/16 of the reserve
+ *     control       votes, control entries, producer snapshots                 nothing
  *
  * The order ensures that a write which clients can repeat in vain never blocks the write that cleans up after it.
  * While the broker has space, 'rewrite' must leave the minimum free, and a trimmed copy counts as 'progress'.
@@ -66,6 +67,8 @@ export interface LogUsage {
 export interface SpaceFacts {
   readonly settings: SpaceSettings
   readonly previous: DiskState
+  /** The last plan's `reserveTarget`; at a start, the size of the reserve. */
+  readonly previousTarget: number
   readonly diskBytes: number
   readonly freeBytes: number
   /** null until the logs are open. */
@@ -98,10 +101,12 @@ export const keptShares: Readonly<Record<WritePurpose, number>> = {
   records: 1,
   replica: 1,
   progress: 1 / 2,
+  registration: 7 / 16,
   upload: 3 / 8,
   snapshot: 1 / 4,
   coordinator: 3 / 16,
   rewrite: 1 / 8,
+  metadata: 1 / 16,
   control: 0,
 }
 
@@ -118,7 +123,9 @@ export function planSpace(facts: SpaceFacts): SpacePlan {
   const freeBytesMin = minimumOf(settings.freeBytesMin, diskBytes)
   const shareBytes = Math.floor(freeBytesMin / brokers) || reserveUnitBytes
   const reserveBytesMax = Math.min(settings.reserveBytesMax, shareBytes)
-  const wantedBytes = logs === null ? Math.max(reserveUnitBytes, reserveBytes) : reserveFor(logs)
+  // Only open logs are measured, so the target must not fall while others may be waiting to open.
+  const heldBytes = logs === null || logs.isStalled ? facts.previousTarget : 0
+  const wantedBytes = Math.max(heldBytes, logs === null ? reserveUnitBytes : reserveFor(logs))
   const reserveTarget = Math.min(reserveBytesMax, wantedBytes)
   // On a full disk, what the reserve lacks does not count as free, so that new records cannot take it.
   const owedBytes = acceptsRecords(previous) ? 0 : Math.max(0, reserveTarget - reserveBytes)
@@ -175,10 +182,12 @@ function allowanceOf(facts: SpaceFacts, sizes: Sizes, state: DiskState): SpacePl
     records: acceptsRecords(state) ? Infinity : 0,
     replica: limit((freeBytes - freeBytesMin / 2) / brokers),
     progress: limit(withReserve('progress')),
+    registration: limit(withReserve('registration')),
     upload: limit(withReserve('upload') - (facts.logs?.unwrittenBytes ?? 0)),
     snapshot: limit(withReserve('snapshot')),
     coordinator: limit(withReserve('coordinator')),
     rewrite: Math.max(0, Math.floor(rewriteBytes)),
+    metadata: limit(withReserve('metadata')),
     control: Infinity,
   }
 }

@@ -51,7 +51,7 @@ export class TransactionsTopic extends MachineTopic<
   protected override createMachine(partitions: number): TransactionsMachine {
     const settings = transactionSettings(this.#options, partitions)
     this.#idsMax = settings.transactionsMax
-    return transactionsMachine(settings, () => this.#options.space.allowance('progress') > 0)
+    return transactionsMachine(settings, () => this.#options.space.allowance('registration') > 0)
   }
 
   protected override serves(executor: TransactionExecutor, partition: Partition): void {

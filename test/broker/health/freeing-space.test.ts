@@ -36,3 +36,46 @@ t.test('a trimmed segment is copied although earlier copies have just ended the 
     { brokers: 1 },
   ),
 )
+
+t.test('a new group can commit after accepted records have used up their share of the reserve', (t) =>
+  Scene.run(
+    (scene) =>
+      scene.cluster.withClient(async (client) => {
+        const commit = (groupId: string) =>
+          client.admin({ timeoutMs: 3000 }).resetOffsets(groupId, { topics: ['orders'], to: 1 })
+        await commit('first')
+        await scene.cluster.pass(2000)
+        await scene.fill(0, 1)
+        const { space, world, dataDir } = scene.broker(1)
+        const backlog = world.disk.open(`${dataDir}/backlog`, 'create', 'progress')
+        backlog.write([Buffer.alloc(space.allowance('progress'))], 0)
+        backlog.close()
+        await t.resolves(commit('second'))
+        world.disk.remove(backlog.path)
+      }),
+    { brokers: 1 },
+  ),
+)
+
+t.test('records can be deleted after changes of the metadata have used up their share of the reserve', (t) =>
+  Scene.run(
+    (scene) =>
+      scene.cluster.withClient(async (client) => {
+        await scene.fill(0, 1)
+        const admin = client.admin({ timeoutMs: 2000 })
+        const flood = async (): Promise<void> => {
+          for (let added = 0; added < 200; added++)
+            await admin.alterConfigs(
+              { type: 'group', name: `${added}`.padEnd(4000, 'x') },
+              { 'share.auto.offset.reset': 'earliest' },
+            )
+        }
+        await t.rejects(flood(), { code: 'REQUEST_TIMED_OUT' })
+        // Another program takes what the last change has released in vain.
+        await scene.fill(0, 1)
+        await t.resolves(scene.deleteRecords(20))
+        await scene.untilRecovered()
+      }),
+    { brokers: 1 },
+  ),
+)

@@ -29,13 +29,15 @@ class Scene {
   storedBytes = 10_000_000
   unwrittenBytes = 0
   isWriteRefused = false
+  segmentLimitChanges = 0
   space!: DiskSpace
 
   constructor() {
     this.mount.mkdir('/data')
   }
 
-  async start(settings: Partial<SpaceSettings> = {}): Promise<this> {
+  /** The part of a start before the logs are open. */
+  open(settings: Partial<SpaceSettings> = {}): void {
     this.space?.stop()
     this.disk.source = this.space = new DiskSpace({
       clock: this.clock,
@@ -44,10 +46,14 @@ class Scene {
       settings: { freeBytesMin: minBytes, reserveBytesMax: Infinity, brokers: 1, ...settings },
       onEvent: ({ event }) => this.events.push(event),
     })
+  }
+
+  async start(settings: Partial<SpaceSettings> = {}): Promise<this> {
+    this.open(settings)
     this.space.start({
       diskHasSpace: () => {},
       diskLacksSpace: () => {},
-      segmentLimitChanged: () => {},
+      segmentLimitChanged: () => this.segmentLimitChanges++,
       logUsage: () => ({
         count: 1,
         bytes: this.storedBytes,
@@ -277,12 +283,44 @@ t.test('a file system that keeps freed blocks is reported, and does not drain th
   t.equal(scene.reserveBytes, minBytes)
 })
 
-t.test('failed attempts to create a file from the reserve cost at most one of its files', async (t) => {
+t.test('failed attempts to create a file from the reserve leave it unchanged', async (t) => {
   for (const refused of ['write', 'rename']) {
     const scene = await new Scene().start()
     scene.onOperation = ({ kind }) => (kind === refused ? { code: 'ENOSPC' } : undefined)
     for (let retry = 0; retry < 5; retry++)
       t.notOk(scene.space.createFromReserve('/data/small', [Buffer.from('state')]))
-    t.ok(scene.reserveBytes > minBytes - 65_536)
+    t.equal(scene.reserveBytes, minBytes)
+    const contents = scene.mount
+      .list('/data/reserve')
+      .map((name) => scene.device.bytesOf(`/data/reserve/${name}`))
+    t.notOk(
+      contents.some((bytes) => bytes.includes('state')),
+      'a power loss could reveal it in a different log',
+    )
   }
+})
+
+t.test('records that are replayed at a start leave half of the reserve', async (t) => {
+  const scene = await new Scene().start()
+  await scene.fill(0)
+  scene.open()
+  t.equal(scene.exhaust('progress'), minBytes / 2)
+})
+
+t.test('the reserve is kept for logs that cannot open for lack of space', async (t) => {
+  const scene = await new Scene().start()
+  await scene.fill(4096)
+  scene.storedBytes = 0
+  scene.isWriteRefused = true
+  await scene.start()
+  t.equal(scene.reserveBytes, minBytes)
+})
+
+t.test('a disk whose reported size fluctuates does not reconfigure the logs', async (t) => {
+  const scene = await new Scene().start()
+  for (const change of [-131_072, 4096, -8192]) {
+    scene.mount.totalBytes = () => 16 * minBytes + change
+    await scene.clock.advance(1000)
+  }
+  t.equal(scene.segmentLimitChanges, 0)
 })

@@ -16,7 +16,16 @@ const mebibyte = 2 ** 20
 const states: readonly DiskState[] = ['available', 'stalled', 'low', 'probing', 'withheld']
 const withoutReserve = ['optional', 'records', 'replica'] as const
 /** From the least to the most urgent. */
-const withReserve = ['progress', 'upload', 'snapshot', 'coordinator', 'rewrite', 'control'] as const
+const withReserve = [
+  'progress',
+  'registration',
+  'upload',
+  'snapshot',
+  'coordinator',
+  'rewrite',
+  'metadata',
+  'control',
+] as const
 
 function randomFacts(seed: number): SpaceFacts {
   const random = new SeededRandom(seed)
@@ -29,6 +38,7 @@ function randomFacts(seed: number): SpaceFacts {
   return {
     settings,
     previous: states[random.below(states.length)] ?? 'available',
+    previousTarget: upTo(scale),
     diskBytes,
     freeBytes: upTo(4 * scale),
     logs: {
@@ -66,11 +76,12 @@ function exhausted(facts: SpaceFacts, purpose: WritePurpose): SpaceFacts {
 
 /** The facts after every broker on the disk has changed its reserve as planned. */
 function applied(facts: SpaceFacts): SpaceFacts {
-  const { state, reserveChange } = planSpace(facts)
+  const { state, reserveChange, reserveTarget } = planSpace(facts)
   const reserveBytes = facts.reserveBytes + reserveChange
   return {
     ...facts,
     previous: state,
+    previousTarget: reserveTarget,
     reserveBytes,
     freeBytes: facts.freeBytes - reserveChange * facts.settings.brokers,
     probeBytes: reserveBytes >= (facts.probeBytes ?? 0) ? null : facts.probeBytes,
@@ -129,7 +140,7 @@ property('beyond its first 64 KiB, a growing reserve does not fill a disk', (fac
 
 function defaultsOn(diskBytes: number, freeBytesMin = 256 * mebibyte): SpaceFacts {
   return {
-    ...{ diskBytes, freeBytes: 0, previous: 'low', probeBytes: null, lostBytes: 0 },
+    ...{ diskBytes, freeBytes: 0, previous: 'low', previousTarget: 0, probeBytes: null, lostBytes: 0 },
     settings: { freeBytesMin, reserveBytesMax: Infinity, brokers: 1 },
     logs: { count: 1, bytes: diskBytes / 2, unwrittenBytes: 0, isStalled: false },
     reserveBytes: Math.min(freeBytesMin, diskBytes / 16),
