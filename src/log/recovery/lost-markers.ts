@@ -134,7 +134,8 @@ export class LostMarkers {
   #snapshotAt(offset: number): State | null {
     const { directory, controlEntries } = this.#options
     const snapshot = decodeSnapshot(readWholeFile(this.#options, names.snapshotPath(directory, offset)))
-    return offset <= controlEntries.base.offset || snapshot?.epoch === controlEntries.epochAt(offset - 1)
+    if (snapshot?.offset !== offset) return null
+    return offset <= controlEntries.base.offset || snapshot.epoch === controlEntries.epochAt(offset - 1)
       ? snapshot
       : null
   }
