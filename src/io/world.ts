@@ -72,6 +72,7 @@ export type WritePurpose =
   | 'optional'
   | 'records'
   | 'replica'
+  | 'deadLetter'
   | 'progress'
   | 'registration'
   | 'upload'

@@ -166,7 +166,7 @@ class LetterAppender {
         nowMs,
         isForAll: true,
         verdict,
-        purpose: 'progress',
+        purpose: 'deadLetter',
       })
     } finally {
       proposalQueue.leave(verdict)

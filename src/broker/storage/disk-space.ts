@@ -105,7 +105,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     if (purpose === 'optional') return Math.max(0, allowance.optional - this.#takenBytes)
     if (!this.isOutOfSpace && purpose !== 'rewrite') return allowance[purpose]
     // The last bytes of a disk, and a write as large as a segment, are worth a measurement of their own.
-    const logs = purpose === 'upload' ? this.#logUsage() : this.#facts.logs
+    const logs = purpose === 'upload' || purpose === 'deadLetter' ? this.#logUsage() : this.#facts.logs
     return planSpace(this.#factsWith({ ...this.#measure(), logs })).allowance[purpose]
   }
 

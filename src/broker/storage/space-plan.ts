@@ -10,7 +10,8 @@
  *     optional      preallocation, the write-ahead log, the spool              twice the minimum free
  *     records       new records of producers                                   the minimum free (see `DiskState`)
  *     replica       a new replica of a topic                                   half the minimum free
- *     progress      accepted records, markers, dead letters                    1/2 of the reserve
+ *     deadLetter    a new dead letter                                          5/8 of the reserve
+ *     progress      accepted records, transaction markers                      1/2 of the reserve
  *     registration  the first write of a group or a transactional id           7/16 of the reserve
  *     upload        new chunks of an application's snapshot                    3/8 of the reserve
  *     snapshot      accepted chunks, the copy that drops an abandoned upload   1/4 of the reserve
@@ -100,6 +101,7 @@ export const keptShares: Readonly<Record<WritePurpose, number>> = {
   optional: 1,
   records: 1,
   replica: 1,
+  deadLetter: 5 / 8,
   progress: 1 / 2,
   registration: 7 / 16,
   upload: 3 / 8,
@@ -170,6 +172,7 @@ function allowanceOf(facts: SpaceFacts, sizes: Sizes, state: DiskState): SpacePl
   const { freeBytesMin, reserveTarget, unclaimedBytes } = sizes
   const { brokers } = facts.settings
   const freeBytes = state === 'probing' || state === 'withheld' ? 0 : facts.freeBytes
+  const unwrittenBytes = facts.logs?.unwrittenBytes ?? 0
   const limit = (bytes: number): number => (freeBytesMin === 0 ? Infinity : Math.max(0, Math.floor(bytes)))
   // The reserve counts even in the state 'withheld': a write may fit into the blocks that its file has already.
   const withReserve = (purpose: WritePurpose): number =>
@@ -181,9 +184,10 @@ function allowanceOf(facts: SpaceFacts, sizes: Sizes, state: DiskState): SpacePl
     // The batch that crosses the minimum is accepted, so that no producer is refused while the state is 'available'.
     records: acceptsRecords(state) ? Infinity : 0,
     replica: limit((freeBytes - freeBytesMin / 2) / brokers),
+    deadLetter: limit(withReserve('deadLetter') - unwrittenBytes),
     progress: limit(withReserve('progress')),
     registration: limit(withReserve('registration')),
-    upload: limit(withReserve('upload') - (facts.logs?.unwrittenBytes ?? 0)),
+    upload: limit(withReserve('upload') - unwrittenBytes),
     snapshot: limit(withReserve('snapshot')),
     coordinator: limit(withReserve('coordinator')),
     rewrite: Math.max(0, Math.floor(rewriteBytes)),

@@ -79,3 +79,33 @@ t.test('records can be deleted after changes of the metadata have used up their 
     { brokers: 1 },
   ),
 )
+
+t.test('a transaction can end after dead letters have used up their share of the reserve', (t) =>
+  Scene.run(
+    (scene) =>
+      scene.cluster.withClient(async (client) => {
+        const { cluster } = scene
+        await client.admin().createQueue('mails', { partitions: 1 })
+        const jobs = Array.from({ length: 200 }, (_, at) => ({ topic: 'mails', value: `${at}`.padEnd(500) }))
+        await client.producer().sendAll(jobs)
+        const worker = client.shareConsumer({ groupId: 'mails', topics: ['mails'] })
+        await client.producer({ transactionalId: 'billing' }).transaction(async (transaction) => {
+          await transaction.send({ topic: 'orders', value: 'open' })
+          await cluster.pass(2000)
+          await scene.fill(0, 1)
+          const running = worker.run(async () => {
+            await cluster.pass(20)
+            throw new RejectRecord('no such address')
+          })
+          await cluster.pass(8000)
+          await Promise.all([worker.close(), running])
+        })
+        const { written } = scene.broker(1).deadLetters.metrics
+        t.ok(written > 0 && written < jobs.length, `${written} letters fit`)
+        await t.resolves(
+          cluster.until(() => scene.broker(1).partition(scene.topicId, 0)?.lastStableOffset === 22),
+        )
+      }),
+    { brokers: 1, settings: { 'transaction.state.log.num.partitions': 1 } },
+  ),
+)

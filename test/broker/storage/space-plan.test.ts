@@ -17,6 +17,7 @@ const states: readonly DiskState[] = ['available', 'stalled', 'low', 'probing', 
 const withoutReserve = ['optional', 'records', 'replica'] as const
 /** From the least to the most urgent. */
 const withReserve = [
+  'deadLetter',
   'progress',
   'registration',
   'upload',
