@@ -15,7 +15,7 @@ import { sumOf } from '../../../base/sum.ts'
 import { table } from '../../../config/table.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../../protocol/snapshot-format.ts'
 import type { TopicConfigs } from './retention-preview.ts'
-import { adviseOnDisk, adviseOnSpace, type SpaceAdvice, type TopicOnDisk } from './space-advice.ts'
+import { adviseOnDisk, adviseOnSharedTopic, type SpaceAdvice, type TopicOnDisk } from './space-advice.ts'
 import { spaceNeedsOf } from './space-needs.ts'
 
 export interface FullBroker {
@@ -48,23 +48,30 @@ export async function describeFullBrokers(
   const admin = client.admin({ timeoutMs })
   const listed = await nullIfRefused(admin.listTopics({ internal: true }))
   const visible = new Map(listed?.map((topic) => [topic.name, topic]))
-  const describe = async (nodeId: number): Promise<FullBroker> => {
+  const describe = async (nodeId: number) => {
     const disk = await inspectDisk(admin, nodeId)
     if (disk === null) return { nodeId, otherBytes: null, logBytes: null, firstStep: null, topics: [] }
     const { logDir, contents, needs } = disk
     const topics = largestTopics(logDir, visible).map(async ({ topic, bytes, partition, replicas }) => ({
-      name: topic.name,
+      ...(await inspect(client, admin, topic, partition)),
       bytes,
-      ...adviseOnSpace(
-        { ...(await inspect(client, admin, topic, partition)), replicas, needs },
-        clusterFlags,
-      ),
+      replicas,
+      needs,
     }))
     const { logBytes, otherBytes } = contents
     const firstStep = adviseOnDisk(contents)
     return { nodeId, otherBytes, logBytes, firstStep, topics: await Promise.all(topics) }
   }
-  return await Promise.all(nodeIds.map(describe))
+  const brokers = await Promise.all(nodeIds.map(describe))
+  const all = brokers.flatMap(({ topics }) => topics)
+  return brokers.map((broker) => ({
+    ...broker,
+    topics: broker.topics.map((topic) => ({
+      name: topic.name,
+      bytes: topic.bytes,
+      ...adviseOnSharedTopic(topic, all, clusterFlags),
+    })),
+  }))
 }
 
 /** Returns what a broker's disk holds and needs; null if the broker does not say. */

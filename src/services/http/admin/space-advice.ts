@@ -8,6 +8,7 @@ import {
   bytesToFree,
   type DiskContents,
   hasAmpleSpace,
+  hasCopyableTrim,
   localSegments,
   type ReplicaSize,
   type SpaceNeeds,
@@ -92,6 +93,31 @@ export function adviseOnSpace(topic: TopicOnDisk, clusterFlags: readonly string[
   return { command: ['lograft', group, action, ...rest].map(shellWord).join(' '), explanation }
 }
 
+/**
+ * Advises on one broker's copy of a topic. A command acts on all brokers, and a trim by a share deletes more with each
+ * run. So brokers with the same partitions get the same command: that of the broker which lacks the most space.
+ * @param all the topics on all full brokers
+ */
+export function adviseOnSharedTopic(
+  topic: TopicOnDisk,
+  all: readonly TopicOnDisk[],
+  clusterFlags: readonly string[],
+): SpaceAdvice {
+  const own = adviseOnSpace(topic, clusterFlags)
+  const partitionsOf = ({ replicas }: TopicOnDisk) =>
+    replicas
+      .map(({ partition }) => partition)
+      .sort((a, b) => a - b)
+      .join()
+  const [neediest = own, ...others] = all
+    .filter((other) => other.name === topic.name && partitionsOf(other) === partitionsOf(topic))
+    .sort((a, b) => b.needs.missingBytes - a.needs.missingBytes)
+    .map((other) => adviseOnSpace(other, clusterFlags))
+    .filter(({ command }) => command !== null)
+  if (own.command === null || others.length === 0) return own
+  return { ...neediest, explanation: `${neediest.explanation} Run it once for all brokers.` }
+}
+
 function shellWord(word: string): string {
   return /^\w[\w.,:/=@%-]*$|^[-./][\w.,:/=@-]*$/.test(word)
     ? word
@@ -118,13 +144,15 @@ function remedyOf(topic: TopicOnDisk): Remedy {
         'An open transaction keeps its records. This lists the transactions; `lograft transaction abort` ends one.',
     }
   if (configs['remote.storage.enable'] === 'true') return forTiered(name, configs, largest)
-  if (configs['lograft.queue'] === 'true') return forQueue(topic, largest)
+  if (configs['lograft.queue'] === 'true') return tooSmall(topic) ?? forQueue(topic, largest)
   const policies = listItems(configs['cleanup.policy'] ?? '')
   if (policies.includes('snapshot')) return forSnapshotted(topic, configs, largest)
   if (policies.includes('compact') && dirtyShareOf(largest) >= dirtyShareMin)
     return byCompaction(name, configs)
   if (policies.includes('delete')) {
     const remedy = tooSmall(topic) ?? bySizeLimit(topic, largest) ?? byTrimming(topic, largest)
+    if (configs['errors.deadletterqueue.group.enable'] === 'true')
+      return withWarning(remedy, 'They are dead letters, whose jobs can then no longer be replayed.')
     return policies.includes('compact')
       ? withWarning(remedy, 'The deleted records include the latest values of keys.')
       : remedy
@@ -162,18 +190,27 @@ function byTrimming({ name, replicas, needs }: TopicOnDisk, largest: PartitionRe
       `The records of its largest partition are deleted already. If their space stays in use, see the broker's log.`,
     )
   const { percent, partitions } = trimFor(replicas, largest, needs)
+  const isTrimmed = hasCopyableTrim(largest, needs.copyBytesMax)
+  const offset = largest.logStart + ((largest.highWatermark - largest.logStart) * percent) / 100
+  if (isTrimmed && needs.isExhausted === true && offset < (localSegments(largest)[0]?.endOffset ?? 0))
+    return none(
+      'No byte is free despite an earlier trim, so a further one is unlikely to help. If the broker logs disk.withheld, remove other files, or delete whole segments with `lograft topic empty`.',
+    )
+  const wait = isTrimmed
+    ? ' An earlier trim may still be freeing space: do not run this while the broker logs log.reclaimed.'
+    : ''
   const flags = partitions.flatMap((partition) => ['-p', `${partition}`])
   const scope = partitions.length === 0 ? 'every partition' : 'each partition that it names'
   if (percent < 100)
     return {
       words: ['topic', 'trim', '--before', `${percent}%`, ...flags],
       topic: name,
-      explanation: `Deletes the oldest ${percent}% of the records of ${scope}.`,
+      explanation: `Deletes the oldest ${percent}% of the records of ${scope}.${wait}`,
     }
   return {
     words: ['topic', 'empty', ...flags],
     topic: name,
-    explanation: `Deletes all records of ${scope}, because a trim would free too little.`,
+    explanation: `Deletes all records of ${scope}, because a trim would free too little.${wait}`,
   }
 }
 
@@ -202,7 +239,7 @@ function forQueue(topic: TopicOnDisk, largest: PartitionRetention): Remedy {
       `Deletes finished jobs, and keeps all others. ${restoreLater}`,
     )
   const warning = 'This gives up unfinished jobs. To keep them, let workers finish them first.'
-  return tooSmall(topic) ?? withWarning(byTrimming(topic, largest), warning)
+  return withWarning(byTrimming(topic, largest), warning)
 }
 
 function forTiered(name: string, configs: TopicConfigs, largest: PartitionRetention): Remedy {

@@ -22,6 +22,8 @@ export interface SpaceNeeds {
   readonly wantedBytes: number
   /** How much of a segment the broker can copy, in order to free the rest. */
   readonly copyBytesMax: number
+  /** Whether no byte is free. The file system may then withhold the space for a copy. */
+  readonly isExhausted?: boolean
 }
 
 /** Whether the cause of a full disk must be a quota or a lack of inodes. */
@@ -44,6 +46,7 @@ export function spaceNeedsOf(disk: DiskContents, configuredMin: number): SpaceNe
     missingBytes: resumeBytes(minimum) - freeBytes,
     wantedBytes: 4 * minimum - freeBytes,
     copyBytesMax: freeBytes + rewriteBytes,
+    isExhausted: freeBytes === 0,
   }
 }
 
@@ -117,6 +120,17 @@ export function trimFor(
       .map(({ partition }) => partition)
       .sort((a, b) => a - b),
   }
+}
+
+/**
+ * Whether an earlier trim ends so far inside the first segment that a full broker copies the rest. No response says
+ * whether it has done so yet.
+ */
+export function hasCopyableTrim(partition: PartitionRetention, copyBytesMax: number): boolean {
+  const { logStart } = partition
+  const [first] = localSegments(partition)
+  if (first === undefined || copyableOffset(partition, logStart, copyBytesMax) > logStart) return false
+  return logStart >= offsetAt(first, first.baseOffset, (gainShareMin / 2) * first.bytes)
 }
 
 /** The lowest offset to which the partition can be trimmed so that about `share` of its bytes leave the disk. */

@@ -56,7 +56,7 @@ export async function warnIfStillFull(admin: Admin, trims: readonly PlacedTrim[]
     const disk = await inspectDisk(admin, nodeId)
     const advice =
       (disk && adviseOnDisk(disk.contents)) ??
-      'If that lasts, `lograft cluster status` says what frees enough.'
+      'It is still freeing space while it logs log.reclaimed. Afterwards, `lograft cluster status` says what frees enough.'
     printWarning(
       `the records are deleted, but after ${waitSeconds} s broker ${nodeId} is still out of disk space. ${advice}`,
     )

@@ -8,6 +8,7 @@ import t from 'tap'
 import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
 import {
   adviseOnDisk,
+  adviseOnSharedTopic,
   adviseOnSpace,
   type TopicOnDisk,
 } from '../../../../src/services/http/admin/space-advice.ts'
@@ -172,6 +173,32 @@ t.test('a deletion from a compacted topic warns that keys lose their values', as
     largest: { ...largest, segments },
   }
   t.match(adviseOnSpace(topic, []).explanation, /latest values/)
+})
+
+t.test('a second trim of a segment comes with a warning, and not at all if no byte is free', async (t) => {
+  const trimmed = evenTopic(48, 1, 50e6, 240)
+  t.match(adviseOnSpace(trimmed, []), { command: /trim/, explanation: /may still be freeing/ })
+  const needs = spaceNeedsOf({ ...fullDisk, freeBytes: 0 }, 256e6)
+  t.match(adviseOnSpace({ ...trimmed, needs }, []), { command: null, explanation: /disk.withheld/ })
+  t.match(commandFor({ ...evenTopic(1, 1, 1e9, 450), needs }), /trim/, 'the first has left too much to copy')
+})
+
+t.test('brokers with the same partitions get one command', async (t) => {
+  const topic = evenTopic(48, 1, 50e6)
+  const fuller = { ...topic, needs: spaceNeedsOf({ ...fullDisk, freeBytes: 1e6 }, 256e6) }
+  const different = evenTopic(40, 1, 50e6)
+  const all = [topic, fuller, different]
+  t.not(commandFor(topic), commandFor(fuller))
+  t.same(
+    all.map((one) => adviseOnSharedTopic(one, all, []).command),
+    [fuller, fuller, different].map(commandFor),
+  )
+})
+
+t.test('a tiny queue gets no command, and dead letters are named', async (t) => {
+  t.equal(commandFor({ ...evenTopic(1, 1, 45e3), configs: { 'lograft.queue': 'true' } }), null)
+  const configs = { ...orders.configs, 'errors.deadletterqueue.group.enable': 'true' }
+  t.match(adviseOnSpace({ ...orders, configs }, []).explanation, /dead letters/)
 })
 
 t.test('other files, a quota and inodes are named before any deletion of records', async (t) => {
