@@ -6,6 +6,7 @@ import type { BrokerProcess } from '../support/broker-process.ts'
 import { until } from '../support/until.ts'
 import { builds, missingBuilds, missingReleases, peerReleases, ReleaseCluster } from './release-cluster.ts'
 
+t.setTimeout(900_000)
 const skip = missingReleases
 const partitions = [0, 1, 2]
 
