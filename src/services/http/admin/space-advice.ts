@@ -61,6 +61,8 @@ const shortMs = 10_000
 /** Compaction is advised if at least this share of a partition has not been compacted. */
 const dirtyShareMin = 0.1
 const otherWays = 'Enlarge the disk, or move replicas to other brokers.'
+export const withheldCopyWarning =
+  'If root or a quota has filled the disk, a trim inside a segment frees nothing: remove other files first, or use `lograft topic empty`.'
 const restoreLater = 'Restore the old configs afterwards.'
 
 /**
@@ -192,7 +194,8 @@ function byTrimming({ name, replicas, needs }: TopicOnDisk, largest: PartitionRe
   const { percent, partitions } = trimFor(replicas, largest, needs)
   const isTrimmed = hasCopyableTrim(largest, needs.copyBytesMax)
   const offset = largest.logStart + ((largest.highWatermark - largest.logStart) * percent) / 100
-  if (isTrimmed && needs.isExhausted === true && offset < (localSegments(largest)[0]?.endOffset ?? 0))
+  const mayFreeNothing = needs.isExhausted === true && offset < (localSegments(largest)[0]?.endOffset ?? 0)
+  if (isTrimmed && mayFreeNothing)
     return none(
       'No byte is free despite an earlier trim, so a further one is unlikely to help. If the broker logs disk.withheld, remove other files, or delete whole segments with `lograft topic empty`.',
     )
@@ -205,7 +208,7 @@ function byTrimming({ name, replicas, needs }: TopicOnDisk, largest: PartitionRe
     return {
       words: ['topic', 'trim', '--before', `${percent}%`, ...flags],
       topic: name,
-      explanation: `Deletes the oldest ${percent}% of the records of ${scope}.${wait}`,
+      explanation: `Deletes the oldest ${percent}% of the records of ${scope}.${mayFreeNothing ? ` ${withheldCopyWarning}` : wait}`,
     }
   return {
     words: ['topic', 'empty', ...flags],

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Admin, TopicPartition } from '../../../../client/client.ts'
 import { inspectDisk, nullIfRefused } from '../../../services/http/admin/full-brokers.ts'
-import { adviseOnDisk } from '../../../services/http/admin/space-advice.ts'
+import { adviseOnDisk, withheldCopyWarning } from '../../../services/http/admin/space-advice.ts'
 import { copyableOffset } from '../../../services/http/admin/space-needs.ts'
 import { printWarning } from '../terminal.ts'
 
@@ -25,7 +25,7 @@ export async function fullBrokersOf(admin: Admin, trims: readonly PlacedTrim[]):
 }
 
 /** Warns of the trims that end in a segment which the full broker is unlikely to be able to copy. */
-export async function warnOfLargeSegments(
+export async function warnOfFutileTrims(
   admin: Admin,
   nodeId: number,
   trims: readonly PlacedTrim[],
@@ -34,15 +34,19 @@ export async function warnOfLargeSegments(
   if (disk === null) return
   const hosted = trims.filter(({ replicas }) => replicas.includes(nodeId))
   const asked = hosted.map(({ topic, partition }) => ({ topic, partition }))
+  let needsCopy = false
   for (const described of (await nullIfRefused(admin.describeRetention(asked))) ?? []) {
     const to = hosted.find(({ partition }) => partition === described.partition)?.to ?? 0
     const offset = copyableOffset(described, to, disk.needs.copyBytesMax)
+    needsCopy ||= copyableOffset(described, to, 0) > to
     if (offset > to)
       printWarning(
         `the segment of partition ${described.partition} at offset ${to} may free no disk space, because broker ${nodeId} ` +
           `has too little to copy the records that stay. A trim before about offset ${offset} frees it`,
       )
   }
+  if (needsCopy && disk.needs.isExhausted === true)
+    printWarning(`broker ${nodeId} has no free space at all. ${withheldCopyWarning}`)
 }
 
 /** Gives the brokers time to free the space, and warns of those that stay full. */

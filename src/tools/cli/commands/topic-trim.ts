@@ -9,7 +9,7 @@ import { findIncompleteEnds } from '../incomplete-ends.ts'
 import type { TrimPosition } from '../option-values.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClientOptions } from '../with-client.ts'
-import { fullBrokersOf, warnIfStillFull, warnOfLargeSegments } from './topic-trim-space.ts'
+import { fullBrokersOf, warnIfStillFull, warnOfFutileTrims } from './topic-trim-space.ts'
 
 interface TrimFlags extends ClientFlags, ConfirmFlags {
   readonly partition?: readonly number[]
@@ -60,7 +60,7 @@ async function trimTopic(
   const placed = moved.map((trim) => ({ ...trim, replicas: replicasOf.get(trim.partition) ?? [] }))
   const adviser = new Admin(cluster, { timeoutMs: adviceTimeoutMs })
   const full = await fullBrokersOf(adviser, placed)
-  for (const nodeId of full) await warnOfLargeSegments(adviser, nodeId, placed)
+  for (const nodeId of full) await warnOfFutileTrims(adviser, nodeId, placed)
   if (flags.dryRun === true || moved.length === 0) return printTrims(trims, flags)
   if (willAsk(flags)) {
     await printTrims(moved, {})

@@ -78,6 +78,9 @@ t.test(
     const scene = await filledByRoot(t)
     const { run } = commandsFor(scene.node(1).bootstrap)
     const reserveBytes = reserveBytesOf(scene)
+    t.match(await run('topic', 'trim', 'large', '--before', '10', '--dry-run'), {
+      stderr: /inside a segment frees nothing/,
+    })
     t.match(await run('topic', 'trim', 'large', '--before', '10'), {
       stderr: /still out of disk space.*reserved blocks/,
     })

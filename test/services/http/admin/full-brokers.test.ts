@@ -180,6 +180,10 @@ t.test('a second trim of a segment comes with a warning, and not at all if no by
   t.match(adviseOnSpace(trimmed, []), { command: /trim/, explanation: /may still be freeing/ })
   const needs = spaceNeedsOf({ ...fullDisk, freeBytes: 0 }, 256e6)
   t.match(adviseOnSpace({ ...trimmed, needs }, []), { command: null, explanation: /disk.withheld/ })
+  t.match(
+    adviseOnSpace({ ...evenTopic(48, 1, 50e6), needs }, []).explanation,
+    /inside a segment frees nothing/,
+  )
   t.match(commandFor({ ...evenTopic(1, 1, 1e9, 450), needs }), /trim/, 'the first has left too much to copy')
 })
 
