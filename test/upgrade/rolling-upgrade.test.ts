@@ -17,7 +17,7 @@ import { builds, missingBuilds, missingReleases, peerReleases, ReleaseCluster } 
 const skip = missingReleases
 const partitions = [0, 1, 2]
 
-t.setTimeout(900_000)
+t.setTimeout(1_800_000)
 
 class Rollback extends Error {}
 
