@@ -191,7 +191,8 @@ function allowanceOf(facts: SpaceFacts, sizes: Sizes, state: DiskState): SpacePl
     snapshot: limit(withReserve('snapshot')),
     coordinator: limit(withReserve('coordinator')),
     rewrite: Math.max(0, Math.floor(rewriteBytes)),
-    metadata: limit(withReserve('metadata')),
+    // Without any reserve, a change may try the last blocks, because an upgraded broker cannot start without one.
+    metadata: facts.reserveBytes === 0 ? Infinity : limit(withReserve('metadata')),
     control: Infinity,
   }
 }

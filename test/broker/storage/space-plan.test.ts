@@ -109,7 +109,8 @@ property('an allowance leaves the more urgent shares, in the reserve or as free 
   const ownBytes = facts.freeBytes / facts.settings.brokers + facts.reserveBytes
   for (const purpose of [...withReserve.slice(0, -1), 'optional', 'replica'] as const) {
     const keptBytes = Math.min(keptShares[purpose], keptShares.progress) * reserveTarget
-    assert.ok(allowance[purpose] === 0 || ownBytes - allowance[purpose] >= keptBytes, purpose)
+    if (purpose === 'metadata' && facts.reserveBytes === 0) assert.equal(allowance.metadata, Infinity)
+    else assert.ok(allowance[purpose] === 0 || ownBytes - allowance[purpose] >= keptBytes, purpose)
   }
 })
 
