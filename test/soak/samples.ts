@@ -1,6 +1,6 @@
 /** The samples of a soak, and the verdict on them. */
 import { getHeapCodeStatistics } from 'node:v8'
-import { measureUsage, resources, slopeOf, type Usage, usageFrom } from '../slopes/usage.ts'
+import { measureUsage, resources, type Usage, usageFrom } from '../slopes/usage.ts'
 
 /** `heap` excludes compiled code and bytecode. */
 export interface ProcessSample extends Usage {
@@ -37,14 +37,23 @@ export interface Verdict {
   readonly problems: readonly string[]
 }
 
-/** Judges the second half of a process's samples. */
+function median(values: readonly number[]): number {
+  const sorted = values.toSorted((a, b) => a - b)
+  return ((sorted[(sorted.length - 1) >> 1] ?? 0) + (sorted[sorted.length >> 1] ?? 0)) / 2
+}
+
+/** Judges the second half of a process's samples, by the medians of its halves: under load, a sample may be high or low. */
 export function verdictOn(samples: readonly Sample[]): Verdict {
   const half = samples.slice(Math.floor(samples.length / 2))
   const [first, last] = [half[0], half.at(-1)]
   if (first === undefined || last === undefined || first === last) throw new Error('too few samples')
-  const slope = slopeOf(half)
+  const quarter = Math.floor(half.length / 2)
   const hours = (last.minute - first.minute) / 60
-  const hourly = usageFrom((one) => Math.round((slope[one] * (half.length - 1)) / hours))
+  const hourly = usageFrom((one) => {
+    const values = half.map((sample) => sample[one])
+    const growth = median(values.slice(-quarter)) - median(values.slice(0, quarter))
+    return Math.round(((growth / (half.length - quarter)) * (half.length - 1)) / hours)
+  })
   const problems = resources
     .filter((one) => last.minute >= judgedMinutesMin && hourly[one] > hourlyMax[one])
     .map((one) => `${one}: a growth of ${hourly[one]} an hour exceeds ${hourlyMax[one]}`)

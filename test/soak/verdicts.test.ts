@@ -9,11 +9,12 @@ const twoHours = (heapAt: (minute: number) => number, peakRss = 2e8): Sample[] =
     ...{ buffers: 0, descriptors: 0, files: 0, disk: 0 },
   }))
 
-t.test('a leak is growth, while warm-up and spikes are not', async (t) => {
+t.test('a leak is growth, while warm-up, spikes and dips are not', async (t) => {
   const leak = verdictOn(twoHours((minute) => 20_000 * minute))
   t.same(leak.problems, ['heap: a growth of 1200000 an hour exceeds 1000000'])
   t.equal(leak.heapPerRequest, 20)
   t.same(verdictOn(twoHours((minute) => 1e5 * Math.min(minute, 60) + (minute > 110 ? 1e7 : 0))).problems, [])
+  t.same(verdictOn(twoHours((minute) => (minute === 70 ? 0 : 1e6))).problems, [])
   t.match(verdictOn(twoHours(() => 0, 2e9)).problems.join(), /exceed 1 GiB/)
 })
 
