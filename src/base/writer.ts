@@ -132,13 +132,11 @@ export class Writer extends ChunkedBuffer {
   endSized(mark: number): void {
     const size = this.size - mark
     assert(size < this.openSize, 'a sized part lies in one chunk')
-    const from = this.position - size
     let extra = 0
     for (let rest = size; rest >= 0x80; rest >>>= 7) extra++
-    if (extra > 0) {
-      this.reserve(extra)
-      this.buffer.copyWithin(from + extra, from, from + size)
-    }
+    // Reserving may move the part to a larger buffer.
+    const from = this.reserve(extra) - size
+    if (extra > 0) this.buffer.copyWithin(from + extra, from, from + size)
     const after = this.position
     this.position = from - 1
     this.uvarint(size)

@@ -207,3 +207,17 @@ t.test('messages of all sizes, several at once and one after the other, keep apa
   )
   t.doesNotThrow(() => fc.assert(property, { numRuns: 100 }))
 })
+
+t.test('a sized part is intact when its size needs more space than the slab has left', async (t) => {
+  const part = Buffer.from(Array.from({ length: 200 }, (_, at) => at))
+  const expected = Buffer.concat([Buffer.from([0xc8, 1]), part])
+  // This writer takes the spare slab, so the next one starts a new slab of 64 KiB.
+  new Writer()
+  const writer = new Writer()
+  writer.raw(Buffer.alloc(65_536 - 1 - part.length))
+  writer.spliceBuffers([])
+  const mark = writer.beginSized()
+  writer.raw(part)
+  writer.endSized(mark)
+  t.strictSame(writer.toBuffer().subarray(65_536 - 1 - part.length), expected)
+})
