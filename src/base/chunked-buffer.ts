@@ -5,6 +5,8 @@ import { putInt32 } from './big-endian.ts'
 const slabSize = 64 * 1024
 const spareSizeMin = 1024
 let spare: Buffer | null = null
+/** Where the unused part of `spare` begins. */
+let spareStart = 0
 
 const nothing = Buffer.alloc(0)
 
@@ -23,8 +25,8 @@ export interface Placeholder {
 export class ChunkedBuffer {
   /** The chunk that is being written lies in `buffer` from `start` to `position`. */
   protected buffer: Buffer
-  protected position = 0
-  private start = 0
+  protected position = spare === null ? 0 : spareStart
+  private start = this.position
   /** The chunks that are complete, and their size. */
   private readonly chunks: (Buffer | Placeholder)[] = []
   private chunksSize = 0
@@ -81,8 +83,10 @@ export class ChunkedBuffer {
   /** As `finish`, for a message that may have placeholders. */
   finishWithPlaceholders(): (Buffer | Placeholder)[] {
     this.closeChunk()
-    const isSlab = this.buffer.buffer.byteLength === slabSize
-    if (isSlab && this.buffer.length - this.start >= spareSizeMin) spare = this.buffer.subarray(this.start)
+    if (this.buffer.length === slabSize && slabSize - this.start >= spareSizeMin) {
+      spare = this.buffer
+      spareStart = this.start
+    }
     this.buffer = nothing
     this.start = 0
     this.position = 0

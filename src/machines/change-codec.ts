@@ -37,7 +37,7 @@ function losslessBytes(layout: Layout<Shape>, value: unknown, type: string): Buf
     if (!(error instanceof AssertionFailed)) throw error
     throw new Refused('INVALID_REQUEST', `a value of ${type} cannot be stored (${error.message})`)
   }
-  return Buffer.concat(writer.finish())
+  return writer.toBuffer()
 }
 
 /**
@@ -58,7 +58,10 @@ export function changeCodec<Change extends { readonly type: string }>(
   )
   assert(byNumber.size === Object.keys(kinds).length, 'each kind of change has its own number')
   return {
-    /** @throws Refused INVALID_REQUEST for a value that would not survive encoding unchanged */
+    /**
+     * The buffers share their memory with other messages, so a caller that keeps them must copy them.
+     * @throws Refused INVALID_REQUEST for a value that would not survive encoding unchanged
+     */
     encode(change: Change): { key: Buffer; value: Buffer } {
       const kind = kinds[change.type as Change['type']]
       const key = Buffer.allocUnsafe(keyBytes)

@@ -31,9 +31,10 @@ export function withNames<Topic extends { readonly name: string; readonly topicI
 
 /** Returns the offsets of the partitions that exist, in the form of the coordinator's command. */
 export function offsetsOfExisting(topics: readonly RequestedOffsets[], { image }: Broker): CommittedTopics {
-  return topics.flatMap(({ name, partitions: requested }) => {
+  const existing: CommittedTopics[number][] = []
+  for (const { name, partitions: requested } of topics) {
     const topic = image.topics.byName(name)
-    if (topic === undefined) return []
+    if (topic === undefined) continue
     const partitions = requested
       .filter(({ partitionIndex: index }) => index >= 0 && index < topic.placements.length)
       .map((partition) => ({
@@ -42,8 +43,9 @@ export function offsetsOfExisting(topics: readonly RequestedOffsets[], { image }
         leaderEpoch: partition.committedLeaderEpoch,
         metadata: partition.committedMetadata ?? '',
       }))
-    return partitions.length > 0 ? [{ name, topicId: topic.id, partitions }] : []
-  })
+    if (partitions.length > 0) existing.push({ name, topicId: topic.id, partitions })
+  }
+  return existing
 }
 
 export function refuseAll(topics: CommittedTopics, error: ErrorName): PartitionErrors {

@@ -25,7 +25,7 @@ export const offsetCommitHandler = handler(OffsetCommit, offsetCommitAccess, asy
   const errors = await askCoordinator<PartitionErrors>(
     context,
     request.groupId,
-    async (coordinator) => await coordinator.execute(command),
+    (coordinator) => coordinator.execute(command),
     (_errorCode, error) => refuseAll(command.topics, errorOf(error, context)),
   )
   return { topics: partitionErrors(requested, errors) }

@@ -12,12 +12,12 @@ interface RequestedTopic {
 
 /** Returns the errors in the order of the request. A partition without a result is reported as unknown. */
 export function partitionErrors(requested: readonly RequestedTopic[], { topics }: PartitionErrors) {
-  const codes = new Map(
-    topics.map(({ name, partitions }) => [
-      name,
-      new Map(partitions.map(({ index, error }) => [index, errorCode(error)])),
-    ]),
-  )
+  const codes = new Map<string, Map<number, number>>()
+  for (const { name, partitions } of topics) {
+    const ofTopic = codes.get(name) ?? new Map<number, number>()
+    for (const { index, error } of partitions) ofTopic.set(index, errorCode(error))
+    codes.set(name, ofTopic)
+  }
   return requested.map(({ name, topicId, unknown = 'UNKNOWN_TOPIC_OR_PARTITION', partitions }) => ({
     name,
     topicId,

@@ -326,7 +326,7 @@ class WalFile {
   #name: WalFileName
   /** Where the durable frames end. */
   #end = 0
-  /** The furthest end of frames in this or an earlier use of the file. Writes below it need no new disk blocks. */
+  /** The furthest end of synced frames or zeros, in any use of the file. Writes below it need no new disk blocks. */
   #allocatedEnd = 0
   /** What `load` has found, for the logs that have yet to replay it. */
   #loaded = new Map<string, StoredRecords>()
@@ -405,13 +405,14 @@ class WalFile {
     // Zeros ahead spare the next small frames a sync of the file's size. A large frame would use them up.
     const isPreallocated = !isAllocated && frame.length <= zerosMax / 8
     const isDurable = !isPreallocated && (await this.#file.writeThrough?.(frame, this.#end)) === true
+    let zeros = 0
     if (!isDurable) {
-      if (isPreallocated) this.#preallocation.write([frame], this.#end, zerosMax)
+      if (isPreallocated) zeros = this.#preallocation.write([frame], this.#end, zerosMax)
       else this.#file.write([frame], this.#end)
       await this.#file.sync()
     }
     this.#end = end
-    this.#allocatedEnd = Math.max(this.#allocatedEnd, end)
+    this.#allocatedEnd = Math.max(this.#allocatedEnd, end + zeros)
   }
 
   close(): void {
