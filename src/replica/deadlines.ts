@@ -26,6 +26,11 @@ export class Deadlines<Item> {
     this.#fireNear(nowMs + delayMs, nowMs)
   }
 
+  /** As `set`, but keeps an earlier deadline. */
+  setBy(item: Item, delayMs: number): void {
+    if (this.#clock.monotonic() + delayMs < (this.#deadlines.get(item) ?? Infinity)) this.set(item, delayMs)
+  }
+
   delete(item: Item): void {
     this.#deadlines.delete(item)
   }

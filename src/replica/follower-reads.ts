@@ -8,6 +8,7 @@ import { brokerOf } from '../base/member.ts'
 import { isDamage } from '../log/segment/segment.ts'
 import { majority } from '../raft/quorum.ts'
 import type { LogRead } from '../raft/ready.ts'
+import { BacklogClaims } from './backlog-claims.ts'
 import { type EntriesToRead, type ReadEntries, readLogEntries } from './log-entries.ts'
 import type { MemberContext } from './member-context.ts'
 import type { FollowerThrottle } from './member-host.ts'
@@ -28,10 +29,12 @@ export class FollowerReads {
   readonly #context: MemberContext
   readonly #space: ReplicaSpace
   /**
-   * The reads that wait for the next turn, for the log to be written, for their throttle, for disk space on the
-   * follower, or for a file descriptor.
+   * The reads that wait for the next turn, for the log to be written, for their throttle or the backlog window, for
+   * disk space on the follower, or for a file descriptor.
    */
   readonly #waiting: LogRead[] = []
+  /** Created for the first backlog, which most replicas never have to send. */
+  #claims: BacklogClaims | null = null
 
   constructor(context: MemberContext, space: ReplicaSpace) {
     this.#context = context
@@ -72,7 +75,9 @@ export class FollowerReads {
     const isHeld = from >= boundPosition && from < log.endPosition
     const throttle = isHeld ? null : this.#throttleOf(to)
     const delayMs = throttle?.delayMs(name, broker) ?? 0
-    if (isHeld || delayMs > 0) {
+    // A follower that drops damaged batches is probed again. They are then in its backlog, which the leader verifies.
+    const isRelayed = from >= (raft.leader?.backlogEndOf(to) ?? 0)
+    if (isHeld || delayMs > 0 || (!isRelayed && throttle === null && !this.#admitsBacklog(request))) {
       this.#hold(request)
       if (delayMs > 0) this.#context.scheduleReady(delayMs)
       return null
@@ -80,8 +85,6 @@ export class FollowerReads {
     const bytesMax = Math.min(request.bytesMax, throttle?.readBytesMax(name, broker) ?? request.bytesMax)
     // Charge the throttle in advance, or the reads of all partitions would pass it before the first has completed.
     throttle?.sent(name, broker, bytesMax)
-    // A follower that drops damaged batches is probed again. They are then in its backlog, which the leader verifies.
-    const isRelayed = from >= (raft.leader?.backlogEndOf(to) ?? 0)
     const isShared =
       previous?.from === from &&
       previous.bytesMax === bytesMax &&
@@ -128,20 +131,32 @@ export class FollowerReads {
     return isOpen && raft.epoch === epoch && raft.role === 'leader'
   }
 
-  /** The throttle for `follower`; null if it is in sync, or if it is a voter and no majority is in sync. */
   #throttleOf(follower: number): FollowerThrottle | null {
     const { throttle } = this.#context.host
-    if (throttle?.appliesTo(this.#context.name, brokerOf(follower)) !== true) return null
+    const applies = throttle?.appliesTo(this.#context.name, brokerOf(follower)) === true
+    return applies && this.#mayDelay(follower) ? throttle : null
+  }
+
+  /** The logs of machines are short, and a broker cannot serve without its metadata, so they never wait. */
+  #admitsBacklog(request: LogRead): boolean {
+    if (this.#context.hasMachine || !this.#mayDelay(request.to)) return true
+    this.#claims ??= new BacklogClaims(this.#context)
+    return this.#claims.acquire(request)
+  }
+
+  /** False if commits may wait for `follower`: it is in sync, or it is a voter and no majority is in sync. */
+  #mayDelay(follower: number): boolean {
     const { voters } = this.#context.raft.membership
     const inSync = this.#context.raft.leader?.inSyncVoters(this.#context.host.nowMs()) ?? []
     const isNeeded = voters.includes(follower) && inSync.length < majority(voters.length)
-    return isNeeded || inSync.includes(follower) ? null : throttle
+    return !isNeeded && !inSync.includes(follower)
   }
 
   /** @param read null if the entries are gone, or the read is outdated */
   #complete(request: StartedRead, read: ReadEntries | null): void {
     const { to, from, epoch, throttle, bytesMax, isShared } = request
     throttle?.sent(this.#context.name, brokerOf(to), (read?.bytes ?? 0) - bytesMax)
+    this.#claims?.completed(request, read?.bytes ?? 0)
     if (!this.#isCurrent(request)) return
     // This makes the core probe the follower again.
     if (read === null) this.#context.raft.step({ type: 'connectionLost', peer: to })

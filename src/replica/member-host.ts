@@ -1,6 +1,7 @@
 /** The contract between the quorum members of a broker and the host that schedules them. */
 import type { Clock } from '../io/world.ts'
 import type { Message } from '../raft/message.ts'
+import type { BacklogWindow } from './backlog-window.ts'
 import type { LogEntries } from './log-entries.ts'
 import type { ReplicaEvent } from './replica-event.ts'
 import type { SyncQueue } from './sync-queue.ts'
@@ -30,6 +31,7 @@ export interface MemberHost {
   readonly outOfSpace: ReadonlySet<number>
   nowMs(): number
   isConnected(broker: number): boolean
+  backlogWindowOf(broker: number): BacklogWindow
   /** Something has happened to the member: `processReady` is called at the end of this turn. */
   markDirty(member: HostedMember): void
   /**
@@ -37,7 +39,7 @@ export interface MemberHost {
    * event-loop turn.
    */
   markProposed(member: HostedMember): void
-  /** Like `markDirty`, but after `delayMs` or a little later. */
+  /** Like `markDirty`, but after `delayMs` or a little later. Of several calls, the earliest time counts. */
   scheduleReady(member: HostedMember, delayMs: number): void
   /** Schedules a call of the member's `syncDue` after `delayMs`, or a little later. */
   scheduleSync(member: HostedMember, delayMs: number): void

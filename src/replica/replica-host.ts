@@ -17,6 +17,7 @@ import type { Log } from '../log/log.ts'
 import type { Message } from '../raft/message.ts'
 import type { PeerLiveness, RaftOptions, RaftSettings, RestoreGuardOptions } from '../raft/options.ts'
 import { Raft } from '../raft/raft.ts'
+import { BacklogWindow } from './backlog-window.ts'
 import { BrokerHeartbeats, type LivenessEvent } from './broker-heartbeats.ts'
 import { Deadlines } from './deadlines.ts'
 import { EarlyVotes } from './early-votes.ts'
@@ -126,6 +127,7 @@ export class ReplicaHost implements MemberHost {
   readonly #raftSettings: RaftSettings
   readonly #files: FilePool
   readonly #members = new Map<string, QuorumMember>()
+  readonly #backlogWindows = new Map<number, BacklogWindow>()
   readonly #earlyVotes: EarlyVotes
   readonly #brokerHeartbeats: BrokerHeartbeats
   /** Adapts the broker heartbeats to the core, which names members instead of brokers. */
@@ -306,6 +308,14 @@ export class ReplicaHost implements MemberHost {
     return this.#options.isConnected?.(broker) === true
   }
 
+  /** All partitions together get the window of one, which is enough to keep the network and the disk busy. */
+  backlogWindowOf(broker: number): BacklogWindow {
+    const window =
+      this.#backlogWindows.get(broker) ?? new BacklogWindow(this.#raftSettings.inflightBytesMax, this.clock)
+    this.#backlogWindows.set(broker, window)
+    return window
+  }
+
   /** The brokers that a member here leads or follows. */
   peers(): Set<number> {
     const brokers = new Set<number>()
@@ -353,7 +363,7 @@ export class ReplicaHost implements MemberHost {
   }
 
   scheduleReady(member: HostedMember, delayMs: number): void {
-    this.#delayedReads.set(member, delayMs)
+    this.#delayedReads.setBy(member, delayMs)
   }
 
   scheduleSync(member: HostedMember, delayMs: number): void {
