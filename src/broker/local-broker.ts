@@ -533,6 +533,7 @@ export class LocalBroker implements Broker {
       isOutOfSpace: (id) => this.isOutOfSpace(id),
       onFailed,
       metadata: clusterLog.executor,
+      leaders: this.leaders,
       mayLead: (id) => this.membership.leadership.mayLead(id),
       onEvent: this.#options.onEvent,
     })
