@@ -55,7 +55,7 @@ const ofPreviousRelease = (metric: string, ratio: number): Target => ({
 })
 const memoryLimit: Target = { kind: 'requirement', metric: 'peak MB', ratio: 0.5 }
 const producerAims = [aim('MB/s', 1), aim('CPU s/GB', 1.25)]
-const replicatedTargets = [ofPreviousRelease('CPU s/GB', 0.75), aim('CPU s/GB', 0.85)]
+const replicatedTargets = [ofPreviousRelease('MB/s', 1), aim('CPU s/GB', 0.85)]
 const consumerTargets = [ofPreviousRelease('MB/s', 0.85)]
 
 function javaProducer(

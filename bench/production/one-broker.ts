@@ -73,6 +73,8 @@ function awaited(
     ...usual,
     name,
     title,
+    // V8 compiles after a number of calls too, and these rows make few calls a second.
+    warmUpTurns: { max: 30, withoutJvm: 7 },
     targets: aimsOf(unit),
     open: (context) => openSession(context, { command: [name, clients], partitions }, unit),
     async bareTurn(length) {

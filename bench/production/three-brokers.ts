@@ -177,7 +177,7 @@ export const threeBrokerWorkloads: readonly Workload[] = [
   {
     ...row('day', "a service's day", undisturbed),
     rounds: 3,
-    warmUpTurns: { max: 24, withoutJvm: 3 },
+    warmUpTurns: { max: 24, withoutJvm: 7 },
     targets: [cpuAim('CPU µs/record')],
   },
   row('day-compaction', "a service's day, during a compaction", compaction, compaction),
