@@ -194,6 +194,7 @@ export const eventCatalog = {
     'memory.limit': ['warn', 'A kind of state has reached its share of the heap, and requests that would add to it are rejected. Repeated once an hour.', 'See [limits](../operations.md#memory-limits).'],
     'groups.limit': ['warn', 'A coordinator has reached its share of `lograft.groups.max`. New groups get POLICY_VIOLATION.', 'Raise the limit, or delete unused groups.'],
     'share.waiting.limit': ['warn', 'A partition has as many waiting jobs as the memory allows, so its later jobs are held up. Repeated once a minute.', 'See [waiting jobs](share-groups.md#waiting-jobs).'],
+    'share.start.assumed': ['warn', 'A share group without a start position begins with the earlier records of an auto-created topic of its own name. Apache Kafka skips them.', "Call `createQueue` first, or set the group's `share.auto.offset.reset`."],
     'share.records.deleted': ['warn', 'Retention or an operator has deleted jobs that a share group had not finished.', "Raise the topic's `retention.bytes` or `retention.ms`."],
     'spool.unavailable': ['warn', 'Slow clients fill the memory for requests or responses, and the disk cannot take their bytes. Large requests and fetches may wait. Repeated every ten minutes.', 'Free disk space, or add memory. See [slow clients](memory.md#slow-clients).'],
     'queue.full': ['warn', 'A partition of a declared queue has reached its size limit, and refuses producers. Repeated once a minute.', 'See [size and retention](../queues.md#size-and-retention).'],

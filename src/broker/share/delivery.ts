@@ -11,7 +11,7 @@ import type { ShareConfig } from '../../config/group-settings.ts'
 import { Alarm } from '../../io/alarm.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import { withTimeout } from '../../io/waiting.ts'
-import type { Clock, Random } from '../../io/world.ts'
+import type { Random } from '../../io/world.ts'
 import type { InclusiveRange, SharePartitionId } from '../../machines/share-state/state.ts'
 import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
 import { isQueueOf } from '../partitions/queue-limit.ts'
@@ -23,7 +23,7 @@ import type { FailureLog } from './failure-log.ts'
 import { type RetryPolicy, retryPolicyOf } from './retry-policy.ts'
 import type { DeletedRecords, InFlightRange, ShareCounters } from './share-metrics.ts'
 import { type Released, SharePartition } from './share-partition.ts'
-import { StateLoader } from './state-loader.ts'
+import { type LoaderHost, StateLoader } from './state-loader.ts'
 import type { StateStore, WriteResult } from './state-store.ts'
 import { StateWriter, type WrittenState } from './state-writer.ts'
 
@@ -35,8 +35,7 @@ interface ClaimingSession {
   readonly isClosed: boolean
 }
 
-export interface DeliveryHost {
-  readonly clock: Clock
+export interface DeliveryHost extends LoaderHost {
   readonly random: Random
   readonly deadLetters: DeadLetterSink
   readonly store: Pick<StateStore, 'open' | 'write' | 'checkOwnership' | 'catchUp' | 'startOf'>
@@ -91,7 +90,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
     this.#leaderEpoch = partition.replica.epoch
     this.#checkedAtMs = host.clock.monotonic()
     this.#scope = new TaskScope(host.clock)
-    this.#loader = new StateLoader(host.clock, this.#scope, host.store)
+    this.#loader = new StateLoader(host, this.#scope)
     this.#writer = new StateWriter(host.clock, this.#scope, this)
     this.#reader = new BatchReader(partition, host.clock)
     const { store, deadLetters } = host

@@ -16,6 +16,7 @@ import { Delivery, type DeliveryHost, type SessionEnd } from './delivery.ts'
 import { FailureLog } from './failure-log.ts'
 import { type DeletedRecords, type ShareMetrics, zeroCounters } from './share-metrics.ts'
 import { type SessionKey, ShareSession } from './share-session.ts'
+import type { LoadedPartition } from './state-loader.ts'
 import { StateStore, type StateStoreOptions } from './state-store.ts'
 import { WaitingLimit, type WaitingLimitOptions } from './waiting-limit.ts'
 
@@ -194,6 +195,19 @@ export class ShareGroups implements DeliveryHost {
         `share group '${groupId}' has ${waiting} delayed or backing-off records in ${partition.name}, and this broker or ` +
         "the group's coordinator has no memory for more. None is lost, but later records may have to wait until these " +
         'are delivered. Give all brokers a larger heap (NODE_OPTIONS=--max-old-space-size=MB), or delete unused share groups',
+      partition: partition.name,
+      groupId,
+    })
+  }
+
+  startAssumed({ groupId, partition }: LoadedPartition): void {
+    this.#events.reportLimited(groupId, {
+      level: 'warn',
+      event: 'share.start.assumed',
+      message:
+        `share group '${groupId}' gets the records that ${partition.name} had before the group subscribed, because an ` +
+        "auto-created topic with a group's name may be its queue. To skip such records, set the group's " +
+        'share.auto.offset.reset to latest before its first member starts',
       partition: partition.name,
       groupId,
     })

@@ -13,12 +13,19 @@ import { isKnown } from '../../machines/groups/modern/start-positions.ts'
 import { noLeaderEpoch, noStateEpoch } from '../../machines/share-state/state.ts'
 import type { IsolationLevel, Partition } from '../partitions/partition.ts'
 import type { LoadedState, StateStore } from './state-store.ts'
-import { offsetResetOf, subscribedOffsetOf } from './subscriptions.ts'
+import { chosenResetOf, defaultResetOf, subscribedOffsetOf } from './subscriptions.ts'
 
 export interface LoadedPartition {
   readonly groupId: string
   readonly partition: Partition
   readonly config: ShareConfig
+}
+
+export interface LoaderHost {
+  readonly clock: Clock
+  readonly store: Pick<StateStore, 'open' | 'catchUp' | 'startOf'>
+  /** Called when a group gets records from before its subscription, although nobody has asked for that. */
+  startAssumed(target: LoadedPartition): void
 }
 
 type ReadableEnds = Readonly<Record<IsolationLevel, number>>
@@ -30,15 +37,13 @@ const backoff = exponentialBackoff(10, 500)
 export class StateLoader {
   /** Why the last attempt has failed, if waiting is unlikely to help. */
   failure: Refused | null = null
-  readonly #clock: Clock
-  readonly #store: Pick<StateStore, 'open' | 'catchUp' | 'startOf'>
+  readonly #host: LoaderHost
   readonly #scope: TaskScope
   /** The log's ends at the first attempt, so that `latest` skips no record that arrives while the state is loading. */
   #firstEnds: ReadableEnds | null = null
 
-  constructor(clock: Clock, scope: TaskScope, store: Pick<StateStore, 'open' | 'catchUp' | 'startOf'>) {
-    this.#clock = clock
-    this.#store = store
+  constructor(host: LoaderHost, scope: TaskScope) {
+    this.#host = host
     this.#scope = scope
   }
 
@@ -59,14 +64,19 @@ export class StateLoader {
     }
     try {
       const id = { groupId, topic: topic.name, topicId: topic.id, index, leaderEpoch: replica.epoch }
-      const found = await this.#store.open({ ...id, replaces: unknownEpoch, initialOffset: 0, intactEnd: 0 })
+      const found = await this.#host.store.open({
+        ...id,
+        replaces: unknownEpoch,
+        initialOffset: 0,
+        intactEnd: 0,
+      })
       this.failure = null
       const initialOffset =
         found.stateEpoch === noStateEpoch ? await this.#initialOffset(target, this.#firstEnds) : 0
       await replica.confirmLeadership()
       if (this.#scope.isCancelled || !partition.isReady) return null
       const intactEnd = intactEndOf(partition, found)
-      return await this.#store.open({ ...id, replaces: found.stateEpoch, initialOffset, intactEnd })
+      return await this.#host.store.open({ ...id, replaces: found.stateEpoch, initialOffset, intactEnd })
     } catch (error) {
       if (error instanceof Faulted) this.failure = new Refused('KAFKA_STORAGE_ERROR', error.description)
       else if (!(error instanceof Refused)) throw error
@@ -83,14 +93,18 @@ export class StateLoader {
   async #initialOffset(target: LoadedPartition, ends: ReadableEnds): Promise<number> {
     // Catch up first: the choice is final, and a worker may have set share.auto.offset.reset through another broker
     // just before it fetched.
-    await this.#store.catchUp()
+    await this.#host.store.catchUp()
     const { groupId, partition, config } = target
     const { topic, index } = partition
-    const start = await this.#store.startOf({ groupId, topic: topic.name, topicId: topic.id, index })
-    const reset = offsetResetOf(groupId, config, topic, start)
+    const start = await this.#host.store.startOf({ groupId, topic: topic.name, topicId: topic.id, index })
+    const chosen = chosenResetOf(groupId, config, topic, start)
+    const reset = chosen ?? defaultResetOf(groupId, topic)
+    const subscribedEnd = start !== null && isKnown(start) ? start.highWatermark : ends.read_uncommitted
+    if (chosen === null && reset === 'earliest' && subscribedEnd > partition.start)
+      this.#host.startAssumed(target)
     // For read_committed, the end is the last stable offset, because a transaction that was open may still commit.
     const offsets = [reset === 'earliest' ? partition.start : ends[config.isolationLevel]]
-    let sinceMs = typeof reset === 'number' ? this.#clock.now() - reset : Infinity
+    let sinceMs = typeof reset === 'number' ? this.#host.clock.now() - reset : Infinity
     if (start !== null && isKnown(start)) {
       const subscribed = Math.min(subscribedOffsetOf(start, reset, config), intactEndOf(partition, start))
       offsets.push(Math.max(subscribed, restoredEndBefore(partition, start.timeMs)))

@@ -157,20 +157,24 @@ export class Subscriptions {
   }
 }
 
-/** How a group chooses among the records that a partition had when the group subscribed. */
-export function offsetResetOf(
+/** What a member, the queue or the group's configuration says about the start. */
+export function chosenResetOf(
   groupId: string,
   config: ShareConfig,
   topic: Topic,
   start: PartitionStart | null,
-): ShareOffsetReset {
+): ShareOffsetReset | null {
   const asked = start?.offsetReset
   if (asked === 'earliest' || asked === 'latest') return asked
-  if (isQueueOf(topic, groupId)) return 'earliest'
-  // A job that precedes `createQueue` auto-creates the topic, and a worker may precede that call too. The choice is
-  // final, so it has to suit the queue that the topic may become.
-  const mayBecomeQueue = topic.name === groupId && topic.isAutoCreated === true
-  return config.autoOffsetReset ?? (mayBecomeQueue ? 'earliest' : 'latest')
+  return isQueueOf(topic, groupId) ? 'earliest' : config.autoOffsetReset
+}
+
+/**
+ * A job that precedes `createQueue` auto-creates the topic, and a worker may precede that call too. The start is final,
+ * so it has to suit the queue that the topic may become.
+ */
+export function defaultResetOf(groupId: string, topic: Topic): ShareOffsetReset {
+  return topic.name === groupId && topic.isAutoCreated === true ? 'earliest' : 'latest'
 }
 
 /** The first offset that a group must get, by the offsets at its subscription. A duration may move it further back. */

@@ -39,6 +39,27 @@ t.test('a job that is sent before its queue is declared runs, and the queue has 
   }),
 )
 
+t.test('the broker warns only when a group gets earlier records without having asked for them', (t) =>
+  run(1, async (admin, client, cluster) => {
+    const producer = client.producer()
+    const handled: string[] = []
+    for (const name of ['assumed', 'earliest', 'latest']) {
+      await producer.send({ topic: name, value: 'early' })
+      if (name !== 'assumed')
+        await admin.alterConfigs({ type: 'group', name }, { 'share.auto.offset.reset': name })
+      void client
+        .shareConsumer({ groupId: name, topics: [name] })
+        .run(({ topic }) => void handled.push(topic))
+    }
+    await cluster.until(() => handled.length === 2)
+    t.strictSame(handled.sort(), ['assumed', 'earliest'])
+    t.strictSame(
+      cluster.events.filter(({ event }) => event === 'share.start.assumed').map(({ groupId }) => groupId),
+      ['assumed'],
+    )
+  }),
+)
+
 t.test('every order of sending, working and declaring runs each job once, and none early', (t) =>
   run(1, async (admin, client, cluster) => {
     const producer = client.producer()

@@ -26,7 +26,7 @@ import { replayGroupOf } from '../../../protocol/replay-marks.ts'
 import type { Broker } from '../../broker.ts'
 import { askLeaders, type LeaderCaller } from '../../cluster/ask-leaders.ts'
 import { groupsTopicName } from '../../partitions/internal-topics.ts'
-import { offsetResetOf, subscribedOffsetOf } from '../../share/subscriptions.ts'
+import { chosenResetOf, defaultResetOf, subscribedOffsetOf } from '../../share/subscriptions.ts'
 import type { GroupJobs, GroupLag } from '../../status.ts'
 import type { JobOrigin } from './leader-counts.ts'
 
@@ -140,7 +140,7 @@ export function backlogQueries(broker: Broker, tallies: readonly Tally[]) {
     if (topic === undefined) return []
     return tally.progress.flatMap((stored, index) => {
       const start = tally.starts[index] ?? null
-      const reset = offsetResetOf(groupId, config, topic, start)
+      const reset = chosenResetOf(groupId, config, topic, start) ?? defaultResetOf(groupId, topic)
       const query = { tally, stored, groupId, topicId, index }
       const { endOffset = 0, leaderEpoch = noLeaderEpoch } = stored ?? {}
       if (stored !== undefined || reset === 'earliest') return { ...query, endOffset, leaderEpoch }
