@@ -113,7 +113,7 @@ async function printRetention(
   )
   if (hasLimit && found.some(({ outlook }) => outlook?.isPrompt === false))
     await print([
-      '  This topic deletes records late: a segment stays open for up to a week, or until it has 1 GiB.',
+      '  This topic deletes records late: a segment stays open for up to a week, or until it is full.',
       `  To delete them on time: lograft topic alter ${name} --config lograft.retention.prompt=true`,
     ])
 }
