@@ -164,3 +164,20 @@ t.test('any int64 may be committed, and beyond 2^53 it is returned as the neares
     offsets,
   )
 })
+
+t.test('a topic that is named twice gets the results of both entries', async (t) => {
+  const { topics } = await startGroups().ask(OffsetCommit, 9, {
+    groupId: 'g',
+    generationIdOrMemberEpoch: -1,
+    memberId: '',
+    groupInstanceId: null,
+    topics: [0, 1].map((partitionIndex) => ({
+      name: 'events',
+      partitions: [{ partitionIndex, committedOffset: 1, committedLeaderEpoch: -1, committedMetadata: '' }],
+    })),
+  })
+  t.strictSame(
+    topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode)),
+    [0, 0],
+  )
+})
