@@ -29,7 +29,7 @@ export const overflow = -2
 export const typescriptLz4: Lz4Blocks = { compress: compressBlock }
 
 const hashBitsMax = 13
-const hashTable = new Int32Array(1 << hashBitsMax)
+const hashTable = new Uint16Array(1 << hashBitsMax)
 
 /**
  * Rules of the format: the last match starts 12 bytes before the end or earlier, and the last 5 bytes are
@@ -125,38 +125,43 @@ function compressBlock(bytes: Buffer, out: Buffer): number {
   if (last >= 0) {
     const bits = size < 8192 ? 10 : hashBitsMax
     const shift = 32 - bits
-    hashTable.fill(-1, 0, 1 << bits)
+    // Every slot starts at position 0, which is a valid candidate for all later positions.
+    hashTable.fill(0, 0, 1 << bits)
+    const input = new DataView(bytes.buffer, bytes.byteOffset, size)
+    const output = new DataView(out.buffer, out.byteOffset, capacity)
     const matchEnd = size - lastLiterals
     let misses = 0
-    let i = 0
+    let i = 1
     while (i <= last) {
-      const four = word(bytes, i)
+      const four = input.getInt32(i, true)
       const slot = Math.imul(four, 0x9e3779b1) >>> shift
       let candidate = hashTable[slot]!
       hashTable[slot] = i
-      if (candidate < 0 || word(bytes, candidate) !== four) {
+      if (input.getInt32(candidate, true) !== four) {
         // Incompressible data is skipped in growing steps.
         i += 1 + (misses++ >> 6)
         continue
       }
       misses = 0
-      let end = i + 4
-      for (let from = candidate + 4; end < matchEnd && bytes[end] === bytes[from]; from++) end++
+      const distance = i - candidate
+      const end = endOfMatch(input, i + 4, distance, matchEnd)
       while (i > literalsFrom && candidate > 0 && bytes[i - 1] === bytes[candidate - 1]) {
         i--
         candidate--
       }
       const literals = i - literalsFrom
       const length = end - i - 4
-      // The token, both lengths, the literals and the distance. The last literals are checked after the loop.
-      if (to + 1 + literals + lengthBytes(literals) + 2 + lengthBytes(length) > capacity) return 0
+      // The token, both lengths, the literals and the distance must fit, and the last literals after them.
+      if (to + 1 + literals + lengthBytes(literals) + 2 + lengthBytes(length) + lastLiterals > capacity)
+        return 0
       const token = to++
       out[token] = (Math.min(literals, 15) << 4) | Math.min(length, 15)
       if (literals >= 15) to = putLength(out, to, literals - 15)
-      to = putLiterals(bytes, literalsFrom, i, out, to)
-      const distance = i - candidate
-      out[to++] = distance & 0xff
-      out[to++] = distance >> 8
+      // Whole words are copied. What follows overwrites the bytes beyond the literals.
+      for (let n = 0; n < literals; n += 4)
+        output.setInt32(to + n, input.getInt32(literalsFrom + n, true), true)
+      output.setUint16(to + literals, distance, true)
+      to += literals + 2
       if (length >= 15) to = putLength(out, to, length - 15)
       i = literalsFrom = end
     }
@@ -185,9 +190,14 @@ function putLength(out: Buffer, at: number, length: number): number {
 }
 
 function lengthBytes(length: number): number {
-  return length < 15 ? 0 : 1 + Math.floor((length - 15) / 255)
+  return length < 15 ? 0 : 1 + (((length - 15) / 255) | 0)
 }
 
-function word(bytes: Buffer, at: number): number {
-  return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
+/** The first position from `from` to `limit` whose byte differs from the one `distance` before it; else `limit`. */
+function endOfMatch(input: DataView, from: number, distance: number, limit: number): number {
+  for (let at = from; at < limit; at += 4) {
+    const difference = input.getInt32(at) ^ input.getInt32(at - distance)
+    if (difference !== 0) return Math.min(at + (Math.clz32(difference) >> 3), limit)
+  }
+  return limit
 }
