@@ -5,7 +5,7 @@
 import { ExpandedTooLarge } from './errors.ts'
 import { compressGzip, expandGzip, expandSingleGzipMember } from './gzip.ts'
 import { compressLz4, expandLz4, expandProducedLz4, lz4Implementation } from './lz4-frame.ts'
-import { allocateScratch } from './scratch.ts'
+import { type Allocate, allocateScratch } from './scratch.ts'
 import { compressSnappy, expandSnappy, isSingleSnappyStream, snappyImplementation } from './snappy.ts'
 import { compressZstd, expandProducedZstd, expandZstd, zstdImplementation } from './zstd.ts'
 import { zstdFrames } from './zstd-frame.ts'
@@ -26,8 +26,9 @@ export function codecId(codec: Codec): number {
 /**
  * @param level on the codec's own scale; snappy and lz4 ignore it, because not all of their implementations
  * support levels
+ * @param allocate provides the memory for the result of lz4; the other codecs allocate their own
  */
-export function compress(codec: Codec, bytes: Buffer, level?: number): Buffer {
+export function compress(codec: Codec, bytes: Buffer, level?: number, allocate?: Allocate): Buffer {
   switch (codec) {
     case 'none':
       return bytes
@@ -36,7 +37,7 @@ export function compress(codec: Codec, bytes: Buffer, level?: number): Buffer {
     case 'snappy':
       return compressSnappy(bytes)
     case 'lz4':
-      return compressLz4(bytes)
+      return compressLz4(bytes, undefined, allocate)
     case 'zstd':
       return compressZstd(bytes, level)
   }

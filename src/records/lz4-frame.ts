@@ -12,7 +12,7 @@ import { loadNative } from '../base/native.ts'
 import { xxh32 } from '../base/xxh32.ts'
 import { CorruptPayload, ExpandedTooLarge } from './errors.ts'
 import { type BlockRules, expandBlock, type Lz4Blocks, overflow, typescriptLz4 } from './lz4-block.ts'
-import { allocateScratch, ownedCopy } from './scratch.ts'
+import { type Allocate, allocateScratch, ownedCopy } from './scratch.ts'
 import { tryExpandBlock } from './wasm-blocks.ts'
 
 type NativeLz4 = {
@@ -41,9 +41,13 @@ export function lz4Implementation(): 'native' | 'typescript' {
   return nativeLz4() === null ? 'typescript' : 'native'
 }
 
-export function compressLz4(bytes: Buffer, blocks: Lz4Blocks = nativeLz4() ?? typescriptLz4): Buffer {
+export function compressLz4(
+  bytes: Buffer,
+  blocks: Lz4Blocks = nativeLz4() ?? typescriptLz4,
+  allocate: Allocate = (size) => Buffer.allocUnsafe(size),
+): Buffer {
   const count = Math.ceil(bytes.length / blockSizeWritten)
-  const out = Buffer.allocUnsafe(header.length + bytes.length + 4 * count + 4)
+  const out = allocate(header.length + bytes.length + 4 * count + 4)
   header.copy(out)
   let to = header.length
   for (let from = 0; from < bytes.length; from += blockSizeWritten) {

@@ -1,5 +1,6 @@
 import * as batch from './batch.ts'
 import { type Codec, codecId, compress, expand } from './codecs.ts'
+import { ReusedBuffer } from './scratch.ts'
 
 export interface Compression {
   readonly codec: Codec
@@ -16,9 +17,13 @@ export function recompress(bytes: Buffer, compression: Compression, expandedByte
   return withRecords(bytes, records, compression)
 }
 
+/** This is not the decoders' scratch buffer, which may hold the records to compress. */
+const compressed = new ReusedBuffer()
+
 /** A new batch with the header at the start of `header` and these uncompressed records. */
 export function withRecords(header: Buffer, records: Buffer, { codec, level }: Compression): Buffer {
-  const bytes = Buffer.concat([header.subarray(0, batch.batchHeaderSize), compress(codec, records, level)])
+  const payload = compress(codec, records, level, (size) => compressed.take(size))
+  const bytes = Buffer.concat([header.subarray(0, batch.batchHeaderSize), payload])
   const attributes = batch.attributes(header, 0) & ~batch.attributeBits.codec
   bytes.writeInt32BE(bytes.length - batch.batchOverhead, 8)
   bytes.writeInt16BE(attributes | codecId(codec), 21)
