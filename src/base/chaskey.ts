@@ -35,17 +35,10 @@ export class Chaskey {
     let h3 = key[3]!
     let last = key
     for (let at = from; last === key; at += 16) {
-      if (end - at >= 16) {
-        h0 ^= wordAt(bytes, at)
-        h1 ^= wordAt(bytes, at + 4)
-        h2 ^= wordAt(bytes, at + 8)
-        h3 ^= wordAt(bytes, at + 12)
-      } else {
-        h0 ^= paddedWordAt(bytes, at, end)
-        h1 ^= paddedWordAt(bytes, at + 4, end)
-        h2 ^= paddedWordAt(bytes, at + 8, end)
-        h3 ^= paddedWordAt(bytes, at + 12, end)
-      }
+      h0 ^= paddedWordAt(bytes, at, end)
+      h1 ^= paddedWordAt(bytes, at + 4, end)
+      h2 ^= paddedWordAt(bytes, at + 8, end)
+      h3 ^= paddedWordAt(bytes, at + 12, end)
       if (end - at <= 16) {
         last = end - at === 16 ? this.#wholeKey : this.#partKey
         h0 ^= last[0]!
@@ -78,10 +71,12 @@ function wordAt(bytes: Buffer, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
 }
 
-/** A word of the last block, whose message is followed by a byte 1 and then by zeros. */
+/** A word of the message, which is followed by a byte 1 and then by zeros. */
 function paddedWordAt(bytes: Buffer, at: number, end: number): number {
-  let word = 0
-  for (let i = 0; i < 4 && at + i <= end; i++) word |= (at + i === end ? 1 : bytes[at + i]!) << (8 * i)
+  if (at + 4 <= end) return wordAt(bytes, at)
+  if (at > end) return 0
+  let word = 1
+  for (let i = end - 1; i >= at; i--) word = (word << 8) | bytes[i]!
   return word
 }
 

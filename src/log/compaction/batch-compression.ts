@@ -35,12 +35,13 @@ export class BatchCompression {
   /**
    * The uncompressed records of the batch at `at`, validated: a record that consumers cannot read must neither
    * replace another one nor be copied into a new batch. They are valid until the next call.
+   * @param isValidated whether an earlier call has validated this batch
    * @throws Refused when they cannot be decompressed, or are malformed
    */
-  async expandedRecords(buffer: Buffer, at: number): Promise<Buffer> {
+  async expandedRecords(buffer: Buffer, at: number, isValidated = false): Promise<Buffer> {
     const bytes = buffer.subarray(at, at + batch.batchSize(buffer, at))
     const records = await this.#expanded(bytes)
-    checkStoredRecords(bytes, records)
+    if (!isValidated) checkStoredRecords(bytes, records)
     return records
   }
 

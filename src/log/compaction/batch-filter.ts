@@ -66,19 +66,29 @@ export class BatchFilter {
    * @param isAborted whether it belongs to an aborted transaction
    */
   async filter(buffer: Buffer, at: number, isAborted: boolean): Promise<FilteredBatch> {
-    if (batch.baseOffset(buffer, at) >= this.#options.endOffset) return unchanged
-    if (isAborted) return { removed: batch.recordCount(buffer, at), bytes: null }
+    const { offsets, endOffset, compression } = this.#options
+    const baseOffset = batch.baseOffset(buffer, at)
+    if (baseOffset >= endOffset) return unchanged
+    const count = batch.recordCount(buffer, at)
+    // Only the first `count` offsets are counted, because a batch with few records may span billions.
+    const replaced = offsets.countReplaced(
+      baseOffset,
+      Math.min(baseOffset + count, batch.nextOffset(buffer, at)),
+    )
+    // The first pass puts offsets into the map only after it has validated their batch.
+    const isValidated = replaced > 0
+    if (isAborted || (isValidated && replaced === count)) return { removed: count, bytes: null }
     try {
-      const records = await this.#options.compression.expandedRecords(buffer, at)
+      const records = await compression.expandedRecords(buffer, at, isValidated)
       const retained = await this.#retained(buffer, at, records)
-      const removed = batch.recordCount(buffer, at) - retained.count
+      const removed = count - retained.count
       if (retained.count === 0) return { removed, bytes: null }
       const needsHorizon = retained.hasTombstone && this.#needsHorizon(buffer, at)
       if (removed === 0 && !needsHorizon) return unchanged
       return { removed, bytes: await this.#rebuild(buffer, at, records, retained, needsHorizon) }
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      const first = this.malformed ?? { count: 0, offset: batch.baseOffset(buffer, at), detail: error.detail }
+      const first = this.malformed ?? { count: 0, offset: baseOffset, detail: error.detail }
       this.malformed = { ...first, count: first.count + 1 }
       return unchanged
     }

@@ -40,3 +40,20 @@ t.test(
     t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }))
   },
 )
+
+t.test('a map of several pages holds one key for 32 bytes, and counts the replaced offsets', async (t) => {
+  const keys = 70_000
+  const from = 2 ** 32 - 1000
+  const map = new OffsetMap(new Chaskey(Buffer.alloc(16, 1)), { from, end: from + 3 * keys }, 32 * keys)
+  const key = Buffer.alloc(4)
+  let end = from
+  const put = (id: number) => map.put(key, 0, key.writeInt32BE(id), end++)
+  const ids = Array.from({ length: keys }, (_, id) => id)
+  t.ok(ids.every(put))
+  t.notOk(put(keys), 'a full map refuses a new key')
+  t.ok(ids.filter((id) => id % 2 === 0).every(put))
+  t.equal(map.countReplaced(0, 2 ** 40), keys / 2)
+  t.ok(ids.every((id) => map.countReplaced(from + id, from + id + 1) === 1 - (id % 2)))
+  t.ok(ids.every((id) => map.isReplaced(key, 0, key.writeInt32BE(id), from - 1)))
+  t.notOk(map.isReplaced(key, 0, key.writeInt32BE(keys), from - 1))
+})
