@@ -5,6 +5,7 @@
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { type BatchCheck, checkBatch } from '../../records/scan.ts'
+import type { Allocate } from '../../records/scratch.ts'
 
 /** A file, or a segment with its unflushed batches. */
 type Readable = Pick<File, 'read' | 'readAsync'>
@@ -24,6 +25,8 @@ export interface ScanOptions {
   /** Returns what is wrong with the place or the epoch of a batch that is intact in itself, or null. */
   readonly misplaced?: (buffer: Buffer, at: number) => string | null
   readonly onBatch: (buffer: Buffer, at: number) => void
+  /** Provides the memory for each chunk. By default all chunks share one buffer. */
+  readonly allocate?: Allocate
 }
 
 const chunkSize = 1024 * 1024
@@ -63,6 +66,7 @@ export class Scan {
   /** Memory for the next read: a chunk, or all of a batch that is larger. */
   #chunk(): Buffer {
     const size = Math.min(this.#wanted, this.#options.fileSize - this.position)
+    if (this.#options.allocate !== undefined) return this.#options.allocate(size)
     if (this.#buffer.length < size) this.#buffer = Buffer.allocUnsafe(size)
     return this.#buffer.subarray(0, size)
   }
