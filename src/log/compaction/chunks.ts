@@ -1,11 +1,25 @@
+import { ReusedBuffer } from '../../records/scratch.ts'
 import { Scan } from '../segment/scan.ts'
 import { damaged, type Segment } from '../segment/segment.ts'
 
-/** Whole batches of a segment, which have been checked. The buffer is used again for the next chunk. */
+/** Whole batches of a segment, which have been checked. The buffer is valid until the next chunk is requested. */
 export interface Chunk {
   readonly buffer: Buffer
   /** Where the batches begin in the buffer. */
   readonly positions: readonly number[]
+}
+
+/**
+ * Two buffers that take turns: one for the chunk in use, and one for the chunk that is being read. A round keeps them
+ * for all segments, because new ones would cause full garbage collections.
+ */
+export class ChunkMemory {
+  readonly #buffers: [ReusedBuffer, ReusedBuffer] = [new ReusedBuffer(), new ReusedBuffer()]
+
+  take(bytes: number): Buffer {
+    this.#buffers.reverse()
+    return this.#buffers[0].take(bytes)
+  }
 }
 
 /** Aborts a round because the log was truncated, reset or closed meanwhile. It is always caught inside src/log. */
@@ -14,10 +28,15 @@ export class LogChanged extends Error {
 }
 
 /**
- * Reads the batches of a closed segment, starting at or shortly before the one that holds `offset`.
+ * Reads the batches of a closed segment, starting at or shortly before the one that holds `offset`. The next chunk
+ * is read while the caller works on the current one.
  * @throws Faulted 'bytes' when a batch is damaged: cleaning would give it a new checksum
  */
-export async function* chunksOf(segment: Segment, offset = segment.baseOffset): AsyncGenerator<Chunk, void> {
+export async function* chunksOf(
+  segment: Segment,
+  offset = segment.baseOffset,
+  memory = new ChunkMemory(),
+): AsyncGenerator<Chunk, void> {
   const from =
     offset <= segment.baseOffset ? { offset: segment.baseOffset, position: 0 } : segment.locate(offset)
   let buffer: Buffer = Buffer.alloc(0)
@@ -25,21 +44,32 @@ export async function* chunksOf(segment: Segment, offset = segment.baseOffset): 
   const scan = new Scan({
     ...from,
     fileSize: segment.bytes,
+    allocate: (bytes) => memory.take(bytes),
     onBatch: (bytes, at) => {
       buffer = bytes
       positions.push(at)
     },
   })
-  while (!scan.isDone) {
+  const read = async (): Promise<Chunk | { readonly error: unknown } | null> => {
+    if (scan.isDone) return null
     positions = []
-    try {
-      await scan.next(segment)
-    } catch (error) {
+    // The promise must not reject, because nothing awaits it while the caller works.
+    return await scan.next(segment).then(
+      () => ({ buffer, positions }),
+      (error: unknown) => ({ error }),
+    )
+  }
+  let reading = read()
+  try {
+    for (let chunk = await reading; chunk !== null; chunk = await reading) {
       if (segment.isRemoved) throw new LogChanged()
-      throw error
+      if ('error' in chunk) throw chunk.error
+      reading = read()
+      if (chunk.positions.length > 0) yield chunk
     }
-    if (segment.isRemoved) throw new LogChanged()
-    if (positions.length > 0) yield { buffer, positions }
+  } finally {
+    // No read may outlive this call, because the caller may reuse `memory` or close the log.
+    await reading
   }
   if (scan.problem === null) return
   segment.distrust(scan.nextOffset)

@@ -14,7 +14,7 @@ import type { Producers } from '../state/producers.ts'
 import type { DirtyRange } from './backlog.ts'
 import { BatchCompression } from './batch-compression.ts'
 import { BatchFilter } from './batch-filter.ts'
-import { type Chunk, chunksOf, LogChanged } from './chunks.ts'
+import { type Chunk, ChunkMemory, chunksOf, LogChanged } from './chunks.ts'
 import { CleanedSegment } from './cleaned-segment.ts'
 import { CleanedTransactions } from './cleaned-transactions.ts'
 import { OffsetMap } from './offset-map.ts'
@@ -48,6 +48,7 @@ export class CleaningRound {
   readonly #range: DirtyRange
   readonly #offsets: OffsetMap
   readonly #compression: BatchCompression
+  readonly #memory = new ChunkMemory()
   #isStopped = false
   /** The error from the first compacted segment that did not fit on the disk; null if all have fit so far. */
   #shortage: OutOfResources | null = null
@@ -110,7 +111,7 @@ export class CleaningRound {
     for (const segment of this.#log.closedSegments) {
       if (segment.endOffset <= from || segment.baseOffset >= end) continue
       transactions.add(await abortedIn(this.#log, Math.max(from, segment.baseOffset), segment.endOffset))
-      for await (const chunk of chunksOf(segment, from)) {
+      for await (const chunk of chunksOf(segment, from, this.#memory)) {
         for (const at of chunk.positions) {
           await budget.yieldIfSpent()
           const { buffer } = chunk
@@ -173,7 +174,7 @@ export class CleaningRound {
       for (const segment of group) {
         source = segment
         transactions.add(await abortedIn(this.#log, segment.baseOffset, segment.endOffset))
-        for await (const chunk of chunksOf(segment)) {
+        for await (const chunk of chunksOf(segment, segment.baseOffset, this.#memory)) {
           await cleaner.add(chunk)
           fits &&= await this.#write(cleaned, source, bytesMax)
           if (!fits) cleaned.dropPending()
