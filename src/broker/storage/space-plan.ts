@@ -116,6 +116,8 @@ export const keptShares: Readonly<Record<WritePurpose, number>> = {
 export const replicaBytes = 16_384
 const reserveUnitBytes = 65_536
 const mebibyte = 1_048_576
+/** A surplus of the reserve is kept while it is at most this share of the free space. */
+const idleReserveShare = 1 / 64
 /** A disk holds at most this many segments of the default size. Each costs three files, and a `stat` at a start. */
 const segmentsMax = 65_536
 
@@ -222,8 +224,10 @@ function reserveChangeOf(facts: SpaceFacts, sizes: Sizes, state: DiskState): num
   if (state === 'withheld') return Math.min(reserveUnitBytes, freeBytes)
   const missingBytes = (probeBytes ?? reserveTarget) - reserveBytes
   if (missingBytes <= 0) {
-    // The slack keeps the reserve from following every cycle of retention. Without free space a release may be lost.
-    const isOversized = reserveBytes > Math.min(reserveBytesMax, 2 * reserveTarget)
+    // Growing again means writing the filler again, so the slack keeps the reserve from following every deletion.
+    const slackBytes = Math.max(reserveTarget, (freeBytes * idleReserveShare) / settings.brokers)
+    const isOversized = reserveBytes > Math.min(reserveBytesMax, reserveTarget + slackBytes)
+    // Without free space a release may be lost.
     return isOversized && freeBytes > 0 ? missingBytes : 0
   }
   // Only a refill and the first unit may go below twice the minimum, so that a growing reserve does not fill the disk.

@@ -264,6 +264,18 @@ t.test('the reserve shrinks after a deletion, and follows the size of the disk',
   t.equal(scene.reserveBytes, 65_536)
 })
 
+t.test('the reserve is not written again after each deletion while the disk has ample space', async (t) => {
+  const scene = await new Scene().start()
+  const { reserveBytes } = scene
+  scene.mount.freeBytes = () => 100 * reserveBytes
+  scene.storedBytes = 0
+  await scene.clock.advance(1100)
+  t.equal(scene.reserveBytes, reserveBytes)
+  scene.mount.freeBytes = () => 10 * reserveBytes
+  await scene.clock.advance(1100)
+  t.equal(scene.reserveBytes, 65_536)
+})
+
 t.test('a file system that keeps freed blocks is reported, and does not drain the reserve', async (t) => {
   const scene = await new Scene().start()
   scene.onOperation = ({ growth = 0 }) => (growth > 0 ? { code: 'ENOSPC' } : undefined)

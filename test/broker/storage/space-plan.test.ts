@@ -132,7 +132,10 @@ property('every state ends once space is freed, and the plan comes to rest', (gi
   for (let step = 0; step < 4; step++) facts = applied(facts)
   const { state, reserveChange, reserveTarget } = planSpace(facts)
   assert.deepEqual([state, reserveChange], ['available', 0])
-  assert.ok(facts.reserveBytes >= reserveTarget && facts.reserveBytes <= 2 * reserveTarget)
+  assert.ok(
+    facts.reserveBytes >= reserveTarget &&
+      facts.reserveBytes - reserveTarget <= Math.max(reserveTarget, facts.freeBytes / 64),
+  )
 })
 
 property('beyond its first 64 KiB, a growing reserve does not fill a disk', (facts) => {
