@@ -19,6 +19,9 @@ export class BacklogClaims implements TurnWatcher {
 
   /** Returns whether the read may start. If not, the replica is processed again when it may. */
   acquire(read: LogRead): boolean {
+    // A follower that is probed again goes back in the log, and nothing is in flight beyond that position.
+    for (const claim of this.#claims)
+      if (claim.read.to === read.to && claim.read.from > read.from) claim.window.release(claim)
     const claim = this.#find(read) ?? this.#add(read)
     if (claim.window.acquire(claim, read.bytesMax)) return true
     this.#context.scheduleReady(claimMs)

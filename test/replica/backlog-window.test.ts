@@ -63,6 +63,16 @@ t.test('partitions share one window, take turns, and never wait for a claim to l
   t.strictSame(ends(), Array(20).fill(10))
 })
 
+t.test('appends that were lost unnoticed leave no claims behind that would block the window', async (t) => {
+  const { cluster, ends } = await withBacklog()
+  await cluster.clock.advance(60)
+  cluster.isolate(3)
+  await cluster.clock.advance(4.5 * claimMs)
+  cluster.heal()
+  await cluster.clock.advance(claimMs)
+  t.strictSame(ends(), Array(20).fill(10))
+})
+
 for (const side of ['leader', 'follower'] as const)
   t.test(`a partition catches up although the ${side}s of all others have closed`, async (t) => {
     const { cluster, partitions, ends } = await withBacklog()
