@@ -166,10 +166,11 @@ t.test('any int64 may be committed, and beyond 2^53 it is returned as the neares
 })
 
 t.test('a topic that is named twice gets the results of both entries', async (t) => {
-  const { topics } = await startGroups().ask(OffsetCommit, 9, {
+  const groups = startGroups()
+  const { topics } = await groups.ask(OffsetCommit, 9, {
     groupId: 'g',
-    generationIdOrMemberEpoch: -1,
-    memberId: '',
+    generationIdOrMemberEpoch: 1,
+    memberId: await stableMember(groups),
     groupInstanceId: null,
     topics: [0, 1].map((partitionIndex) => ({
       name: 'events',

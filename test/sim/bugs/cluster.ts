@@ -24,7 +24,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a vote is not stored',
     caughtBy: violations.twoLeaders,
-    seed: 26,
+    seed: 27,
     scenario: threeBrokers(...votersCrash),
     edits: [
       edit(

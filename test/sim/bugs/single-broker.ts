@@ -199,7 +199,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are removed before the decision is durable',
     caughtBy: /^final reading: .* no leader/,
-    seed: 32,
+    seed: 35,
     faults: powerFailures,
     scenario: withConfigs({ 'retention.bytes': '3000' }),
     plant: () => {

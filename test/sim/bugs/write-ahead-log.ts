@@ -32,9 +32,11 @@ export const writeAheadLogBugs: readonly Bug[] = [
     name: 'a commit round is not synced',
     caughtBy: /were durable, and after a restart the log ends|write-ahead log .* (corrupt|missing)/,
     seed: 0,
-    // A file that is reused is written through, without this sync.
     scenario: busyBroker(256),
-    edits: [edit('log/wal/wal-files', 'await this.#file.sync();', '')],
+    edits: [
+      edit('log/wal/wal-files', 'const isDurable = !isPreallocated &&', 'const isDurable = false &&'),
+      edit('log/wal/wal-files', 'await this.#file.sync();', ''),
+    ],
   },
   {
     name: 'a commit round confirms the records of the next one',
