@@ -23,6 +23,7 @@ export function headlines(): string {
     { label: 'producing, one broker', rows: oneBroker, unit: 'MB/s' },
     { label: 'the same, if Kafka syncs too', rows: oneBroker, unit: 'MB/s', peer: syncingKafka },
     { label: 'producing, three brokers', rows: saved('defaults', /^MB\/s$/, /^three-100$/), unit: 'MB/s' },
+    { label: 'offset commits, 8 consumers', rows: saved('production', /^commits\/s$/), unit: 'commits/s' },
     { label: 'memory of one busy broker', rows: saved('defaults', /^peak MB$/, /^java-100$/), unit: 'MB' },
     { label: 'pause after `kill -9` of a leader', rows: saved('failover', /./, /^kill$/), unit: 'ms' },
     { label: 'start of a broker', rows: saved('start', /^start/, /^one$/), unit: 'ms' },

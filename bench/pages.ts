@@ -5,7 +5,7 @@ import { headlines } from './headlines.ts'
 import { bareDisk } from './limits/disk.ts'
 import { originOf, seriesOf } from './results.ts'
 import { runsOf, saved } from './saved-rows.ts'
-import { costTable, markdownTable, type Row, ratioTable } from './tables.ts'
+import { costTable, markdownTable, operationsTable, pairTable, type Row, ratioTable } from './tables.ts'
 import { caveats, caveatsOf } from './verdicts.ts'
 
 /**
@@ -26,7 +26,7 @@ const table = (commands: readonly string[], rows: readonly Row[], contestants?: 
 const tableOf = (benchmark: BenchmarkName, metrics?: RegExp, scenarios?: RegExp) =>
   table([benchmark], saved(benchmark, metrics, scenarios))
 
-/** The paragraph that explains the marks on rows of `defaults`, if there are any. */
+/** The paragraph that explains the marks on rows, if there are any. */
 function notesOn(rows: readonly Row[]): string[] {
   const marks = new Set(rows.flatMap(({ runs }) => caveatsOf(runs)))
   const notes = [...marks].map((mark) => `*${mark}:* ${caveats[mark]}.`)
@@ -35,13 +35,22 @@ function notesOn(rows: readonly Row[]): string[] {
 
 const rates = () => saved('defaults', /^MB\/s$/)
 
-const ratesWith = (contestant: string) =>
-  rates().filter(({ runs, metric }) => seriesOf(runs, metric, contestant).length > 0)
+const ratesWith = (contestant: string, rows = rates()) =>
+  rows.filter(({ runs, metric }) => seriesOf(runs, metric, contestant).length > 0)
 
 function ratesTable(): string {
   const rows = rates()
   const costs = costTable(rows, 'Kafka', ['CPU s/GB', 'peak MB'])
   return [withSource(costs, ['defaults'], rows), ...notesOn(rows)].join('\n\n')
+}
+
+const operations = () => saved('production', /^(record|commit|transaction)s\/s$/)
+
+function dayTable(): string {
+  const rows = saved('production', /^p50 ms$/)
+  const latencies = ['p50 ms', 'p99 ms', 'p99.9 ms', "producers' p99 ms"]
+  const pairs = pairTable(rows, 'Kafka', ['duration, ms', ...latencies])
+  return [withSource(pairs, ['production'], rows), ...notesOn(saved('production'))].join('\n\n')
 }
 
 /** Connections and memory hardly differ between the phases, so they are shown for the idle one alone. */
@@ -58,6 +67,8 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
   'docs/performance.md': {
     defaults: ratesTable,
     syncing: () => markdownTable(ratesWith(syncingKafka), ['lograft', syncingKafka]),
+    operations: () => operationsTable(operations(), 'Kafka'),
+    day: dayTable,
     failover: () =>
       table(
         ['defaults', 'failover', 'start'],
@@ -71,6 +82,10 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
       `Ratios are medians of three rounds, with their range.\n\n${withSource(ratioTable(saved('kafkajs')), ['kafkajs'], saved('kafkajs'))}`,
   },
   'docs/reference/performance.md': {
+    day: () => tableOf('production', /^CPU/, /^day|replaced/),
+    tables: () => tableOf('tables', /updates\/s|share/),
+    'table-starts': () => tableOf('tables', /./, /^start/),
+    migrate: () => tableOf('migrate'),
     restart: () => tableOf('restart', /start after|MB when/, /partitions/),
     queues: () => tableOf('queues', /jobs\/s|p99/, /^(backlog|live|workers|due|shuffled)$/),
   },
@@ -84,7 +99,11 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     scale: scaleTable,
     client: () => [tableOf('client', /CPU/), tableOf('client', /records\/s/, /1024$/)].join('\n\n'),
     queues: () => tableOf('queues', /p50/, /^(due|shuffled)$/),
-    disk: () => table(['defaults'], ratesWith(bareDisk), ['lograft', bareDisk]),
+    disk: () =>
+      table(['defaults', 'production'], ratesWith(bareDisk, [...rates(), ...operations()]), [
+        'lograft',
+        bareDisk,
+      ]),
   },
 }
 

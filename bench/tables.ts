@@ -111,17 +111,48 @@ export function ratioTable(rows: readonly Row[]): string {
  * @param costs the names of further metrics. Each gets a column with the two products' medians
  */
 export function costTable(rows: readonly Row[], peer: string, costs: readonly string[]): string {
-  const pairOf = ({ runs }: Row, metric: string) =>
-    ['lograft', peer].map((name) => medianOf(valueIn(runs, metric, name))).join(' / ')
   const [, ratioOf] = ratioColumn(peer)
+  return workloadTable(rows, [
+    pairColumn(rows[0]?.metric ?? '', peer),
+    ['ratio', ratioOf],
+    ...costs.map((cost) => pairColumn(cost, peer)),
+  ])
+}
+
+/** Compares rates in different units, such as `commits/s`, and the CPU time of one such unit. */
+export function operationsTable(rates: readonly Row[], peer: string): string {
+  const [, ratioOf] = ratioColumn(peer)
+  const costOf = (rate: Row): Row => ({ ...rate, metric: `CPU µs/${rate.metric.replace(/s\/s$/, '')}` })
+  return workloadTable(rates, [
+    ['per second', (rate) => pairOf(rate, peer)],
+    ['ratio', ratioOf],
+    ['CPU µs each', (rate) => pairOf(costOf(rate), peer)],
+  ])
+}
+
+/** Has a line for each row's workload, and both products' medians of each metric. */
+export function pairTable(rows: readonly Row[], peer: string, metrics: readonly string[]): string {
+  return workloadTable(
+    rows,
+    metrics.map((metric) => pairColumn(metric, peer)),
+  )
+}
+
+function pairOf({ runs, metric }: Row, peer: string): string {
+  const medians = ['lograft', peer].map((name) => medianOf(valueIn(runs, metric, name)))
+  return medians[0] === '' ? '' : medians.join(' / ')
+}
+
+const pairColumn = (metric: string, peer: string): Column => [
+  metric,
+  (row) => pairOf({ ...row, metric }, peer),
+]
+
+function workloadTable(rows: readonly Row[], values: readonly Column[]): string {
+  const columns: Column[] = [['workload', titleOf], ...values]
   return markdownLines(
-    ['workload', rows[0]?.metric ?? '', 'ratio', ...costs],
-    rows.map((row) => [
-      titleOf(row),
-      pairOf(row, row.metric),
-      ratioOf(row),
-      ...costs.map((cost) => pairOf(row, cost)),
-    ]),
+    columns.map(([head]) => head),
+    rows.map((row) => columns.map(([, cell]) => cell(row))),
     1,
   )
 }

@@ -395,7 +395,7 @@ export const table = {
   ),
   'leader.imbalance.check.interval.seconds': long(
     300,
-    'How often the broker checks whether preferred leaders should take over, in seconds. A new replica, as after a restore, a recovery or a reassignment, takes over within seconds.',
+    'How often the broker checks whether preferred leaders should take over, in seconds. A new replica, as after a restore, a recovery or a reassignment, takes over as soon as its broker has caught up.',
     {
       min: 1,
     },
