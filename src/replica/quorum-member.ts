@@ -268,7 +268,7 @@ export class QuorumMember implements Replica, HostedMember {
   }
 
   replicationStatus(): readonly ReplicaStatus[] {
-    return this.isOpen ? replicationStatus(this.#raft, this.log, this.#context.host.nowMs()) : []
+    return this.isOpen ? replicationStatus(this.#raft, this.log, this.#context.host) : []
   }
 
   async whenReady(): Promise<void> {
