@@ -41,7 +41,8 @@ export class CatchUp {
   advanced(follower: number, durable: number, end: number, nowMs: number): void {
     const round = this.#rounds.get(follower)
     if (round === undefined || durable < round.target) return
-    if (nowMs - round.sinceMs < this.#roundMsMax) this.#rounds.delete(follower)
+    // A follower with the whole log may be quiescent, so no reply would end a further round.
+    if (durable >= end || nowMs - round.sinceMs < this.#roundMsMax) this.#rounds.delete(follower)
     else this.#rounds.set(follower, { target: end, sinceMs: nowMs })
   }
 }
