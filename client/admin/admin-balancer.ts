@@ -32,6 +32,8 @@ export interface BalancedBroker {
   readonly diskPercent: number | null
   /** Whether it stores no new records for lack of disk space. Releases before 0.6 never report that. */
   readonly isOutOfSpace?: boolean
+  /** Whether it is meant to be a controller, whether or not it has its vote yet. Releases before 0.8 never report that. */
+  readonly shouldVote?: boolean
 }
 
 export interface BalancerMove extends TopicPartition {

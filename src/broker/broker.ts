@@ -55,7 +55,7 @@ export interface Broker {
   readonly authorizer: Authorizer | null
   readonly features: Pick<FeatureLevels, 'level' | 'maxLevel'>
   readonly finalization: Pick<Finalization, 'finalize'>
-  readonly balancer: Pick<Balancer, 'describe'>
+  readonly balancer: Pick<Balancer, 'describe' | 'controllerTarget'>
   /** Whether a broker, which may be this one, is out of disk space. */
   isOutOfSpace(nodeId: number): boolean
   readonly coordinators: Coordinators

@@ -127,6 +127,11 @@ export class Balancer {
     )
   }
 
+  /** The brokers that should be controllers, as far as this broker knows. */
+  get controllerTarget(): readonly number[] {
+    return this.#options.quorum.target
+  }
+
   close(): void {
     this.#scope.cancel()
   }

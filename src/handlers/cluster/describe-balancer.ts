@@ -15,6 +15,7 @@ export const describeBalancerHandler = handler(
     const { image } = broker
     const { brokers: judged, ...status } = await broker.balancer.describe()
     const { replicas, sharing } = await countReplicas(broker)
+    const { controllerTarget } = broker.balancer
     const brokers = [...image.brokers.values()].map(({ id, hostName, isDraining = false }) => {
       const { presence = 'unknown', diskPercent = -1 } = judged.find((one) => one.id === id) ?? {}
       return {
@@ -25,6 +26,7 @@ export const describeBalancerHandler = handler(
         replicas: replicas.get(id) ?? 0,
         diskPercent,
         isOutOfSpace: broker.isOutOfSpace(id),
+        shouldVote: controllerTarget.includes(id),
       }
     })
     return {

@@ -227,6 +227,11 @@ function toStatus({
       return sharingHost(registered, staying).length > 0
     }),
     controllersSharingHost: sharingHost(registered, quorum?.voters.map(({ nodeId }) => nodeId) ?? []),
+    controllersWithoutVote: (balancer?.brokers ?? [])
+      .filter(
+        ({ nodeId, shouldVote }) => shouldVote && quorum?.observers.some((one) => one.nodeId === nodeId),
+      )
+      .map(({ nodeId }) => nodeId),
     balancer: balancer && { state: balancer.state, explanation: balancer.explanation },
     reassignments: explainReassignments(reassignments, { brokers: cluster.brokers, topics, feature }),
     throttledTopics: throttledTopicsOf(configs),
@@ -242,6 +247,7 @@ function problemsOf({
   withoutSpace,
   sharingHost,
   controllersSharingHost,
+  controllersWithoutVote,
 }: Status): string[] {
   const some = (rows: readonly unknown[], what: string) =>
     rows.length === 0 ? [] : [`${count(rows.length, 'partition')} ${what}`]
@@ -251,6 +257,7 @@ function problemsOf({
     ...brokers
       .filter(({ isOutOfSpace }) => isOutOfSpace)
       .map(({ nodeId }) => `broker ${nodeId} is out of disk space`),
+    ...controllersWithoutVote.map((nodeId) => `controller ${nodeId} has no vote yet`),
     ...some(leaderless, 'without a leader'),
     ...some(underReplicated, 'under-replicated'),
     ...some(underMinInSync, 'below min.insync.replicas'),

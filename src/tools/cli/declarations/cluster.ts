@@ -19,7 +19,8 @@ export function addCluster(root: Command): void {
 A cluster is healthy when it has a controller, no broker is down, and every partition has a leader
 and all replicas in sync, at least min.insync.replicas. No partition may have two replicas on one
 host, and no host two controllers. A replica that a reassignment is still copying does not count,
-nor does min.insync.replicas of a topic whose configs you may not describe.
+nor does min.insync.replicas of a topic whose configs you may not describe. A new or replaced
+controller must have its vote.
 
 --check also asks each leader, and counts a partition as without a leader unless that one confirms.`,
     )

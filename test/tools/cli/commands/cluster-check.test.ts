@@ -47,6 +47,25 @@ t.test('cluster status --check and the metrics agree on what is unhealthy', asyn
   t.match(await status('--check'), { code: 1, stderr: /no controller.*2 partitions without a leader/ })
 })
 
+t.test('cluster status --check names a controller that has no vote yet', async (t) => {
+  await using cluster = await startCluster({ nodes: 3 })
+  const [one, , three] = cluster.brokers
+  await using client = new Client({ bootstrap: one!.bootstrap })
+  const admin = client.admin()
+  const check = () => lograft(['cluster', 'status', '--check', '--bootstrap', one!.bootstrap])
+  const setControllers = (ids: string) =>
+    admin.alterConfigs({ type: 'broker', name: '' }, { 'lograft.controllers': ids })
+  const untilVoters = (count: number) =>
+    until(`${count} brokers vote`, async () => (await admin.describeQuorum()).voters.length === count)
+  await setControllers('1')
+  await untilVoters(1)
+  t.match(await check(), { code: 0 }, 'other observers are no problem')
+  await three!.stop()
+  await setControllers('1,2,3')
+  await untilVoters(2)
+  t.match(await check(), { code: 1, stderr: /controller 3 has no vote yet/ })
+})
+
 t.test('cluster status --check, the readiness probe and a metric name a full disk', async (t) => {
   await using cluster = await startCluster({ nodes: 3, http: true })
   const [one, two] = cluster.brokers
