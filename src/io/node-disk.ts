@@ -427,7 +427,7 @@ function attempt<Value>(operation: string, action: () => Value): Value {
  * that returns ENOENT although the parent exists, as /proc does.
  * @source MKDirpSync in Node's node_file.cc
  */
-function makeDirectory(path: string): void {
+function makeDirectory(path: string, hasParent = false): void {
   try {
     fs.mkdirSync(path)
   } catch (error) {
@@ -435,9 +435,10 @@ function makeDirectory(path: string): void {
     // For a root directory, Windows responds EPERM and macOS EISDIR.
     const mayExist = code === 'EEXIST' || code === 'EPERM' || code === 'EISDIR'
     if (mayExist && fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return
-    if (code !== 'ENOENT' || dirname(path) === path) throw error
+    if (code !== 'ENOENT' || hasParent || dirname(path) === path) throw error
     makeDirectory(dirname(path))
-    fs.mkdirSync(path)
+    // Another process may create the directory in the meantime, as brokers do that share a store.
+    makeDirectory(path, true)
   }
 }
 

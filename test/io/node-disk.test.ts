@@ -90,3 +90,20 @@ t.test('a failed close is a disk fault of the next sync of that file', { skip },
     file.close()
   }
 })
+
+t.test('mkdir succeeds if another process creates the directory right after its parent', async (t) => {
+  const { mkdirSync } = fs
+  const parent = join(directory, 'contested')
+  const path = join(parent, 'child')
+  const replace = (replacement: typeof mkdirSync): void => {
+    fs.mkdirSync = replacement
+    syncBuiltinESMExports()
+  }
+  replace((made) => {
+    mkdirSync(made)
+    if (made === parent) mkdirSync(path)
+    return undefined
+  })
+  t.teardown(() => replace(mkdirSync))
+  t.doesNotThrow(() => new NodeDisk().mkdir(path))
+})
