@@ -35,7 +35,7 @@ export class PartitionState implements RestoredState {
     const partition = this.#partition
     if ((await logStartOf(cluster, partition)) <= position) return null
     const from = await this.restoreNewest(cluster)
-    cluster.settings.logger.info(
+    cluster.settings.logger.warn(
       { ...partition, position },
       `consumer: offset ${position} of ${partitionName(partition)} was trimmed, so it has restored the snapshot at offset ${from}`,
     )

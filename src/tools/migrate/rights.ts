@@ -9,6 +9,7 @@ import { DescribeGroups } from '../../protocol/apis/describe-groups.ts'
 import {
   abridged,
   forEachResource,
+  noteOn,
   orProblem,
   problemWith,
   type Remark,
@@ -23,6 +24,10 @@ import { nullOn, type Side } from './side.ts'
  * "not authorized" otherwise.
  */
 const absentName = 'lograft-migrate-probe'
+
+const uncheckedAcls =
+  'topics may be hidden by ACLs: the user of the source needs Describe on the cluster to list those. ' +
+  'Grant it, or name each topic with --topic'
 
 /**
  * Returns a problem if the source's user may lack permission to see topics or groups that match a wildcard pattern.
@@ -39,17 +44,16 @@ export function findHidden(source: Side, topics: NameSelection, groups: NameSele
         `topics may be hidden: the user of the source needs Describe on the topic ${abridged(patterns.map((one) => `'${one}'`))}. ` +
           'Grant it, or select other topics with --topic or --exclude-topic',
       )
-    else if (acls === null && topics.wildcards.length > 0)
-      problems.push(
-        'topics may be hidden by ACLs: the user of the source needs Describe on the cluster to list those. ' +
-          'Grant it, or name each topic with --topic',
-      )
     if (acls === null && groups.wildcards.length > 0)
       problems.push(
         'groups may be hidden: the user of the source needs Describe on the cluster. ' +
           "Grant it, name each group with --group, or pass --exclude-group '*'",
       )
-    return problems.map((text) => problemWith(wholeCluster, text))
+    const remarks = problems.map((text) => problemWith(wholeCluster, text))
+    // The user may describe the patterns, which is all that a script of 0.7 needs, so this is only a note.
+    if (acls === null && topics.wildcards.length > 0 && patterns.length === 0)
+      remarks.push(noteOn(wholeCluster, uncheckedAcls))
+    return remarks
   })
 }
 

@@ -151,7 +151,9 @@ t.test('groups that may be hidden are a problem, unless the selection has no pat
     source: denying({ user: 'ANONYMOUS', deny: ['Describe'], cluster: true }),
   })
   await commit(sides.source, 'billing', 0)
-  t.match(await migrate(sides, { copiesAcls: false }), /problem: cluster : topics may be hidden by ACLs/)
+  const withPattern = await migrate(sides, { copiesAcls: false, groups: new NameSelection(['billing']) })
+  t.match(withPattern, /note: cluster : topics may be hidden by ACLs/)
+  t.notMatch(withPattern, 'problem', 'a topic pattern needs no more rights than in 0.7')
   const topics = new NameSelection([topic])
   const run = (groups: NameSelection) => migrate(sides, { copiesAcls: false, topics, groups })
   const output = await run(new NameSelection())
