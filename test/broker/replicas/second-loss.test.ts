@@ -52,31 +52,59 @@ t.test('a voter does not drop a lost one while another intact one could do so la
   }),
 )
 
-t.test(
-  'the only voter is set aside when a repair finds a corrupt batch in it, and "discard" ends that repair',
-  (t) =>
-    SimulatedCluster.run(five, async (cluster) => {
-      const directory = await createOn(cluster, [4, 5])
-      await cluster.stop(4, 5)
-      await cluster.remove(5, directoryOn(cluster, 5, directory))
-      const [path = '', bytes] =
-        [...cluster.files(4)].find(([name]) => name.startsWith(directory) && name.endsWith('.log')) ?? []
-      cluster.write(4, path, Buffer.from(bytes?.toString('latin1').replace('a-1.', 'X-1.') ?? '', 'latin1'))
-      await cluster.start(4, 5)
-      t.equal(await leaderAfterAWhile(cluster), -1)
-      const kept = [...cluster.files(4)].filter(([name]) => name.startsWith('damaged/'))
-      t.ok(
-        kept.some(([, content]) => content?.includes('a-8.')),
-        'the last copy is kept',
-      )
+/** Broker 5 loses its replica, and its repair stops at a corrupt batch of broker 4. */
+async function corruptOnlyVoter(cluster: SimulatedCluster): Promise<string> {
+  const directory = await createOn(cluster, [4, 5])
+  await cluster.stop(4, 5)
+  await cluster.remove(5, directoryOn(cluster, 5, directory))
+  const [path = '', bytes] =
+    [...cluster.files(4)].find(([name]) => name.startsWith(directory) && name.endsWith('.log')) ?? []
+  cluster.write(4, path, Buffer.from(bytes?.toString('latin1').replace('a-1.', 'X-1.') ?? '', 'latin1'))
+  await cluster.start(4, 5)
+  return directory
+}
 
-      await cluster.stop(4, 5)
-      // Broker 5 has copied a part of the log, with which it would vote for no empty replica.
-      for (const id of [4, 5]) cluster.acceptLoss(id, directory, 'discard')
-      await cluster.start(4, 5)
-      await cluster.reassign('orders', [4])
-      t.equal(await cluster.produce('orders', ['b']), 0)
-    }),
+t.test('the only voter keeps leading with a corrupt batch, and can be repaired as the only replica', (t) =>
+  SimulatedCluster.run(five, async (cluster) => {
+    const directory = await corruptOnlyVoter(cluster)
+    t.equal(await leaderAfterAWhile(cluster), 4)
+    t.match(
+      cluster.eventsOf(4, 'partition.read.failed')[0]?.message,
+      'reassign the partition to this broker alone',
+    )
+
+    await cluster.reassign('orders', [4])
+    await cluster.stop(4)
+    cluster.acceptLoss(4, directory)
+    await cluster.start(4)
+    await cluster.reassign('orders', [5])
+    t.equal(await cluster.produce('orders', ['b']), 9)
+    const offsets = (await cluster.consume('orders')).map((line) => Number.parseInt(line, 10))
+    t.strictSame(offsets, [0, 2, 3, 4, 5, 6, 7, 8, 9])
+  }),
+)
+
+t.test('"discard" ends a repair whose only voter is lost', (t) =>
+  SimulatedCluster.run(five, async (cluster) => {
+    const directory = await corruptOnlyVoter(cluster)
+    await leaderAfterAWhile(cluster)
+    await cluster.stop(4)
+    await cluster.remove(4, `${directoryOn(cluster, 4, directory)}/vote`)
+    await cluster.start(4)
+    t.equal(await leaderAfterAWhile(cluster), -1)
+    const kept = [...cluster.files(4)].filter(([name]) => name.startsWith('damaged/'))
+    t.ok(
+      kept.some(([, content]) => content?.includes('a-8.')),
+      'the last copy is kept',
+    )
+
+    await cluster.stop(4, 5)
+    // Broker 5 has copied a part of the log, with which it would vote for no empty replica.
+    for (const id of [4, 5]) cluster.acceptLoss(id, directory, 'discard')
+    await cluster.start(4, 5)
+    await cluster.reassign('orders', [4])
+    t.equal(await cluster.produce('orders', ['b']), 0)
+  }),
 )
 
 t.test('a partition that has moved starts over after "discard", which a restart may interrupt', (t) =>
