@@ -137,7 +137,10 @@ export class FollowerReads {
     return applies && this.#mayDelay(follower) ? throttle : null
   }
 
-  /** The logs of machines are short, and a broker cannot serve without its metadata, so they never wait. */
+  /**
+   * Claims room for the read in the backlog window of the follower's broker, and returns false if the read must wait.
+   * The log of a state machine is exempt, because it is short and a broker cannot serve without its metadata.
+   */
   #admitsBacklog(request: LogRead): boolean {
     if (this.#context.hasMachine || !this.#mayDelay(request.to)) return true
     this.#claims ??= new BacklogClaims(this.#context)

@@ -308,7 +308,10 @@ export class ReplicaHost implements MemberHost {
     return this.#options.isConnected?.(broker) === true
   }
 
-  /** All partitions together get the window of one, which is enough to keep the network and the disk busy. */
+  /**
+   * Returns the limit on the unacknowledged bytes of all partitions that are catching up on `broker`. It equals the
+   * limit of one partition, because that keeps the link busy, and more would only queue up ahead of live appends.
+   */
   backlogWindowOf(broker: number): BacklogWindow {
     const window =
       this.#backlogWindows.get(broker) ?? new BacklogWindow(this.#raftSettings.inflightBytesMax, this.clock)

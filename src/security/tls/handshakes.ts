@@ -106,7 +106,7 @@ export function describeHandshakeError(error: (Error & { reason?: string }) | nu
   // Prefer `reason`, because OpenSSL's message includes a position in its source code.
   const detail = error?.reason ?? error?.message
   if (detail === undefined || /ECONNRESET|EPIPE|socket disconnected/.test(detail))
-    return "it closed the connection: it may not use TLS, or not trust this broker's certificate"
+    return "it closed the connection: it may not use TLS, or not trust this broker's certificate, or have timed out"
   const hint = advice.find(([pattern]) => pattern.test(`${detail} ${error?.message}`))?.[1]
   return hint === undefined ? detail : `${hint} [${detail}]`
 }

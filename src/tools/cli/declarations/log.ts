@@ -1,7 +1,7 @@
 /** Declares `lograft log`. */
 import type { Command } from 'commander'
 import * as values from '../option-values.ts'
-import { addClientFlags, yesOption } from './client-flags.ts'
+import { addClientFlags } from './client-flags.ts'
 
 export function addLog(root: Command): void {
   const log = root.command('log').description('Read, verify and repair the logs in a data directory.')
@@ -37,7 +37,7 @@ function addKeptCopies(log: Command): void {
       values.integer('An offset', 0, Number.MAX_SAFE_INTEGER),
     )
     .option('--dry-run', 'only count the records')
-    .addOption(yesOption())
+    .option('-y, --yes', 'do not ask for confirmation')
   addClientFlags(recover, 'changes')
     .addHelpText(
       'after',
@@ -52,7 +52,7 @@ It does not know about other copies of the partition: use only the longest.`,
   log
     .command('discard <PATH...>')
     .description('Delete kept copies. The broker may be running.')
-    .addOption(yesOption())
+    .option('-y, --yes', 'do not ask for confirmation')
     .action(async (paths, options) => (await commands()).runLogDiscard(paths, options))
 }
 
@@ -85,7 +85,7 @@ before the gap are aborted. __consumer_offsets and __transaction_state return to
 before the gap.
 
 --next-offset also works on a log that is intact or already repaired. A topic with
-cleanup.policy=snapshot requires it.`,
+cleanup.policy=snapshot requires it if its end offset is unknown.`,
     )
     .action(async (path, options) => (await import('../commands/log-repair.ts')).runLogRepair(path, options))
 }
