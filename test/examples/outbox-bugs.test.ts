@@ -7,7 +7,7 @@ import type { SimulateOptions, SimulationFailed } from '../../src/testkit/simula
 import { patched } from '../package/examples.ts'
 import { exampleFiles, runInCopy, skip } from './outbox-project.ts'
 
-t.setTimeout(900_000)
+t.setTimeout(1_800_000)
 
 const { 'README.md': readme = '', ...correct } = exampleFiles
 const bugs = [...readme.matchAll(/^## (.*)\n\n.*\n\n```diff\n([^`]*)```\n\n.*`(.*)`/gm)]

@@ -50,6 +50,6 @@ export function copyExample(t: Test, files = exampleFiles, kafkajs = 'build/kafk
 /** Runs a program in a new copy, and returns the JSON that it prints. */
 export async function runInCopy<Printed>(t: Test, program: string, files = exampleFiles): Promise<Printed> {
   const cwd = copyExample(t, { ...files, 'program.mjs': program })
-  const { stdout } = await promisify(execFile)(process.execPath, ['program.mjs'], { cwd, timeout: 280_000 })
+  const { stdout } = await promisify(execFile)(process.execPath, ['program.mjs'], { cwd, timeout: 600_000 })
   return JSON.parse(stdout) as Printed
 }

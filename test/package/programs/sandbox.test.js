@@ -51,6 +51,7 @@ test('a batch that decompresses beyond the limit is named as such', async () => 
   await client.producer({ compression: 'gzip' }).send({ topic: 'large', value: 'a'.repeat(500_000) })
   const consumer = client.consumer({ topics: ['large'], from: 'beginning', expandedBytesMax: 100_000 })
   await expect(consumer[Symbol.asyncIterator]().next()).rejects.toThrow(/more than 100000 bytes/)
+  await consumer.close()
 })
 
 test('an error names the system error that caused it', async () => {

@@ -40,20 +40,17 @@ export function clusterTasks(t: Test, context: TaskContext): void {
   t.test('a full broker is named, with the command that frees its largest topic', async (t) => {
     await using cluster = await startCluster({ http: true })
     await using client = new Client({ bootstrap: cluster.bootstrap })
-    await client.admin().createTopics([{ name: 'orders', configs: { 'segment.bytes': 1024 } }])
+    await client.admin().createTopics([{ name: 'orders', partitions: 1 }])
     const producer = client.producer()
-    for (let n = 0; n < 4; n++) await producer.send({ topic: 'orders', value: 'x'.repeat(900) })
+    // A topic that is smaller than the missing 32 MiB gets no command.
+    for (let n = 0; n < 40; n++) await producer.send({ topic: 'orders', value: 'x'.repeat(900_000) })
     cluster.faults.fillDisk()
     const tab = await openTab(t, { ...context, url: cluster.brokers[0]?.http ?? '' })
     await tab.go('overview')
     await tab.sees('Out of disk space: broker 1')
     await tab.link('Show').click()
     t.match(await tab.rows('Largest topics of broker 1'), [
-      [
-        'orders',
-        /kB|KiB/,
-        `lograft topic alter orders --config retention.bytes=1900 --bootstrap ${cluster.bootstrap.join()}`,
-      ],
+      ['orders', /MiB/, `lograft topic empty orders --bootstrap ${cluster.bootstrap.join()}`],
     ])
   })
 
