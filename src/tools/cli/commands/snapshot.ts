@@ -45,7 +45,7 @@ export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<
   const signal = interruptSignal()
   try {
     await withClient(flags, async (client) => {
-      const content = readState(file, () => checkEmptyState(client, topic, flags))
+      const content = readState(flags)
       const saved = await client.snapshots.save({ topic, partition, offset, content }, { signal })
       if (flags.json === true) await printJson(toJson(saved))
       else await print(`${describe(saved)} saved`)
@@ -58,7 +58,8 @@ export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<
   }
 }
 
-async function* readState(file: string, onEmpty: () => Promise<void>): AsyncGenerator<Buffer> {
+/** Refuses an empty state, because that is what a failed command leaves in a pipe or a file. The null device is deliberate. */
+async function* readState({ file, allowEmpty = false }: SaveFlags): AsyncGenerator<Buffer> {
   const input: AsyncIterable<Buffer> =
     file === '-' ? process.stdin : createReadStream(file, { highWaterMark: 1024 * 1024 })
   let bytes = 0
@@ -66,24 +67,9 @@ async function* readState(file: string, onEmpty: () => Promise<void>): AsyncGene
     bytes += chunk.length
     yield chunk
   }
-  if (bytes === 0) await onEmpty()
-}
-
-/**
- * Refuses an empty state, because that is what a failed command leaves in a pipe or a file. A script that only marks
- * offsets needs no flag: it names the null device, or its previous snapshot is empty too.
- */
-async function checkEmptyState(client: Client, topic: string, flags: SaveFlags): Promise<void> {
-  const { file, partition, allowEmpty = false } = flags
-  if (allowEmpty || file === devNull) return
-  const input = file === '-' ? 'stdin' : file
-  const previous = (await client.snapshots.list(topic, { partitions: [partition] })).at(-1)
-  if (previous?.sizeBytes === 0)
-    return printWarning(
-      `${input} is empty, like the previous snapshot. If that is intended, pass --allow-empty`,
-    )
+  if (bytes > 0 || allowEmpty || file === devNull) return
   throw new CommandError(
-    `${input} is empty, so no snapshot was saved. If the state really has no bytes, pass --allow-empty`,
+    `${file === '-' ? 'stdin' : file} is empty, so no snapshot was saved. If the state really has no bytes, pass --allow-empty`,
   )
 }
 

@@ -102,24 +102,17 @@ t.test('errors', async (t) => {
   t.same(readdirSync(directory), before, 'no file is left behind')
 })
 
-t.test('a script of 0.7 that marks offsets with empty snapshots needs no flag', async (t) => {
-  await run('topic', 'create', 'marks', '--partitions', '1', '--config', 'cleanup.policy=snapshot')
-  await runWithInput('1\n2\n3\n4\n', 'produce', 'marks')
-  const saveAt = (offset: number) => [
-    'snapshot',
-    'save',
-    'marks',
-    '--partition',
-    '0',
-    '--offset',
-    `${offset}`,
-  ]
-  t.match((await run(...saveAt(1), '--file', devNull)).stdout, 'saved')
-  t.match(await runWithInput('', ...saveAt(2), '--file', '-'), { stdout: 'saved', stderr: 'stdin is empty' })
-  await runWithInput('6', ...saveAt(3), '--file', '-')
-  writeFileSync(state, '')
-  await fails(t, 1, /is empty, so no snapshot was saved/, ...saveAt(4), '--file', state)
-})
+t.test(
+  'a script of 0.7 that marks offsets with the null device needs no flag, unlike other empty input',
+  async (t) => {
+    await run('topic', 'create', 'marks', '--partitions', '1', '--config', 'cleanup.policy=snapshot')
+    await runWithInput('1\n2\n', 'produce', 'marks')
+    const save = ['snapshot', 'save', 'marks', '--partition', '0']
+    t.match((await run(...save, '--offset', '1', '--file', devNull)).stdout, 'saved')
+    writeFileSync(state, '')
+    await fails(t, 1, /is empty, so no snapshot was saved/, ...save, '--offset', '2', '--file', state)
+  },
+)
 
 t.test('an empty state needs a flag, and can be discarded within the undo period', async (t) => {
   const configs = ['--config', 'cleanup.policy=snapshot', '--config', 'lograft.snapshot.undo.ms=1h']
