@@ -22,6 +22,8 @@ export interface AttackOptions {
   readonly transfers: number
   readonly durationMs: number
   readonly brokers: number
+  /** Whether a producer at full speed joins the clients. */
+  readonly isFullSpeed: boolean
   readonly keepData: boolean
   readonly settings: Readonly<Record<string, string>>
   print(line: string): void
@@ -36,6 +38,8 @@ export interface Report {
   readonly records: number
   readonly acked: number
   readonly read: number
+  /** The bytes that the producer at full speed has sent and a consumer has compared. */
+  readonly floodBytes: number
   readonly anomalies: readonly string[]
   readonly violations: readonly string[]
   /** Errors that reached applications, by name. */
@@ -72,6 +76,7 @@ export async function attack(options: AttackOptions): Promise<Report> {
 async function attackOn(cluster: NemesisCluster, options: AttackOptions): Promise<Report> {
   const recording = new Recording()
   const load = await Load.start(cluster, recording)
+  if (options.isFullSpeed) await load.addFlood()
   const begun = performance.now()
   const print = (line: string): void =>
     options.print(`${((performance.now() - begun) / 1000).toFixed(1)} s  ${line}`)
@@ -126,6 +131,7 @@ async function attackOn(cluster: NemesisCluster, options: AttackOptions): Promis
     records,
     acked: recording.counts.acked,
     read: recording.counts.read,
+    floodBytes: load.flood?.checkedBytes ?? 0,
     anomalies: anomalies.map(({ kind, key, detail }) => `${kind} ${key}: ${detail}`),
     violations,
     surfaced,

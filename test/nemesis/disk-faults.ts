@@ -1,5 +1,5 @@
 /** Faults of real disks: no space, syncs that fail, and damaged files. */
-import { type ChildProcess, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {
   closeSync,
@@ -12,12 +12,16 @@ import {
   writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { randomFor } from '../support/random.ts'
+import { until } from '../support/until.ts'
 import { sleep } from './context.ts'
 
 const random = randomFor('disk faults')
 
 const ballast = 'ballast'
+/** A broker that writes directly may sync nothing before its next checkpoint. */
+const firstCallTimeoutMs = 90_000
 
 /** Fills the disk of `directory` to the last byte. */
 export function fillDisk(directory: string): void {
@@ -38,21 +42,25 @@ export function emptyDisk(directory: string): void {
   rmSync(join(directory, ballast), { force: true })
 }
 
-/** Lets every fdatasync and fsync of a process fail with EIO until `end` is called. */
-export async function failSyncs(pid: number): Promise<{ end: () => Promise<void> }> {
-  const inject = ['-e', 'trace=fdatasync,fsync', '-e', 'inject=fdatasync,fsync:error=EIO']
-  const strace: ChildProcess = spawn('strace', ['-f', '-qq', '-o', '/dev/null', '-p', `${pid}`, ...inject], {
-    stdio: ['ignore', 'ignore', 'ignore'],
+/** Makes these system calls of a process fail with EIO, until `durationMs` after the first failure. @throws Error if none is made */
+export async function failCalls(pid: number, calls: string, durationMs: number): Promise<void> {
+  const inject = ['-e', `trace=${calls}`, '-e', `inject=${calls}:error=EIO`]
+  const strace = spawn('strace', ['-f', '-qq', '-p', `${pid}`, ...inject], {
+    stdio: ['ignore', 'ignore', 'pipe'],
   })
   const exited = once(strace, 'exit')
-  await sleep(100)
-  return {
-    end: async () => {
-      strace.kill('SIGINT')
-      const late = setTimeout(() => strace.kill('SIGKILL'), 3000)
-      await exited
-      clearTimeout(late)
-    },
+  let hasFired = false
+  createInterface(strace.stderr).on('line', (line) => {
+    hasFired ||= line.includes('(INJECTED)')
+  })
+  try {
+    await until(`one of ${calls} fails`, () => hasFired, firstCallTimeoutMs)
+    await sleep(durationMs)
+  } finally {
+    strace.kill('SIGINT')
+    const late = setTimeout(() => strace.kill('SIGKILL'), 3000)
+    await exited
+    clearTimeout(late)
   }
 }
 

@@ -9,7 +9,7 @@ import type { BrokerProcess } from '../support/broker-process.ts'
 import { until } from '../support/until.ts'
 import type { NemesisCluster } from './cluster.ts'
 import { pick, sleep } from './context.ts'
-import { damage, emptyDisk, failSyncs, fillDisk } from './disk-faults.ts'
+import { damage, emptyDisk, failCalls, fillDisk } from './disk-faults.ts'
 import type { Leaders } from './leaders.ts'
 import { isInNamespaces, whyNoNamespaces } from './namespaces.ts'
 
@@ -71,14 +71,9 @@ export const faults: Readonly<Record<string, Fault>> = {
       othersOf(context, node).map((other) => `${node.id} ${other.id}`),
     )
   },
-  fsync: async (context) => {
-    const node = leaderOf(context)
-    context.print(`syncs of broker ${node.id} fail`)
-    const failing = await failSyncs(node.pid)
-    await sleep(context.durationMs)
-    await failing.end()
-    await restarted(context, node)
-  },
+  fsync: async (context) => await diskFails(context, 'fdatasync,fsync'),
+  // A direct write is durable without a sync, so only this fault reaches it.
+  write: async (context) => await diskFails(context, 'pwrite64,pwritev'),
   'disk-full': async ({ cluster, leaders, print, durationMs }) => {
     const [small] = cluster.smallDisks
     if (small === undefined) throw new Error('no broker has a small disk')
@@ -156,7 +151,7 @@ export function whyNot(name: string): string | false {
   if (faults[name] === undefined) return `there is no fault '${name}': ${Object.keys(faults).join(', ')}`
   if (needNamespaces.includes(name) && !isInNamespaces())
     return `'${name}' needs hosts of their own: ${String(whyNoNamespaces())}`
-  if (name === 'fsync' && spawnSync('strace', ['-V']).status !== 0)
+  if ((name === 'fsync' || name === 'write') && spawnSync('strace', ['-V']).status !== 0)
     return `'${name}' needs strace (apt-get install strace)`
   if (name === 'descriptors' && spawnSync('prlimit', ['-V']).status !== 0)
     return `'${name}' needs prlimit (util-linux)`
@@ -235,6 +230,13 @@ async function cut({ cluster, print, durationMs }: FaultContext, links: readonly
 }
 
 /** A partition whose disk has failed stays offline until its broker restarts. */
+async function diskFails(context: FaultContext, calls: string): Promise<void> {
+  const node = leaderOf(context)
+  context.print(`${calls} of broker ${node.id} fail`)
+  await failCalls(node.pid, calls, context.durationMs)
+  await restarted(context, node)
+}
+
 async function restarted({ print }: FaultContext, node: BrokerProcess): Promise<void> {
   if (node.isRunning) await node.kill()
   await node.start()

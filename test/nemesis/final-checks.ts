@@ -13,6 +13,7 @@ import { crc } from '../../src/records/batch.ts'
 import { check } from '../sim/checker/check.ts'
 import type { Anomaly, Copy } from '../sim/checker/history.ts'
 import { until } from '../support/until.ts'
+import { floodTopic } from './clients/flood.ts'
 import { readWhole } from './clients/readers.ts'
 import type { Load } from './load.ts'
 
@@ -39,10 +40,12 @@ export async function judge(load: Load): Promise<Verdict> {
     }
     await load.finish(ends)
     await load.transactions.check()
-    const topicId = await inSync(load)
+    const topicId = await inSync(load, partitions[0]?.topic ?? '')
+    const floodId = load.flood && (await inSync(load, floodTopic.name))
     for (const node of cluster.nodes)
       if (node.hasDied) recording.violate(`broker ${node.id} ended by itself:\n${node.tail()}`)
     await Promise.all(cluster.nodes.map((node) => node.stop()))
+    if (floodId !== null) await checkFloodReplicas(load, floodId)
     const differing = await compareDisks(load, topicId, ends)
     const anomalies = [...check(recording.history()), ...differing]
     return { anomalies, violations: recording.violations, records: ends.reduce((sum, end) => sum + end, 0) }
@@ -54,9 +57,8 @@ export async function judge(load: Load): Promise<Verdict> {
 }
 
 /** Waits until all replicas are in sync. Resolves with the id of the topic. */
-async function inSync({ context }: Load): Promise<string> {
+async function inSync({ context }: Load, topic: string): Promise<string> {
   const client = context.cluster.client('final-metadata')
-  const topic = context.partitions[0]?.topic ?? ''
   let topicId = ''
   let state = ''
   const isInSync = async (): Promise<boolean> => {
@@ -85,6 +87,12 @@ async function compareDisks({ context }: Load, topicId: string, ends: readonly n
     )
   }
   return anomalies
+}
+
+async function checkFloodReplicas({ context, flood }: Load, topicId: string): Promise<void> {
+  for (const { dataDir } of context.cluster.nodes)
+    for (let partition = 0; partition < floodTopic.partitions; partition++)
+      await flood?.checkReplica(partition, replicaDirectory(dataDir, topicId, partition))
 }
 
 /** The directory of the newest incarnation: a repair gives the replica a new one. */

@@ -2,6 +2,7 @@
 
 import { Client } from '../../client/client.ts'
 import { missing } from '../wire/clients.ts'
+import { Flood, floodTopic } from './clients/flood.ts'
 import { commit, join } from './clients/groups.ts'
 import { LibrdkafkaReader, produceWithLibrdkafka } from './clients/librdkafka.ts'
 import { produce } from './clients/producers.ts'
@@ -24,6 +25,7 @@ export const defaultLoad: LoadOptions = { topic: 'orders', partitions: 6, perSec
 export class Load {
   readonly context: Context
   readonly transactions: TransactionalClients
+  flood: Flood | null = null
   readonly #clients: Promise<void>[]
   readonly #librdkafka: LibrdkafkaReader | null
 
@@ -66,6 +68,12 @@ export class Load {
     if (hasLibrdkafka) clients.push(produceWithLibrdkafka(context, 'librdkafka', perSecond))
     const librdkafka = hasLibrdkafka ? new LibrdkafkaReader(context, 'foreign') : null
     return new Load(context, clients, librdkafka)
+  }
+
+  async addFlood(): Promise<void> {
+    await createTopic(this.context.cluster, floodTopic.name, floodTopic.partitions)
+    this.flood = new Flood(this.context)
+    this.add(this.flood.run())
   }
 
   /** Adds a client that ends with the others. */

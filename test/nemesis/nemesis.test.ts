@@ -27,13 +27,13 @@ const noStrace = whyNot('fsync')
 const rounds = process.env.LOGRAFT_TEST_NEMESIS?.split(',') ?? [
   ...everywhere,
   ...(absent === false ? ['isolate'] : []),
-  ...(noStrace === false ? ['fsync'] : []),
+  ...(noStrace === false ? ['fsync', 'write'] : []),
 ]
 
 // The attack runs with what the machine has. What it lacks is reported as skipped.
 const omitted = {
   'lost links': absent && `platform: ${absent}`,
-  'failed syncs': noStrace,
+  'failed syncs and writes': noStrace,
   librdkafka: missing('confluent_kafka'),
 }
 for (const [what, skip] of Object.entries(omitted))
@@ -43,6 +43,7 @@ t.test(`three brokers under attack: ${rounds.join(', ')}`, async (t) => {
   const directory = newDirectory(t)
   const file = join(directory, 'report.json')
   const args = [program, '--rounds', rounds.join(','), '--lasts-ms', '1500', '--report', file]
+  if (!rounds.includes('disk-full')) args.push('--full-speed')
   const child = spawn(process.execPath, args, { env: environment(), stdio: ['ignore', 'pipe', 'pipe'] })
   t.teardown(() => child.kill('SIGKILL'))
   let said = ''
@@ -65,6 +66,7 @@ t.test(`three brokers under attack: ${rounds.join(', ')}`, async (t) => {
     rounds.length,
     'every fault was carried out',
   )
+  t.equal(report.floodBytes > 0, args.includes('--full-speed'), `${report.floodBytes} bytes were compared`)
   t.ok(report.downtimesMs.length > 0, 'leaders were lost')
   t.comment(said.trim().split('\n').slice(-3).join('\n'))
 })

@@ -16,6 +16,7 @@ Attacks real brokers, while clients check what they are told.
     npm run nemesis -- --calm 5                                    minutes under load, and as many idle, without faults
     npm run nemesis -- --small-disks 30 --brokers 1                records fill the disks of all brokers, so many times
     npm run nemesis -- --rounds term,pause,fsync,kill              these faults in this order
+    npm run nemesis -- --minutes 5 --full-speed                    with a producer that sends as fast as it can
 
 The last line is the verdict. Where Linux namespaces are available, each broker has a host of its own.
 `
@@ -32,6 +33,7 @@ const values = argumentsOf(usage, {
   /** The file for the report, in JSON. */
   report: { type: 'string' },
   'keep-data': { type: 'boolean', default: false },
+  'full-speed': { type: 'boolean', default: false },
   brokers: { type: 'string', default: '3' },
   set: { type: 'string', multiple: true, default: [] },
 })
@@ -39,7 +41,10 @@ const values = argumentsOf(usage, {
 if (!isInNamespaces() && whyNoNamespaces() === false) {
   process.exit(await runInNamespaces(fileURLToPath(import.meta.url), process.argv.slice(2)))
 }
-const possible = Object.keys(faults).filter((name) => whyNot(name) === false)
+const isFullSpeed = values['full-speed']
+const obstacleTo = (name: string) =>
+  isFullSpeed && name === 'disk-full' ? `the disk of '${name}' is too small for --full-speed` : whyNot(name)
+const possible = Object.keys(faults).filter((name) => obstacleTo(name) === false)
 const named = values.faults?.split(',') ?? possible
 const kills = values.kills === undefined ? null : Number(values.kills)
 const settings = Object.fromEntries(values.set.map((text) => text.split('=') as [string, string]))
@@ -78,7 +83,7 @@ const rounds = isOnlyTransfers
     ? (values.rounds?.split(',') ?? null)
     : Array<string>(kills).fill('kill')
 for (const name of [...named, ...(rounds ?? [])]) {
-  const why = whyNot(name)
+  const why = obstacleTo(name)
   if (why !== false) throw new Error(why)
 }
 const report = await attack({
@@ -87,6 +92,7 @@ const report = await attack({
   minutes: Number(values.minutes ?? 2),
   durationMs: Number(values['lasts-ms']),
   brokers: Number(values.brokers),
+  isFullSpeed,
   keepData: values['keep-data'],
   transfers: Number(values.transfers),
   settings,
@@ -96,9 +102,10 @@ if (values.report !== undefined) writeFileSync(values.report, `${JSON.stringify(
 process.stdout.write(`${verdictOf(report)}\n`)
 process.exit(report.isSound ? 0 : 1)
 
-function verdictOf({ isSound, faults, records, anomalies, violations }: Report): string {
+function verdictOf({ isSound, faults, records, floodBytes, anomalies, violations }: Report): string {
   const done = Object.entries(faults).map(([name, count]) => `${count} ${name}`)
-  const what = `${records} records, ${done.join(', ') || 'no fault'}`
+  const flood = isFullSpeed ? ` and ${Math.round(floodBytes / 1e6)} MB at full speed` : ''
+  const what = `${records} records${flood}, ${done.join(', ') || 'no fault'}`
   return isSound
     ? `sound: ${what}`
     : `NOT SOUND: ${anomalies.length} anomalies, ${violations.length} violations; ${what}`
