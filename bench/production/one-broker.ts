@@ -26,7 +26,8 @@ const usual = {
   part: 'one',
   cluster: 'plaintext',
   rounds: 3,
-  warmUpTurns: { max: 20, withoutJvm: 2 },
+  // V8 compiles after a number of calls too, so lograft's CPU time falls for about five turns.
+  warmUpTurns: { max: 30, withoutJvm: 7 },
 } as const
 
 const rateOf = (unit: Unit) => `${unit}s/s`
@@ -73,8 +74,6 @@ function awaited(
     ...usual,
     name,
     title,
-    // V8 compiles after a number of calls too, and these rows make few calls a second.
-    warmUpTurns: { max: 30, withoutJvm: 7 },
     targets: aimsOf(unit),
     open: (context) => openSession(context, { command: [name, clients], partitions }, unit),
     async bareTurn(length) {
