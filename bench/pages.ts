@@ -90,7 +90,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     queues: () => tableOf('queues', /jobs\/s|p99/, /^(backlog|live|workers|due|shuffled)$/),
   },
   'docs/internals/benchmarks.md': {
-    costs: () => tableOf('defaults', /^CPU µs|kernel|client|compiler|stored/),
+    costs: () => tableOf('defaults', /^CPU µs|client|compiler|stored/),
     syscalls: () => tableOf('defaults', /request/, /^(java-1|java-100|three-100)$/),
     start: () =>
       table(['start', 'restart'], [...saved('start', /./, /three/), ...saved('restart', /./, /log/)]),

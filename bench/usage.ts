@@ -10,8 +10,6 @@ export interface Usage {
 
 const ticksPerSecond = 100
 const idleCheck = { ms: 100, cpuSecondsMax: 0.015 }
-/** The parent of all kernel threads. */
-const kthreadd = 2
 
 const sum = (pids: readonly number[], of: (pid: number) => number) =>
   pids.reduce((total, pid) => total + of(pid), 0)
@@ -19,7 +17,6 @@ const sum = (pids: readonly number[], of: (pid: number) => number) =>
 /** A process or a thread. */
 interface Task {
   readonly name: string
-  readonly parent: number
   readonly cpuSeconds: number
   readonly exitedChildrenCpuSeconds: number
 }
@@ -29,7 +26,6 @@ function readTask(directory: string): Task {
   const fields = rest.split(' ')
   return {
     name,
-    parent: Number(fields[1]),
     cpuSeconds: (Number(fields[11]) + Number(fields[12])) / ticksPerSecond,
     exitedChildrenCpuSeconds: (Number(fields[13]) + Number(fields[14])) / ticksPerSecond,
   }
@@ -83,10 +79,6 @@ export function meterCompiler(pids: readonly number[]): Meter | undefined {
     )
   return read().size === 0 ? undefined : meterOf(read)
 }
-
-/** Meters the kernel's threads, which write back dirty pages for all processes. A container does not see them. */
-export const meterKernel = (): Meter =>
-  meterOf(() => cpuSecondsByTask(['/proc'], ({ parent }) => parent === kthreadd))
 
 /** Resident memory: VmRSS is the current size, and VmHWM the peak. */
 export function megabytesOf(pids: readonly number[], field: 'VmRSS' | 'VmHWM'): number {

@@ -34,7 +34,6 @@ public class DefaultLoad {
         boolean isConfirmed = settings.getOrDefault("acks", "all").equals("all");
         loads.put(key, isConfirmed ? new Flood(bootstrap, topic, recordBytes, settings) : new Unconfirmed(bootstrap, topic, recordBytes, settings));
       }
-      case "follow" -> loads.put(key, new Followed(bootstrap, topic, Integer.parseInt(words[3]), Long.parseLong(words[4])));
       case "tail" -> {
         int[] n = Arrays.stream(words).skip(3).mapToInt(Integer::parseInt).toArray();
         loads.put(key, new Tail(bootstrap, topic, n[0], n[1], n[2], n[3]));
@@ -173,39 +172,6 @@ public class DefaultLoad {
       }
       return String.format(Locale.ROOT, "{\"seconds\":%f,\"records\":%d,\"bytes\":%d,\"storedShare\":%f}",
           (end - start) / 1e9, records, records * recordBytes, (double) records / acknowledged.get());
-    }
-
-    public void close() throws Exception {
-      consumer.close();
-      super.close();
-    }
-  }
-
-  /** A consumer starts some records behind the producer, and reads one for each that is acknowledged. A turn waits for both. */
-  static class Followed extends Flood {
-    final KafkaConsumer<byte[], byte[]> consumer;
-
-    Followed(String bootstrap, String topic, int recordBytes, long lagRecords) {
-      super(bootstrap, topic, recordBytes, Map.of());
-      consumer = consumerOfAll(bootstrap, topic);
-      consumer.assignment().forEach(consumer::position);
-      send(0, lagRecords);
-      producer.flush();
-    }
-
-    long[] run(long nanos) {
-      var sending = CompletableFuture.runAsync(() -> {
-        super.run(nanos);
-        producer.flush();
-      });
-      long deadline = System.nanoTime() + nanos + TIMEOUT_NANOS;
-      for (long consumed = 0; !sending.isDone() || consumed < acknowledged.get(); ) {
-        if (System.nanoTime() > deadline) throw new IllegalStateException("timeout while following the producer");
-        if (consumed < acknowledged.get()) consumed += consumer.poll(Duration.ofMillis(100)).count();
-        else LockSupport.parkNanos(1_000_000);
-      }
-      sending.join();
-      return new long[0];
     }
 
     public void close() throws Exception {

@@ -1,20 +1,19 @@
 /** Real clients on each cluster in turns. All settings are the defaults, unless the title of a workload names others. */
-import { execFileSync } from 'node:child_process'
 import type { Benchmark, Options, Sample, Samples } from '../benchmark.ts'
 import { type Cluster, createTopic, peerFlags, type Running, startAll } from '../clusters.ts'
 import { bareDisk, writeBare } from '../limits/disk.ts'
 import { evictLogs } from '../page-cache.ts'
 import { diagnostics, latencySample, throughputSample } from '../samples.ts'
 import { inTurns } from '../turns.ts'
-import { meterCompiler, meterKernel, withUsage } from '../usage.ts'
+import { meterCompiler, withUsage } from '../usage.ts'
 import { warmTurn, warmUpAll } from '../warm-up.ts'
-import { type ClientReport, Clients, type Load } from './clients.ts'
+import { Clients, type Load } from './clients.ts'
 import { openSession, type Session } from './session.ts'
 import { canCountSyscalls, countSyscalls } from './syscalls.ts'
 import { backlog, syncingKafka, usualTurnSeconds, type Workload, workloads } from './workloads.ts'
 
 export const defaults: Benchmark<Workload> = {
-  summary: 'real clients, with default settings on both sides; over an hour, or 10 to 25 minutes for a part',
+  summary: 'real clients, with default settings on both sides; about an hour, or 10 to 25 minutes for a part',
   flags: [...peerFlags, 'rounds', 'seconds'],
   usesImageNode: true,
   scenarios: workloads,
@@ -86,13 +85,11 @@ async function measure(
   isCold: boolean,
 ): Promise<Samples> {
   const { quick } = options
-  const seconds = quick
-    ? (options.seconds ?? quickTurnSeconds)
-    : (workload.turnSeconds ?? options.seconds ?? usualTurnSeconds)
+  const seconds = options.seconds ?? (quick ? quickTurnSeconds : usualTurnSeconds)
   const turn = ({ cluster, session }: Connected, length: number) =>
     session.turn((load) => timedTurn(cluster, load, workload, length))
 
-  const warmUpSeconds = Math.min(options.seconds ?? seconds, usualTurnSeconds)
+  const warmUpSeconds = Math.min(seconds, usualTurnSeconds)
   const withoutJvm = isCold ? nodeWarmUpSeconds[workload.brokers] / warmUpSeconds : 1
   const turns = { max: warmUpTurnsMax[workload.brokers], withoutJvm }
   if (!quick) await warmUpAll(workload, connected, turns, (one) => turn(one, warmUpSeconds))
@@ -117,14 +114,11 @@ async function timedTurn(
   workload: Workload,
   seconds: number,
 ): Promise<Sample> {
-  const { kind, isCold, countsWriteBack } = workload
+  const { kind, isCold } = workload
   if (isCold) evictLogs(pids)
-  const [compilerSeconds, kernelSeconds] = [meterCompiler(pids), meterKernel()]
-  const report = await withUsage(pids, async () => {
-    // Only the first pass over a backlog is cold.
-    const own = await load.run(isCold ? 0 : seconds)
-    return countsWriteBack ? withSync(own) : own
-  })
+  const compilerSeconds = meterCompiler(pids)
+  // Only the first pass over a backlog is cold.
+  const report = await withUsage(pids, () => load.run(isCold ? 0 : seconds))
   const { cpuSeconds, clientCpuSeconds, storedShare } = report
   const conditions = {
     [diagnostics.brokerCores]: cpuSeconds / report.seconds,
@@ -132,10 +126,8 @@ async function timedTurn(
     ...(compilerSeconds && { [diagnostics.compilerPercent]: (100 * compilerSeconds()) / cpuSeconds }),
   }
   if (kind === 'latency') return { ...latencySample(report), ...conditions }
-  const writeBackSeconds = countsWriteBack ? kernelSeconds() : 0
   return {
-    ...throughputSample({ ...report, cpuSeconds: cpuSeconds + writeBackSeconds }),
-    ...(countsWriteBack && { 'kernel threads, CPU s/GB': writeBackSeconds / (report.bytes / 1e9) }),
+    ...throughputSample(report),
     ...(storedShare !== undefined && { 'stored, %': 100 * storedShare }),
     ...conditions,
   }
@@ -144,13 +136,6 @@ async function timedTurn(
 async function bareTurn(brokers: number, roundBytes: number, seconds: number): Promise<Sample> {
   const written = await writeBare(brokers, roundBytes, Math.min(seconds, bareTurnSecondsMax))
   return { 'MB/s': written.bytes / 1e6 / written.seconds }
-}
-
-/** Extends a turn until all that it has written is on the disk. */
-function withSync(report: ClientReport): ClientReport {
-  const startMs = performance.now()
-  execFileSync('sync')
-  return { ...report, seconds: report.seconds + (performance.now() - startMs) / 1000 }
 }
 
 /** Counting has its own turn, because tracepoints add a little to every system call on the machine. */

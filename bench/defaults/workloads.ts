@@ -31,10 +31,6 @@ export interface Workload extends Scenario, ClientLoad {
   readonly countsSyscalls?: boolean
   /** Whether it writes so much that its topic must be deleted after each turn. */
   readonly fillsDisk?: boolean
-  /** Whether a turn includes a final `sync`, and the CPU time of the kernel's threads. */
-  readonly countsWriteBack?: boolean
-  /** Takes precedence over `--seconds`. */
-  readonly turnSeconds?: number
   /** A bare program also takes turns, and makes durable writes of this size for each broker. */
   readonly bareRoundBytes?: number
 }
@@ -83,36 +79,6 @@ function javaProducer(
     countsSyscalls: codec === 'none' && acks === 'all',
     fillsDisk: true,
     targets: producerAims,
-  }
-}
-
-/** A producer at full speed, and a consumer that stays this far behind it. */
-function followed(name: string, title: string, lagMegabytes: number): Workload {
-  return {
-    name,
-    title,
-    kind: 'throughput',
-    brokers: 1,
-    partitions: 100,
-    client: 'java-readers',
-    topic: name,
-    command: ['follow', 1000, lagMegabytes * 1000],
-    fillsDisk: true,
-    targets: consumerTargets,
-  }
-}
-
-/** The same workload with the large batches that published benchmarks of Kafka use. */
-function tuned(workload: Workload): Workload {
-  const name = `${workload.name}-tuned`
-  return {
-    ...workload,
-    name,
-    title: `${workload.title}, 1 MB batches`,
-    topic: name,
-    command: [...workload.command, 'batch.size=1048576', 'linger.ms=10'],
-    countsSyscalls: false,
-    targets: [aim('MB/s', 1)],
   }
 }
 
@@ -181,26 +147,15 @@ const all: readonly Workload[] = [
       targets: [ofPreviousRelease('MB/s', 1), aim('MB/s', 1), aim('CPU s/GB', 1)],
     },
     javaProducer('acks-1', 1, 100, { acks: '1' }),
-    javaProducer('acks-0', 1, 100, { acks: '0' }),
     javaProducer('java-lz4', 1, 100, { codec: 'lz4' }),
     {
       ...javaProducer('java-zstd', 1, 100, { codec: 'zstd' }),
       targets: [{ kind: 'requirement', metric: 'CPU s/GB', ratio: 1.2 }, ...producerAims],
     },
-  ]),
-  ...inPart('comparisons', [tuned(javaProducer('java-100', 1, 100)), nodeStack]),
-  ...inPart('sustained', [
-    {
-      ...javaProducer('minute', 1, 100),
-      title: 'Java producer, 100 partitions, for a minute and until all is on disk',
-      turnSeconds: 60,
-      countsWriteBack: true,
-      countsSyscalls: false,
-    },
+    nodeStack,
   ]),
   ...inPart('consumers', [
     live('live', 'producer to tailing consumer'),
-    followed('lagging', 'Java producer, and a consumer 300 MB behind', 300),
     backlogReader('backlog', 'Java consumer, backlog on 100 partitions', 1),
   ]),
   ...inPart('replicated', [
@@ -210,7 +165,6 @@ const all: readonly Workload[] = [
       hasSyncingKafka: true,
       targets: [...replicatedTargets, aim('MB/s', 0.8)],
     },
-    { ...javaProducer('three-6', 3, 6), countsSyscalls: false, targets: replicatedTargets },
   ]),
   {
     ...backlogReader('backlog-cold', 'Java consumer, backlog, cold page cache', 0.5),

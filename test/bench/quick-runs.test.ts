@@ -25,13 +25,13 @@ interface Case {
 
 const cases: readonly Case[] = [
   {
-    args: ['defaults', '--alone', '--only', 'java-1,acks-0,minute,lagging,live,backlog-cold'],
+    args: ['defaults', '--alone', '--only', 'java-1,acks-1,live,backlog-cold'],
     metric: 'MB/s',
     // The first row also has the bare disk, and the ratio to it.
     columns: 3,
     skip: kafkaJars.skip,
   },
-  { args: ['defaults', '--only', 'comparisons'], metric: 'MB/s', columns: 3, skip: kafkaJars.skip },
+  { args: ['defaults', '--only', 'node'], metric: 'MB/s', columns: 3, skip: kafkaJars.skip },
   { args: ['production', '--only', 'one'], metric: 'commits/s', columns: 3, skip: kafkaJars.skip },
   {
     args: ['production', '--alone', '--only', 'three'],

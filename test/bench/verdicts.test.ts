@@ -78,6 +78,6 @@ t.test('a published table has the marks, and omits the other build', async (t) =
 
 t.test('the parts make up a whole run, and an optional row runs only by name', async (t) => {
   const namesOf = (only?: string[]) => select(workloads, only).map(({ name }) => name)
-  t.strictSame(namesOf(['producers', 'comparisons', 'sustained', 'consumers', 'replicated']), namesOf())
-  t.strictSame(namesOf(['sustained', 'backlog-cold']), ['minute', 'backlog-cold'])
+  t.strictSame(namesOf(['producers', 'consumers', 'replicated']), namesOf())
+  t.strictSame(namesOf(['replicated', 'backlog-cold']), ['three-100', 'backlog-cold'])
 })
