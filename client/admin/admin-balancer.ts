@@ -32,7 +32,7 @@ export interface BalancedBroker {
   readonly diskPercent: number | null
   /** Whether it stores no new records for lack of disk space. Releases before 0.6 never report that. */
   readonly isOutOfSpace?: boolean
-  /** Whether it is meant to be a controller, whether or not it has its vote yet. Releases before 0.8 never report that. */
+  /** Whether this broker should be a voter of the metadata log, even if it is still an observer. Releases before 0.8 never report that. */
   readonly shouldVote?: boolean
 }
 

@@ -30,7 +30,7 @@ export const DescribeBalancer = api({
       /** -1 when it is unknown. */
       diskPercent: int32,
       isOutOfSpace: bool.tag(0),
-      /** Whether it is meant to be a controller, whether or not it has its vote yet. */
+      /** Whether this broker should be a voter of the metadata log, even if it is still an observer. */
       shouldVote: bool.tag(1),
     }).or([]),
     /** The balancer's reassignments in progress. */

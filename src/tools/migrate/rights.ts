@@ -50,7 +50,7 @@ export function findHidden(source: Side, topics: NameSelection, groups: NameSele
           "Grant it, name each group with --group, or pass --exclude-group '*'",
       )
     const remarks = problems.map((text) => problemWith(wholeCluster, text))
-    // The user may describe the patterns, which is all that a script of 0.7 needs, so this is only a note.
+    // Unreadable ACLs cause only a note, because Describe on the topics must be enough to migrate them.
     if (acls === null && topics.wildcards.length > 0 && patterns.length === 0)
       remarks.push(noteOn(wholeCluster, uncheckedAcls))
     return remarks

@@ -58,7 +58,10 @@ export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<
   }
 }
 
-/** Refuses an empty state, because that is what a failed command leaves in a pipe or a file. The null device is deliberate. */
+/**
+ * Refuses an empty state, because that is what a failed command leaves in a pipe or a file. The null device is
+ * accepted, because a user who names it wants an empty snapshot.
+ */
 async function* readState({ file, allowEmpty = false }: SaveFlags): AsyncGenerator<Buffer> {
   const input: AsyncIterable<Buffer> =
     file === '-' ? process.stdin : createReadStream(file, { highWaterMark: 1024 * 1024 })
