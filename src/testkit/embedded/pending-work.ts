@@ -1,6 +1,7 @@
 /** Tells what keeps a cluster or a consumer group from being settled, one sentence each. */
 
 import { Malformed } from '../../base/bytes.ts'
+import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { GroupDescription } from '../../machines/groups/commands.ts'
 import { consumerProtocolType } from '../../machines/groups/group.ts'
@@ -37,7 +38,9 @@ function pendingAt(view: ClusterView, topic: Topic, index: number): string[] {
   const leader = view.findLeader(topic, index)
   if (leader === undefined) return [`${name} has no leader`]
   if (topic.reassignments.has(index)) return [`${name} is being reassigned`]
-  const { highWatermark, start } = leader.partition
+  const { highWatermark } = leader.partition
+  // Each replica of a coordinator keeps its log from its own newest image on, so their log starts need not meet.
+  const start = hasMachine(topic.name) ? 0 : leader.partition.start
   return view.connected.flatMap(({ broker }) => {
     if (view.isolated.includes(leader.broker.nodeId)) return []
     if (broker.leaders.leaderOf(topic.id, index) !== leader.broker.nodeId)

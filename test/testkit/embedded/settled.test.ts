@@ -1,5 +1,6 @@
 // @slow
 import t from 'tap'
+import { defaultKnobs } from '../../../src/config/knobs.ts'
 import { clientFor, clusterFor, kafkajsConsumer, kafkajsProducer } from './fixture.ts'
 
 t.test('settled waits until the group has committed every record, whatever markers follow', async (t) => {
@@ -85,4 +86,25 @@ t.test('a timeout of settled names the member for which a rebalance waits', asyn
     message: /PreparingRebalance, until member 'kafkajs-.*' joins again or its session of 30000 ms expires/,
   })
   held.undo()
+})
+
+t.test('waits end although the replicas of a coordinator trim their logs at different offsets', async (t) => {
+  const imageChangesMax = 10
+  t.intercept(defaultKnobs, 'imageChangesMax', { value: imageChangesMax, enumerable: true })
+  const settings = { 'offsets.topic.num.partitions': 1 }
+  const cluster = await clusterFor(t, { nodes: 3, topics: ['orders'], settings })
+  const admin = clientFor(t, cluster).admin()
+  const commit = () => admin.resetOffsets('billing', { topics: ['orders'], to: 'end' })
+  for (let n = 0; n < imageChangesMax / 2; n++) await commit()
+  await cluster.settled()
+  // The follower misses the leader's first image, and from then on takes its own at other offsets.
+  const leader = await cluster.leader('__consumer_offsets', 0)
+  const isolation = cluster.faults.isolateBroker({ broker: (leader.nodeId % 3) + 1 })
+  for (let n = 0; n < imageChangesMax; n++) await commit()
+  isolation.undo()
+  for (let n = 0; n < imageChangesMax; n++) {
+    await commit()
+    await t.resolves(cluster.settled())
+  }
+  await t.resolves(cluster.clock.advance('1d'))
 })
