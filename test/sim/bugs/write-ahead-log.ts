@@ -79,7 +79,7 @@ export const writeAheadLogBugs: readonly Bug[] = [
   {
     name: 'records count as durable before the segment that they continue',
     caughtBy: violations.lostAtRestart,
-    seed: 2,
+    seed: 17,
     scenario: (plan) => ({ ...busyBroker(256, powerLosses, 1024)(plan), syncMaxMs: 30 }),
     edits: [edit('log/wal/wal-tail', 'run !== null && run.start <= synced', 'run !== null')],
   },
