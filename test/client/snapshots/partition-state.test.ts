@@ -17,8 +17,11 @@ t.test('a consumer that has not begun restores the newer snapshot, also one at i
   }
 })
 
-t.test('run restores again only after its handler has finished', async (t) => {
-  const client = await withCarts(t, { records: 1 })
+t.test('run restores again only after its handler has finished, and warns of it', async (t) => {
+  const warnings: string[] = []
+  const warn = (_fields: object, message: string) => void warnings.push(message)
+  const logger = { debug() {}, info() {}, warn, error() {} }
+  const client = await withCarts(t, { records: 1, clientOptions: { logger } })
   const steps: string[] = []
   await client.producer().send({ ...carts, value: 'x'.repeat(1000) })
   for (let batches = 0; batches < 8; batches++) await append(client, 1)
@@ -34,6 +37,7 @@ t.test('run restores again only after its handler has finished', async (t) => {
     steps.push(`${offset}`)
   })
   t.match(steps.join(), /^0,(\d,)*nine,9$/)
+  t.match(warnings.join(), /was trimmed, so it has restored the snapshot at offset 9/)
 })
 
 t.test('a snapshot that is replaced while it is read is followed by the next', async (t) => {
