@@ -39,7 +39,7 @@ ${list.join('\n')}
   --save              replace these scenarios in bench/results; \`npm run docs\` then updates the manual
 
   --rounds N          rounds in each run; with --runs, one is enough
-  --seconds N         the length of a turn, except in the scenario minute
+  --seconds N         the length of a turn
   --build DIRECTORY   compare with this built checkout of lograft instead of Kafka
   --kafka             with --build: compare with both
   --node PATH         the Node of lograft's brokers; defaults, production, failover and start otherwise use the image's
