@@ -19,6 +19,22 @@ t.test('transactional ids', async (t) => {
   })
 })
 
+t.test('transactional ids that are evicted in the commit that reaches the limit', async (t) => {
+  // With this limit, an eviction frees two places.
+  const idsMax = 1100
+  const settings = { 'lograft.transactional.ids.max': idsMax, 'transaction.state.log.num.partitions': 1 }
+  const node = await Node.start(t, { settings })
+  await new TransactionalProducer(node, 2).findCoordinator()
+  for (let id = 1; id <= idsMax - 2; id++) await new TransactionalProducer(node, 2, `${id}`).init()
+  t.equal(reports(node, 'transactional.ids.limit').length, 0)
+  const connections = await Promise.all([node.connect(), node.connect(), node.connect()])
+  const inits = connections.map((connection, n) =>
+    new TransactionalProducer(connection, 2, `last-${n}`).init(),
+  )
+  t.strictSame(await Promise.all(inits), ['NONE', 'NONE', 'NONE'])
+  t.equal(reports(node, 'transactional.ids.limit').length, 1)
+})
+
 t.test('groups', async (t) => {
   const node = await Node.start(t, {
     settings: { 'lograft.groups.max': 1, 'offsets.topic.num.partitions': 1 },

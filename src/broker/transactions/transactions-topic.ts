@@ -10,6 +10,7 @@ import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { TransactionVolatile } from '../../machines/transactions/apply.ts'
 import type { TransactionChange } from '../../machines/transactions/changes.ts'
 import type { TransactionCommand, TransactionReplies } from '../../machines/transactions/commands.ts'
+import { isAtLimit } from '../../machines/transactions/expiry.ts'
 import { transactionalIdBytes } from '../../machines/transactions/footprint.ts'
 import { type TransactionSettings, transactionSettingDefaults } from '../../machines/transactions/settings.ts'
 import { isPrepared, type Transaction, type TransactionsState } from '../../machines/transactions/state.ts'
@@ -57,9 +58,9 @@ export class TransactionsTopic extends MachineTopic<
   protected override serves(executor: TransactionExecutor, partition: Partition): void {
     if (!this.#followed.has(executor)) {
       this.#followed.add(executor)
-      executor.onApplied((change, { transactions }) => {
+      executor.onApplied((change, state) => {
         if (change.type !== 'transactionStored' || !executor.isReady) return
-        if (transactions.size >= this.#idsMax) this.#reportLimit(partition)
+        if (isAtLimit(state, this.#idsMax)) this.#reportLimit(partition)
         this.#complete(executor, partition, change.transactionalId, change.transaction)
       })
     }

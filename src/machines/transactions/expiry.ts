@@ -59,9 +59,16 @@ export function deadlineByWallClock(
   return now.monotonicMs + Math.min(timeoutMs, Math.max(0, startMs + timeoutMs - now.wallMs))
 }
 
+/** A thousandth of the limit is evicted at once, because each search is slow: it walks over the Map's deleted entries. */
+const idsPerEviction = (transactionsMax: number): number => Math.ceil(transactionsMax / 1000)
+
+/** Whether the ids are at their limit, apart from the places that one eviction frees. */
+export function isAtLimit({ transactions }: Readonly<TransactionsState>, transactionsMax: number): boolean {
+  return transactions.size > transactionsMax - idsPerEviction(transactionsMax)
+}
+
 /**
- * Returns the change that frees a place for a new transactional id, if one is needed. It evicts a thousandth of the
- * limit at once, because each search is slow: it walks over the Map's deleted entries.
+ * Returns the change that frees a place for a new transactional id, if one is needed.
  * @throws Refused POLICY_VIOLATION when every id has an unfinished transaction
  */
 export function evictions(
@@ -72,7 +79,7 @@ export function evictions(
   if (excess < 0) return []
   const transactionalIds = oldestIdle(
     state,
-    excess + Math.ceil(transactionsMax / 1000),
+    excess + idsPerEviction(transactionsMax),
     Number.POSITIVE_INFINITY,
   )
   if (transactionalIds.length > 0) return [{ type: 'transactionsExpired', transactionalIds }]
