@@ -16,10 +16,10 @@ import type { AnyApi, RequestOf } from '../../protocol/notation.ts'
 import { batchHeaderSize, maxTimestamp } from '../../records/batch.ts'
 import type { BrokerProcess } from './broker-process.ts'
 import type { KitContext } from './kit-context.ts'
-import type { MemberRequest } from './stale-members.ts'
+import type { JoinResult, MemberRequest } from './stale-members.ts'
 
-/** Returns a response when the handler is not to be called. */
-type Observer = (request: never, context: RequestContext) => unknown
+/** Returns a response, or undefined to leave the request to the handler. */
+type Observer = (request: never, context: RequestContext, handler: ApiHandler) => unknown
 
 export function kitHandlers(kit: KitContext, instance: BrokerProcess): ApiHandler[] {
   const { requestFaults, clock } = kit
@@ -27,7 +27,7 @@ export function kitHandlers(kit: KitContext, instance: BrokerProcess): ApiHandle
   return apiHandlers.map((handler) => {
     const observe = observers.get(handler.api)
     const handle: ApiHandler['handle'] = (request, context) => {
-      const response = observe?.(request, context)
+      const response = observe?.(request, context, handler)
       if (response !== undefined) return response
       const isShifted = clock.advancedMs > 0 && handler.api === Produce
       return handler.handle(
@@ -57,11 +57,16 @@ function observersOf({ fetches, staleMembers }: KitContext): Map<AnyApi, Observe
     }
     return undefined
   }
+  const join = (request: MemberRequest, context: RequestContext, handler: ApiHandler) => {
+    const joinAs = async (memberId: string) =>
+      handler.handle({ ...request, memberId } as never, context) as JoinResult
+    return staleMembers.areRejoining ? staleMembers.join(request, context, joinAs) : undefined
+  }
   return new Map<AnyApi, Observer>([
     [ConsumerGroupHeartbeat, heartbeat],
     [ShareGroupHeartbeat, heartbeat],
     [Fetch, (request, context) => fetches.fetched(request, context)],
-    [JoinGroup, (request, { clientId }) => staleMembers.joins(request, clientId ?? '')],
+    [JoinGroup, join],
     [SyncGroup, (_, context) => fetches.assigned(context)],
     [Heartbeat, heard],
     [OffsetCommit, heard],

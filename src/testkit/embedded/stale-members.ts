@@ -4,6 +4,8 @@
  * names neither group nor member, so members are identified by their client id.
  */
 
+import { errorCode } from '../../base/error-codes.ts'
+import type { RequestContext } from '../../handlers/handler.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterView } from './cluster-view.ts'
 import { FaultState } from './faults/fault.ts'
@@ -30,10 +32,19 @@ export interface MemberRequest {
   readonly memberId: string
 }
 
+/** The fields of a JoinGroup response that tell a member its id. */
+export interface JoinResult {
+  readonly errorCode: number
+  readonly memberId: string
+}
+
 export class StaleMembers {
   readonly #requestFaults: RequestFaults
   readonly #clock: Clock
   readonly #byId = new Map<string, StaleMember>()
+  /** The ids that members got when they joined after the last restore, by connection and group. */
+  readonly #newIds = new Map<string, string>()
+  #rejoinEndMs = -Infinity
 
   constructor(requestFaults: RequestFaults, clock: Clock) {
     this.#requestFaults = requestFaults
@@ -46,8 +57,15 @@ export class StaleMembers {
     )
   }
 
+  /** Whether the last restore is so recent that members may still be joining again. */
+  get areRejoining(): boolean {
+    return this.#clock.monotonic() < this.#rejoinEndMs
+  }
+
   /** Marks the present members of all groups. */
   markAll(view: ClusterView): void {
+    this.#newIds.clear()
+    this.#rejoinEndMs = this.#clock.monotonic() + rejoinMsMax
     const members = view.serving
       .flatMap(({ broker }) => broker.coordinators.all())
       .flatMap((coordinator) => coordinator.query(allMembers))
@@ -63,21 +81,35 @@ export class StaleMembers {
     if (member !== undefined) member.isInformed = true
   }
 
-  joins(request: MemberRequest, clientId: string): void {
+  /**
+   * Carries out a JoinGroup request. kafkajs joins without an id once for each of its fetchers that learns of the
+   * restore. It gets the same id each time, or the group would wait for the abandoned ids until their sessions expire.
+   */
+  async join(
+    request: MemberRequest,
+    { broker, connection, clientId }: RequestContext,
+    joinAs: (memberId: string) => Promise<JoinResult>,
+  ): Promise<JoinResult> {
     // The old id is rejected, after which the member joins without one. So does a consumer that was restarted.
     this.heardFrom(request)
-    if (request.memberId !== '') return
-    const alike = [...this.#byId.values()].filter(
-      (one) => one.groupId === request.groupId && one.clientId === clientId,
-    )
-    const member = alike.find(({ isInformed }) => isInformed) ?? alike[0]
-    member?.block.undo()
+    if (request.memberId !== '') return joinAs(request.memberId)
+    const key = `${broker.nodeId} ${connection} ${request.groupId}`
+    const newId = this.#newIds.get(key)
+    if (newId !== undefined) {
+      const result = await joinAs(newId)
+      if (result.errorCode !== errorCode('UNKNOWN_MEMBER_ID')) return result
+      this.#newIds.delete(key)
+    }
+    this.#unblock(request.groupId, clientId ?? '')
+    const result = await joinAs('')
+    if (result.memberId !== '') this.#newIds.set(key, result.memberId)
+    return result
   }
 
   /** A member of the newer protocols joins again with its old id, or with one that it has generated. */
   joinsWithId(request: MemberRequest, clientId: string): void {
     if (this.has(request.memberId)) this.leaves(request.memberId)
-    else this.joins({ ...request, memberId: '' }, clientId)
+    else this.#unblock(request.groupId, clientId)
   }
 
   leaves(memberId: string): void {
@@ -86,6 +118,15 @@ export class StaleMembers {
 
   clear(): void {
     for (const { block } of this.#byId.values()) block.undo()
+  }
+
+  /** Unblocks the stale member that a new member most likely replaces. */
+  #unblock(groupId: string, clientId: string): void {
+    const alike = [...this.#byId.values()].filter(
+      (one) => one.groupId === groupId && one.clientId === clientId,
+    )
+    const member = alike.find(({ isInformed }) => isInformed) ?? alike[0]
+    member?.block.undo()
   }
 
   #mark(memberId: string, groupId: string, clientId: string): void {
