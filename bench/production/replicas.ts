@@ -1,6 +1,6 @@
 /** Observes replicas through Kafka's protocol, so that both products are asked in the same way. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Admin } from '../../client/client.ts'
+import { type Admin, KafkaError } from '../../client/client.ts'
 
 /** The brokers pay for each poll within the measurement, so polls are rare. */
 const pollIntervalMs = 250
@@ -33,8 +33,13 @@ export function untilInSync(admin: Admin): Promise<void> {
 export function restoreLeaders(admin: Admin): Promise<void> {
   return untilPolled('the preferred replicas lead', async () => {
     const moved = (await allPartitions(admin)).filter(({ leader, replicas }) => leader !== replicas[0])
-    if (moved.length > 0)
+    if (moved.length === 0) return true
+    try {
       await admin.electLeaders(moved.map(({ topic, index }) => ({ topic, partition: index })))
-    return moved.length === 0
+    } catch (error) {
+      // A partition has no leader for a moment while the brokers transfer it by themselves.
+      if (!(error instanceof KafkaError && error.code === 'PREFERRED_LEADER_NOT_AVAILABLE')) throw error
+    }
+    return false
   })
 }
