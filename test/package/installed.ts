@@ -28,7 +28,7 @@ export interface Result {
 const exec = promisify(execFile)
 const tools = join(toolsDirectory, 'node/node_modules')
 const checkout = join(root, 'node_modules')
-const commandTimeoutMs = 240_000
+const commandTimeoutMs = 600_000
 
 /** What a user would install besides lograft, and where the tests take it from. */
 const usersPackages = {

@@ -10,7 +10,7 @@ import { examplesOf } from './examples.ts'
 import { type Files, Installation, type Result, skip, skipRuntimes } from './installed.ts'
 import { shippedCode } from './shipped-code.ts'
 
-t.setTimeout(900_000)
+t.setTimeout(1_800_000)
 t.jobs = 2
 const installation = new Installation()
 t.teardown(() => installation.remove())

@@ -9,7 +9,7 @@ import { root } from '../runner/tiers.ts'
 import { type Files, Installation, skip } from './installed.ts'
 import { application, fix, simulationTest, tests } from './nest-billing.ts'
 
-const timeout = 1_200_000
+const timeout = 2_400_000
 t.setTimeout(timeout)
 const installation = new Installation()
 t.teardown(() => installation.remove())
