@@ -117,8 +117,8 @@ export class Progress {
   }
 
   /**
-   * Resumes heartbeats to the follower, which was in contact until `contactMs`. A quiesce promise that is still on its
-   * way will be ignored.
+   * Resumes heartbeats to the follower, which was in contact and had the whole log until `contactMs`. A quiesce promise
+   * that is still on its way will be ignored.
    */
   unquiesce(contactMs: number): void {
     this.#promiseSentMs = Number.NaN
@@ -126,6 +126,7 @@ export class Progress {
     this.#isQuiescent = false
     this.#contactMs = Math.max(this.#contactMs, contactMs)
     this.advancedMs = Math.max(this.advancedMs, contactMs)
+    this.caughtUpMs = Math.max(this.caughtUpMs, contactMs)
   }
 
   /** Sets the times that are still unknown, because the event that added this follower may not have carried a time. */

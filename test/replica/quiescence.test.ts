@@ -31,6 +31,17 @@ const leaderOf = (members: readonly QuorumMember[]): QuorumMember => {
 const epochsOf = (all: readonly QuorumMember[][]): number[] =>
   all.flatMap((members) => members.map(({ epoch }) => epoch))
 
+t.test('the slower follower stays in sync when a batch ends a long rest', async (t) => {
+  const cluster = new Cluster()
+  const leader = leaderOf((await quiet(cluster))[0] ?? [])
+  await cluster.clock.advance(5000)
+  cluster.isolate(3)
+  propose(leader, [], 'a')
+  await cluster.clock.advance(5)
+  t.equal(leader.highWatermark, 1)
+  t.same(leader.inSync, [1, 2, 3])
+})
+
 t.test(
   'two minutes in which nothing happens: only broker heartbeats are sent, and nobody is elected',
   async (t) => {
