@@ -85,36 +85,31 @@ export class AdmissionDesk {
 
   /** @throws Refused */
   async #replace(disk: Disk, id: number): Promise<NewDisk> {
-    const { world, clusterLog } = this.#options
-    await this.#releaseRegisteredDisk(disk, id, null)
+    const { world, clusterLog, quorum } = this.#options
+    await this.#prepareReplacement(disk, id, null)
     const diskId = uuidOf(world.random.bytes(16))
-    const reply = await clusterLog.executor.execute<'replaceDisk'>({
-      type: 'replaceDisk',
-      id,
-      freshDiskId: diskId,
-    })
+    const reply = await quorum.demote(id, () =>
+      clusterLog.executor.execute<'replaceDisk'>({ type: 'replaceDisk', id, freshDiskId: diskId }),
+    )
     this.#report(id, 'an empty disk', reply)
     return { diskId, ...reply }
   }
 
   /** @throws Refused */
   async #exchange({ runId, ...disk }: ExchangeRequest, id: number): Promise<ExchangedDisk> {
-    const { world, clusterLog } = this.#options
-    await this.#releaseRegisteredDisk(disk, id, runId)
+    const { world, clusterLog, quorum } = this.#options
+    await this.#prepareReplacement(disk, id, runId)
     const freshDiskId = uuidOf(world.random.bytes(16))
-    const reply = await clusterLog.executor.execute<'exchangeDisk'>({
-      type: 'exchangeDisk',
-      id,
-      freshDiskId,
-      ...disk,
-    })
+    const reply = await quorum.demote(id, () =>
+      clusterLog.executor.execute<'exchangeDisk'>({ type: 'exchangeDisk', id, freshDiskId, ...disk }),
+    )
     this.#report(id, reply.diskId === disk.diskId ? 'its former disk' : 'an older copy of its data', reply)
     return reply
   }
 
-  /** Checks that `disk` may take the place of the registered one, and ends the vote of that one. @throws Refused */
-  async #releaseRegisteredDisk(disk: Disk, id: number, runId: string | null): Promise<void> {
-    const { clusterLog, quorum, finalization, peers } = this.#options
+  /** Checks that `disk` may take the place of the registered one, and finalizes the level for that. @throws Refused */
+  async #prepareReplacement(disk: Disk, id: number, runId: string | null): Promise<void> {
+    const { clusterLog, finalization, peers } = this.#options
     await clusterLog.replica.confirmLeadership()
     if (!clusterLog.executor.isReady || !this.#needsNewDisk(disk, id))
       throw new Refused('NOT_CONTROLLER', 'its registration has changed meanwhile')
@@ -125,7 +120,6 @@ export class AdmissionDesk {
       )
     }
     await finalization.finalizeForReplicas()
-    await quorum.demote(id)
   }
 
   #report(id: number, disk: string, { lostReplicas }: Pick<NewDisk, 'lostReplicas'>): void {

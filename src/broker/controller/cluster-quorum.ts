@@ -133,9 +133,9 @@ export class ClusterQuorum {
     await this.#withoutVote({ id, reason: 'leaving' }, () => clusterLog.executor.execute(command))
   }
 
-  /** Takes the vote of a broker whose copy of the log is about to be replaced. It keeps its place. @throws Refused */
-  async demote(id: number): Promise<void> {
-    await this.#withoutVote({ id, reason: 'outdated' }, async () => {})
+  /** Runs `replace`, which gives a broker a new copy of the log, once the others can do without its vote. @throws Refused */
+  demote<T>(id: number, replace: () => Promise<T>): Promise<T> {
+    return this.#withoutVote({ id, reason: 'outdated' }, replace)
   }
 
   close(): void {
@@ -168,9 +168,16 @@ export class ClusterQuorum {
     const excluded = (why: Exclusion['reason']): number[] =>
       [...this.#exclusions].filter(({ reason }) => reason === why).map(({ id }) => id)
     const isRecent = (ms: number): boolean => clock.monotonic() - ms < inSyncMs
-    const superseded = replica.membership.voters.filter(
-      (member) => incarnationOf(member) < (image.brokers.get(brokerOf(member))?.incarnation ?? 0),
-    )
+    const superseded = this.#superseded()
+    const inSync = replica
+      .replicationStatus()
+      .filter(({ id, isVoter }) => !(isVoter && superseded.includes(id)))
+      .filter(({ id, contactMs }) => peers.isAlive(id) && isRecent(contactMs))
+      .filter(
+        ({ durableOffset, caughtUpMs }) => durableOffset >= replica.highWatermark || isRecent(caughtUpMs),
+      )
+      .map(({ id }) => id)
+    const outdated = [...excluded('outdated'), ...superseded.filter((id) => !inSync.includes(id))]
     return {
       stored: namedControllers(image),
       canStore: isEnabled(image, 'addedControllers'),
@@ -180,16 +187,19 @@ export class ClusterQuorum {
       brokers: image.brokers,
       retired: image.retired,
       connected: [...new Set([...replica.voters, ...image.brokers.keys()])].filter((id) => peers.isAlive(id)),
-      inSync: replica
-        .replicationStatus()
-        .filter(({ id, contactMs }) => peers.isAlive(id) && isRecent(contactMs))
-        .filter(
-          ({ durableOffset, caughtUpMs }) => durableOffset >= replica.highWatermark || isRecent(caughtUpMs),
-        )
-        .map(({ id }) => id),
+      inSync,
       leaving: excluded('leaving'),
-      outdated: [...excluded('outdated'), ...superseded.map(brokerOf)],
+      outdated,
+      rebuilt: superseded.filter((id) => !outdated.includes(id)),
     }
+  }
+
+  /** The brokers whose seat among the voters belongs to a copy of the log that has been replaced. */
+  #superseded(): number[] {
+    const { clusterLog, image } = this.#options
+    return clusterLog.replica.membership.voters
+      .filter((member) => incarnationOf(member) < (image.brokers.get(brokerOf(member))?.incarnation ?? 0))
+      .map(brokerOf)
   }
 
   /** Lets all brokers that do not vote receive the log. */
@@ -205,30 +215,36 @@ export class ClusterQuorum {
     replica.observe(observers)
   }
 
-  /** Makes `brokers` the voters. A current voter keeps its incarnation, and a new one gets the registered one. */
-  async #changeVoters(brokers: readonly number[]): Promise<void> {
+  /** A current voter keeps its incarnation, and a new or rebuilt one gets the registered one. */
+  #membersOn(brokers: readonly number[]): number[] {
     const { clusterLog, image } = this.#options
-    const { replica } = clusterLog
-    const memberFor = (id: number): number =>
-      memberOn(replica.membership.voters, id) ?? metadataMemberOf(image.brokers.get(id) ?? { id })
+    const { rebuilt } = this.#facts()
+    const kept = clusterLog.replica.membership.voters.filter((member) => !rebuilt.includes(brokerOf(member)))
+    return brokers.map((id) => memberOn(kept, id) ?? metadataMemberOf(image.brokers.get(id) ?? { id }))
+  }
+
+  async #changeVoters(brokers: readonly number[]): Promise<void> {
+    const { replica } = this.#options.clusterLog
+    const members = this.#membersOn(brokers)
     const watch = new TaskScope(this.#scope)
     // A change that is not in the log yet is withdrawn as soon as it is no longer the next step.
     watch.every(retryMs, () => {
       const step = nextQuorumStep(this.#facts())
-      if (step.type !== 'changeVoters' || step.voters.join() !== brokers.join()) replica.cancelVoterChange()
+      if (step.type !== 'changeVoters' || this.#membersOn(step.voters).join() !== members.join())
+        replica.cancelVoterChange()
     })
-    await replica.changeVoters(brokers.map(memberFor), 0).finally(() => watch.cancel())
+    await replica.changeVoters(members, 0).finally(() => watch.cancel())
     await this.recordGrowth()
   }
 
-  /** Runs `act` when a broker does not vote, and keeps it from voting meanwhile. @throws Refused */
-  async #withoutVote(exclusion: Exclusion, act: () => Promise<unknown>): Promise<void> {
+  /** Runs `act` when the quorum does without a broker's vote, and keeps it that way meanwhile. @throws Refused */
+  async #withoutVote<T>(exclusion: Exclusion, act: () => Promise<T>): Promise<T> {
     const { clock } = this.#options
     const endMs = clock.monotonic() + changeMs
     this.#exclusions.add(exclusion)
     try {
       this.#decideAgain()
-      while (!this.#hasLeftVoters(exclusion.id)) {
+      while (!this.#doesWithout(exclusion.id)) {
         if (clock.monotonic() >= endMs)
           throw keepsVote(
             exclusion.id,
@@ -236,7 +252,7 @@ export class ClusterQuorum {
           )
         await this.#scope.sleep(commandPollMs)
       }
-      await act()
+      return await act()
     } finally {
       this.#exclusions.delete(exclusion)
       this.#decideAgain()
@@ -249,21 +265,24 @@ export class ClusterQuorum {
     this.wake()
   }
 
-  /** @throws Refused when the broker cannot leave the voters now */
-  #hasLeftVoters(id: number): boolean {
+  /** Whether an excluded broker has left the voters, or stays only as an empty seat. @throws Refused when it is needed */
+  #doesWithout(id: number): boolean {
     const { clusterLog, peers } = this.#options
     const { voters, areVotersFinal } = clusterLog.replica
     this.#checkActive()
     if (!areVotersFinal) return false
-    const step = nextQuorumStep(this.#facts())
+    const facts = this.#facts()
+    const step = nextQuorumStep(facts)
     if (!voters.includes(id)) return step.type !== 'storeTarget'
-    if (step.type !== 'blocked') return false
+    if (step.type !== 'blocked') return step.type === 'wait'
     if (step.voters.length === 0)
       throw new Refused(
         'INVALID_REQUEST',
         `broker ${id} is the last one of its cluster that can be a controller`,
       )
-    const down = step.voters.filter((voter) => !peers.isAlive(voter)).join(', ')
+    const down = step.voters
+      .filter((voter) => !peers.isAlive(voter) || facts.outdated.includes(voter))
+      .join(', ')
     throw keepsVote(
       id,
       `the others would have no majority: first start or decommission those that are down (${down})`,
@@ -278,8 +297,8 @@ export class ClusterQuorum {
   /** Resolves with whether this broker has no vote to wait for. */
   async #askForVote(): Promise<boolean> {
     const { nodeId, clusterLog, calls } = this.#options
-    const { voters, areVotersFinal, leaderId } = clusterLog.replica
-    if (voters.includes(nodeId) && areVotersFinal) return true
+    const { leaderId } = clusterLog.replica
+    if (this.#hasVote(nodeId)) return true
     if (leaderId < 0) return false
     try {
       await calls.call(leaderId, peerCalls.promote, {})
@@ -290,12 +309,17 @@ export class ClusterQuorum {
     }
   }
 
+  #hasVote(id: number): boolean {
+    const { voters, areVotersFinal } = this.#options.clusterLog.replica
+    return voters.includes(id) && areVotersFinal && !this.#superseded().includes(id)
+  }
+
   /** @throws Refused while a broker of the target waits for its vote */
   async #checkVote(id: number): Promise<void> {
     const { replica } = this.#options.clusterLog
     await replica.confirmLeadership()
     this.#checkActive()
-    if (this.target.includes(id) && !(replica.voters.includes(id) && replica.areVotersFinal))
+    if (this.target.includes(id) && !this.#hasVote(id))
       throw new Refused('REASSIGNMENT_IN_PROGRESS', `broker ${id} becomes a controller when it is in sync`)
   }
 
@@ -328,7 +352,13 @@ export class ClusterQuorum {
     const { replica } = clusterLog
     if (!replica.isReady)
       throw new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker is not the active controller')
-    return describeMembers(replica, nodeId, clock)
+    const description = describeMembers(replica, nodeId, clock)
+    // A broker has two voting members while its new copy takes the seat of the old one. The longer log is listed.
+    const voters = new Map<number, QuorumReplicaState>()
+    for (const voter of description.voters)
+      if (voter.logEndOffset > (voters.get(voter.id)?.logEndOffset ?? -Infinity)) voters.set(voter.id, voter)
+    for (const id of this.#superseded()) voters.delete(id)
+    return { ...description, voters: [...voters.values()] }
   }
 }
 

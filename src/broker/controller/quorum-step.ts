@@ -31,6 +31,8 @@ export interface QuorumFacts {
   readonly leaving: readonly number[]
   /** Their copy of the log is being replaced. They must not vote with it, but keep their place in the target. */
   readonly outdated: readonly number[]
+  /** The voters whose new copy of the log is in sync, and can take the seat of their outdated one. */
+  readonly rebuilt: readonly number[]
 }
 
 export type QuorumStep =
@@ -44,13 +46,15 @@ export type QuorumStep =
 
 export function nextQuorumStep(facts: QuorumFacts): QuorumStep {
   const target = controllerTarget(facts)
-  const voters = dueVoters(facts, target)
-  const isChange = !haveSameMembers(voters, facts.voters)
-  const connected = voters.filter((id) => facts.connected.includes(id))
-  if (isChange && connected.length < majority(voters.length)) return { type: 'blocked', voters }
+  const voting = dueVoters(facts, target)
+  const voters = [...voting, ...emptySeats(facts, target, voting)]
+  const isChange = !haveSameMembers(voters, facts.voters) || facts.rebuilt.length > 0
+  const connected = voting.filter((id) => facts.connected.includes(id))
+  if ((isChange || voting.length < voters.length) && connected.length < majority(voters.length))
+    return { type: 'blocked', voters }
   if (needsStoring(facts, target)) return { type: 'storeTarget', target }
   if (isChange) return { type: 'changeVoters', voters }
-  return { type: haveSameMembers(voters, target) ? 'done' : 'wait' }
+  return { type: haveSameMembers(voting, target) ? 'done' : 'wait' }
 }
 
 /**
@@ -97,6 +101,22 @@ function dueVoters(facts: QuorumFacts, target: readonly number[]): number[] {
   }
   // A voter outside the target stays until its place is taken.
   return [...wanted.filter(canVote), ...others].slice(0, target.length)
+}
+
+/**
+ * Returns the outdated voters that stay in the membership although they cannot vote, because a majority of the others
+ * would be fewer disks than a majority is now. So three voters become two and five become four, but four stay four.
+ */
+function emptySeats(
+  { voters, retired, leaving, outdated }: QuorumFacts,
+  target: readonly number[],
+  voting: readonly number[],
+): number[] {
+  const staying = without(voters, leaving).filter((id) => !retired.has(id))
+  const needed = majority(Math.min(staying.length, target.length))
+  return staying
+    .filter((id) => outdated.includes(id))
+    .filter((_, kept) => majority(voting.length + kept) < needed)
 }
 
 function needsStoring(

@@ -37,7 +37,7 @@ t.test(
       image,
       clusterLog: { executor: { isReady: true, execute }, replica: { confirmLeadership: async () => {} } },
       finalization: { finalizeForReplicas: async () => {} },
-      quorum: { demote: async () => {} },
+      quorum: { demote: (_id: number, replace: () => unknown) => replace() },
       peers: { isAlive: () => false, addresses: () => [] },
       calls: { serve: (_: unknown, admit: Admit) => served.push(admit) },
       onEvent: () => {},

@@ -31,6 +31,7 @@ const anyFacts = fc
       connected,
       inSync: connected,
       outdated: [],
+      rebuilt: [],
       canStore: true,
     }
   })
@@ -63,6 +64,19 @@ t.test(
     t.doesNotThrow(() => fc.assert(property, { numRuns: 2000 }))
   },
 )
+
+t.test('outdated voters never lower the majority, and are not counted on for it', async (t) => {
+  const property = fc.property(anyFacts, some, (drawn, outdated) => {
+    const facts = { ...drawn, stored: drawn.voters, retired: new Set<number>(), leaving: [], outdated }
+    const needed = Math.floor(facts.voters.length / 2) + 1
+    const able = facts.voters.filter((id) => facts.connected.includes(id) && !outdated.includes(id))
+    const after = settle(facts)
+    assert.equal(Math.floor(after.voters.length / 2) + 1, needed)
+    if (facts.voters.some((id) => outdated.includes(id)))
+      assert.equal(nextQuorumStep(after).type, able.length < needed ? 'blocked' : 'wait')
+  })
+  t.doesNotThrow(() => fc.assert(property, { numRuns: 2000 }))
+})
 
 t.test('a successor needs its own host, and preferably is not draining and has its own rack', async (t) => {
   const brokers = [
