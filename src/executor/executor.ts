@@ -238,17 +238,24 @@ export class Executor<
     return this.#phase === 'failed' || this.#phase === 'closed'
   }
 
+  /** A leader that lacks replicas could confirm no decision, so it runs no commands and no timers. */
+  get #mayServe(): boolean {
+    return this.#replica.isReady && !this.#replica.lacksReplicas
+  }
+
   #now(): Now {
     return this.#timer.now()
   }
 
   #refusal(): Refused {
     const { notLeader: code } = this.#options
-    const { name, isReady } = this.#replica
+    const { name, isReady, lacksReplicas } = this.#replica
     if (this.#phase === 'closed') return new Refused(code, 'this broker is closing')
     if (this.#phase === 'failed')
       return new Refused(code, `'${name}' is offline: ${messageOf(this.#failure)}`)
     if (!isReady) return new Refused(code, 'this broker is not the leader')
+    if (lacksReplicas)
+      return new Refused('COORDINATOR_NOT_AVAILABLE', `no majority of the replicas of '${name}' is in sync`)
     return new Refused('COORDINATOR_LOAD_IN_PROGRESS', `the state of '${name}' is being loaded`)
   }
 
@@ -284,7 +291,7 @@ export class Executor<
       this.#fail(error)
       return
     }
-    if (batch.bytes === 0 && this.#proposedEnd <= this.#replica.highWatermark) {
+    if (batch.bytes === 0 && this.#proposedEnd <= this.#replica.replicatedEnd) {
       for (const reply of decision.replies) this.#callers.reply(reply)
     } else batch.replies.push(...decision.replies)
     if (batch.bytes >= batchBytesTarget) this.#propose()
@@ -389,10 +396,10 @@ export class Executor<
   }
 
   #replicaChanged(): void {
-    const { fault, isReady, epoch } = this.#replica
+    const { fault, epoch } = this.#replica
     if (fault !== null) this.#fail(fault)
     else if (this.#phase !== 'serving') this.#catchUp()
-    else if (!isReady || epoch !== this.#epoch) this.#resign()
+    else if (!this.#mayServe || epoch !== this.#epoch) this.#resign()
   }
 
   #catchUp(): void {
@@ -416,13 +423,13 @@ export class Executor<
           this.#replica.retainFrom(this.#state.applied)
           this.#phase = 'following'
         }
-        const { highWatermark, log, isReady } = this.#replica
+        const { highWatermark, log } = this.#replica
         if (this.#state.applied < highWatermark) {
           const { changes, bytes } = await this.#state.replay(highWatermark)
           this.#events.committed(this.#state.applied)
           this.#images.countCommitted(changes, bytes)
         } else {
-          if (isReady && this.#state.applied >= log.end) this.#startServing()
+          if (this.#mayServe && this.#state.applied >= log.end) this.#startServing()
           else this.#maybeTakeImage()
           return
         }
@@ -453,9 +460,15 @@ export class Executor<
    * callers of `whenReady` and `whenApplied`.
    */
   #settleWaiting(): void {
-    const { role, fault } = this.#replica
+    const { role, fault, lacksReplicas } = this.#replica
     if (this.#phase === 'failed') this.#opening.rejectAll(this.#failure)
-    else if (this.#isOver || this.#phase === 'serving' || role !== 'leader' || fault !== null) {
+    else if (
+      this.#isOver ||
+      this.#phase === 'serving' ||
+      role !== 'leader' ||
+      lacksReplicas ||
+      fault !== null
+    ) {
       this.#opening.resolveAll()
     }
     if (!this.#isOver) return

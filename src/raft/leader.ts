@@ -53,6 +53,8 @@ export type LeaderView = Readonly<
     | 'durableOf'
     | 'durableOn'
     | 'inSyncVoters'
+    | 'inSyncReplicas'
+    | 'replicas'
     | 'followerStatuses'
     | 'backlogEndOf'
   >
@@ -136,6 +138,11 @@ export class Leader<Entries> implements Role<Entries> {
     return this.#replication.followers.map(({ id }) => id)
   }
 
+  /** The leader and its followers, whether they vote or not. */
+  get replicas(): readonly number[] {
+    return [this.#state.id, ...this.followers]
+  }
+
   /** The members that receive the log and do not vote. */
   get observers(): readonly number[] {
     return this.followers.filter((follower) => !members(this.#state.membership).includes(follower))
@@ -149,11 +156,9 @@ export class Leader<Entries> implements Role<Entries> {
     const { membership } = this.#state
     return isJoint(membership) || !this.#isCommitted(membership.position) ? 'joint' : 'none'
   }
-  /** The position below which `count` voters hold the log durably. */
-  durableOn(count: number): number {
-    const { membership } = this.#state
-    const positions = membership.voters.map(this.durableOf).sort((a, b) => b - a)
-    return positions[Math.min(count, positions.length) - 1] ?? 0
+  /** The position below which `count` of these members hold the log durably; 0 if they are fewer. */
+  durableOn(count: number, among: readonly number[]): number {
+    return among.map(this.durableOf).sort((a, b) => b - a)[count - 1] ?? 0
   }
   /**
    * The voters that are in contact and hold everything that was committed an election timeout ago. The
@@ -161,6 +166,10 @@ export class Leader<Entries> implements Role<Entries> {
    */
   inSyncVoters(nowMs: number): readonly number[] {
     return this.#state.membership.voters.filter((voter) => this.#isInSync(voter, nowMs))
+  }
+  /** As `inSyncVoters`, with the members that do not vote. */
+  inSyncReplicas(nowMs: number): readonly number[] {
+    return this.replicas.filter((member) => this.#isInSync(member, nowMs))
   }
 
   /** Returns the position up to which the leader counts a voter's log as durable when it decides what is committed. */

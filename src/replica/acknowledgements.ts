@@ -7,6 +7,8 @@ import type { Log } from '../log/log.ts'
 import { majority } from '../raft/quorum.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { LogEntries } from './log-entries.ts'
+import { majorityMissing } from './refusals.ts'
+import type { RequiredMajority } from './required-majority.ts'
 
 export type AckLevel = 'written' | 'committed'
 
@@ -15,6 +17,7 @@ export type OnSettled = (refused: Refused | null) => void
 export class Acknowledgements {
   readonly #log: Log
   readonly #raft: Raft<LogEntries>
+  readonly #required: RequiredMajority
   readonly #untilWritten = new Waiters()
   readonly #untilCommitted = new Waiters()
   /** The epoch in which the waiting callers' batches were appended. */
@@ -22,21 +25,22 @@ export class Acknowledgements {
   /** The voters that must hold a batch durably before it is acknowledged. A majority must in any case. */
   minInsyncReplicas = 1
 
-  constructor(log: Log, raft: Raft<LogEntries>) {
+  constructor(log: Log, raft: Raft<LogEntries>, required: RequiredMajority) {
     this.#log = log
     this.#raft = raft
+    this.#required = required
   }
 
   /** Everything below this offset has reached `level`. */
   endOf(level: AckLevel, highWatermark: number): number {
     // The log may hold batches that are not in a file yet.
     if (level === 'written') return this.#log.offsetAt(this.#log.writtenPosition)
-    const { minInsyncReplicas } = this
-    if (minInsyncReplicas <= 1 || minInsyncReplicas <= majority(this.#raft.membership.voters.length)) {
-      return highWatermark
-    }
-    const position = this.#raft.leader?.durableOn(minInsyncReplicas) ?? this.#raft.highWatermark
-    return Math.min(highWatermark, this.#log.offsetAt(position))
+    const end = this.#required.endBelow(highWatermark)
+    const { voters } = this.#raft.membership
+    const count = Math.min(this.minInsyncReplicas, voters.length)
+    if (this.minInsyncReplicas <= majority(voters.length)) return end
+    const position = this.#raft.leader?.durableOn(count, voters) ?? this.#raft.highWatermark
+    return Math.min(end, this.#log.offsetAt(position))
   }
 
   get isEmpty(): boolean {
@@ -50,7 +54,8 @@ export class Acknowledgements {
   add(level: AckLevel, endOffset: number, callback: OnSettled): void {
     if (this.isEmpty) this.#epoch = this.#raft.epoch
     const waiters = level === 'written' ? this.#untilWritten : this.#untilCommitted
-    waiters.add(endOffset, callback)
+    if (level === 'committed' && this.#required.isMissing) callback(majorityMissing())
+    else waiters.add(endOffset, callback)
   }
 
   /** Calls back, at the end of a turn, for everything that has reached its level. */
@@ -61,6 +66,7 @@ export class Acknowledgements {
     assert(stillLeads, 'a batch is acknowledged by the leader of its epoch')
     if (this.#untilWritten.size > 0) this.#untilWritten.release(this.endOf('written', highWatermark))
     if (this.#untilCommitted.size > 0) this.#untilCommitted.release(this.endOf('committed', highWatermark))
+    if (this.#required.isMissing) this.#untilCommitted.rejectAll(majorityMissing())
   }
 
   rejectAll(refused: Refused): void {

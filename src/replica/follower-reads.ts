@@ -13,6 +13,7 @@ import { type EntriesToRead, type ReadEntries, readLogEntries } from './log-entr
 import type { MemberContext } from './member-context.ts'
 import type { FollowerThrottle } from './member-host.ts'
 import type { ReplicaSpace } from './replica-space.ts'
+import type { RequiredMajority } from './required-majority.ts'
 
 /** A read of the log for one follower. A throttle may have lowered `bytesMax` below the requested size. */
 interface StartedRead extends LogRead, EntriesToRead {
@@ -28,6 +29,7 @@ const shortageRetryMs = 100
 export class FollowerReads {
   readonly #context: MemberContext
   readonly #space: ReplicaSpace
+  readonly #required: RequiredMajority
   /**
    * The reads that wait for the next turn, for the log to be written, for their throttle or the backlog window, for
    * disk space on the follower, or for a file descriptor.
@@ -36,9 +38,10 @@ export class FollowerReads {
   /** Created for the first backlog, which most replicas never have to send. */
   #claims: BacklogClaims | null = null
 
-  constructor(context: MemberContext, space: ReplicaSpace) {
+  constructor(context: MemberContext, space: ReplicaSpace, required: RequiredMajority) {
     this.#context = context
     this.#space = space
+    this.#required = required
   }
 
   /** Starts these reads and the waiting ones, as far as possible. Returns whether the core has received any result. */
@@ -134,7 +137,14 @@ export class FollowerReads {
   #throttleOf(follower: number): FollowerThrottle | null {
     const { throttle } = this.#context.host
     const applies = throttle?.appliesTo(this.#context.name, brokerOf(follower)) === true
-    return applies && this.#mayDelay(follower) ? throttle : null
+    return applies && this.#mayDelay(follower) && !this.#needsNewReplicas() ? throttle : null
+  }
+
+  /** Whether acknowledgements wait for replicas that are being rebuilt, so that a throttle would hold up producers. */
+  #needsNewReplicas(): boolean {
+    const { raft, host } = this.#context
+    const { exceedsQuorum, count } = this.#required
+    return exceedsQuorum && (raft.leader?.inSyncVoters(host.nowMs()).length ?? 0) < count
   }
 
   /**

@@ -160,6 +160,12 @@ export class QuorumMember implements Replica, HostedMember {
   get highWatermark(): number {
     return this.#driver.highWatermark
   }
+  get replicatedEnd(): number {
+    return this.#driver.requiredMajority.endBelow(this.highWatermark)
+  }
+  get lacksReplicas(): boolean {
+    return this.#driver.requiredMajority.isMissing
+  }
   get observers(): readonly number[] {
     return this.#raft.leader?.observers.map(brokerOf) ?? []
   }
@@ -294,6 +300,10 @@ export class QuorumMember implements Replica, HostedMember {
     acknowledgements.minInsyncReplicas = settings.minInsyncReplicas ?? 1
     sync.configure(settings)
     this.#context.step({ type: 'configure', mayLoseCommitted: sync.isWrittenDurable })
+  }
+
+  requireReplicas(count: number): void {
+    if (this.isOpen) this.#driver.requiredMajority.setCount(count)
   }
 
   get #acceptsProposals(): boolean {

@@ -28,6 +28,7 @@ import { LogSync } from './log-sync.ts'
 import type { MemberContext } from './member-context.ts'
 import type { Proposed, ReplicaSettings } from './replica.ts'
 import type { ReplicaSpace } from './replica-space.ts'
+import { RequiredMajority } from './required-majority.ts'
 import { UncommittedBytes } from './uncommitted.ts'
 import type { WatermarkFile } from './watermark-file.ts'
 
@@ -45,6 +46,7 @@ const watermarkIntervalMs = 5000
 export class RaftDriver {
   readonly sync: LogSync
   readonly hardStates: HardStateWriter
+  readonly requiredMajority: RequiredMajority
   readonly acknowledgements: Acknowledgements
   readonly uncommitted = new UncommittedBytes()
   readonly #context: MemberContext
@@ -67,8 +69,9 @@ export class RaftDriver {
     this.#options = options
     this.sync = new LogSync(context, options.settings)
     this.hardStates = new HardStateWriter(context, options.hardStateFile)
-    this.acknowledgements = new Acknowledgements(log, raft)
-    this.#followerReads = new FollowerReads(context, space)
+    this.requiredMajority = new RequiredMajority(context)
+    this.acknowledgements = new Acknowledgements(log, raft, this.requiredMajority)
+    this.#followerReads = new FollowerReads(context, space, this.requiredMajority)
     this.#highWatermark = log.offsetAt(raft.highWatermark)
     // Start with an epoch that no real status has, so that the first real status is reported as a change.
     this.#status = { ...raft.status, role: 'follower', epoch: -1, isReady: false }
@@ -157,6 +160,7 @@ export class RaftDriver {
     if (this.#newHighWatermark >= 0) this.#updateHighWatermark()
     // Update the status first, so that a replica that has just lost its leadership acknowledges no batches.
     if (this.#newStatus !== null) this.#updateStatus(this.#newStatus)
+    this.requiredMajority.check(nowMs)
     this.acknowledgements.release(this.#highWatermark)
     if (this.#log.writeStall !== null) this.#context.notify({ type: 'writeStalled' })
     return true

@@ -9,6 +9,14 @@ export function leadershipLost(): Refused {
   )
 }
 
+/** The refusal of an appended batch that too few replicas can store. It is a timeout, as the batch stays in the log. */
+export function majorityMissing(): Refused {
+  return new Refused(
+    'REQUEST_TIMED_OUT',
+    'no majority of the replicas is in sync while lost ones are rebuilt; the request may yet take effect',
+  )
+}
+
 /** The refusal that clients see at each change of leader. It omits the replica's name, which means nothing to them. */
 export function notLeader(): Refused {
   return new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker is not the leader')

@@ -58,6 +58,10 @@ export interface Replica {
   readonly followerSync: FollowerSync
   /** The end offset of what is committed. It goes back only after a loss that flush.messages above 1 allows. */
   readonly highWatermark: number
+  /** On the leader, the end offset of the committed records that the required replicas hold. See `requireReplicas`. */
+  readonly replicatedEnd: number
+  /** Whether this leader has fewer in-sync replicas than are required, so that `onCommitted` refuses instead of waiting. */
+  readonly lacksReplicas: boolean
   /** Set when the disk has failed: the partition is offline until a restart, or until a full disk has space. */
   readonly fault: Faulted | null
   readonly space: Pick<
@@ -155,13 +159,16 @@ export interface Replica {
   whenVerified(): Promise<void>
   /**
    * Calls the listener, at most once per event-loop turn, after any of these events. Returns a function to unsubscribe.
-   * - The high watermark, log start, role, epoch, leader, membership, `isReadOnly` or `followerSync` has changed.
+   * - The high watermark, log start, role, epoch, leader, membership, `isReadOnly`, `lacksReplicas` or `followerSync` has
+   *   changed.
    * - All voters of a new leader are in sync.
    * - A transfer of leadership has begun or was abandoned.
    * - The replica has closed or failed.
    */
   onChange(listener: (replica: Replica) => void): () => void
   configure(settings: ReplicaSettings): void
+  /** Sets how many replicas must hold a batch durably before `onCommitted` confirms it, however few of them vote. */
+  requireReplicas(count: number): void
   /** Writes, syncs and acknowledges what was accepted, then closes. */
   close(): Promise<void>
   /** Closes a replica whose directory is to be removed: refuses what was accepted, and syncs nothing. */

@@ -30,6 +30,7 @@ export class FakeReplica implements Replica {
   observers: number[] = []
   isReady = true
   isReadOnly = false
+  readonly lacksReplicas = false
   followerSync: Replica['followerSync'] = 'out-of-sync'
   highWatermark = 0
   fault: Faulted | null = null
@@ -140,6 +141,10 @@ export class FakeReplica implements Replica {
     return () => this.#listeners.delete(listener)
   }
   configure(): void {}
+  requireReplicas(): void {}
+  get replicatedEnd(): number {
+    return this.highWatermark
+  }
   retainFrom(): void {}
   trimEarly(): void {}
   changeVoters(voters: readonly number[]): Promise<void> {

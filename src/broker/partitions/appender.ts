@@ -29,7 +29,7 @@ export interface AppendOptions {
   /** The version of the Produce request. */
   readonly version: number
   readonly nowMs: number
-  /** True for acks=all, which refuses the batch while fewer than `min.insync.replicas` are in sync. */
+  /** True for acks=all, which refuses the batch while too few replicas are in sync. */
   readonly isForAll?: boolean
   /** Set for a batch that is more urgent on a full disk than those of the topic's producers. */
   readonly purpose?: WritePurpose
@@ -183,6 +183,10 @@ export class Appender {
 
 /** The refusal for a batch with acks=all while too few replicas are in sync. */
 export function inSyncRefusal({ name, replica, settings }: AppendTarget): Refused | null {
+  if (replica.lacksReplicas) {
+    const reason = `no majority of the replicas of ${name} is in sync while lost ones are rebuilt`
+    return new Refused('NOT_ENOUGH_REPLICAS', reason)
+  }
   const { minInsyncReplicas } = settings
   if (minInsyncReplicas <= 1 || !replica.isReady) return null
   const { length } = replica.inSync

@@ -216,8 +216,12 @@ function successorStep({ broker, stored, replica, stall }: Facts, placement: Pla
   }
 }
 
-/** Whether the other voters can continue without the open replica: they are a majority, or the other one of two. */
-export function canBeSpared({ replica, placement, reportedLost, isAlive }: Facts): boolean {
+/**
+ * Whether the other voters can elect a leader and acknowledge records without the open replica. With a replication
+ * factor of 2 they never can, so there it suffices that the other voter can rebuild it.
+ * @param required see required-replicas.ts
+ */
+export function canBeSpared({ replica, placement, reportedLost, isAlive }: Facts, required: number): boolean {
   if (!isOpen(replica) || placement === null) return false
   const { member, membership } = replica
   const remains = (voter: number): boolean =>
@@ -225,8 +229,9 @@ export function canBeSpared({ replica, placement, reportedLost, isAlive }: Facts
     placement.members.includes(voter) &&
     !reportedLost.includes(voter) &&
     isAlive(brokerOf(voter))
+  const isPair = targetOf(placement).length <= 2 && membership.voters.length === 2 && !isJoint(membership)
   return [membership.voters, membership.outgoing].every((voters) => {
-    const needed = voters.length === 2 && !isJoint(membership) ? 1 : majority(voters.length)
+    const needed = isPair ? 1 : Math.max(required, majority(voters.length))
     return voters.length === 0 || voters.filter(remains).length >= needed
   })
 }

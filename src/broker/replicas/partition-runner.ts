@@ -30,6 +30,7 @@ import {
   type UnusableReplica,
 } from './next-step.ts'
 import { PartitionFiles } from './partition-files.ts'
+import { requiredReplicas } from './required-replicas.ts'
 import type { RunnerContext } from './runner-context.ts'
 import { type LogCopy, orphanOn, withoutLog } from './stranded-quorum.ts'
 
@@ -38,6 +39,8 @@ const refusalRetryMs = 100
 /** How long a damaged leader waits for its successor. After that, clients wait for an election. */
 const transferMs = 1000
 const transferPollMs = 10
+/** The shortest time between two hand-overs of a damaged leader, whose successor may be damaged too. */
+const handOverIntervalMs = 10_000
 
 const adviceDuringMove =
   'Its reassignment can neither continue nor be cancelled without this replica ' +
@@ -59,6 +62,8 @@ export class PartitionRunner {
   #unusable: UnusableReplica | null = null
   /** The partition whose replica has corrupt batches, and keeps running until its quorum can spare it. */
   #awaitingRepair: Partition | null = null
+  /** When that replica last handed over its leadership. */
+  #handedOverMs = -Infinity
   /** The local steps in progress. */
   #working: Promise<void> | undefined
   /** The remote step in progress, or the pause after it. Local steps do not wait for it. */
@@ -93,6 +98,7 @@ export class PartitionRunner {
 
   /** Starts the next step after a possible change. Resolves when no local step is left; undefined without one. */
   run(): Promise<void> | undefined {
+    this.#partition?.replica.requireReplicas(this.#requiredReplicas(this.#partition))
     if (this.#working !== undefined || this.#isGone || this.#context.scope.isCancelled) return this.#working
     const facts = this.#facts()
     const step = nextStep(facts)
@@ -224,6 +230,10 @@ export class PartitionRunner {
     }
   }
 
+  #requiredReplicas({ topic, replica }: Partition): number {
+    return requiredReplicas(this.#context.image, topic, this.index, replica.membership.revision)
+  }
+
   #noteStall(change: Partial<Stall>): void {
     this.#stall = { ...this.#stall, ...change }
   }
@@ -322,6 +332,7 @@ export class PartitionRunner {
     this.#partition = partition
     this.#isShortageReported = false
     const { replica } = partition
+    replica.requireReplicas(this.#requiredReplicas(partition))
     const wasPlacedHere = topic.reassignments.get(this.index)?.from.includes(nodeId) === true
     this.#isReplacement = wasPlacedHere && incarnationOf(member) > replica.membership.revision
     // The listener runs after every commit, so it asks for the next step only when one of these values has changed.
@@ -357,17 +368,23 @@ export class PartitionRunner {
   /** Sets a replica with corrupt batches aside as soon as that leaves the partition online. */
   async #repairWhenSpared(fault: Faulted): Promise<void> {
     const partition = this.#partition
-    if (partition === null || partition === this.#awaitingRepair) return
-    this.#awaitingRepair = partition
-    const { scope } = this.#context
+    if (partition === null) return
+    const { scope, clock } = this.#context
     const { replica } = partition
-    if (!canBeSpared(this.#facts())) await this.#transferLeadership()
+    const isSpare = (): boolean => canBeSpared(this.#facts(), this.#requiredReplicas(partition))
+    // Leadership may return while the replica waits, and the copy that it waits for may need the corrupt batch.
+    if (replica.isReady && clock.monotonic() - this.#handedOverMs >= handOverIntervalMs && !isSpare()) {
+      this.#handedOverMs = clock.monotonic()
+      await this.#transferLeadership()
+    }
+    if (partition.isClosed || partition === this.#awaitingRepair) return
+    this.#awaitingRepair = partition
     await scope.retry(recheckMs, async () => {
       // Replicas that find damage at the same time take turns, so that each hears of the loss of the previous one.
       const turn = replica.isReady ? 0 : replica.membership.voters.indexOf(replica.member) + 1
-      if (turn > 0 && canBeSpared(this.#facts())) await scope.sleep(turn * (transferMs + recheckMs))
+      if (turn > 0 && isSpare()) await scope.sleep(turn * (transferMs + recheckMs))
       if (partition.isClosed || scope.isCancelled) return true
-      if (canBeSpared(this.#facts())) this.#damaged(replica.member, fault)
+      if (isSpare()) this.#damaged(replica.member, fault)
       return this.#unusable !== null
     })
     if (this.#awaitingRepair === partition) this.#awaitingRepair = null
@@ -481,10 +498,12 @@ export class PartitionRunner {
   }
 
   async #transferLeadership(): Promise<void> {
-    const { nodeId, clock, scope, isAlive } = this.#context
+    const { nodeId, clock, scope, isAlive, remote } = this.#context
     const replica = this.#partition?.replica
     const to = replica?.inSync.find((id) => id !== nodeId && isAlive(id))
     if (replica === undefined || to === undefined) return
+    // A leader ignores a transfer while new voters catch up. Its successor continues their copies.
+    remote.cancel(replica)
     replica.transferLeadership(to)
     const endMs = clock.monotonic() + transferMs
     await scope.retry(transferPollMs, () => !replica.isReady || clock.monotonic() >= endMs)

@@ -20,8 +20,8 @@ export class SettledLog {
   static async of(partition: Partition, clock: Clock): Promise<SettledLog> {
     const settled = new SettledLog(partition, clock)
     settled.checkLeads()
-    const { log, epoch, highWatermark } = partition.replica
-    if (highWatermark < log.end) await settled.whenCommitted({ endOffset: log.end, epoch })
+    const { log, epoch, replicatedEnd } = partition.replica
+    if (replicatedEnd < log.end) await settled.whenCommitted({ endOffset: log.end, epoch })
     // Until a trim is carried out, the snapshots that it removes hide their copies.
     if (settled.start > partition.start) await settled.trim(settled.start)
     return settled

@@ -211,7 +211,7 @@ export class ProducedBatch implements OrderedBatch {
 
   /** Settles an appended batch when it is as safe as `acks` demands. */
   #acknowledge(partition: Partition, appended: AppendResult): void {
-    const { context, acks } = this.#terms
+    const { acks } = this.#terms
     const { endOffset, epoch } = appended
     this.baseOffset = appended.baseOffset
     this.logAppendTimeMs = appended.logAppendTimeMs
@@ -220,14 +220,22 @@ export class ProducedBatch implements OrderedBatch {
       if (refusal !== null) this.#retryOrder?.refused(this, { code: 'NOT_LEADER_OR_FOLLOWER' })
       this.#settle(refusal)
     }
-    // Far ahead of the quorum even acks 0 and 1 wait for it, which limits what a failover can lose.
-    if (acks === -1 || partition.uncommittedBytes > context.broker.settings.knobs.uncommittedBytesMax / 4) {
+    if (acks === -1 || this.#mustSlowDown(partition)) {
       this.#enterTimed('committing', partition)
       partition.replica.onCommitted(endOffset, epoch, onSettled)
     } else if (acks === 1) {
       this.#enter('writing')
       partition.replica.onWritten(endOffset, epoch, onSettled)
     } else this.#settle(null)
+  }
+
+  /**
+   * Far ahead of the quorum even acks 0 and 1 wait for it, which limits what a failover can lose. A leader that lacks
+   * replicas would refuse that wait.
+   */
+  #mustSlowDown({ uncommittedBytes, replica }: Partition): boolean {
+    const { uncommittedBytesMax } = this.#terms.context.broker.settings.knobs
+    return uncommittedBytes > uncommittedBytesMax / 4 && !replica.lacksReplicas
   }
 
   #refuse(refusal: Refusal): void {

@@ -56,6 +56,8 @@ export type ClusterChange =
       readonly index: number
       /** An operator's reassignment begins or ends with this placement. The balancer then waits. */
       readonly isRequested?: boolean
+      /** Set only by a cluster recovery; see `PlacementHistory`. */
+      readonly givenUp?: readonly number[]
     } & Placement)
   /** This change and the next take the place of `partitionPlaced` below feature level 4. */
   | {
@@ -106,7 +108,7 @@ export const topicShape = {
 
 type Wired<T> = { [K in keyof T]: T[K] }
 type WiredPlacement = { topicId: string; index: number } & Omit<Placement, 'reassignment'> &
-  Omit<Reassignment, 'id' | 'reason'> & { reason: string; isRequested: boolean }
+  Omit<Reassignment, 'id' | 'reason'> & { reason: string; isRequested: boolean; givenUp: number[] }
 type Pairs = { name: string; value: string }[]
 
 export const pairsOf = (configs: ReadonlyMap<string, string>): Pairs =>
@@ -216,6 +218,7 @@ export const clusterChanges = changeCodec<ClusterChange>({
         isRepair: bool,
         reason: string.tag(0),
         isRequested: bool.tag(1),
+        givenUp: array(int64).tag(2),
       },
       v0,
     ),
@@ -223,8 +226,9 @@ export const clusterChanges = changeCodec<ClusterChange>({
       ...fields,
       ...(reassignment ?? { from: [], to: [], isRepair: false }),
     }),
-    fromWire: ({ from, to, isRepair, reason, ...fields }: WiredPlacement) => ({
+    fromWire: ({ from, to, isRepair, reason, givenUp, ...fields }: WiredPlacement) => ({
       ...fields,
+      ...(givenUp.length > 0 && { givenUp }),
       reassignment: to.length === 0 ? null : { id: 0, from, to, isRepair, ...reasonOf(reason) },
     }),
   },

@@ -46,6 +46,7 @@ const imageLayout = layout(
             kept: array(int32),
             revision: int32.since(3),
             members: array(int64).since(3).ignorable,
+            givenUp: array(int64).tag(0),
           }),
         ),
         hasPromptDefault: bool.tag(0),
@@ -150,10 +151,14 @@ export const clusterImage = {
           reassignments.map(({ index, reason, ...one }) => [index, { ...one, ...reasonOf(reason) }]),
         ),
         histories: new Map(
-          histories.map(({ index, members, ...history }) => [
+          histories.map(({ index, members, givenUp, ...history }) => [
             index,
-            // Before version 3 every member has incarnation 0, and is therefore the id of its broker.
-            { ...history, members: members.length > 0 ? members : (placements[index]?.replicas ?? []) },
+            {
+              ...history,
+              // Before version 3 every member has incarnation 0, and is therefore the id of its broker.
+              members: members.length > 0 ? members : (placements[index]?.replicas ?? []),
+              ...(givenUp.length > 0 && { givenUp }),
+            },
           ]),
         ),
       })

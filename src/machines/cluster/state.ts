@@ -125,6 +125,11 @@ export interface PlacementHistory {
   readonly revision: number
   /** The members on the brokers of `Topic.placements`, in the same order. */
   readonly members: readonly number[]
+  /**
+   * The members that a cluster recovery has given up, each until its replacement is finished. Acknowledgements do not
+   * wait for their brokers. Earlier releases drop this field, which can only delay acknowledgements.
+   */
+  readonly givenUp?: readonly number[]
 }
 
 /** Where a partition belongs, as members (base/member.ts). */
@@ -217,13 +222,18 @@ class Topics {
     this.#partitions += added.length
     this.#version++
   }
-  place(topic: Topic, index: number, { revision, members, reassignment }: Placement): void {
-    const { founders, kept } = historyOf(topic, index)
+  place(topic: Topic, index: number, placed: Placement & Pick<PlacementHistory, 'givenUp'>): void {
+    const { revision, members, reassignment } = placed
+    const { founders, kept, givenUp: earlier = [] } = historyOf(topic, index)
+    const givenUp = (placed.givenUp ?? earlier).filter(
+      (one) => reassignment !== null || members.includes(one),
+    )
     topic.histories.set(index, {
       founders,
       kept: kept.filter((id) => members.includes(id)),
       revision,
       members,
+      ...(givenUp.length > 0 && { givenUp }),
     })
     if (reassignment === null) topic.reassignments.delete(index)
     else topic.reassignments.set(index, reassignment)

@@ -1,6 +1,6 @@
 /** Carries out a recovery plan in one data directory. Every step may be repeated after a crash. */
 
-import { incarnationOf, memberOf, memberOn } from '../../base/member.ts'
+import { brokerOf, incarnationOf, memberOf, memberOn } from '../../base/member.ts'
 import { clusterLogName } from '../../broker/partitions/internal-topics.ts'
 import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
 import { ChangeBatch } from '../../executor/change-batch.ts'
@@ -9,7 +9,7 @@ import { type ClusterChange, clusterChanges } from '../../machines/cluster/chang
 import { featureLevels } from '../../machines/cluster/features.ts'
 import { lostDiskId } from '../../machines/cluster/placement.ts'
 import { nextProducerIdRange } from '../../machines/cluster/producer-id-ranges.ts'
-import { type ClusterState, placementOf } from '../../machines/cluster/state.ts'
+import { type ClusterState, historyOf, placementOf, type Topic } from '../../machines/cluster/state.ts'
 import { epochAfterRecovery } from '../../raft/epochs.ts'
 import { stamp } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
@@ -160,21 +160,35 @@ function changesOf(state: ClusterState, plan: RecoveryPlan): ClusterChange[] {
     const known = registrationOf(nodeId)
     if (known !== undefined) changes.push({ type: 'brokerRegistered', ...known, diskId: lostDiskId })
   }
-  const moved = new Map(
-    partitions.filter(({ isMoved }) => isMoved).map(({ name, members }) => [name, members]),
-  )
+  const forced = new Map(partitions.map((partition) => [partition.name, partition]))
   for (const topic of state.topics.all()) {
-    for (const index of topic.placements.keys()) {
-      const members = moved.get(keyOf(topic.id, index))
-      const placement = members === undefined ? placementOf(topic, index) : { members, reassignment: null }
-      changes.push({
-        type: 'partitionPlaced',
-        topicId: topic.id,
-        index,
-        ...placement,
-        revision: plan.revision + 1,
-      })
-    }
+    for (const index of topic.placements.keys())
+      changes.push(placementAfter(plan, topic, index, forced.get(keyOf(topic.id, index))))
   }
   return fork ? [...changes, ...forkChanges(state, fork)] : changes
+}
+
+/** Gives a partition its new revision, and records the members that it continues without. */
+function placementAfter(
+  { lostBrokers, revision }: RecoveryPlan,
+  topic: Topic,
+  index: number,
+  forced: ForcedPartition | undefined,
+): ClusterChange {
+  const { members, reassignment } =
+    forced?.isMoved === true ? { members: forced.members, reassignment: null } : placementOf(topic, index)
+  const { givenUp: earlier = [] } = historyOf(topic, index)
+  const givenUp =
+    forced === undefined
+      ? [...new Set([...earlier, ...members.filter((member) => lostBrokers.includes(brokerOf(member)))])]
+      : members.filter((member) => brokerOf(member) !== forced.source)
+  return {
+    type: 'partitionPlaced',
+    topicId: topic.id,
+    index,
+    revision: revision + 1,
+    members,
+    reassignment,
+    givenUp,
+  }
 }

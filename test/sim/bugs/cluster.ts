@@ -226,9 +226,9 @@ export const clusterBugs: readonly Bug[] = [
       edit(
         'executor/executor',
         'this.#state.applied < highWatermark',
-        'this.#state.applied < highWatermark && !isReady',
+        'this.#state.applied < highWatermark && !this.#mayServe',
       ),
-      edit('executor/executor', 'isReady && this.#state.applied >= log.end', 'isReady'),
+      edit('executor/executor', 'this.#mayServe && this.#state.applied >= log.end', 'this.#mayServe'),
     ],
   },
   {

@@ -169,7 +169,7 @@ export const multiStepBugs: readonly Bug[] = [
     edits: [
       edit(
         'executor/executor',
-        'batch.bytes === 0 && this.#proposedEnd <= this.#replica.highWatermark',
+        'batch.bytes === 0 && this.#proposedEnd <= this.#replica.replicatedEnd',
         'true',
       ),
     ],

@@ -1,0 +1,32 @@
+/**
+ * Decides how many replicas must hold a record before it is acknowledged. Repairs take voters out of a quorum, so the
+ * number comes from the placement, whose replication factor only an operator changes.
+ * @see docs/internals/replicas.md
+ */
+import { brokerOf } from '../../base/member.ts'
+import { isLost } from '../../machines/cluster/placement.ts'
+import { type ClusterState, historyOf, type Topic } from '../../machines/cluster/state.ts'
+import { majority } from '../../raft/quorum.ts'
+
+/**
+ * Returns a majority of the replication factor, or all replicas that a recovery has left if those are fewer. During a
+ * reassignment the smaller factor counts, until the partition's log has the new voters.
+ * @param logRevision the revision of the voters in the partition's log
+ */
+export function requiredReplicas(
+  { brokers }: Pick<ClusterState, 'brokers'>,
+  topic: Topic,
+  index: number,
+  logRevision: number,
+): number {
+  const { revision, members, givenUp = [] } = historyOf(topic, index)
+  const { from = members.map(brokerOf), to = from } = topic.reassignments.get(index) ?? {}
+  // Below feature level 4 every revision is 0, and no reassignment is carried out.
+  const isApplied = revision > 0 && logRevision >= revision
+  const awaited = givenUp.filter((member) => !isApplied || members.includes(member)).map(brokerOf)
+  // A recovery by release 0.8 or earlier has marked only the lost brokers.
+  const counts = (id: number): boolean => !awaited.includes(id) && !isLost(brokers.get(id))
+  const requiredOf = (ids: readonly number[]): number =>
+    Math.min(majority(ids.length), ids.filter(counts).length)
+  return Math.max(1, Math.min(requiredOf(isApplied ? to : from), requiredOf(to)))
+}

@@ -1,0 +1,66 @@
+/**
+ * Holds a leader to a majority of the replication factor while repairs leave it with fewer voters than that factor. Raft
+ * continues to commit with those voters, because only a working quorum can add the new ones. A new replica counts as
+ * soon as it has the records, before it votes.
+ */
+import { majority } from '../raft/quorum.ts'
+import type { MemberContext } from './member-context.ts'
+
+export class RequiredMajority {
+  readonly #context: MemberContext
+  #count = 1
+  #isMissing = false
+
+  constructor(context: MemberContext) {
+    this.#context = context
+  }
+
+  /** How many replicas must hold a batch durably before it is acknowledged. */
+  get count(): number {
+    return this.#count
+  }
+
+  /** Whether this replica leads, and had fewer in-sync replicas than that at the last check. */
+  get isMissing(): boolean {
+    return this.#isMissing
+  }
+
+  /** Whether a commit by Raft's voters may be on too few replicas. */
+  get exceedsQuorum(): boolean {
+    return this.#count > majority(this.#context.raft.membership.voters.length)
+  }
+
+  setCount(count: number): void {
+    if (count === this.#count) return
+    const context = this.#context
+    this.#count = count
+    if (context.raft.role !== 'leader') return
+    this.check(context.host.nowMs())
+    context.markDirty()
+  }
+
+  /** Returns the end offset of the committed records that enough replicas are known to hold. */
+  endBelow(highWatermark: number): number {
+    const { raft, log } = this.#context
+    // Until new voters are committed, the high watermark may be that of fewer.
+    if (this.#count === 1 || (!this.exceedsQuorum && raft.isMembershipCommitted)) return highWatermark
+    const position = raft.leader?.durableOn(this.#count, raft.leader.replicas) ?? 0
+    return position < log.base.position ? 0 : Math.min(highWatermark, log.offsetAt(position))
+  }
+
+  /** Updates `isMissing`, and reports a change. To be called in each turn, which a silent follower's heartbeats cause too. */
+  check(nowMs: number): void {
+    const context = this.#context
+    const leader = this.exceedsQuorum && context.raft.isReady ? context.raft.leader : null
+    const inSync = leader?.inSyncReplicas(nowMs).length ?? this.#count
+    const isMissing = inSync < this.#count
+    if (isMissing === this.#isMissing) return
+    this.#isMissing = isMissing
+    context.hasChanged = true
+    if (!isMissing) return
+    const message =
+      `acks=all needs ${this.#count} in-sync replicas and has ${inSync}, so it is rejected until a lost replica is rebuilt. ` +
+      'Start all brokers of the partition, or reassign it to fewer'
+    context.report('warn', 'replica.majority.missing', message)
+  }
+}
