@@ -78,6 +78,7 @@ export class Cluster extends Machines<VirtualClock> {
           recorder.violate(event.message)
       },
       onStateChange: (what) => recorder.trace(what),
+      onDurable: (file, from, to) => stateChecker.disks.synced(nodeId, file, from, to),
       onProcessEnd: () => stateChecker.processEnded(nodeId),
       onUndeclaredFile: (path) => recorder.violate(`${path} is not declared in src/broker/storage/layout.ts`),
     }

@@ -1,5 +1,6 @@
 /** Lets the state checker watch all brokers of this process. The code under test knows nothing of it. */
 import { memberOf } from '../../src/base/member.ts'
+import { ImageFollower } from '../../src/broker/controller/image-follower.ts'
 import { clusterLogName } from '../../src/broker/partitions/internal-topics.ts'
 import { keyOf, parseDirectory } from '../../src/broker/partitions/partition-table.ts'
 import { DataDirectory } from '../../src/broker/storage/data-directory.ts'
@@ -9,6 +10,7 @@ import type { ClusterChange } from '../../src/machines/cluster/changes.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import type { LogEntries } from '../../src/replica/log-entries.ts'
 import { QuorumMember } from '../../src/replica/quorum-member.ts'
+import type { Proposed } from '../../src/replica/replica.ts'
 import { isPoisoned } from '../support/poisoned-buffers.ts'
 import { watchRings } from './ring-watch.ts'
 
@@ -17,6 +19,11 @@ export type AnyMachine = ConstructorParameters<typeof MachineState<unknown, unkn
 export interface Hooks {
   turnEnded(member: QuorumMember, raft: Raft<LogEntries>): void
   machineOpened(replica: object, machine: AnyMachine): void
+  /** A broker applies a committed change. */
+  metadataChanged(change: ClusterChange): void
+  proposed(member: QuorumMember, batch: Buffer, proposed: Proposed): void
+  /** A leader confirms everything below `endOffset` to a producer or a state machine. */
+  acknowledged(member: QuorumMember, endOffset: number): void
   /** A broker is about to delete the files of a member. Those of a deleted topic are not reported. */
   deleting(quorum: string, member: number, dataDir: string): void
   topicDeleted(id: string): void
@@ -73,11 +80,37 @@ export function attachHooks(hooks: Hooks): () => void {
     return deleteReplicas.call(this, names)
   }
   const unwatchRings = watchRings((what) => hooks.violate(what))
+  const unwatchAcknowledgements = watchAcknowledgements(hooks)
   return () => {
+    unwatchAcknowledgements()
     unwatchRings()
     DataDirectory.prototype.delete = deleteReplicas
     Executor.open = open
     QuorumMember.prototype.processReady = processReady
     Raft.prototype.ready = ready
+  }
+}
+
+function watchAcknowledgements(hooks: Hooks): () => void {
+  const { propose, onCommitted } = QuorumMember.prototype
+  const { apply } = ImageFollower.prototype
+  QuorumMember.prototype.propose = function checked(this: QuorumMember, batch) {
+    const proposed = propose.call(this, batch)
+    hooks.proposed(this, batch, proposed)
+    return proposed
+  }
+  QuorumMember.prototype.onCommitted = function checked(this: QuorumMember, endOffset, epoch, callback) {
+    onCommitted.call(this, endOffset, epoch, (refused) => {
+      if (refused === null) hooks.acknowledged(this, endOffset)
+      callback(refused)
+    })
+  }
+  ImageFollower.prototype.apply = function checked(this: ImageFollower, change) {
+    hooks.metadataChanged(change)
+    apply.call(this, change)
+  }
+  return () => {
+    Object.assign(QuorumMember.prototype, { propose, onCommitted })
+    ImageFollower.prototype.apply = apply
   }
 }

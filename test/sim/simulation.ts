@@ -101,7 +101,7 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
   if (plan.tiering !== undefined) await loadRemoteTier()
   const clock = new VirtualClock()
   const recorder = new Recorder(clock, options.keepsLines === true)
-  const stateChecker = new StateChecker(recorder)
+  const stateChecker = new StateChecker(recorder, plan.voters.length)
   const onUncaught = (error: unknown): void => {
     recorder.violate(`uncaught: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`)
   }

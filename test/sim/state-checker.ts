@@ -12,6 +12,7 @@ import { haveSameMembers, isJoint, isVoter, type Membership, members } from '../
 import type { Raft } from '../../src/raft/raft.ts'
 import type { LogEntries } from '../../src/replica/log-entries.ts'
 import type { QuorumMember } from '../../src/replica/quorum-member.ts'
+import { AcknowledgedDisks } from './acknowledged-disks.ts'
 import type { QuorumEventType } from './faults.ts'
 import { type AnyMachine, attachHooks } from './hooks.ts'
 import {
@@ -61,14 +62,16 @@ export class StateChecker {
   /** Whether the cluster has been recovered. */
   hasStartedOver = false
   readonly manifests: ManifestChecker
+  readonly disks: AcknowledgedDisks
   readonly #recorder: Recorder
   readonly #quorums = new Map<string, QuorumState>()
   readonly #machines = new WeakMap<object, OpenReplica['machine']>()
   #detach: () => void = () => {}
 
-  constructor(recorder: Recorder) {
+  constructor(recorder: Recorder, controllers: number) {
     this.#recorder = recorder
     this.manifests = new ManifestChecker(recorder)
+    this.disks = new AcknowledgedDisks(recorder, controllers)
   }
 
   /** Checks each turn of each member in this process from now on. */
@@ -76,6 +79,13 @@ export class StateChecker {
     this.#detach = attachHooks({
       turnEnded: (member, raft) => this.#check(member, raft),
       machineOpened: (replica, machine) => this.#machines.set(replica, machine),
+      metadataChanged: (change) => this.disks.metadataChanged(change),
+      proposed: (member, batch, proposed) => this.disks.proposed(member, batch, proposed),
+      acknowledged: (member, endOffset) => {
+        const isChecked = !this.#isIgnored(brokerOf(member.member), member.log.directory)
+        if (isChecked && !this.#quorum(member.name).isUnsynced)
+          this.disks.acknowledged(member, endOffset, this)
+      },
       deleting: (name, member, dataDir) => {
         if (this.#isIgnored(brokerOf(member), dataDir)) return
         this.#quorum(name).deleted.add(member)

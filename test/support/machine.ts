@@ -13,6 +13,7 @@ import { simulatedStart } from '../../src/testkit/embedded/simulated-start.ts'
 import { PausableQueue } from '../../src/testkit/world/pausable-queue.ts'
 import { ProcessClock } from '../../src/testkit/world/process-clock.ts'
 import type { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
+import type { WriteListener } from '../../src/testkit/world/sim-content.ts'
 import { type DiskFault, type DiskOperation, SimDisk } from '../../src/testkit/world/sim-disk.ts'
 import type { SimNet } from '../../src/testkit/world/sim-net.ts'
 import { isDeclared } from './declared-files.ts'
@@ -41,6 +42,8 @@ export interface MachineOptions {
   readonly onStateChange?: (what: string) => void
   /** Called when something is created in the data directory that src/broker/storage/layout.ts lacks. */
   readonly onUndeclaredFile?: (path: string) => void
+  /** Called for the bytes that become durable on its disk. */
+  readonly onDurable?: WriteListener
   /** Called when the process has ended. */
   readonly onProcessEnd?: () => void
   /** Whether reads, writes and syncs complete without time passing. */
@@ -365,6 +368,7 @@ export class Machine {
     const disk = new SimDisk({
       clock: { now: () => clock.now() + this.#wall.offsetMs },
       canLosePower: true,
+      onDurable: this.#options.onDurable,
       onOperation: (operation) => this.#operation(operation),
       ...(capacityBytes !== undefined && { capacityBytes }),
       ...(!isDiskInstant && {

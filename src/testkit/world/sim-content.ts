@@ -15,10 +15,18 @@ const sectorSize = 512
 
 type Pending = { kind: 'write'; position: number; bytes: Buffer } | { kind: 'truncate'; size: number }
 
+/** Receives the bytes of a file after a write to [from, to). */
+export type WriteListener = (file: Buffer, from: number, to: number) => void
+
 /** A buffer that grows. */
 class Bytes {
   #buffer = Buffer.alloc(0)
   size = 0
+  readonly #onWrite: WriteListener | undefined
+
+  constructor(onWrite?: WriteListener) {
+    this.#onWrite = onWrite
+  }
 
   get view(): Buffer {
     return this.#buffer.subarray(0, this.size)
@@ -30,6 +38,7 @@ class Bytes {
     if (position > this.size) this.#buffer.fill(0, this.size, position)
     bytes.copy(this.#buffer, position)
     this.size = Math.max(this.size, end)
+    this.#onWrite?.(this.view, position, end)
   }
 
   truncate(size: number): void {
@@ -60,13 +69,14 @@ class Bytes {
 
 export class SimContent {
   #current = new Bytes()
-  #durable = new Bytes()
+  readonly #durable: Bytes
   #pending: Pending[] = []
   /** When false, no pending changes are kept, which saves half of the memory and the copies. */
   readonly #canLosePower: boolean
   modifiedMs = 0
 
-  constructor(canLosePower: boolean) {
+  constructor(canLosePower: boolean, onDurable?: WriteListener) {
+    this.#durable = new Bytes(onDurable)
     this.#canLosePower = canLosePower
   }
 
@@ -127,7 +137,7 @@ export class SimContent {
   damage(change: (bytes: Buffer) => Buffer): void {
     const changed = change(Buffer.from(this.#current.view))
     this.#pending = []
-    this.#durable = new Bytes()
+    this.#durable.truncate(0)
     this.#durable.write(changed, 0)
     this.#current = this.#durable.copy()
   }

@@ -16,7 +16,7 @@ import { Faulted } from '../../base/errors.ts'
 import { isForeignName } from '../../io/foreign-files.ts'
 import type { Clock, Disk, File } from '../../io/world.ts'
 import type { SeededRandom } from './seeded-random.ts'
-import { SimContent } from './sim-content.ts'
+import { SimContent, type WriteListener } from './sim-content.ts'
 import { failure, partsOf, SimDirectory, type SimNode, simulated } from './sim-directory.ts'
 import { WindowsRules } from './windows-rules.ts'
 
@@ -48,6 +48,8 @@ export interface SimDiskOptions {
   readonly clock?: Pick<Clock, 'now'>
   /** Whether `losePower` will be called, which costs a copy of every write. */
   readonly canLosePower?: boolean
+  /** Called for the bytes that become safe from a loss of power. It needs `canLosePower`. */
+  readonly onDurable?: WriteListener | undefined
   readonly capacityBytes?: number
   /** Called before every change and every read; what it returns happens instead of the operation. */
   readonly onOperation?: (operation: DiskOperation) => DiskFault | undefined
@@ -150,7 +152,7 @@ export class SimDisk {
   }
 
   newContent(): SimContent {
-    const content = new SimContent(this.#options.canLosePower === true)
+    const content = new SimContent(this.#options.canLosePower === true, this.#options.onDurable)
     this.touch(content)
     return content
   }

@@ -3,12 +3,17 @@ import { accidentClients } from '../accidents/clients.ts'
 import { withBrokers, withElectionTimeout, withSettings } from '../bugs/scenarios.ts'
 import type { Plan } from '../plan.ts'
 
+/** The log that a broker with an empty disk has begun to copy when it fails. */
+export type InterruptedCopy = 'metadata' | 'partition'
+
 export interface DamagePlan {
   /** With 'follower', the scrubber is off, and the batch is among those that a stopped follower has missed. */
   readonly foundBy: 'scrubber' | 'follower'
   /** Where a bit of the batch is flipped. The header includes the fields that no checksum covers. */
   readonly part: 'header' | 'records'
   readonly replicas: number
+  /** If set, the damage comes while as many disks are half replaced as a majority can do without. */
+  readonly interrupted?: InterruptedCopy
 }
 
 export function withDamage(drawn: Plan, damage: DamagePlan): Plan {

@@ -1,31 +1,29 @@
 /**
  * Flips a bit in a batch that a running leader has written, while a producer works (R-18). That replica must be replaced
- * without a restart, and no other. The later phases check that all replicas have every record.
+ * without a restart, and no other. While other disks are being replaced, it must keep voting. The later
+ * phases check that all replicas have every record.
  */
 import { partitionName, type TopicPartition } from '../../../client/base/partition.ts'
 import { brokerOf } from '../../../src/base/member.ts'
 import { offsetName } from '../../../src/log/files/names.ts'
+import { haveSameMembers } from '../../../src/raft/membership.ts'
 import { batchHeaderSize, batchSize } from '../../../src/records/batch.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
 import type { QuorumMember } from '../../../src/replica/quorum-member.ts'
-import type { Cluster } from '../cluster.ts'
 import { ClusterClient } from '../cluster-client.ts'
-import { type Context, pick } from '../context.ts'
-import type { Injector } from '../injector.ts'
-import type { Phases } from '../phases.ts'
+import { pick, sleep } from '../context.ts'
 import { probe } from '../workloads/probes.ts'
 import type { DamagePlan } from './configs.ts'
-
-interface Parts {
-  readonly context: Context
-  readonly cluster: Cluster
-  readonly injector: Injector
-  readonly phases: Phases
-}
+import { type DamageParts, interruptReplacement, loseMajorityBriefly } from './unfinished-replacements.ts'
 
 const repairTimeoutMs = 10_000
+/** Long enough for a pass of the scrubber, and for the turn of the third voter to leave. */
+const discoveryMs = 7000
 
-export async function damageLeader(parts: Parts, { foundBy, part, replicas }: DamagePlan): Promise<void> {
+export async function damageLeader(
+  parts: DamageParts,
+  { foundBy, part, replicas, interrupted }: DamagePlan,
+): Promise<void> {
   const { context, cluster, injector, phases } = parts
   const { stateChecker } = cluster
   const random = context.random.fork('damage')
@@ -42,6 +40,13 @@ export async function damageLeader(parts: Parts, { foundBy, part, replicas }: Da
   const followers = voters.filter((voter) => voter !== leader().member)
   const absent = foundBy === 'follower' ? cluster.machine(brokerOf(pick(followers, random))) : null
   if (absent !== null) await injector.bringDown(absent, 'kill')
+  const machineOf = (member: number) => cluster.machine(brokerOf(member))
+  const lost = interrupted === undefined ? [] : followers.slice(0, Math.floor((replicas - 1) / 2))
+  if (interrupted !== undefined) {
+    for (const member of lost) await interruptReplacement(parts, machineOf(member), interrupted)
+    await loseMajorityBriefly(parts, machineOf(pick(followers.slice(lost.length), random)))
+    await phases.eventually('the majority', () => probe(context, client, tp))
+  }
 
   const from = leader().log.end
   const newSegments = () => {
@@ -55,11 +60,10 @@ export async function damageLeader(parts: Parts, { foundBy, part, replicas }: Da
     async () =>
       (await probe(context, client, tp, 1500)) ?? (newSegments().length > 0 ? null : 'none is closed'),
   )
-  client.close()
 
   const { member: victim, log } = leader()
   const path = `${log.directory}/${offsetName(pick(newSegments(), random).baseOffset, '.log')}`
-  cluster.machine(brokerOf(victim)).disk.damage(path, (bytes) => {
+  machineOf(victim).disk.damage(path, (bytes) => {
     const start = pick([...batchPositions(bytes)], random)
     const [first, end] = part === 'header' ? [0, batchHeaderSize] : [batchHeaderSize, batchSize(bytes, start)]
     const at = start + first + random.below(end - first)
@@ -68,12 +72,22 @@ export async function damageLeader(parts: Parts, { foundBy, part, replicas }: Da
     return bytes
   })
   if (absent !== null) await injector.bringUp(absent)
+  if (lost.length > 0) {
+    await sleep(context, discoveryMs)
+    if (stateChecker.running(quorum, victim) === undefined)
+      context.recorder.violate('the damaged replica was set aside while the majority needed it')
+    await phases.eventually('a write during both repairs', () => probe(context, client, tp), repairTimeoutMs)
+    await Promise.all(lost.map((member) => injector.bringUp(machineOf(member))))
+  }
+  client.close()
 
   const notRepaired = async (): Promise<string | null> => {
     if (stateChecker.intactVotersOf(quorum)?.length !== replicas) return 'a replica does not vote'
     if (stateChecker.logOf(quorum, brokerOf(victim)) === log) return 'the damaged log is still in use'
     const replaced = voters.filter((voter) => !leader().membership.voters.includes(voter))
-    return replaced.join() === String(victim) ? null : `the replaced members are [${replaced.join(' ')}]`
+    return haveSameMembers(replaced, [victim, ...lost])
+      ? null
+      : `the replaced members are [${replaced.join(' ')}]`
   }
-  await phases.eventually('the repair of the damage', notRepaired, repairTimeoutMs)
+  await phases.eventually('the repair of the damage', notRepaired, (1 + lost.length) * repairTimeoutMs)
 }
