@@ -10,6 +10,8 @@
  * A controller that is down or empty does not count as an older copy: it may return with everything.
  */
 import { Refused } from '../../base/errors.ts'
+import { brokerOf } from '../../base/member.ts'
+import { isSuperseded } from '../../machines/cluster/brokers.ts'
 import type { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { majority } from '../../raft/quorum.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -18,6 +20,9 @@ import type { DataDirectory } from '../storage/data-directory.ts'
 
 export type DiskSurvey = ReturnType<typeof peerCalls.survey.decodeResponse>
 type Registered = DiskSurvey['registered'][number]
+
+/** Stands for a voter whose disk has been replaced. It counts towards the size of the quorum, and never votes. */
+const emptySeat = -1
 
 export interface Surveyed {
   readonly dataDirectory: Pick<DataDirectory, 'identity'>
@@ -36,7 +41,9 @@ export function surveyOf({ dataDirectory, replica, peers }: Surveyed): DiskSurve
     hasController: replica.hasLeader && peers.isAlive(replica.leaderId),
     lastEpoch: replica.log.lastEpoch,
     endOffset: replica.log.end,
-    voters: replica.voters,
+    voters: replica.membership.voters.map((member) =>
+      isSuperseded(member, peers.registrations()) ? emptySeat : brokerOf(member),
+    ),
     registered: peers
       .registrations()
       .map(({ id, diskId, diskEpoch = 0, incarnation = 0 }) => ({ id, diskId, diskEpoch, incarnation })),
@@ -62,6 +69,7 @@ export function neededAs(own: DiskSurvey, others: readonly DiskSurvey[]): Regist
   const older = new Set(
     all.filter((one) => voters.includes(one.id) && supersededBy(one, all)).map(({ id }) => id),
   )
-  const missing = majority(voters.length) - (voters.length - older.size)
+  const current = voters.filter((id) => id !== emptySeat && !older.has(id))
+  const missing = majority(voters.length) - current.length
   return [...older].slice(0, Math.max(0, missing)).includes(own.id) ? registered : null
 }

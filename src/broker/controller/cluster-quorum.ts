@@ -5,10 +5,10 @@
 
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { brokerOf, incarnationOf, memberOn } from '../../base/member.ts'
+import { brokerOf, memberOn } from '../../base/member.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
-import { metadataMemberOf, retireBroker } from '../../machines/cluster/brokers.ts'
+import { isSuperseded, metadataMemberOf, retireBroker } from '../../machines/cluster/brokers.ts'
 import { namedControllers } from '../../machines/cluster/controllers.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
@@ -198,7 +198,7 @@ export class ClusterQuorum {
   #superseded(): number[] {
     const { clusterLog, image } = this.#options
     return clusterLog.replica.membership.voters
-      .filter((member) => incarnationOf(member) < (image.brokers.get(brokerOf(member))?.incarnation ?? 0))
+      .filter((member) => isSuperseded(member, image.brokers.values()))
       .map(brokerOf)
   }
 
@@ -280,7 +280,8 @@ export class ClusterQuorum {
         'INVALID_REQUEST',
         `broker ${id} is the last one of its cluster that can be a controller`,
       )
-    const down = step.voters
+    const down = [...new Set([...step.voters, ...this.target.filter((one) => !facts.retired.has(one))])]
+      .filter((voter) => voter !== id)
       .filter((voter) => !peers.isAlive(voter) || facts.outdated.includes(voter))
       .join(', ')
     throw keepsVote(

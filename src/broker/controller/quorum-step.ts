@@ -38,7 +38,7 @@ export interface QuorumFacts {
 export type QuorumStep =
   | { readonly type: 'storeTarget'; readonly target: readonly number[] }
   | { readonly type: 'changeVoters'; readonly voters: readonly number[] }
-  /** These voters are due, but no majority of them is connected. */
+  /** These voters are due, but no majority of them is connected, or it would be a minority of the controllers. */
   | { readonly type: 'blocked'; readonly voters: readonly number[] }
   /** A broker of the target is not in sync, or no broker can fill a vacancy. */
   | { readonly type: 'wait' }
@@ -47,11 +47,12 @@ export type QuorumStep =
 export function nextQuorumStep(facts: QuorumFacts): QuorumStep {
   const target = controllerTarget(facts)
   const voting = dueVoters(facts, target)
-  const voters = [...voting, ...emptySeats(facts, target, voting)]
+  const needed = majorityToKeep(facts, target, voting)
+  const voters = [...voting, ...emptySeats(facts, voting, needed)]
   const isChange = !haveSameMembers(voters, facts.voters) || facts.rebuilt.length > 0
   const connected = voting.filter((id) => facts.connected.includes(id))
-  if ((isChange || voting.length < voters.length) && connected.length < majority(voters.length))
-    return { type: 'blocked', voters }
+  const hasMajority = connected.length >= majority(voters.length) && majority(voters.length) >= needed
+  if ((isChange || voting.length < voters.length) && !hasMajority) return { type: 'blocked', voters }
   if (needsStoring(facts, target)) return { type: 'storeTarget', target }
   if (isChange) return { type: 'changeVoters', voters }
   return { type: haveSameMembers(voting, target) ? 'done' : 'wait' }
@@ -88,11 +89,10 @@ export function chooseSuccessor(
 
 /** The voters that come closest to the target with the brokers that can vote now. */
 function dueVoters(facts: QuorumFacts, target: readonly number[]): number[] {
-  const { voters, brokers, retired, connected, inSync, leaving, outdated } = facts
-  const stays = (id: number): boolean => !retired.has(id) && !leaving.includes(id)
+  const { voters, brokers, connected, inSync, outdated } = facts
   const canVote = (id: number): boolean =>
-    stays(id) && !outdated.includes(id) && (voters.includes(id) || inSync.includes(id))
-  const wanted = target.filter(stays)
+    stays(facts, id) && !outdated.includes(id) && (voters.includes(id) || inSync.includes(id))
+  const wanted = target.filter((id) => stays(facts, id))
   const others = preferring(without(voters, target).filter(canVote), (id) => connected.includes(id))
   while (wanted.length < target.length) {
     const successor = others.shift() ?? chooseSuccessor(brokers, wanted, inSync.filter(canVote))
@@ -103,20 +103,24 @@ function dueVoters(facts: QuorumFacts, target: readonly number[]): number[] {
   return [...wanted.filter(canVote), ...others].slice(0, target.length)
 }
 
+/** The majority that a change must keep. It falls only when the target has fewer brokers that stay or succeed one. */
+function majorityToKeep(facts: QuorumFacts, target: readonly number[], voting: readonly number[]): number {
+  const controllers = new Set([...voting, ...target.filter((id) => stays(facts, id))])
+  return majority(Math.min(facts.voters.length, target.length, controllers.size))
+}
+
 /**
- * Returns the outdated voters that stay in the membership although they cannot vote, because a majority of the others
- * would be fewer disks than a majority is now. So three voters become two and five become four, but four stay four.
+ * Returns the outdated voters that stay in the membership although they cannot vote, so that a majority is still `needed`
+ * disks. Three voters become two and five become four, but four stay four.
  */
-function emptySeats(
-  { voters, retired, leaving, outdated }: QuorumFacts,
-  target: readonly number[],
-  voting: readonly number[],
-): number[] {
-  const staying = without(voters, leaving).filter((id) => !retired.has(id))
-  const needed = majority(Math.min(staying.length, target.length))
-  return staying
-    .filter((id) => outdated.includes(id))
+function emptySeats(facts: QuorumFacts, voting: readonly number[], needed: number): number[] {
+  return facts.voters
+    .filter((id) => stays(facts, id) && facts.outdated.includes(id))
     .filter((_, kept) => majority(voting.length + kept) < needed)
+}
+
+function stays({ retired, leaving }: QuorumFacts, id: number): boolean {
+  return !retired.has(id) && !leaving.includes(id)
 }
 
 function needsStoring(

@@ -6,12 +6,10 @@ import { brokerOf, formatMember } from '../../base/member.ts'
 import type { ClusterCommand } from '../../machines/cluster/commands.ts'
 import { type ClusterState, moveOf, placementOf, type Topic } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
-import { majority } from '../../raft/quorum.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { CopyTurns } from './copy-turns.ts'
 import type { RemoteStep, SuccessorCopy } from './next-step.ts'
-import { requiredReplicas } from './required-replicas.ts'
 import { disownedOf, successorAmong } from './stranded-quorum.ts'
 
 /** The requests that replica steps send to the controller. Each may throw `Refused`. */
@@ -142,12 +140,8 @@ export class RemoteSteps {
     { topic, index, isDue }: StepSubject,
   ): Promise<void> {
     const added = voters.filter((voter) => !replica.membership.voters.includes(voter))
-    const move = moveOf(topic, index)
-    const quorum = majority(replica.voters.length)
-    const isUrgent = quorum < requiredReplicas(this.#options.image, topic, index, replica.membership.revision)
-    // Only moves that add voters are queued. A repair restores redundancy, so it never waits behind them, and neither
-    // does a move whose new replicas acknowledgements may need.
-    if (added.length === 0 || move === undefined || isUrgent)
+    // Only moves that add voters are queued. A repair restores redundancy, so it never waits behind them.
+    if (added.length === 0 || moveOf(topic, index) === undefined)
       return await replica.changeVoters(voters, revision)
     await this.#options.turns.run(replica, added.map(brokerOf), async () => {
       if (isDue()) await replica.changeVoters(voters, revision)

@@ -5,7 +5,7 @@
 
 import { Refused } from '../../base/errors.ts'
 import { hostOf } from '../../base/hosts.ts'
-import { memberOf } from '../../base/member.ts'
+import { brokerOf, incarnationOf, memberOf } from '../../base/member.ts'
 import { isSettingName } from '../../config/settings.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
@@ -79,6 +79,16 @@ export function metadataMemberOf({
   incarnation = 0,
 }: Pick<RegisteredBroker, 'id' | 'incarnation'>): number {
   return memberOf(id, incarnation)
+}
+
+/** Whether a member of the metadata log has been replaced by a later one on its broker. */
+export function isSuperseded(
+  member: number,
+  registrations: Iterable<Pick<RegisteredBroker, 'id' | 'incarnation'>>,
+): boolean {
+  for (const { id, incarnation = 0 } of registrations)
+    if (id === brokerOf(member)) return incarnationOf(member) < incarnation
+  return false
 }
 
 type BrokerDisk = Pick<RegisteredBroker, 'diskId' | 'diskEpoch'>

@@ -193,7 +193,7 @@ export const peerCalls = {
         diskEpoch: int32,
         recoveries: int32,
         hasController: bool,
-        /** The end of its metadata log, and the voters and registrations in that log. */
+        /** The end of its metadata log, and the voters and registrations in that log. An empty seat is voter -1. */
         lastEpoch: int32,
         endOffset: int64,
         voters: array(int32),

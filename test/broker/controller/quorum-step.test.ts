@@ -78,6 +78,26 @@ t.test('outdated voters never lower the majority, and are not counted on for it'
   t.doesNotThrow(() => fc.assert(property, { numRuns: 2000 }))
 })
 
+t.test(
+  'a decommission during a disk replacement keeps a majority of the remaining controllers',
+  async (t) => {
+    const stepOf = (stored: number[], voters: number[], connected: number[]) =>
+      nextQuorumStep({
+        ...fc.sample(anyFacts, 1)[0]!,
+        ...{ stored, voters, connected, inSync: connected },
+        ...{ retired: new Set<number>(), leaving: [3], outdated: [4] },
+      })
+    const four = [1, 2, 3, 4]
+    t.strictSame(
+      stepOf(four, four, [1, 2, 3, 5]),
+      { type: 'changeVoters', voters: [1, 2, 5, 4] },
+      'a successor',
+    )
+    t.strictSame(stepOf(four, four, [1, 2, 3]), { type: 'changeVoters', voters: [1, 2] }, 'two of three')
+    t.equal(stepOf([1, 3, 4], [1, 3], [1, 3]).type, 'blocked', 'one of two')
+  },
+)
+
 t.test('a successor needs its own host, and preferably is not draining and has its own rack', async (t) => {
   const brokers = [
     { id: 1, rack: 'a', hostName: 'one' },
