@@ -91,7 +91,7 @@ async function completeLog(
   skipOffsets(replica, snapshotOffset)
   for (const marker of markers.filter(({ producerId }) => log.producers.lastOffset(producerId) < 0))
     replica.propose(buildEndTransactionMarker(marker, Math.round(broker.world.clock.now())))
-  if (replica.highWatermark < log.end)
+  if (replica.replicatedEnd < log.end)
     await whenCommitted(replica, { endOffset: log.end, epoch: replica.epoch })
 }
 

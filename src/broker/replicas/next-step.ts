@@ -229,7 +229,9 @@ export function canBeSpared({ replica, placement, reportedLost, isAlive }: Facts
     placement.members.includes(voter) &&
     !reportedLost.includes(voter) &&
     isAlive(brokerOf(voter))
-  const isPair = targetOf(placement).length <= 2 && membership.voters.length === 2 && !isJoint(membership)
+  const target = targetOf(placement)
+  const isPair =
+    target.length <= 2 && target.includes(member) && membership.voters.length === 2 && !isJoint(membership)
   return [membership.voters, membership.outgoing].every((voters) => {
     const needed = isPair ? 1 : Math.max(required, majority(voters.length))
     return voters.length === 0 || voters.filter(remains).length >= needed

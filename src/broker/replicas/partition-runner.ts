@@ -8,10 +8,12 @@ import { Faulted, FileHeld, OutOfResources, Refused, UpgradeRequired } from '../
 import { brokerOf, incarnationOf } from '../../base/member.ts'
 import type { Timer } from '../../io/world.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
+import { historyOf } from '../../machines/cluster/state.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
 import { isVoter } from '../../raft/membership.ts'
 import { Diverged } from '../../replica/diverged.ts'
 import type { ForcedVoters } from '../../replica/force-voters.ts'
+import { membershipsIn } from '../../replica/log-summary.ts'
 import type { DamageExtent, Partition } from '../partitions/partition.ts'
 import { UnfinishedCopy } from './earlier-copies.ts'
 import {
@@ -30,7 +32,7 @@ import {
   type UnusableReplica,
 } from './next-step.ts'
 import { PartitionFiles } from './partition-files.ts'
-import { requiredReplicas } from './required-replicas.ts'
+import { requiredByLog, requiredReplicas, urgentCopies } from './required-replicas.ts'
 import type { RunnerContext } from './runner-context.ts'
 import { type LogCopy, orphanOn, withoutLog } from './stranded-quorum.ts'
 
@@ -98,7 +100,7 @@ export class PartitionRunner {
 
   /** Starts the next step after a possible change. Resolves when no local step is left; undefined without one. */
   run(): Promise<void> | undefined {
-    this.#partition?.replica.requireReplicas(this.#requiredReplicas(this.#partition))
+    if (this.#partition !== null) this.#requireMajority(this.#partition)
     if (this.#working !== undefined || this.#isGone || this.#context.scope.isCancelled) return this.#working
     const facts = this.#facts()
     const step = nextStep(facts)
@@ -231,7 +233,21 @@ export class PartitionRunner {
   }
 
   #requiredReplicas({ topic, replica }: Partition): number {
-    return requiredReplicas(this.#context.image, topic, this.index, replica.membership.revision)
+    const { log, membership } = replica
+    const { revision } = membership
+    const required = requiredReplicas(this.#context.image, topic, this.index, revision)
+    if (revision <= historyOf(topic, this.index).revision || revision === this.#lostRevision) return required
+    return Math.max(required, requiredByLog(membershipsIn(log.controlEntriesBetween(0, log.endPosition))))
+  }
+
+  /** Tells the replica how many replicas an acknowledgement needs, and which new ones can make up that number. */
+  #requireMajority(partition: Partition): void {
+    const { topic, replica } = partition
+    const required = this.#requiredReplicas(partition)
+    replica.requireReplicas(required)
+    if (!replica.isReady) return
+    const copies = urgentCopies(historyOf(topic, this.index).members, replica.membership, required)
+    if (copies.length > 0 || replica.observers.length > 0) replica.observe(copies)
   }
 
   #noteStall(change: Partial<Stall>): void {
@@ -332,7 +348,7 @@ export class PartitionRunner {
     this.#partition = partition
     this.#isShortageReported = false
     const { replica } = partition
-    replica.requireReplicas(this.#requiredReplicas(partition))
+    this.#requireMajority(partition)
     const wasPlacedHere = topic.reassignments.get(this.index)?.from.includes(nodeId) === true
     this.#isReplacement = wasPlacedHere && incarnationOf(member) > replica.membership.revision
     // The listener runs after every commit, so it asks for the next step only when one of these values has changed.

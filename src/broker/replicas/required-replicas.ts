@@ -3,9 +3,10 @@
  * number comes from the placement, whose replication factor only an operator changes.
  * @see docs/internals/replicas.md
  */
-import { brokerOf } from '../../base/member.ts'
+import { brokerOf, incarnationOf, memberOn } from '../../base/member.ts'
 import { isLost } from '../../machines/cluster/placement.ts'
 import { type ClusterState, historyOf, type Topic } from '../../machines/cluster/state.ts'
+import type { Membership } from '../../raft/membership.ts'
 import { majority } from '../../raft/quorum.ts'
 
 /**
@@ -29,4 +30,29 @@ export function requiredReplicas(
   const requiredOf = (ids: readonly number[]): number =>
     Math.min(majority(ids.length), ids.filter(counts).length)
   return Math.max(1, Math.min(requiredOf(isApplied ? to : from), requiredOf(to)))
+}
+
+/**
+ * Returns the majority of a placement that this broker's image does not have yet. Its voters have entered the log
+ * together, and repairs remove voters without changing the revision.
+ * @param memberships those of the partition's log, in its order
+ */
+export function requiredByLog(memberships: readonly Membership[]): number {
+  const newest = memberships.at(-1)?.revision
+  return majority(memberships.find(({ revision }) => revision === newest)?.voters.length ?? 1)
+}
+
+/**
+ * Returns the new members that must receive the log at once, because acknowledgements may need them. A change of voters
+ * would reach only the target of a move, which may be down or waiting for its turn.
+ */
+export function urgentCopies(
+  members: readonly number[],
+  { voters, revision }: Membership,
+  required: number,
+): number[] {
+  if (majority(voters.length) >= required) return []
+  return members.filter(
+    (member) => incarnationOf(member) > revision && memberOn(voters, brokerOf(member)) === undefined,
+  )
 }

@@ -264,7 +264,7 @@ t.test('a returned replica of two does not continue alone, because the other one
     cluster.net.cut('n2', 'n1')
     const mountThird = await bootEmpty(cluster, [3], 4000)
     await cluster.withClient(
-      (client) => client.producer({ idempotent: false }).send({ topic: 'orders', value: 'b' }),
+      (client) => client.producer({ acks: 1 }).send({ topic: 'orders', value: 'b' }),
       [3],
     )
     mountThird()

@@ -1,6 +1,7 @@
 // @slow starts up to six brokers for each case
 /** Repairs take voters away, and an acknowledgement still needs a majority of the replication factor. */
 import t from 'tap'
+import { hostOf } from '../../support/machine.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 import { recover } from '../../tools/recovery/offline.ts'
 
@@ -29,13 +30,19 @@ async function createOrders(cluster: SimulatedCluster, configs = {}): Promise<st
   return directory
 }
 
-/** Starts a broker with an empty disk. It fails when it begins to copy the partition, so the repair stays unfinished. */
-async function interruptReplacement(cluster: SimulatedCluster, id: number): Promise<void> {
+const partitionCopy = /partitions\/.*\.\d+\//
+const metadataCopy = /\.log$/
+
+/** Starts a broker with an empty disk. It fails when it creates a file of `copy`, so the repair stays unfinished. */
+async function interruptReplacement(
+  cluster: SimulatedCluster,
+  id: number,
+  copy = partitionCopy,
+): Promise<void> {
   const machine = cluster.machine(id)
   await cluster.stop(id)
   machine.wipeDisk()
-  machine.onDisk = ({ kind, path }) =>
-    kind === 'create' && /partitions\/.*\.\d+\//.test(path) ? 'powerOff' : undefined
+  machine.onDisk = ({ kind, path }) => (kind === 'create' && copy.test(path) ? 'powerOff' : undefined)
   void machine.start()
   await cluster.until(() => !machine.isRunning)
   machine.onDisk = null
@@ -62,9 +69,10 @@ function outcomeOf(cluster: SimulatedCluster, value: string, write: Promise<unkn
   return Promise.race([write.then(() => holdersOf(cluster, value)), cluster.pass(3000).then(() => 'pending')])
 }
 
-function send(cluster: SimulatedCluster, value: string) {
-  return cluster.withClient((client) =>
-    outcomeOf(cluster, value, client.producer().send({ topic: 'orders', value })),
+function send(cluster: SimulatedCluster, value: string, through = cluster.ids) {
+  return cluster.withClient(
+    (client) => outcomeOf(cluster, value, client.producer().send({ topic: 'orders', value })),
+    through,
   )
 }
 
@@ -175,6 +183,38 @@ t.test('raising the factor does not block writes, and keeps its throttle', (t) =
   }),
 )
 
+t.test('a replica that is moving away is rebuilt if its successor is down', (t) =>
+  SimulatedCluster.run(withReplicas(3), async (cluster) => {
+    await createOrders(cluster)
+    await cluster.reassign('orders', [2, 3])
+    await cluster.stop(4)
+    await cluster.startReassignment('orders', [2, 4])
+    await cluster.stop(3)
+    cluster.machine(3).wipeDisk()
+    await cluster.start(3)
+    t.strictSame(await send(cluster, '<stalled>'), [2, 3])
+    await cluster.start(4)
+    await cluster.reassign('orders', [2, 4])
+    t.strictSame(await send(cluster, '<moved>'), [2, 4])
+  }),
+)
+
+t.test('a leader whose metadata has missed a raised factor takes it from its log', (t) =>
+  SimulatedCluster.run(withReplicas(5), async (cluster) => {
+    await createOrders(cluster)
+    await cluster.reassign('orders', [2, 3, 4])
+    for (const id of [3, 4]) cluster.net.cut(hostOf(1), hostOf(id))
+    await cluster.pass(15_000)
+    const raised = [{ topic: 'orders', partition: 0, replicas: [2, 3, 4, 5, 6] }]
+    await cluster.withClient((client) => client.admin().alterPartitionReassignments(raised), [1])
+    await cluster.pass(3000)
+    for (const id of [6, 5]) await interruptReplacement(cluster, id)
+    await cluster.stop(2)
+    await cluster.until(async () => ((await cluster.leaderNamedBy(4, 'orders')) ?? -1) > 2)
+    t.equal(await send(cluster, '<refused>', [4]), 'pending')
+  }),
+)
+
 t.test('a coordinator confirms no offset commit on one disk of three', (t) => {
   const offsets = { 'offsets.topic.num.partitions': 1 }
   return SimulatedCluster.run(withReplicas(3, offsets), async (cluster) => {
@@ -230,16 +270,7 @@ for (const [controllers, replaced] of [
     SimulatedCluster.run({ brokers: controllers, controllers }, async (cluster) => {
       await cluster.start()
       await cluster.createTopic('orders', 1)
-      for (const id of replaced) {
-        const machine = cluster.machine(id)
-        await cluster.stop(id)
-        machine.wipeDisk()
-        machine.onDisk = ({ path }) => (path.endsWith('.log') ? 'powerOff' : undefined)
-        void machine.start()
-        await cluster.until(() => !machine.isRunning)
-        machine.onDisk = null
-        machine.losePower()
-      }
+      for (const id of replaced) await interruptReplacement(cluster, id, metadataCopy)
       await cluster.untilControllers(1, 2, 3)
       await cluster.stop(3)
       await cluster.withClient(async (client) => {
@@ -255,3 +286,18 @@ for (const [controllers, replaced] of [
     }),
   )
 }
+
+t.test('older copies of controllers are rolled back to make up for an empty seat', (t) =>
+  SimulatedCluster.run({ brokers: 4, controllers: 4 }, async (cluster) => {
+    await cluster.start()
+    await interruptReplacement(cluster, 4, metadataCopy)
+    await cluster.stop()
+    const restores = [2, 3].map((id) => cluster.machine(id).copyDisk())
+    await cluster.start(1, 2, 3)
+    await cluster.pass(2000)
+    await cluster.stop()
+    for (const restore of restores) restore()
+    await cluster.start()
+    await t.resolves(cluster.untilControllers(1, 2, 3, 4))
+  }),
+)

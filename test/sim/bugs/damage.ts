@@ -26,7 +26,7 @@ export const damageBugs: readonly Bug[] = [
     caughtBy: /set aside while the majority needed it/,
     seed: 0,
     scenario: (plan) => withDamage(plan, { ...scrubbed, replicas: 3, interrupted: 'partition' }),
-    edits: [edit('broker/replicas/next-step', 'targetOf(placement).length <= 2', 'true')],
+    edits: [edit('broker/replicas/next-step', 'target.length <= 2', 'true')],
   },
   {
     name: 'a majority of the remaining voters acknowledges records during repairs',
@@ -40,6 +40,8 @@ export const damageBugs: readonly Bug[] = [
     caughtBy: onMinority,
     seed: 0,
     scenario: (plan) => withDamage(plan, { ...scrubbed, replicas: 4, interrupted: 'metadata' }),
-    edits: [edit('broker/controller/quorum-step', 'majority(voting.length + kept) < needed', 'false')],
+    edits: [
+      edit('broker/controller/quorum-step', 'needed = majorityToKeep(facts, target, voting)', 'needed = 1'),
+    ],
   },
 ]
