@@ -48,6 +48,12 @@ export class Healing {
     const { brokers, voters } = context.plan
     const { hosts } = this.#plan
     await phases.eventually('the balancer at rest', () => this.#notAtRest())
+    // After a recovery, the other controllers need a moment to get their votes back.
+    await phases.eventually('the controllers', async () =>
+      cluster.stateChecker.intactVotersOf(clusterLogName)?.length === voters.length
+        ? null
+        : 'one has no vote',
+    )
     const spared = voters.length === 1 ? hosts[0] : undefined
     const host = pick(
       hosts.filter((one) => one !== spared),
