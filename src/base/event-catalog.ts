@@ -92,7 +92,7 @@ export const eventCatalog = {
     'partition.replica.replaced': ['info', 'The leader has asked for a new replica in place of one that is lost or has left the voters.'],
     'replica.role': ['debug', 'The role, epoch or leader of a replica has changed.'],
     'replica.voters': ['info', 'The voters of a partition have changed.'],
-    'replica.majority.missing': ['warn', 'While lost replicas are rebuilt, less than a majority of the replication factor is in sync. The partition rejects `acks=all`, or its coordinator is unavailable.', 'Start its brokers and wait for the copy; see [writes during a repair](recovery.md#writes-during-a-repair).'],
+    'partition.majority.missing': ['warn', 'While lost replicas are rebuilt, less than a majority of the replication factor is in sync. The partition rejects `acks=all`, or its coordinator is unavailable.', 'Start its brokers and wait for the copy; see [writes during a repair](recovery.md#writes-during-a-repair).'],
     'replica.voter.estranged': ['warn, error', 'A voter has lost entries that it had reported as durable. It does not count towards a majority until it has caught up.', "Check that broker's disk, and whether it was started from [an older copy](../recovery.md#an-older-copy)."],
     'replica.follower.ahead': ['error', 'A follower claims committed entries that its leader lacks. It does not count towards a majority until it is rebuilt.', 'Upgrade its broker if that runs a release before 0.5; see [an older copy](../recovery.md#an-older-copy).'],
     'replica.leader.slow': ['warn', "The leader's disk is much slower than those of its followers, so leadership is transferred.", 'Check the disk.'],

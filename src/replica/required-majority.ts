@@ -48,19 +48,12 @@ export class RequiredMajority {
     return position < log.base.position ? 0 : Math.min(highWatermark, log.offsetAt(position))
   }
 
-  /** Updates `isMissing`, and reports a change. To be called in each turn, which a silent follower's heartbeats cause too. */
+  /** Updates `isMissing`. To be called in each turn, which a silent follower's heartbeats cause too. */
   check(nowMs: number): void {
     const context = this.#context
     const leader = this.exceedsQuorum && context.raft.isReady ? context.raft.leader : null
-    const inSync = leader?.inSyncReplicas(nowMs).length ?? this.#count
-    const isMissing = inSync < this.#count
-    if (isMissing === this.#isMissing) return
+    const isMissing = leader !== null && leader.inSyncReplicas(nowMs).length < this.#count
+    context.hasChanged ||= isMissing !== this.#isMissing
     this.#isMissing = isMissing
-    context.hasChanged = true
-    if (!isMissing) return
-    const message =
-      `acks=all needs ${this.#count} in-sync replicas and has ${inSync}, so it is rejected until a lost replica is rebuilt. ` +
-      'Start all brokers of the partition, or reassign it to fewer'
-    context.report('warn', 'replica.majority.missing', message)
   }
 }

@@ -250,6 +250,18 @@ export class PartitionRunner {
     if (copies.length > 0 || replica.observers.length > 0) replica.observe(copies)
   }
 
+  #reportMissingMajority(partition: Partition): void {
+    const message =
+      `${partition.name} needs ${this.#requiredReplicas(partition)} in-sync replicas, and rejects acks=all until it has them. ` +
+      'Its lost replicas are rebuilt without a throttle. If that does not finish, see "Writes during a repair" in docs/reference/recovery.md'
+    this.#context.onEvent({
+      level: 'warn',
+      event: 'partition.majority.missing',
+      message,
+      partition: partition.name,
+    })
+  }
+
   #noteStall(change: Partial<Stall>): void {
     this.#stall = { ...this.#stall, ...change }
   }
@@ -353,7 +365,10 @@ export class PartitionRunner {
     this.#isReplacement = wasPlacedHere && incarnationOf(member) > replica.membership.revision
     // The listener runs after every commit, so it asks for the next step only when one of these values has changed.
     let { membership, isMembershipCommitted, isNonElectable, isReady, role } = replica
+    let lackedReplicas = false
     replica.onChange(() => {
+      if (replica.lacksReplicas && !lackedReplicas) this.#reportMissingMajority(partition)
+      lackedReplicas = replica.lacksReplicas
       if (replica.fault !== null && !partition.isClosed) this.#failed(member, replica.fault)
       const isSameRole = role === replica.role && isReady === replica.isReady
       const isUnpublished = replica.isServing && partition.publishedEpoch !== replica.epoch

@@ -164,7 +164,7 @@ export class Completions {
       event: 'transaction.incomplete',
       message:
         `the transaction of '${transactionalId}' has ended, but ${partition}${others} cannot accept its marker: ` +
-        'read_committed consumers wait there, and the producer cannot continue; find out why the partition has no leader',
+        'read_committed consumers wait there, and the producer cannot continue; find out why the partition has no leader or too few in-sync replicas',
       transactionalId,
       partition,
     })

@@ -124,7 +124,10 @@ for (const { factor, replaced, stopped, returned, holders } of [
       await cluster.pass(1000)
       t.equal(await send(cluster, '<refused>'), 'pending')
       t.equal((await cluster.consume('orders')).length, 20, 'consumers are served, and nothing is appended')
-      t.match(cluster.eventsOf(2, 'replica.majority.missing').at(-1)?.message, `needs ${holders.length}`)
+      t.match(
+        cluster.eventsOf(2, 'partition.majority.missing').at(-1)?.message,
+        `orders-0 needs ${holders.length}`,
+      )
 
       await cluster.start(returned)
       await cluster.pass(1000)
