@@ -58,6 +58,11 @@ export class AcknowledgedDisks {
     }
   }
 
+  /** A backup is restored onto one broker, with a replication factor of 1. */
+  backupRestored(): void {
+    for (const name of this.#factors.keys()) this.#factors.set(name, { current: 1, lowest: 1, rank: 0 })
+  }
+
   proposed({ name }: Replica, batch: Buffer, { epoch, endOffset }: Proposed): void {
     const identity = batch.toString('latin1', 0, identityBytes)
     const holders = this.#holders.get(identity) ?? new Set()

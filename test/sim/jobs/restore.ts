@@ -63,6 +63,7 @@ export async function restoreQueue(
   recorder.trace(`restoring the ${plan.from}`)
   await putBack()
   cluster.stateChecker.isRolledBack = true
+  if (plan.from === 'backup') cluster.stateChecker.disks.backupRestored()
   queue.rollBack({ from: plan.from, earliestMs, latestMs })
   for (const machine of cluster.machines) void injector.bringUp(machine)
   await phases.allServe()
