@@ -58,7 +58,10 @@ export interface Replica {
   readonly followerSync: FollowerSync
   /** The end offset of what is committed. It goes back only after a loss that flush.messages above 1 allows. */
   readonly highWatermark: number
-  /** On the leader, the end offset of the committed records that the required replicas hold. See `requireReplicas`. */
+  /**
+   * On the leader, the records below this offset are durable on as many replicas as `requireReplicas` has set. During a
+   * repair it can lag the high watermark, which counts only the remaining voters.
+   */
   readonly replicatedEnd: number
   /** Whether this leader has fewer in-sync replicas than are required, so that `onCommitted` refuses instead of waiting. */
   readonly lacksReplicas: boolean

@@ -1,7 +1,7 @@
 /**
- * Holds a leader to a majority of the replication factor while repairs leave it with fewer voters than that factor. Raft
- * continues to commit with those voters, because only a working quorum can add the new ones. A new replica counts as
- * soon as it has the records, before it votes.
+ * Delays acknowledgements until a majority of the replication factor has the records, even when repairs have removed
+ * voters. Raft still commits with a majority of the remaining voters, because adding a voter needs a commit too. A new
+ * replica counts as soon as it has the records, before it becomes a voter.
  */
 import { majority } from '../raft/quorum.ts'
 import type { MemberContext } from './member-context.ts'
@@ -42,13 +42,16 @@ export class RequiredMajority {
   /** Returns the end offset of the committed records that enough replicas are known to hold. */
   endBelow(highWatermark: number): number {
     const { raft, log } = this.#context
-    // Until new voters are committed, the high watermark may be that of fewer.
+    // While a change of voters is uncommitted, the high watermark may stem from the previous, smaller quorum.
     if (this.#count === 1 || (!this.exceedsQuorum && raft.isMembershipCommitted)) return highWatermark
     const position = raft.leader?.durableOn(this.#count, raft.leader.replicas) ?? 0
     return position < log.base.position ? 0 : Math.min(highWatermark, log.offsetAt(position))
   }
 
-  /** Updates `isMissing`. To be called in each turn, which a silent follower's heartbeats cause too. */
+  /**
+   * Updates `isMissing` at the end of each event-loop turn. No timer is needed, because each heartbeat to an unresponsive
+   * follower causes a turn.
+   */
   check(nowMs: number): void {
     const context = this.#context
     const leader = this.exceedsQuorum && context.raft.isReady ? context.raft.leader : null

@@ -265,7 +265,10 @@ export class ClusterQuorum {
     this.wake()
   }
 
-  /** Whether an excluded broker has left the voters, or stays only as an empty seat. @throws Refused when it is needed */
+  /**
+   * Whether the quorum no longer needs a broker's vote: the broker has left the voters, or is one of the `emptySeats`.
+   * @throws Refused if the other voters have no majority without that broker
+   */
   #doesWithout(id: number): boolean {
     const { clusterLog, peers } = this.#options
     const { voters, areVotersFinal } = clusterLog.replica

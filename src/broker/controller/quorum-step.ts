@@ -110,8 +110,8 @@ function majorityToKeep(facts: QuorumFacts, target: readonly number[], voting: r
 }
 
 /**
- * Returns the outdated voters that stay in the membership although they cannot vote, so that a majority is still `needed`
- * disks. Three voters become two and five become four, but four stay four.
+ * Returns the empty seats: voters whose disk is being replaced, and whose removal would lower the majority below `needed`.
+ * They stay in the membership without voting. One of three or five voters can be removed, but one of four cannot.
  */
 function emptySeats(facts: QuorumFacts, voting: readonly number[], needed: number): number[] {
   return facts.voters

@@ -240,7 +240,7 @@ export class PartitionRunner {
     return Math.max(required, requiredByLog(membershipsIn(log.controlEntriesBetween(0, log.endPosition))))
   }
 
-  /** Tells the replica how many replicas an acknowledgement needs, and which new ones can make up that number. */
+  /** Sets how many replicas an acknowledgement needs. A leader with too few voters adds the new replicas as observers. */
   #requireMajority(partition: Partition): void {
     const { topic, replica } = partition
     const required = this.#requiredReplicas(partition)
@@ -533,7 +533,7 @@ export class PartitionRunner {
     const replica = this.#partition?.replica
     const to = replica?.inSync.find((id) => id !== nodeId && isAlive(id))
     if (replica === undefined || to === undefined) return
-    // A leader ignores a transfer while new voters catch up. Its successor continues their copies.
+    // Cancel a pending change of voters, during which Raft ignores a transfer. The next leader starts that change again.
     remote.cancel(replica)
     replica.transferLeadership(to)
     const endMs = clock.monotonic() + transferMs

@@ -44,7 +44,7 @@ export function requiredByLog(memberships: readonly Membership[]): number {
 
 /**
  * Returns the new members that must receive the log at once, because acknowledgements may need them. A change of voters
- * would reach only the target of a move, which may be down or waiting for its turn.
+ * replicates only to the target replicas of a reassignment. Those may be offline, or the reassignment may be queued.
  */
 export function urgentCopies(
   members: readonly number[],

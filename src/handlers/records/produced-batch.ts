@@ -230,8 +230,8 @@ export class ProducedBatch implements OrderedBatch {
   }
 
   /**
-   * Far ahead of the quorum even acks 0 and 1 wait for it, which limits what a failover can lose. A leader that lacks
-   * replicas would refuse that wait.
+   * Whether a batch with acks 0 or 1 must wait for its commit. It must when the leader has many uncommitted bytes, to
+   * limit what a failover can lose. A leader that lacks replicas is exempt, because `onCommitted` would fail the batch.
    */
   #mustSlowDown({ uncommittedBytes, replica }: Partition): boolean {
     const { uncommittedBytesMax } = this.#terms.context.broker.settings.knobs

@@ -193,7 +193,10 @@ export const peerCalls = {
         diskEpoch: int32,
         recoveries: int32,
         hasController: bool,
-        /** The end of its metadata log, and the voters and registrations in that log. An empty seat is voter -1. */
+        /**
+         * The end of its metadata log, and the voters and registrations in that log. A voter whose disk was replaced is
+         * listed as -1, because it counts towards the size of the quorum but cannot vote.
+         */
         lastEpoch: int32,
         endOffset: int64,
         voters: array(int32),

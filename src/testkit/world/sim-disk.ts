@@ -48,7 +48,7 @@ export interface SimDiskOptions {
   readonly clock?: Pick<Clock, 'now'>
   /** Whether `losePower` will be called, which costs a copy of every write. */
   readonly canLosePower?: boolean
-  /** Called for the bytes that become safe from a loss of power. It needs `canLosePower`. */
+  /** Receives each write when it becomes durable. The disk tracks durability only with `canLosePower`. */
   readonly onDurable?: WriteListener | undefined
   readonly capacityBytes?: number
   /** Called before every change and every read; what it returns happens instead of the operation. */
