@@ -87,7 +87,7 @@ export const featureLevels = {
 
 export type Feature = keyof typeof featureLevels
 
-export const newestLevel = 7
+export const newestLevel = 8
 
 /** The lowest level of a release that can be a peer of this one. Data directories of older releases still open. */
 export const oldestPeerLevel = 3
