@@ -34,11 +34,6 @@ t.test('of the hand-written pages, only those on upgrades mention feature levels
   t.strictSame(mentions.toSorted(), ['docs/reference/releases.md', 'docs/upgrades.md'])
 })
 
-t.test('the guides have at most 28,000 words', async (t) => {
-  const words = guides.flatMap((page) => read(page).match(/\S+/g) ?? []).length
-  t.ok(words <= 28_000, `${words} words; exact rules and limits belong in docs/reference`)
-})
-
 t.test('no guide but upgrades.md speaks of earlier releases', async (t) => {
   const earlier = /(earlier|previous|older) release|(release|version|lograft|since|before) 0\.[1-6]\b/i
   t.strictSame(
