@@ -84,6 +84,11 @@ export class FileHeld extends OutOfResources {
   }
 }
 
+/** A disk reports a sector that it cannot read as EIO. So do Btrfs and ZFS for a block that fails their checksum. */
+export function isBadSector(error: unknown): error is Faulted {
+  return error instanceof Faulted && (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EIO'
+}
+
 export function isDiskFull(error: unknown): boolean {
   return error instanceof OutOfResources && error.isDiskFull
 }

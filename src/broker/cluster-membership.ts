@@ -36,6 +36,7 @@ import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { Checkpointer } from './partitions/checkpointer.ts'
 import type { HostedPartitions } from './partitions/hosted-partitions.ts'
+import { ScrubFile } from './partitions/scrub-file.ts'
 import { Scrubber } from './partitions/scrubber.ts'
 import { UpgradeCheck } from './partitions/upgrade-check.ts'
 import { HostReadiness } from './readiness/host-readiness.ts'
@@ -174,7 +175,9 @@ export class ClusterMembership {
       world, files: options.files, space, settings, image, dataDirectory, clusterLog: replica.log, partitions, calls,
       onEvent,
     })
-    this.scrubber = new Scrubber({ clock, loopBudget, settings, partitions, clusterLog: replica })
+    this.scrubber = new Scrubber({
+      clock, loopBudget, settings, partitions, clusterLog: replica, file: new ScrubFile(world.disk, dataDirectory.path),
+    })
 
     this.peers = peers
     this.commands = commands

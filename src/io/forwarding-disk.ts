@@ -34,6 +34,9 @@ export class ForwardingDisk implements Disk {
   allocateAligned(bytes: number): Buffer | undefined {
     return this.#disk.allocateAligned?.(bytes)
   }
+  readDirect(path: string, into: Buffer, position: number): Promise<number | null> {
+    return this.#disk.readDirect?.(path, into, position) ?? Promise.resolve(null)
+  }
   syncFolder(path: string): Promise<void> {
     return this.#disk.syncFolder(path)
   }

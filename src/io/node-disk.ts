@@ -5,6 +5,7 @@ import { sizeOf } from '../base/bytes.ts'
 import { diskFault, Faulted, FileHeld } from '../base/errors.ts'
 import { alignedBuffer } from '../base/web-assembly.ts'
 import { closeDescriptor } from './close-descriptor.ts'
+import { readDirect } from './direct-read.ts'
 import { DirectWriter } from './direct-writer.ts'
 import { isForeignName } from './foreign-files.ts'
 import { lockFile } from './node-lock.ts'
@@ -132,6 +133,10 @@ export class NodeDisk implements Disk {
     } catch {
       return undefined // WebAssembly is turned off, or the address space is limited
     }
+  }
+
+  readDirect(path: string, into: Buffer, position: number): Promise<number | null> {
+    return readDirect(this, path, into, position)
   }
 
   syncFolder(path: string): Promise<void> {

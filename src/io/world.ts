@@ -115,6 +115,8 @@ export interface Disk {
   readonly isBusy: boolean
   /** Allocates memory that suits `File.writeThrough`. Absent or undefined where any memory does as well. */
   allocateAligned?(bytes: number): Buffer | undefined
+  /** As `File.readAsync`, but from the device and not the page cache. Resolves with null where that is impossible. */
+  readDirect?(path: string, into: Buffer, position: number): Promise<number | null>
   /** Makes the entries of a directory durable: created, renamed and removed names. */
   syncFolder(path: string): Promise<void>
   freeBytes(path: string): number

@@ -185,19 +185,22 @@ export interface LogView {
   compactionRange(limits: CompactionLimits): { readonly from: number; readonly end: number }
 }
 
+export interface ScrubStep {
+  /** Where the next step begins; Infinity if the files have no more batches. */
+  readonly nextOffset: number
+  /** About how many bytes were read. */
+  readonly bytes: number
+  /** Why the batches before `nextOffset` cannot be read. */
+  readonly fault?: Faulted
+}
+
 /** Maintenance that each replica performs on its own log. It never changes the offset or Raft index of an entry. */
 export interface LogMaintenance {
   readonly producers: ProducerStates
   /** Called whenever a read fails because of a corrupt batch, whoever the reader is. */
   onCorruption: (fault: Faulted) => void
-  /**
-   * Checks about `bytesMax` more bytes for corruption, among the batches that were written before the log was opened,
-   * or before `restartScrub`, and have not been verified since. Returns the number of bytes checked; 0 when none are left.
-   * @throws Faulted when a batch is damaged or unreadable; the next call continues with the next segment
-   */
-  scrub(bytesMax: number): Promise<number>
-  /** Begins another pass of `scrub` over the whole log. */
-  restartScrub(): void
+  /** Verifies about `bytesMax` bytes of batches from `offset` on, as the device has them. */
+  scrub(offset: number, bytesMax: number): Promise<ScrubStep>
   /**
    * Removes the records that a later record with the same key supersedes (`cleanup.policy=compact`). Offsets and
    * positions stay as they are, because empty batches take the place of what is removed. Reads and appends continue

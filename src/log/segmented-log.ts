@@ -21,6 +21,7 @@ import { createLogParts, type LogParts } from './log-parts.ts'
 import { LogWriter } from './log-writer.ts'
 import { LogReader } from './read/log-reader.ts'
 import { PageCache } from './read/page-cache.ts'
+import { scrubBatches } from './read/scrub.ts'
 import { type Recovered, recover } from './recovery/recovery.ts'
 import type { IndexCache } from './segment/index-cache.ts'
 import type { Segment } from './segment/segment.ts'
@@ -382,12 +383,8 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     return offset < this.cleanOffset ? null : this.#reader.fileRecords(offset, limits)
   }
 
-  restartScrub(): void {
-    this.#reader.restartScrub()
-  }
-
-  scrub(bytesMax: number): Promise<number> {
-    return this.#reader.scrub(bytesMax)
+  scrub(offset: number, bytesMax: number): Promise<face.ScrubStep> {
+    return scrubBatches(this, this.#parts, offset, bytesMax)
   }
 
   bytesBetween(offset: number, boundOffset: number): number {

@@ -198,3 +198,15 @@ export function recordsOf(bytes: Buffer): ReadBack[] {
 export function segmentPath(baseOffset: number, suffix = '.log'): string {
   return `${directory}/${String(baseOffset).padStart(20, '0')}${suffix}`
 }
+
+/** Scrubs the whole log, and returns the bytes read. @throws Faulted at the first damage */
+export async function scrubAll(log: Log): Promise<number> {
+  let total = 0
+  for (let offset = 0; offset < log.end; ) {
+    const { nextOffset, bytes, fault } = await log.scrub(offset, 400)
+    if (fault !== undefined) throw fault
+    offset = nextOffset
+    total += bytes
+  }
+  return total
+}

@@ -23,6 +23,7 @@ import type {
   PinnedExtent,
   ReadBatches,
   RecordPlace,
+  ScrubStep,
 } from '../../log/log.ts'
 import type { RemoteBatches, RemoteLog, RemoteLogs } from '../../log/remote-log.ts'
 import { logStartOf, uploadedEnd } from '../../log/state/manifest.ts'
@@ -505,8 +506,10 @@ export class Partition {
   }
 
   /** See `LogMaintenance.scrub`. */
-  async scrub(bytesMax: number): Promise<number> {
-    return await this.#reportingFaults(this.replica.maintenance.scrub(bytesMax))
+  async scrub(offset: number, bytesMax: number): Promise<ScrubStep> {
+    const step = await this.replica.maintenance.scrub(offset, bytesMax)
+    if (step.fault !== undefined) this.#readFailed(step.fault)
+    return step
   }
 
   /** The first readable record whose timestamp is `timestamp` or later. */

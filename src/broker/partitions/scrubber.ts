@@ -1,15 +1,17 @@
 /**
  * Reads all logs of the broker in repeated passes, a little at a time, so that damage is found while other replicas can
- * still repair it. The first pass covers only what an earlier process wrote.
+ * still repair it. A pass takes the logs in the order of their names, and continues after a restart.
  */
-import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
+import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { Clock } from '../../io/world.ts'
+import { logNameOf } from '../../log/files/names.ts'
 import type { LogMaintenance } from '../../log/log.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
+import type { ScrubFile, ScrubRange } from './scrub-file.ts'
 
 export interface ScrubberOptions {
   readonly clock: Clock
@@ -17,25 +19,39 @@ export interface ScrubberOptions {
   readonly settings: Settings
   readonly partitions: Pick<HostedPartitions, 'all'>
   readonly clusterLog: Replica
+  readonly file: Pick<ScrubFile, 'load' | 'store' | 'remove'>
+}
+
+/** A partition, or the metadata log. */
+interface ScrubbedLog extends Pick<LogMaintenance, 'scrub'> {
+  readonly replica: Replica
+  readonly isClosed: boolean
 }
 
 const stepBytes = 256 * 1024
 /** How often the scrubber checks whether a pass is due. */
 const pollMs = 10_000
+/** How often the progress is stored, and so how much of a pass a killed broker repeats. */
+const storeMs = 1000
 
 export class Scrubber extends BackgroundLoop {
   readonly #options: ScrubberOptions
   /** When the last complete pass began, by both clocks; null before the first. */
   #began: { readonly wallMs: number; readonly monotonicMs: number } | null = null
   #completedMs: number
+  #storedMs = 0
+  /** See `ScrubProgress.remaining`. */
+  #remaining: ScrubRange | null
 
   constructor(options: ScrubberOptions) {
     super(options.clock)
     this.#options = options
-    this.#completedMs = options.clock.monotonic()
+    const progress = options.file.load()
+    this.#remaining = progress?.remaining ?? null
+    this.#completedMs = options.clock.monotonic() - (progress?.ageMs ?? 0)
   }
 
-  /** The time since the end of the last complete pass, or since the start. */
+  /** How long the broker has run without completing a pass. A restart during a pass does not reset it. */
   get ageMs(): number {
     return this.#options.clock.monotonic() - this.#completedMs
   }
@@ -62,24 +78,39 @@ export class Scrubber extends BackgroundLoop {
   }
 
   async #runPass(): Promise<void> {
-    const { clock, loopBudget, partitions } = this.#options
-    const began = { wallMs: clock.now(), monotonicMs: clock.monotonic() }
-    const isRepeat = this.#began !== null
-    // The first pass leaves out the metadata log, which the start has just read.
-    if (isRepeat) await this.#scrubClusterLog()
-    for (const partition of partitions.all()) {
+    const { clock, loopBudget, file } = this.#options
+    // A resumed pass has no beginning in this process, so a whole pass follows it at once.
+    const began = this.#remaining === null ? { wallMs: clock.now(), monotonicMs: clock.monotonic() } : null
+    this.#storedMs = clock.monotonic()
+    if (this.#began !== null) this.#checkImage()
+    for (const [name, log] of await this.#logsFrom(this.#remaining?.log ?? '')) {
       await loopBudget.yieldIfSpent()
-      if (isRepeat) partition.replica.maintenance.restartScrub()
-      await this.#scrub(partition, () => !partition.isClosed && partition.replica.fault === null)
+      // The end is fixed now, because producers may write faster than the scrubber reads.
+      const whole = { log: name, offset: 0, endOffset: log.replica.log.end }
+      await this.#scrub(log, this.#remaining?.log === name ? this.#remaining : whole)
       if (!this.#isEnabled) return
     }
+    this.#remaining = null
     this.#began = began
     this.#completedMs = clock.monotonic()
+    file.remove()
   }
 
-  async #scrubClusterLog(): Promise<void> {
-    const { clusterLog } = this.#options
-    const { maintenance, log } = clusterLog
+  /** The open logs whose name is `first` or follows it, in order. */
+  async #logsFrom(first: string): Promise<[string, ScrubbedLog][]> {
+    const { loopBudget, partitions, clusterLog } = this.#options
+    const scrub = (offset: number, bytesMax: number) => clusterLog.maintenance.scrub(offset, bytesMax)
+    const logs = new Map<string, ScrubbedLog>()
+    logs.set(logNameOf(clusterLog.log.directory), { replica: clusterLog, isClosed: false, scrub })
+    for (const partition of partitions.all()) {
+      await loopBudget.yieldIfSpent()
+      logs.set(logNameOf(partition.replica.log.directory), partition)
+    }
+    return [...logs].filter(([name]) => name >= first).sort(([a], [b]) => (a < b ? -1 : 1))
+  }
+
+  #checkImage(): void {
+    const { maintenance, log } = this.#options.clusterLog
     try {
       if (maintenance.images.newestId() !== null && maintenance.images.peek() === null)
         maintenance.onCorruption(new Faulted('bytes', `the image in ${log.directory} fails its checksum`))
@@ -87,23 +118,32 @@ export class Scrubber extends BackgroundLoop {
       if (!(error instanceof Faulted)) throw error
       if (!(error instanceof OutOfResources)) maintenance.onCorruption(error)
     }
-    maintenance.restartScrub()
-    await this.#scrub(maintenance, () => clusterLog.fault === null)
   }
 
-  async #scrub(log: Pick<LogMaintenance, 'scrub'>, isOpen: () => boolean): Promise<void> {
-    while (this.#isEnabled && isOpen()) {
-      const bytesPerSecond = this.#bytesPerSecond
-      let bytes = stepBytes
-      try {
-        bytes = await log.scrub(stepBytes)
-      } catch (error) {
-        // `Refused` means that the log was closed. A fault is reported by the log's owner, and ends only one segment.
-        if (error instanceof Refused) return
-        if (!(error instanceof Faulted)) throw error
-      }
-      if (bytes === 0) return
-      await this.scope.sleep((bytes * 1000) / bytesPerSecond)
+  async #scrub(log: ScrubbedLog, range: ScrubRange): Promise<void> {
+    this.#remaining = range
+    for (let { offset } = range; offset < range.endOffset && this.#mayRead(log); ) {
+      // The log's owner reports a fault.
+      const { nextOffset, bytes } = await log.scrub(offset, stepBytes)
+      offset = Math.min(nextOffset, range.endOffset)
+      this.#remaining = { ...range, offset }
+      await this.#pauseAfter(bytes)
     }
+  }
+
+  #mayRead({ isClosed, replica }: ScrubbedLog): boolean {
+    return this.#isEnabled && !isClosed && replica.fault === null
+  }
+
+  /** Keeps the rate, and stores the progress if that is due. */
+  async #pauseAfter(bytes: number): Promise<void> {
+    if (bytes === 0 || !this.#isEnabled) return
+    const { clock, file } = this.#options
+    const pauseMs = (bytes * 1000) / this.#bytesPerSecond
+    if (clock.monotonic() + pauseMs - this.#storedMs >= storeMs) {
+      this.#storedMs = clock.monotonic()
+      file.store({ remaining: this.#remaining, ageMs: Math.round(this.ageMs) })
+    }
+    await this.scope.sleep(pauseMs)
   }
 }

@@ -3,7 +3,7 @@
  * the rest in the thread pool.
  */
 
-import { release, releaseAll } from '../../base/buffer-pool.ts'
+import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type {
   ExtentLimits,
@@ -33,10 +33,6 @@ export class LogReader {
   readonly #context: LogContext
   readonly #segmentReader: SegmentReader
   readonly cachedTail: CachedTail
-  /** The offset below which the current pass of `scrub` checks nothing. */
-  #scrubFrom = 0
-  /** The segments that the pass distrusts when it reaches them. Until then they can be sent unread. */
-  #awaitingScrub: WeakSet<Segment> | null = null
 
   constructor(log: ReadableLog, context: LogContext) {
     this.#log = log
@@ -146,34 +142,6 @@ export class LogReader {
     )
     if (from.offset !== offset || to.position <= from.position || !segment.isSendable(from, to)) return null
     return new SegmentRecords(segment, from, to, this.#segmentReader, this.#context)
-  }
-
-  /** See Log.restartScrub. */
-  restartScrub(): void {
-    this.#scrubFrom = this.#log.start
-    this.#awaitingScrub = new WeakSet(this.#log.segments.list)
-  }
-
-  /** See Log.scrub. */
-  async scrub(bytesMax: number): Promise<number> {
-    for (const segment of this.#log.segments.list) {
-      if (this.#awaitingScrub?.delete(segment) === true) segment.distrust()
-      const offset = segment.firstUntrustedOffset(this.#scrubFrom)
-      if (offset === null) continue
-      try {
-        const limits = { boundOffset: this.#log.readableEnd, maxBytes: bytesMax, minOne: true }
-        const { bytes } = await this.#segmentReader.read(segment, offset, limits)
-        if (bytes.length === 0) continue
-        release(bytes)
-        return bytes.length
-      } catch (error) {
-        // The segment was truncated or deleted meanwhile. Return 1, as 0 would mean that everything is verified.
-        if (error instanceof StaleRead || segment.isRemoved) return 1
-        this.#scrubFrom = segment.endOffset
-        throw error
-      }
-    }
-    return 0
   }
 
   /** See Log.bytesBetween. */

@@ -5,7 +5,7 @@
  */
 
 import { release } from '../../base/buffer-pool.ts'
-import { Faulted } from '../../base/errors.ts'
+import { Faulted, isBadSector } from '../../base/errors.ts'
 import { batchHeaderSize } from '../../records/batch.ts'
 import type { FetchLimits } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
@@ -249,9 +249,4 @@ function sliceAt(
   }
   if (batchSize > cursor.bytesLeft) return null
   return cursor.slice(Math.max(batchSize, bytesMax), Math.min(boundOffset, segment.endOffset), enoughBytes)
-}
-
-/** A disk reports a sector that it cannot read as EIO. So do Btrfs and ZFS for a block that fails their checksum. */
-function isBadSector(error: unknown): error is Faulted {
-  return error instanceof Faulted && (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EIO'
 }

@@ -353,7 +353,7 @@ export class Segment implements SegmentSummary {
     if (!isTrusted) this.#verified.add(from, nextOffset)
   }
 
-  /** Makes every reader, and the scrubber, verify the present batches from `offset` on once more. */
+  /** Makes every reader verify the present batches from `offset` on once more. */
   distrust(offset = this.baseOffset): void {
     this.#verifiedRanges?.truncate(offset)
     this.#trustedFrom = this.endOffset
@@ -380,12 +380,6 @@ export class Segment implements SegmentSummary {
     const { position } = this.locate(this.endOffset - 1)
     this.read(headersBuffer.subarray(0, batch.batchHeaderSize), position)
     return batch.crc(headersBuffer, 0)
-  }
-
-  /** The first offset at or above `from` that is not trusted; null if there is none. */
-  firstUntrustedOffset(from: number): number | null {
-    const offset = this.#verified.gapFrom(Math.max(from, this.baseOffset))
-    return offset < Math.min(this.#trustedFrom, this.endOffset) ? offset : null
   }
 
   /** Drops the batches from `place` on. The caller truncates the file. */

@@ -39,7 +39,7 @@ class Work {
 
 t.test('retention and scrubbing keep turns of the event loop short', async (t) => {
   const replica = Object.assign(new FakeReplica(), { isReady: false })
-  const partition = { topic: { name: 'orders' }, replica, scrub: async () => 0 } as unknown as Partition
+  const partition = { topic: { name: 'orders' }, replica } as unknown as Partition
   const agreedClock = { rangeOf: () => ({ earliestMs: 0, latestMs: 0 }), reportJump() {}, onChanged() {} }
   for (const sweep of ['scrubber', 'retention']) {
     const work = new Work()
@@ -54,7 +54,11 @@ t.test('retention and scrubbing keep turns of the event loop short', async (t) =
     const options = { clock, loopBudget, settings: new Settings(), partitions, onEvent: () => {} }
     const sweeper =
       sweep === 'scrubber'
-        ? new Scrubber({ ...options, clusterLog: replica })
+        ? new Scrubber({
+            ...options,
+            clusterLog: replica,
+            file: { load: () => null, store() {}, remove() {} },
+          })
         : new Retention({
             image: emptyClusterState(),
             ...options,

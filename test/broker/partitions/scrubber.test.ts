@@ -141,3 +141,23 @@ t.test('without the scrubber, a share fetch starts the repair, and no job uses u
     },
   ),
 )
+
+t.test('a pass that takes longer than the broker runs reaches the end of a log', (t) =>
+  SimulatedCluster.run(
+    { brokers: 1, settings: { 'lograft.scrub.bytes.per.second': 4096 } },
+    async (cluster) => {
+      await cluster.start()
+      const directory = await cluster.createTopic(topic, 1, { 'segment.bytes': '8192' })
+      await cluster.produce(topic, values('v'.repeat(5000), 30))
+      await cluster.stop(1)
+      flip(cluster, 1, directory, '25.log')
+      let starts = 0
+      for (; starts < 30 && cluster.eventsOf(1, 'partition.read.failed').length === 0; starts++) {
+        await cluster.start()
+        await cluster.pass(10_000)
+        cluster.machine(1).kill()
+      }
+      t.ok(starts > 2 && starts < 30, `found after ${starts} starts`)
+    },
+  ),
+)

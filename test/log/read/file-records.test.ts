@@ -38,6 +38,5 @@ t.test('a segment with an empty batch is not offered', async (t) => {
   await log.close()
   const recovered = await bench.open()
   await readAll(recovered)
-  t.equal(await recovered.scrub(10_000), 0, 'everything is verified')
   t.notOk(offers(recovered, 0, 5), 'recovered')
 })

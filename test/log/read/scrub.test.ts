@@ -4,10 +4,9 @@
 import t from 'tap'
 import { Faulted } from '../../../src/base/errors.ts'
 import { isSkipped } from '../../../src/broker/partitions/consumer-read.ts'
-import type { Log } from '../../../src/log/log.ts'
 import { Segment } from '../../../src/log/segment/segment.ts'
 import { areBatchesInPlace } from '../../../src/replica/log-entries.ts'
-import { append, Bench, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
+import { append, Bench, flush, readAll, scrubAll, segmentPath, startEpoch } from '../fixture.ts'
 
 /** A log of several segments, closed in good order: its next start looks at little. */
 async function closed(): Promise<Bench> {
@@ -19,15 +18,6 @@ async function closed(): Promise<Bench> {
   await log.close()
   bench.disk.syncAll()
   return bench
-}
-
-async function scrubAll(log: Log): Promise<number> {
-  let bytes = 0
-  for (;;) {
-    const step = await log.scrub(400)
-    if (step === 0) return bytes
-    bytes += step
-  }
 }
 
 const isDamage = (error: unknown): boolean => error instanceof Faulted && error.source === 'bytes'
@@ -58,30 +48,15 @@ t.test('each bit of a batch in an old segment', async (t) => {
   t.equal(found, tried, 'all of them, those of offset and epoch too')
 })
 
-t.test('what nobody reads is found by scrubbing; what is sound is looked at once', async (t) => {
-  const bench = await closed()
-  const log = await bench.open()
-  const size = log.sizeBytes
-  t.ok((await readAll(log, 70)).length > 0, 'somebody reads the end of it')
-  const scrubbed = await scrubAll(log)
-  t.ok(scrubbed > size / 2 && scrubbed < size, `${scrubbed} of ${size} bytes were left`)
-  t.equal(await log.scrub(400), 0)
-  for (let i = 0; i < 20; i++) append(log, { count: 2 })
-  await flush(log)
-  t.equal(await log.scrub(400), 0, 'what this process wrote was checked when it came')
-  t.equal((await readAll(log)).length, log.end)
-  await log.close()
-})
-
 t.test('a log that is cut and written again while it is scrubbed', async (t) => {
   const bench = await closed()
   const log = await bench.open()
-  const bytes = await log.scrub(400)
-  t.ok(bytes > 0)
+  const step = log.scrub(52, 400)
   log.truncate(log.positionOf(50))
   startEpoch(log)
   for (let i = 0; i < 30; i++) append(log, { count: 2 })
   await flush(log)
+  t.equal((await step).fault, undefined)
   await scrubAll(log)
   t.equal((await readAll(log)).length, log.end)
   await log.close()
@@ -100,7 +75,7 @@ async function running() {
     bench.disk.damage(segmentPath(baseOffset), (bytes) => bytes.fill(bytes.readUInt8(at) ^ 1, at, at + 1))
   const read = async (offset: number, isRelayed = false) =>
     await log.read(offset, { boundOffset: log.end, maxBytes: 1, minOne: true, isRelayed })
-  return { log, reports, flip, read }
+  return { bench, log, reports, flip, read }
 }
 
 const damage = /fails its checksum/
@@ -112,13 +87,11 @@ t.test('each byte of a batch that this process has written, by a read and by a l
     for (const find of [() => read(2), () => scrubAll(log)]) {
       await readAll(log)
       flip(at)
-      log.restartScrub()
       if (!isDamage(await find().catch((error: unknown) => error))) missed.push(at)
       flip(at)
     }
   }
   t.strictSame(missed, [])
-  log.restartScrub()
   t.equal(await scrubAll(log), log.sizeBytes, 'a pass reads an intact log exactly once')
   await log.close()
 })
@@ -134,13 +107,36 @@ t.test('a relayed read is not verified until the damage is known', async (t) => 
   await log.close()
 })
 
-t.test('a pass continues after a damaged segment', async (t) => {
+t.test('a pass continues after damage, also within a segment', async (t) => {
   const { log, flip } = await running()
-  const damaged = log.closedSegments.slice(0, 2)
-  for (const { baseOffset } of damaged) flip(100, baseOffset)
-  log.restartScrub()
-  for (const { baseOffset } of damaged) await t.rejects(scrubAll(log), { message: segmentPath(baseOffset) })
-  t.ok((await scrubAll(log)) > 0)
+  const [first, second] = log.closedSegments
+  flip(100)
+  flip((first?.bytes ?? 0) - 10)
+  flip(100, second?.baseOffset)
+  const damaged: number[] = []
+  for (let offset = 0; offset < log.end; ) {
+    const { nextOffset, fault } = await log.scrub(offset, 400)
+    if (fault !== undefined) damaged.push(offset)
+    offset = nextOffset
+  }
+  t.strictSame(damaged, [0, (first?.endOffset ?? 0) - 2, second?.baseOffset])
+  await log.close()
+})
+
+t.test('a batch that is intact only in the page cache is written again', async (t) => {
+  const { bench, log, reports } = await running()
+  const path = segmentPath(0)
+  const intact = Buffer.from(bench.disk.bytesOf(path))
+  const device = Buffer.from(intact).fill(0xff, 300, 301)
+  bench.mount.readDirect = async (read, into, position) =>
+    read === path ? device.copy(into, 0, position) : null
+  const { file } = log.closedSegments[0] as Segment
+  file.write = (buffers, position) => void Buffer.concat(buffers).copy(device, position)
+  await scrubAll(log)
+  await scrubAll(log)
+  t.ok(device.equals(intact))
+  t.match(bench.events, [{ event: 'log.file.rewritten', file: path }])
+  t.strictSame(reports, [])
   await log.close()
 })
 

@@ -7,7 +7,17 @@ import type { Log } from '../../../src/log/log.ts'
 import { encodeSnapshot } from '../../../src/log/state/producer-snapshots.ts'
 import type { DiskOperation } from '../../../src/testkit/world/sim-disk.ts'
 import { KeyedLog } from '../compaction/keyed-log.ts'
-import { append, Bench, batchAt, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
+import {
+  append,
+  Bench,
+  batchAt,
+  directory,
+  flush,
+  readAll,
+  scrubAll,
+  segmentPath,
+  startEpoch,
+} from '../fixture.ts'
 
 const recoveryPointBytes = 16_384
 const settings = { segmentBytesMax: 1 << 30, preallocatedBytesMax: 0, recoveryPointBytes }
@@ -116,7 +126,7 @@ t.test('a corrupt batch that recovery has skipped is not served, and the scrubbe
   t.equal(log.fileRecords(0, { boundOffset: log.end, maxBytes: 1 << 20 }), null)
   await t.rejects(readAll(log, 600), corrupt)
   await t.rejects(async () => {
-    while ((await log.scrub(65_536)) > 0);
+    await scrubAll(log)
   }, corrupt)
 })
 

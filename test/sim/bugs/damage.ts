@@ -12,7 +12,7 @@ export const damageBugs: readonly Bug[] = [
     caughtBy: unrepaired,
     seed: 0,
     scenario: (plan) => withDamage(plan, { foundBy: 'scrubber', part: 'records', replicas: 3 }),
-    edits: [edit('log/read/log-reader', 'segment.distrust();', ';')],
+    edits: [edit('log/read/scrub', 'this.#log.controlEntries);', 'this.#log.controlEntries, true);')],
   },
   {
     name: 'a leader trusts the batches that a follower has dropped',

@@ -126,7 +126,7 @@ export const storageMetrics: Metrics = [
   gauge(
     'lograft_scrub_age_seconds',
     [],
-    'Time since the scrubber last completed a pass over all logs, or since the start if it has completed none.',
+    'How long the broker has run since the scrubber last completed a pass over all logs. Only a restart between two passes resets it.',
     ({ status }) => status.scrubAgeMs() / 1000,
   ),
   gauge(
