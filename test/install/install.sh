@@ -193,8 +193,8 @@ install_conda() {
   mark_current "$1" "$1.txt"
 }
 
-install_previous() { build_releases $(tail -n 2 releases.txt); }
-install_releases() { build_releases $(cat releases.txt); }
+install_previous() { build_releases $(tail -n 2 releases.txt | cut -d ' ' -f 1); }
+install_releases() { build_releases $(cut -d ' ' -f 1 releases.txt); }
 
 build_releases() {
   local commit folder

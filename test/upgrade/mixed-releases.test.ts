@@ -2,6 +2,7 @@
 // @release
 import { rmSync } from 'node:fs'
 import t from 'tap'
+import { featureLevels } from '../../src/machines/cluster/features.ts'
 import type { BrokerProcess } from '../support/broker-process.ts'
 import { until } from '../support/until.ts'
 import { builds, missingBuilds, missingReleases, peerReleases, ReleaseCluster } from './release-cluster.ts'
@@ -119,29 +120,27 @@ t.test(
   },
 )
 
-for (const [controllers, replacement] of [
-  ['level4', 'current'],
-  ['current', 'level4'],
-  ['level5', 'current'],
-  ['current', 'level5'],
-  ['level6', 'current'],
-  ['current', 'level6'],
-  ['previous', 'current'],
-  ['current', 'previous'],
-] as const) {
-  const earlier = builds[controllers === 'current' ? replacement : controllers]
+const current = { name: 'this build', build: builds.current }
+const replacements = peerReleases
+  .filter(({ level }) => level >= featureLevels.incarnations)
+  .flatMap((release) => [
+    { earlier: release.build, controllers: release, replacement: current },
+    { earlier: release.build, controllers: current, replacement: release },
+  ])
+
+for (const { earlier, controllers, replacement } of replacements) {
   t.test(
-    `controllers of the ${controllers} build admit a new disk of the ${replacement} build`,
+    `controllers of ${controllers.name} admit a new disk of ${replacement.name}`,
     { skip: missingBuilds(earlier) },
     async (t) => {
       const cluster = await new ReleaseCluster(earlier).launch(t)
       const [lost, ...others] = cluster.nodes as [BrokerProcess, ...BrokerProcess[]]
       await cluster.client.admin().createTopics([{ name: 'orders', partitions: 1, replicationFactor: 3 }])
       await cluster.client.producer().send({ topic: 'orders', value: 'kept' })
-      for (const node of others) await cluster.restart(node, builds[controllers])
+      for (const node of others) await cluster.restart(node, controllers.build)
       await lost.kill()
       rmSync(lost.dataDir, { recursive: true })
-      await cluster.restart(lost, builds[replacement])
+      await cluster.restart(lost, replacement.build)
       t.match(await cluster.readFrom(lost, 'orders', 0), [{ value: 'kept' }])
 
       for (const node of cluster.nodes) await cluster.restart(node, earlier)

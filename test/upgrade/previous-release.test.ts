@@ -1,13 +1,13 @@
 // @needs previous
 import t from 'tap'
-import { builds, missingBuilds, ReleaseCluster } from './release-cluster.ts'
+import { builds, missingBuilds, peerReleases, ReleaseCluster } from './release-cluster.ts'
 
-const skip = missingBuilds(builds.previous, builds.level6)
 const values = Array.from({ length: 50 }, (_, n) => `${n}`)
 
-for (const name of ['previous', 'level6'] as const)
+for (const { name, build } of peerReleases.slice(-2)) {
+  const skip = missingBuilds(build)
   t.test(`${name}: every replica opens whole, after a clean stop or a kill`, { skip }, async (t) => {
-    const cluster = await new ReleaseCluster(builds[name]).launch(t)
+    const cluster = await new ReleaseCluster(build).launch(t)
     const { nodes, client } = cluster
     const admin = client.admin()
     await admin.createTopics([{ name: 'orders', replicationFactor: 3, configs: { 'segment.bytes': '1024' } }])
@@ -35,3 +35,4 @@ for (const name of ['previous', 'level6'] as const)
     }
     t.strictSame(cluster.errors, [])
   })
+}

@@ -3,34 +3,29 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { Client, KafkaError } from '../../client/client.ts'
-import { notInstalled, toolsDirectory } from '../install/cache.ts'
+import { oldestPeerLevel } from '../../src/machines/cluster/features.ts'
+import { notInstalled } from '../install/cache.ts'
 import type { BrokerProcess, Settings } from '../support/broker-process.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
 import { executable } from '../support/processes.ts'
 import { until } from '../support/until.ts'
-import { previousRelease } from './releases.ts'
+import { previousRelease, release, releases } from './releases.ts'
 
-const releaseDirectory = (commit: string): string => join(toolsDirectory, 'releases', commit)
-const executableOf = (commit: string) => join(releaseDirectory(commit), 'build/bundle/cli/lograft.js')
+const executableOf = (commit: string) => join(release(commit).directory, 'build/bundle/cli/lograft.js')
 
 export const builds = {
   level1: executableOf('718c09a'),
   level2: executableOf('68264e8'),
   level3: executableOf('82d36b2c'),
-  level4: executableOf('d83ce4ba'),
   level5: executableOf('78c858d2'),
   level6: executableOf('e2ad8d97'),
   previous: executableOf(previousRelease.commit),
   current: executable,
 }
 /** The releases that can share a cluster with this build. */
-export const peerReleases = [
-  { name: '82d36b2c', build: builds.level3, level: 3 },
-  { name: 'd83ce4ba', build: builds.level4, level: 4 },
-  { name: '78c858d2', build: builds.level5, level: 5 },
-  { name: 'e2ad8d97', build: builds.level6, level: 6 },
-  { name: previousRelease.commit, build: builds.previous, level: 6 },
-]
+export const peerReleases = releases
+  .filter(({ level }) => level >= oldestPeerLevel)
+  .map(({ commit, level }) => ({ name: commit, build: executableOf(commit), level }))
 export const missingBuilds = (...needed: string[]): string | false =>
   !needed.every(existsSync) && notInstalled('the earlier releases')
 export const missingReleases = missingBuilds(...Object.values(builds))

@@ -1,4 +1,4 @@
-// @needs debian previous root
+// @needs debian releases root
 // @slow mounts file systems, and takes several minutes
 // @release
 /** Runs each remedy in the table under "A full disk" in docs/operations.md, on real file systems. */
