@@ -1,9 +1,9 @@
 // @needs debian smoke releases
-// @slow runs its manual as processes
+// @slow runs their manuals as processes
 // @release
 import t from 'tap'
-import { earlierRelease } from '../releases.ts'
+import { earlierRelease, releaseBeforePrevious } from '../releases.ts'
 import { runManual } from './run-manual.ts'
 
-t.setTimeout(900_000)
-runManual(t, earlierRelease)
+t.setTimeout(1_800_000)
+for (const release of [releaseBeforePrevious, earlierRelease]) runManual(t, release)

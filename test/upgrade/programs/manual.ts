@@ -1,5 +1,5 @@
 /** The pages for users in a checkout, and their code blocks. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 export interface Block {
@@ -26,7 +26,8 @@ export function manualOf(checkout: string): Page[] {
   const docs = readdirSync(join(checkout, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md') && !/^(internals|decisions|contributing)/.test(name))
     .map((name) => `docs/${name}`)
-  return ['README.md', 'docker/README.md', ...docs.sort()].map((path) =>
+  const examples = ['examples/bugs/README.md'].filter((path) => existsSync(join(checkout, path)))
+  return ['README.md', 'docker/README.md', ...docs.sort(), ...examples].map((path) =>
     pageOf(path, readFileSync(join(checkout, path), 'utf8')),
   )
 }

@@ -1,9 +1,9 @@
 // @needs debian smoke previous
 // @slow runs its manual as processes
 import t from 'tap'
-import { releaseBeforePrevious } from '../releases.ts'
+import { previousRelease } from '../releases.ts'
 import { runManual } from './run-manual.ts'
 import { isSlow } from './sessions.ts'
 
 t.setTimeout(900_000)
-runManual(t, releaseBeforePrevious, isSlow)
+runManual(t, previousRelease, isSlow)

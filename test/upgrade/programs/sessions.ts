@@ -18,6 +18,7 @@ export interface Session {
 
 const broker = 'serve lograft start --data-dir first'
 const strictCurl = `echo fail > .curlrc; export CURL_HOME=$PWD; ${broker}`
+const billingGroup = 'lograft group reset-offsets billing --topic orders --to beginning'
 
 /**
  * The pages whose blocks run from top to bottom, each after the commands that stand for its prose. A page has to be
@@ -29,19 +30,36 @@ const setups: Readonly<Record<string, string>> = {
   'docs/balancer.md': broker,
   'docs/client.md': broker,
   'docs/command-line.md': broker,
+  'docs/compatibility.md': broker,
   'docs/cores.md': '',
   'docs/event-sourcing.md': broker,
-  'docs/http.md': `${strictCurl}; echo paid | lograft produce orders; lograft consume orders --group billing --from beginning --count 1`,
+  'docs/http.md': `${strictCurl}; lograft topic create orders; ${billingGroup}`,
   'docs/opentelemetry.md': broker,
   'docs/queues.md': broker,
+  'docs/reference/dead-letters.md': broker,
+  'docs/reference/records.md': `${broker}; echo paid | lograft produce orders`,
   'docs/registry.md': strictCurl,
   'docs/retention.md': `${broker} --set log.retention.check.interval.ms=200 --set log.cleaner.backoff.ms=200`,
   'docs/security.md': '',
   'docs/security/quotas.md': broker,
   'docs/serdes.md': broker,
+  'docs/tables.md': broker,
   'docs/tiered-storage.md': `${broker} --set remote.log.storage.system.enable=true --set lograft.remote.url=file://$PWD/remote --set remote.log.manager.task.interval.ms=200 --set log.retention.check.interval.ms=200`,
   'docs/tutorial.md': '',
 }
+
+/** What a block takes for granted in the middle of its page, and the commands that provide it. */
+const preparations: readonly (readonly [pattern: RegExp, commands: string])[] = [
+  [/orders --partition 0 --from 42/, `seq 50 | lograft produce orders --partition 0; ${billingGroup}`],
+  [
+    /PID_OF_BROKER_3/,
+    `serve_cluster lograft dev --nodes 3 --restart-delay 1h
+PID_OF_BROKER_3=$(sed -n 's/.*"nodeId":3,"pid":\\([0-9]*\\).*/\\1/p' cluster.log)`,
+  ],
+]
+
+/** The pages whose sections are tests, each with its own files and command. */
+const testPages = /^(docs\/(testing|simulate)|examples\/bugs\/)/
 
 /** The page that continues in the session of each of these. */
 const sequels: Readonly<Record<string, string>> = { 'docs/queues.md': 'docs/dead-letters.md' }
@@ -73,7 +91,7 @@ export function sessionsOf(checkout: string, pages: readonly Page[]): Session[] 
 }
 
 /** Whether the session takes too much CPU time for CI. */
-export const isSlow = ({ title }: Session): boolean => /^docs\/(security|testing\/five-bugs)\.md/.test(title)
+export const isSlow = ({ title }: Session): boolean => /^(docs\/security\.md|examples\/bugs\/)/.test(title)
 
 export const shell = (commands: string): string => `~~~sh\n${commands}\n~~~\n`
 const prints = (command: string, output: string): string => `~~~console\n$ ${command}\n${output}~~~\n`
@@ -89,7 +107,9 @@ function pageSession(page: Page, pages: readonly Page[]): Session {
     files: Object.fromEntries(blocks.filter(isProgram).map((block) => [fileOf(block), moduleOf(block)])),
     script:
       shell(setupOf(page)) +
-      blocks.map((block) => (isProgram(block) ? programStep(block) : commandStep(block))).join(''),
+      blocks
+        .map((block) => preparationOf(block) + (isProgram(block) ? programStep(block) : commandStep(block)))
+        .join(''),
     blocks,
   }
 }
@@ -102,6 +122,10 @@ function setupOf({ path, blocks }: Page): string {
   const setup = setups[path] ?? ''
   const startsCluster = blocks.some(({ code }) => code.startsWith('lograft dev '))
   return setup === broker && startsCluster ? 'serve_cluster lograft dev --nodes 3' : setup
+}
+
+function preparationOf({ code }: Block): string {
+  return preparations.flatMap(([pattern, commands]) => (pattern.test(code) ? [shell(commands)] : [])).join('')
 }
 
 /** The later programs of a page continue with the client of its first. */
@@ -129,7 +153,7 @@ function programStep(block: Block): string {
 function commandStep({ language, code }: Block): string {
   // `lograft dev` prints the default ports that it advertises, not the remapped ports on which it listens in this test.
   if (language === 'console')
-    return `~~~console\n${code.replace(/(?<=^\d .* 127\.0\.0\.1:)909\d/gm, '...')}~~~\n`
+    return `~~~console\n${code.replace(/(?<=^\d .* 127\.0\.0\.1:)909\d/gm, '...').replace(/PID_OF_\w+/g, '$$$&')}~~~\n`
   const startsCluster = /lograft start.*--voters/.test(code)
   return shell(
     (startsCluster ? `stop_serving\n${code}` : code)
@@ -165,7 +189,7 @@ export function bugSessions(checkout: string, page: Page): Session[] {
 }
 
 function testsOf(checkout: string, { path }: Page): Example[] {
-  if (!path.startsWith('docs/testing')) return []
+  if (!testPages.test(path)) return []
   return examplesOf(path, checkout).filter(
     ({ command, files }) => obstacleOf([command, ...Object.values(files)].join('\n')) === undefined,
   )
