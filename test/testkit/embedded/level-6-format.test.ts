@@ -2,38 +2,12 @@
 /** The data directories and the backups that releases 0.6 and 0.7 wrote open without loss. */
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
-import { Client } from '../../../client/client.ts'
+import type { Client } from '../../../client/client.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
-import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { lograft } from '../../tools/cli/executable.ts'
-
-const fixtures = fileURLToPath(new URL('../../../../test/fixtures/', import.meta.url))
-
-async function start(dataDir: string, nodes: number) {
-  // Turn retention off, because the fixture's timestamps get older and nothing in it may expire.
-  const settings = { 'offsets.retention.minutes': 2 ** 31 - 1, 'log.retention.ms': -1 }
-  const errors: BrokerEvent[] = []
-  const onEvent = (event: BrokerEvent) => event.level === 'error' && errors.push(event)
-  const cluster = await startCluster({ nodes, dataDir, settings, onEvent })
-  const client = new Client({ bootstrap: cluster.bootstrap })
-  return { client, errors, [Symbol.asyncDispose]: () => client.close().then(() => cluster.stop()) }
-}
-
-async function values(client: Client, topic: string, partition = 0): Promise<string[]> {
-  const found: string[] = []
-  const assignments = [{ topic, partition }]
-  const consumer = client.consumer({
-    assignments,
-    from: 'beginning',
-    isolation: 'read_committed',
-    stopAtEnd: true,
-  })
-  for await (const { value } of consumer) found.push(`${value}`)
-  return found
-}
+import { fixtures, start, values } from './stored-data.ts'
 
 async function checkWhole(t: Test, client: Client): Promise<void> {
   const admin = client.admin()

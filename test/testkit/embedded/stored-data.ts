@@ -1,0 +1,29 @@
+/** Opens and reads the data that releases have written to test/fixtures. */
+import { fileURLToPath } from 'node:url'
+import { Client } from '../../../client/client.ts'
+import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
+
+export const fixtures = fileURLToPath(new URL('../../../../test/fixtures/', import.meta.url))
+
+export async function start(dataDir: string, nodes: number) {
+  // Turn retention off, because the fixture's timestamps get older and nothing in it may expire.
+  const settings = { 'offsets.retention.minutes': 2 ** 31 - 1, 'log.retention.ms': -1 }
+  const errors: BrokerEvent[] = []
+  const onEvent = (event: BrokerEvent) => event.level === 'error' && errors.push(event)
+  const cluster = await startCluster({ nodes, dataDir, settings, onEvent })
+  const client = new Client({ bootstrap: cluster.bootstrap })
+  return { client, errors, [Symbol.asyncDispose]: () => client.close().then(() => cluster.stop()) }
+}
+
+export async function values(client: Client, topic: string, partition = 0): Promise<string[]> {
+  const found: string[] = []
+  const assignments = [{ topic, partition }]
+  const consumer = client.consumer({
+    assignments,
+    from: 'beginning',
+    isolation: 'read_committed',
+    stopAtEnd: true,
+  })
+  for await (const { value } of consumer) found.push(`${value}`)
+  return found
+}
