@@ -106,10 +106,14 @@ export class OnCall {
       outgoing.length > 0 ? [voters, outgoing] : [voters],
     )
     if (sets.length === 0) sets.push(founders)
-    const continuesAlone = intact.some((member) =>
-      sets.every((set) => set.length <= 2 && set.includes(member)),
-    )
-    if (continuesAlone || sets.every((set) => hasMajority(set, intact))) return null
+    const continuesAlone = (member: number): boolean =>
+      sets.every((set) => set.length <= 2 && set.includes(member))
+    // A survivor decides by its own log, which may still be in the joint membership that a longer log has left.
+    for (const member of intact.filter(continuesAlone)) {
+      const outgoing = cluster.stateChecker.running(quorum, member)?.membership.outgoing ?? []
+      if (outgoing.length > 0) sets.push(outgoing)
+    }
+    if (intact.some(continuesAlone) || sets.every((set) => hasMajority(set, intact))) return null
     const isEmpty = (member: number): boolean =>
       cluster.stateChecker.running(quorum, member)?.log.endPosition === 0
     const mustStartOver =
