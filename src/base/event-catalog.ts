@@ -102,6 +102,7 @@ export const eventCatalog = {
     'replica.install.failed': ['warn', 'The image that a follower needs is missing, too large, or arrived corrupt.', "If it repeats, check the leader's disk."],
     'machine.loaded': ['debug', 'A controller or coordinator has loaded its state, and serves requests.'],
     'machine.image.failed': ['warn', 'The image of a controller or coordinator could not be written, so its log keeps growing until the next attempt.', 'Check the disk space.'],
+    'machine.log.damaged': ['error', 'A batch or the image of a coordinator is corrupt on this broker, which stores the state again from its memory.', 'Check the disk. The partition needs no `log repair`.'],
     'machine.failed': ['error', 'A controller or coordinator has stopped, because its log or image cannot be read or because of a bug.', 'Check the disk, and restart the broker.'],
   },
   'Disks and logs': {

@@ -35,6 +35,7 @@ import { FullDisks } from './health/full-disks.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { Checkpointer } from './partitions/checkpointer.ts'
+import { FileScrubber } from './partitions/file-scrubber.ts'
 import type { HostedPartitions } from './partitions/hosted-partitions.ts'
 import { ScrubFile } from './partitions/scrub-file.ts'
 import { Scrubber } from './partitions/scrubber.ts'
@@ -176,7 +177,8 @@ export class ClusterMembership {
       onEvent,
     })
     this.scrubber = new Scrubber({
-      clock, loopBudget, settings, partitions, clusterLog: replica, file: new ScrubFile(world.disk, dataDirectory.path),
+      clock, loopBudget, settings, partitions, clusterLog: replica, dataDirectory,
+      files: new FileScrubber(world.disk, onEvent), progress: new ScrubFile(world.disk, dataDirectory.path),
     })
 
     this.peers = peers

@@ -17,7 +17,7 @@
  */
 
 import type { ErrorName } from '../base/error-codes.ts'
-import { messageOf, OutOfResources, Refused } from '../base/errors.ts'
+import { type Faulted, messageOf, OutOfResources, Refused } from '../base/errors.ts'
 import { type BrokerEvent, brokerEvent, type EventLevel, type EventName } from '../base/event.ts'
 import type { StateKind } from '../config/heap-shares.ts'
 import type { MemoryUse } from '../config/memory-budget.ts'
@@ -32,6 +32,7 @@ import { ChangeBatch } from './change-batch.ts'
 import { type ImageSettings, ImageWriter } from './image-writer.ts'
 import { LazyTimer } from './lazy-timer.ts'
 import { MachineState, type StateFollower } from './machine-state.ts'
+import { MemoryRepair } from './memory-repair.ts'
 import { PendingEvents } from './pending-events.ts'
 import { StateLimits } from './state-limits.ts'
 import { StateSizes } from './state-sizes.ts'
@@ -102,6 +103,7 @@ export class Executor<
   readonly #unsubscribe: () => void
   #phase: 'loading' | 'following' | 'serving' | 'failed' | 'closed' = 'loading'
   #failure: unknown = null
+  #repair: MemoryRepair | null = null
   /** While serving: the epoch, and the end offset of the last proposal. */
   #epoch = -1
   #proposedEnd = 0
@@ -204,6 +206,13 @@ export class Executor<
   query<T>(read: (state: Readonly<State>) => T): T {
     if (this.#phase !== 'serving') throw this.#refusal()
     return read(this.#state.value)
+  }
+
+  /** From now on, replaces a damaged log or image by an image of the state in memory. `onRepair` reports that. */
+  repairFromMemory(onRepair: (fault: Faulted) => void): void {
+    if (this.#isOver) return
+    const { replica, clock } = this.#options
+    this.#repair = new MemoryRepair({ replica, clock, requestImage: () => this.requestImage(), onRepair })
   }
 
   /** Writes an image of the state in memory soon, which replaces the present log and image. */
@@ -381,7 +390,10 @@ export class Executor<
     const wasServing = this.#phase === 'serving'
     this.#phase = into
     this.#timer.cancel()
-    if (this.#isOver) this.#images.close()
+    if (this.#isOver) {
+      this.#images.close()
+      this.#repair?.close()
+    }
     if (!wasServing) return
     this.#stopCount++
     this.#batch = null

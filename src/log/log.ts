@@ -49,6 +49,7 @@ import type {
   CompactionOptions,
   CompactionResult,
 } from './compaction/options.ts'
+import type { StoredFile } from './files/stored-file.ts'
 import type { SegmentSummary } from './segment/summary.ts'
 import type { ManifestControlEntry, ManifestState } from './state/manifest.ts'
 
@@ -201,6 +202,8 @@ export interface LogMaintenance {
   onCorruption: (fault: Faulted) => void
   /** Verifies about `bytesMax` bytes of batches from `offset` on, as the device has them. */
   scrub(offset: number, bytesMax: number): Promise<ScrubStep>
+  /** The indexes and producer snapshots at the offsets [from, to). The log's other files count as offset 0. @throws Faulted */
+  storedFiles(from: number, to: number): StoredFile[]
   /**
    * Removes the records that a later record with the same key supersedes (`cleanup.policy=compact`). Offsets and
    * positions stay as they are, because empty batches take the place of what is removed. Reads and appends continue
@@ -546,6 +549,8 @@ export interface ProducerSummary {
 
 /** The images of the replicated machine that lives on a log. */
 export interface Images {
+  /** Called when the scrubber finds the newest image damaged; null unless a machine runs on the log. */
+  onCorruption: ((fault: Faulted) => void) | null
   /** Writes the state after all records below `offset`. Resolves when it is durable, and deletes older images. */
   write(offset: number, epoch: number, image: Buffer): Promise<void>
   /** Where the newest image ends, without reading it; null if there is none. */

@@ -15,6 +15,7 @@ import { DirectoryUsage } from './directory-usage.ts'
 import type { LogEvent } from './events.ts'
 import type { FilePool } from './files/file-pool.ts'
 import { logNameOf } from './files/names.ts'
+import type { StoredFile } from './files/stored-file.ts'
 import type * as face from './log.ts'
 import type { LogContext } from './log-context.ts'
 import { createLogParts, type LogParts } from './log-parts.ts'
@@ -35,6 +36,7 @@ import { ProducerCleaner } from './state/producer-cleaner.ts'
 import type { ProducerMemory } from './state/producer-memory.ts'
 import { encodeSnapshot } from './state/producer-snapshots.ts'
 import type { Producers } from './state/producers.ts'
+import { StateFiles } from './state/state-files.ts'
 import { continuationOf } from './wal/replay.ts'
 import type { CheckpointedLog, WalFiles } from './wal/wal-files.ts'
 import type { WriteAheadLog } from './wal/write-ahead-log.ts'
@@ -385,6 +387,11 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
 
   scrub(offset: number, bytesMax: number): Promise<face.ScrubStep> {
     return scrubBatches(this, this.#parts, offset, bytesMax)
+  }
+
+  storedFiles(from: number, to: number): StoredFile[] {
+    const images = from === 0 ? this.images.storedFiles() : []
+    return [...new StateFiles(this.#parts, this.writer).between(from, to), ...images]
   }
 
   bytesBetween(offset: number, boundOffset: number): number {

@@ -11,8 +11,10 @@
 import { int64At, putInt64 } from '../base/big-endian.ts'
 import { Faulted, UpgradeRequired } from '../base/errors.ts'
 import { incarnationOf } from '../base/member.ts'
+import { Semaphore } from '../io/waiting.ts'
 import type { Disk } from '../io/world.ts'
 import type { FilePool } from '../log/files/file-pool.ts'
+import type { StoredFile } from '../log/files/stored-file.ts'
 import { TwoSlotFile } from '../log/files/two-slot-file.ts'
 import type { HardState } from '../raft/ready.ts'
 
@@ -25,14 +27,18 @@ export interface CopyTarget {
   readonly position: number
 }
 
-export class HardStateFile {
+export class HardStateFile implements StoredFile {
+  readonly path: string
   readonly #slots: TwoSlotFile
+  readonly #writes = new Semaphore(1)
+  #isClosed = false
 
   /**
    * @throws Faulted when the file is damaged, because without its stored vote this replica could vote twice in an epoch
    */
   constructor({ disk, files, directory }: { disk: Disk; files: FilePool; directory: string }) {
-    this.#slots = new TwoSlotFile({ disk, files, path: `${directory}/vote` })
+    this.path = `${directory}/vote`
+    this.#slots = new TwoSlotFile({ disk, files, path: this.path })
   }
 
   /** Returns the stored epoch and vote. The epoch is 0 if nothing was ever stored. */
@@ -57,10 +63,30 @@ export class HardStateFile {
     value.writeInt32BE(epoch, 1)
     if (version === 1) value.writeInt32BE(votedFor, 5)
     else putInt64(value, 5, votedFor)
-    await this.#slots.store(value)
+    await this.#writes.run(async () => {
+      await this.#slots.store(value)
+    })
+  }
+
+  isIntact(read: () => Promise<Buffer>): Promise<boolean> {
+    return this.#slots.isIntact(read)
+  }
+
+  storeAgain(): Promise<boolean> {
+    return this.#writes.run(async () => {
+      if (this.#isClosed) return false
+      await this.#slots.replace()
+      return true
+    })
+  }
+
+  /** Closes the file once the write in progress has ended. */
+  closeWhenIdle(): Promise<void> {
+    return this.#writes.run(async () => this.close())
   }
 
   close(): void {
+    this.#isClosed = true
     this.#slots.close()
   }
 }

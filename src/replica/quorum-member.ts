@@ -11,6 +11,7 @@ import { releaseAll } from '../base/buffer-pool.ts'
 import { type Faulted, OutOfResources, type Refused } from '../base/errors.ts'
 import { brokerOf, memberOn } from '../base/member.ts'
 import { WaitList } from '../io/waiting.ts'
+import type { StoredFile } from '../log/files/stored-file.ts'
 import type { Log } from '../log/log.ts'
 import type { ManifestChange } from '../log/state/manifest.ts'
 import { isJoint, isSingleVoter, members, type PlacedMembership } from '../raft/membership.ts'
@@ -229,6 +230,10 @@ export class QuorumMember implements Replica, HostedMember {
 
   retainFrom(offset: number): void {
     this.#trimmer.retainFrom(offset)
+  }
+
+  get voteFile(): StoredFile {
+    return this.#hardStateFile
   }
 
   trimEarly(offset: number): void {
@@ -559,7 +564,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#rejectAll(leadershipLost(), notLeader())
     this.#halt(isClosed(this.name))
     await context.background.idle()
-    this.#hardStateFile.close()
+    await this.#hardStateFile.closeWhenIdle()
     assert(this.#driver.acknowledgements.isEmpty, 'no caller waits for a closed member')
     await closeLog()
   }

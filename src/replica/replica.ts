@@ -4,6 +4,7 @@
  * replica-host.ts schedules the replicas of a broker, and raft-driver.ts describes the steps of a write.
  */
 import type { Faulted, Refused } from '../base/errors.ts'
+import type { StoredFile } from '../log/files/stored-file.ts'
 import type { LogMaintenance, LogView } from '../log/log.ts'
 import type { ManifestChange } from '../log/state/manifest.ts'
 import type { FollowerSync } from '../raft/follower.ts'
@@ -16,6 +17,7 @@ export interface Replica {
   readonly name: string
   readonly log: LogView
   readonly maintenance: LogMaintenance
+  readonly voteFile: StoredFile
   readonly member: number
   readonly role: 'follower' | 'candidate' | 'leader'
   readonly epoch: number

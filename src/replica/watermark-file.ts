@@ -13,6 +13,7 @@ import { crc32c } from '../base/crc32c.ts'
 import { OutOfResources } from '../base/errors.ts'
 import type { Disk } from '../io/world.ts'
 import type { FilePool } from '../log/files/file-pool.ts'
+import { readHintFile } from '../log/files/whole-file.ts'
 
 const slotSize = 12
 
@@ -31,11 +32,8 @@ export class WatermarkFile {
 
   /** Returns the highest stored position; 0 when there is none. @throws Faulted when the disk fails */
   read(): number {
-    if (this.#disk.stat(this.#path) === null) return 0
-    const bytes = Buffer.alloc(2 * slotSize)
-    const file = this.#files.open(this.#path, 'read')
-    const size = file.read(bytes, 0)
-    file.close()
+    const bytes = readHintFile({ disk: this.#disk, files: this.#files }, this.#path)
+    const size = Math.min(bytes.length, 2 * slotSize)
     for (let at = 0; at + slotSize <= size; at += slotSize) {
       const isSound = bytes.readUInt32BE(at) === crc32c(bytes.subarray(at + 4, at + slotSize))
       if (isSound) this.#stored = Math.max(this.#stored, int64At(bytes, at + 4))

@@ -6,7 +6,7 @@
  */
 import { Faulted } from '../../base/errors.ts'
 import type { Disk } from '../../io/world.ts'
-import { readWholeFile } from '../../log/files/whole-file.ts'
+import { readHintFile } from '../../log/files/whole-file.ts'
 import type { SavedTime } from './steady-clock.ts'
 
 /** The file has a fixed size, so that it is overwritten in place, also on a full disk. */
@@ -14,7 +14,7 @@ const digits = 16
 
 export function readSavedTime(disk: Disk, dataDir: string): SavedTime | null {
   try {
-    const text = readWholeFile({ disk, files: disk }, `${dataDir}/clock`).toString('latin1')
+    const text = readHintFile({ disk, files: disk }, `${dataDir}/clock`).toString('latin1')
     if (!/^(\d{16} ){3}\d{16}\n$/.test(text)) return null
     const [steadyMs = 0, wallMs = 0, jumpedMs = 0, waitedMs = 0] = text.split(' ').map(Number)
     return {

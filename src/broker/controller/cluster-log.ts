@@ -51,8 +51,6 @@ const configs = new Map([
 ])
 
 const title = 'the metadata log'
-/** The shortest time between two repairs. A follower that needs a corrupt batch causes a read at each heartbeat. */
-const repairIntervalMs = 10_000
 
 /**
  * Resolves when the log is open. If this broker is the only voter it leads by then; else it follows until an
@@ -147,7 +145,10 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
     follower,
     onEvent,
   })
-  replica.maintenance.onCorruption = repairFromMemory(executor, options)
+  executor.repairFromMemory(({ description }) => {
+    const message = `the metadata log is damaged, so this broker stores the metadata again from its memory: ${description}. Check the disk`
+    onEvent({ level: 'error', event: 'cluster.log.damaged', message })
+  })
   if (!replica.isSingleVoter) return { replica, executor }
   await replica.whenReady().catch((error: unknown) => {
     throw replica.fault ?? error
@@ -194,21 +195,6 @@ function reportLeader({ nodeId, onEvent }: ClusterLogOptions): (replica: Replica
       event: 'cluster.leader',
       message: `${leader} leads the cluster, epoch ${epoch}`,
     })
-  }
-}
-
-/** The metadata log cannot be set aside while the broker runs, but its state is in memory and can be stored anew. */
-function repairFromMemory(
-  executor: ClusterExecutor,
-  { clock, onEvent }: ClusterLogOptions,
-): (fault: Faulted) => void {
-  let lastMs = -Infinity
-  return ({ description }) => {
-    if (clock.monotonic() - lastMs < repairIntervalMs) return
-    lastMs = clock.monotonic()
-    const message = `the metadata log is damaged, so this broker stores the metadata again from its memory: ${description}. Check the disk`
-    onEvent({ level: 'error', event: 'cluster.log.damaged', message })
-    executor.requestImage()
   }
 }
 

@@ -61,6 +61,11 @@ export abstract class MachineTopic<
     this.#machine ??= this.createMachine(partition.topic.placements.length)
     const executor = await this.#open(this.#machine, partition)
     if (executor === undefined) return
+    executor.repairFromMemory(({ description }) => {
+      const { name } = partition
+      const message = `${name} is damaged, so this broker stores its state again from memory: ${description}. Check the disk`
+      this.#options.onEvent({ level: 'error', event: 'machine.log.damaged', message, partition: name })
+    })
     this.#running.set(partition.index, { executor, partition })
     if (this.executors.length > 0) this.#publish(executor, partition)
   }

@@ -6,7 +6,7 @@
  */
 import { Faulted } from '../../base/errors.ts'
 import type { Disk } from '../../io/world.ts'
-import { overwriteFile, readWholeFile } from '../../log/files/whole-file.ts'
+import { overwriteFile, readHintFile } from '../../log/files/whole-file.ts'
 import { decodeChecked, withChecksum } from '../../log/state/producer-snapshots.ts'
 
 /** Offsets of a log, which is named by its directory. */
@@ -37,7 +37,7 @@ export class ScrubFile {
 
   load(): ScrubProgress | null {
     return ignoringFaults(() => {
-      const bytes = readWholeFile(this.#files, this.#path)
+      const bytes = readHintFile(this.#files, this.#path)
       return decodeChecked(
         bytes,
         version,

@@ -2,14 +2,17 @@
  * Reads all logs of the broker in repeated passes, a little at a time, so that damage is found while other replicas can
  * still repair it. A pass takes the logs in the order of their names, and continues after a restart.
  */
-import { Faulted, OutOfResources } from '../../base/errors.ts'
+import { Faulted } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { Clock } from '../../io/world.ts'
 import { logNameOf } from '../../log/files/names.ts'
+import type { StoredFile } from '../../log/files/stored-file.ts'
 import type { LogMaintenance } from '../../log/log.ts'
 import type { Replica } from '../../replica/replica.ts'
+import type { DataDirectory } from '../storage/data-directory.ts'
+import type { FileOwner, FileScrubber } from './file-scrubber.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
 import type { ScrubFile, ScrubRange } from './scrub-file.ts'
 
@@ -19,7 +22,9 @@ export interface ScrubberOptions {
   readonly settings: Settings
   readonly partitions: Pick<HostedPartitions, 'all'>
   readonly clusterLog: Replica
-  readonly file: Pick<ScrubFile, 'load' | 'store' | 'remove'>
+  readonly dataDirectory: Pick<DataDirectory, 'storedFiles'>
+  readonly files: Pick<FileScrubber, 'scrub' | 'damaged'>
+  readonly progress: Pick<ScrubFile, 'load' | 'store' | 'remove'>
 }
 
 /** A partition, or the metadata log. */
@@ -29,7 +34,7 @@ interface ScrubbedLog extends Pick<LogMaintenance, 'scrub'> {
 }
 
 const stepBytes = 256 * 1024
-/** How often the scrubber checks whether a pass is due. */
+/** How often the scrubber checks whether a pass is due, and tries again to store damaged files. */
 const pollMs = 10_000
 /** How often the progress is stored, and so how much of a pass a killed broker repeats. */
 const storeMs = 1000
@@ -40,13 +45,14 @@ export class Scrubber extends BackgroundLoop {
   #began: { readonly wallMs: number; readonly monotonicMs: number } | null = null
   #completedMs: number
   #storedMs = 0
+  #retriedMs = 0
   /** See `ScrubProgress.remaining`. */
   #remaining: ScrubRange | null
 
   constructor(options: ScrubberOptions) {
     super(options.clock)
     this.#options = options
-    const progress = options.file.load()
+    const progress = options.progress.load()
     this.#remaining = progress?.remaining ?? null
     this.#completedMs = options.clock.monotonic() - (progress?.ageMs ?? 0)
   }
@@ -75,14 +81,15 @@ export class Scrubber extends BackgroundLoop {
     const intervalMs = this.#options.settings.get('lograft.scrub.interval.ms')
     if (this.#isEnabled && this.#sinceBeginMs >= intervalMs) await this.#runPass()
     await this.scope.sleep(Math.min(pollMs, intervalMs))
+    await this.#retryDamagedFiles()
   }
 
   async #runPass(): Promise<void> {
-    const { clock, loopBudget, file } = this.#options
+    const { clock, loopBudget, progress, dataDirectory } = this.#options
     // A resumed pass has no beginning in this process, so a whole pass follows it at once.
     const began = this.#remaining === null ? { wallMs: clock.now(), monotonicMs: clock.monotonic() } : null
     this.#storedMs = clock.monotonic()
-    if (this.#began !== null) this.#checkImage()
+    await this.#scrubFiles(dataDirectory.storedFiles, { isClosed: false })
     for (const [name, log] of await this.#logsFrom(this.#remaining?.log ?? '')) {
       await loopBudget.yieldIfSpent()
       // The end is fixed now, because producers may write faster than the scrubber reads.
@@ -93,7 +100,7 @@ export class Scrubber extends BackgroundLoop {
     this.#remaining = null
     this.#began = began
     this.#completedMs = clock.monotonic()
-    file.remove()
+    progress.remove()
   }
 
   /** The open logs whose name is `first` or follows it, in order. */
@@ -109,26 +116,32 @@ export class Scrubber extends BackgroundLoop {
     return [...logs].filter(([name]) => name >= first).sort(([a], [b]) => (a < b ? -1 : 1))
   }
 
-  #checkImage(): void {
-    const { maintenance, log } = this.#options.clusterLog
-    try {
-      if (maintenance.images.newestId() !== null && maintenance.images.peek() === null)
-        maintenance.onCorruption(new Faulted('bytes', `the image in ${log.directory} fails its checksum`))
-    } catch (error) {
-      if (!(error instanceof Faulted)) throw error
-      if (!(error instanceof OutOfResources)) maintenance.onCorruption(error)
+  /** Each step takes the files that belong to its offsets, so that the stored offset is all that a restart needs. */
+  async #scrub(log: ScrubbedLog, range: ScrubRange): Promise<void> {
+    this.#remaining = range
+    for (let { offset } = range; offset < Infinity && this.#mayRead(log); ) {
+      // The log's owner reports a fault.
+      const { nextOffset, bytes } = await log.scrub(offset, stepBytes)
+      const to = nextOffset < range.endOffset ? nextOffset : Infinity
+      await this.#scrubFiles(filesOf(log.replica, offset, to), log)
+      offset = to
+      this.#remaining = { ...range, offset: Math.min(to, range.endOffset) }
+      await this.#pauseAfter(bytes)
+      await this.#retryDamagedFiles()
     }
   }
 
-  async #scrub(log: ScrubbedLog, range: ScrubRange): Promise<void> {
-    this.#remaining = range
-    for (let { offset } = range; offset < range.endOffset && this.#mayRead(log); ) {
-      // The log's owner reports a fault.
-      const { nextOffset, bytes } = await log.scrub(offset, stepBytes)
-      offset = Math.min(nextOffset, range.endOffset)
-      this.#remaining = { ...range, offset }
-      await this.#pauseAfter(bytes)
-    }
+  async #scrubFiles(files: readonly StoredFile[], owner: FileOwner): Promise<void> {
+    let bytes = 0
+    for (const file of files) if (this.#isEnabled) bytes += await this.#options.files.scrub(file, owner)
+    await this.#pauseAfter(bytes)
+  }
+
+  async #retryDamagedFiles(): Promise<void> {
+    const { clock, files } = this.#options
+    if (clock.monotonic() - this.#retriedMs < pollMs) return
+    for (const [file, owner] of files.damaged) await this.#scrubFiles([file], owner)
+    this.#retriedMs = clock.monotonic()
   }
 
   #mayRead({ isClosed, replica }: ScrubbedLog): boolean {
@@ -138,12 +151,22 @@ export class Scrubber extends BackgroundLoop {
   /** Keeps the rate, and stores the progress if that is due. */
   async #pauseAfter(bytes: number): Promise<void> {
     if (bytes === 0 || !this.#isEnabled) return
-    const { clock, file } = this.#options
+    const { clock, progress } = this.#options
     const pauseMs = (bytes * 1000) / this.#bytesPerSecond
     if (clock.monotonic() + pauseMs - this.#storedMs >= storeMs) {
       this.#storedMs = clock.monotonic()
-      file.store({ remaining: this.#remaining, ageMs: Math.round(this.ageMs) })
+      progress.store({ remaining: this.#remaining, ageMs: Math.round(this.ageMs) })
     }
     await this.scope.sleep(pauseMs)
+  }
+}
+
+function filesOf({ maintenance, voteFile }: Replica, from: number, to: number): StoredFile[] {
+  try {
+    return [...(from === 0 ? [voteFile] : []), ...maintenance.storedFiles(from, to)]
+  } catch (error) {
+    // The directory cannot be listed, for example because the replica has just been deleted.
+    if (error instanceof Faulted) return []
+    throw error
   }
 }

@@ -2,6 +2,8 @@
 import { moveDirectory, syncParents } from '../../io/directories.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import type { Disk, World } from '../../io/world.ts'
+import type { StoredFile } from '../../log/files/stored-file.ts'
+import { readCheckedFile } from '../../log/files/whole-file.ts'
 import { anyNode } from '../../protocol/peer/handshake.ts'
 import { AcceptedLosses } from './accepted-losses.ts'
 import { fenceDirectory } from './fence.ts'
@@ -9,6 +11,7 @@ import {
   DataFolderRefused,
   type DirectoryIdentity,
   directoryInUse,
+  identityPath,
   newIdentity,
   readIdentity,
   type Voter,
@@ -39,6 +42,8 @@ export class DataDirectory {
   readonly acceptedLosses: AcceptedLosses
   #identity: DirectoryIdentity
   #storedFeatureLevel: number
+  /** The content of identity.json. That file has no checksum, so the scrubber compares it with this. */
+  #storedIdentity: Buffer
   readonly #identityWrites = new Semaphore(1)
   /** Called when `damaged/` has a new copy. */
   onKept: (path: string) => void = () => {}
@@ -60,6 +65,7 @@ export class DataDirectory {
     this.acceptedLosses = new AcceptedLosses(disk, path)
     this.#identity = identity
     this.#storedFeatureLevel = identity.featureLevel
+    this.#storedIdentity = readCheckedFile({ disk, files: disk }, identityPath(path))
   }
 
   /**
@@ -157,6 +163,16 @@ export class DataDirectory {
     return this.#identity
   }
 
+  /** The files outside the logs that a start needs. */
+  get storedFiles(): StoredFile[] {
+    const identity: StoredFile = {
+      path: identityPath(this.path),
+      isIntact: (read) => this.#identityWrites.run(async () => this.#storedIdentity.equals(await read())),
+      storeAgain: () => this.storeIdentity({}).then(() => true),
+    }
+    return [identity, ...this.standings.storedFiles]
+  }
+
   /** The level that keeps older releases from opening this directory, even after a power loss. */
   get storedFeatureLevel(): number {
     return this.#storedFeatureLevel
@@ -201,7 +217,7 @@ export class DataDirectory {
   async storeIdentity(change: Partial<DirectoryIdentity>): Promise<void> {
     await this.#identityWrites.run(async () => {
       const stored = { ...this.#identity, ...change }
-      await writeIdentity(this.#disk, this.path, stored)
+      this.#storedIdentity = await writeIdentity(this.#disk, this.path, stored)
       this.#storedFeatureLevel = stored.featureLevel
       this.#identity = { ...this.#identity, ...change }
     })

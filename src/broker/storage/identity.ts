@@ -6,7 +6,7 @@
 import { incarnationMax } from '../../base/member.ts'
 import { putUuid } from '../../base/uuid.ts'
 import type { Disk } from '../../io/world.ts'
-import { readWholeFile, replaceWholeFile } from '../../log/files/whole-file.ts'
+import { readCheckedFile, replaceWholeFile } from '../../log/files/whole-file.ts'
 import { newestLevel } from '../../machines/cluster/features.ts'
 import type { DiskVersion } from '../../machines/cluster/state.ts'
 
@@ -84,9 +84,9 @@ const versionAt = (featureLevel: number): number => (featureLevel > unrecordedLe
 
 /** Reads identity.json; null if there is none. @throws DataFolderRefused when it is damaged or of another version */
 export function readIdentity(disk: Disk, directory: string): DirectoryIdentity | null {
-  const path = pathIn(directory)
+  const path = identityPath(directory)
   if (disk.stat(path) === null) return null
-  const fields = fieldsOf(readWholeFile({ disk, files: disk }, path).toString())
+  const fields = fieldsOf(readCheckedFile({ disk, files: disk }, path).toString())
   if (fields === null) throw damaged(path, 'it is not a JSON object')
   const { version, nodeId, diskId, clusterId, featureLevel = unrecordedLevel } = fields
   if (typeof version !== 'number') throw damaged(path, "its 'version' is missing")
@@ -161,12 +161,12 @@ function votersIn(field: unknown, path: string): Voter[] {
   })
 }
 
-/** Replaces identity.json atomically and durably. @throws Faulted */
+/** Replaces identity.json atomically and durably, and returns its content. @throws Faulted */
 export async function writeIdentity(
   disk: Disk,
   directory: string,
   identity: DirectoryIdentity,
-): Promise<void> {
+): Promise<Buffer> {
   const { featureLevel, nodeId, diskId, clusterId, voters } = identity
   const { diskEpoch, incarnation, recoveries, recoveryId, seeds, isRevocable, pendingRollback } = identity
   const fields = {
@@ -183,12 +183,13 @@ export async function writeIdentity(
     ...(isRevocable === true && { isRevocable }),
     pendingRollback,
   }
-  const text = `${JSON.stringify(fields, null, 2)}\n`
-  await replaceWholeFile({ disk, files: disk }, pathIn(directory), [Buffer.from(text)])
+  const content = Buffer.from(`${JSON.stringify(fields, null, 2)}\n`)
+  await replaceWholeFile({ disk, files: disk }, identityPath(directory), [content])
   await disk.syncFolder(directory)
+  return content
 }
 
-function pathIn(directory: string): string {
+export function identityPath(directory: string): string {
   return `${directory}/identity.json`
 }
 

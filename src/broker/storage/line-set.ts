@@ -11,16 +11,17 @@ import { assert } from '../../base/assert.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { GroupCommit } from '../../io/group-commit.ts'
 import type { Disk } from '../../io/world.ts'
-import { readWholeFile } from '../../log/files/whole-file.ts'
+import type { StoredFile } from '../../log/files/stored-file.ts'
+import { readCheckedFile, replaceWholeFile } from '../../log/files/whole-file.ts'
 
 const slotBytes = 64
 export const lineBytes = 55
 const freeSlot = `${' '.repeat(slotBytes - 1)}\n`
 
-export class LineSet {
+export class LineSet implements StoredFile {
   readonly #disk: Disk
   readonly #directory: string
-  readonly #path: string
+  readonly path: string
   /** The content of each slot; null where it is free. */
   readonly #lines: (string | null)[] = []
   readonly #slotOf = new Map<string, number>()
@@ -28,14 +29,18 @@ export class LineSet {
   /** The slots that the next write covers. */
   #dirty = { from: Infinity, to: 0 }
   #isNameDurable = false
+  /** Whether the next write replaces the file, because a write into a bad sector would fail. */
+  #isDamaged = false
   readonly #writes = new GroupCommit(() => this.#writeDirty())
 
   /** Loads the set from its file; a missing file gives an empty set. @throws Faulted */
   constructor(disk: Disk, directory: string, name: string) {
     this.#disk = disk
     this.#directory = directory
-    this.#path = `${directory}/${name}`
-    const text = readWholeFile({ disk, files: disk }, this.#path).toString('latin1')
+    this.path = `${directory}/${name}`
+    const text = readCheckedFile({ disk, files: disk }, this.path, () => {
+      this.#isDamaged = true
+    }).toString('latin1')
     for (let slot = 0; (slot + 1) * slotBytes <= text.length; slot++) {
       const line = lineIn(text.slice(slot * slotBytes, (slot + 1) * slotBytes))
       const isUsed = line !== null && !this.#slotOf.has(line)
@@ -46,6 +51,11 @@ export class LineSet {
     // Write everything again with the next flush: an earlier process may have ended before its sync, or with a failed
     // one (R-15).
     if (this.#lines.length > 0) this.#markDirty(0, this.#lines.length)
+  }
+
+  /** Whether the file is known to be damaged. Right after loading, that means that lines may be missing. */
+  get isDamaged(): boolean {
+    return this.#isDamaged
   }
 
   has(line: string): boolean {
@@ -79,6 +89,25 @@ export class LineSet {
     return this.#writes.request()
   }
 
+  /** Checks the lines that are written and stay unchanged during the read. A damaged free slot is still free. */
+  async isIntact(read: () => Promise<Buffer>): Promise<boolean> {
+    const lines = [...this.#lines]
+    await this.flush()
+    const stored = await read()
+    return lines.every(
+      (line, slot) =>
+        line === null ||
+        line !== this.#lines[slot] ||
+        stored.toString('latin1', slot * slotBytes, (slot + 1) * slotBytes) === slotFor(line),
+    )
+  }
+
+  async storeAgain(): Promise<boolean> {
+    this.#isDamaged = true
+    await this.flush()
+    return true
+  }
+
   #set(slot: number, line: string | null): void {
     this.#lines[slot] = line
     this.#markDirty(slot, slot + 1)
@@ -89,6 +118,7 @@ export class LineSet {
   }
 
   async #writeDirty(): Promise<void> {
+    if (this.#isDamaged) await this.#replaceFile()
     const { from, to } = this.#dirty
     if (from >= to) return
     this.#dirty = { from: Infinity, to: 0 }
@@ -100,8 +130,17 @@ export class LineSet {
     }
   }
 
+  async #replaceFile(): Promise<void> {
+    const disk = this.#disk
+    await replaceWholeFile({ disk, files: disk }, this.path, [
+      Buffer.from(this.#lines.map(slotFor).join(''), 'latin1'),
+    ])
+    await disk.syncFolder(this.#directory)
+    this.#isDamaged = false
+  }
+
   async #write(bytes: Buffer, slot: number): Promise<void> {
-    const file = this.#disk.open(this.#path, 'create', 'control')
+    const file = this.#disk.open(this.path, 'create', 'control')
     try {
       file.write([bytes], slot * slotBytes)
       await file.sync()

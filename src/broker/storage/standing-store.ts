@@ -11,7 +11,8 @@ import { GroupCommit } from '../../io/group-commit.ts'
 import type { Disk } from '../../io/world.ts'
 import { FilePool } from '../../log/files/file-pool.ts'
 import { temporarySuffix } from '../../log/files/names.ts'
-import { readWholeFile, replaceWholeFile } from '../../log/files/whole-file.ts'
+import type { StoredFile } from '../../log/files/stored-file.ts'
+import { readCheckedFile, replaceWholeFile } from '../../log/files/whole-file.ts'
 import { removePlaceholder } from '../../log/state/recovery-point.ts'
 import { type RequirableFile, type RequiredFiles, requirableFiles } from '../../replica/required-files.ts'
 import { LineSet, lineBytes } from './line-set.ts'
@@ -57,15 +58,20 @@ export class StandingStore {
     this.#disk = disk
     this.#dataDirectory = dataDirectory
     this.#inventory = new LineSet(disk, dataDirectory, 'inventory')
+    if (this.#inventory.isDamaged) this.#inventory.delete(complete)
     this.#returned = new LineSet(disk, dataDirectory, 'returned')
     this.#released = new LineSet(disk, dataDirectory, 'released')
     for (const name of this.#released.values()) this.#release(name)
     for (const file of disk.list(dataDirectory)) {
       if (!file.startsWith(divergedPrefix) || file.endsWith(temporarySuffix)) continue
-      const epoch = Number(readWholeFile({ disk, files: disk }, `${dataDirectory}/${file}`).toString())
+      const epoch = Number(readCheckedFile({ disk, files: disk }, `${dataDirectory}/${file}`).toString())
       const isValid = epoch > 0 && epoch === (epoch | 0)
       this.#divergedEpochs.set(file.slice(divergedPrefix.length), isValid ? epoch : 0)
     }
+  }
+
+  get storedFiles(): StoredFile[] {
+    return [this.#inventory, this.#returned, this.#released]
   }
 
   of(name: string): Standing {

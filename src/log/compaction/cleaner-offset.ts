@@ -7,14 +7,14 @@
 import { int64At, putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { cleanerOffsetName } from '../files/names.ts'
-import { overwriteFile, readWholeFile } from '../files/whole-file.ts'
+import { overwriteFile, readHintFile } from '../files/whole-file.ts'
 import type { LogFiles } from '../log-context.ts'
 
 const size = 12
 
 /** 0 when the file is missing or damaged. @throws Faulted */
 export function readCleanerOffset(context: LogFiles, name = cleanerOffsetName): number {
-  const bytes = readWholeFile(context, `${context.directory}/${name}`)
+  const bytes = readHintFile(context, `${context.directory}/${name}`)
   return bytes.length === size && bytes.readUInt32BE(0) === crc32c(bytes.subarray(4)) ? int64At(bytes, 4) : 0
 }
 

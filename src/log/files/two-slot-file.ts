@@ -13,6 +13,7 @@ import { int64At, putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { Faulted } from '../../base/errors.ts'
 import type { Disk, File } from '../../io/world.ts'
+import { readAroundBadSectors } from './bad-sectors.ts'
 import type { FilePool } from './file-pool.ts'
 import { parentOf } from './names.ts'
 import { overwriteFile, replaceWholeFile } from './whole-file.ts'
@@ -34,6 +35,8 @@ export class TwoSlotFile {
   #sequence = 0
   #value: Buffer | null = null
   #isSynced = true
+  /** Whether `replace` has renamed a file, and the directory has not been synced since. */
+  #isRenamed = false
 
   /** @throws Faulted 'bytes' when the file exists and both slots are damaged */
   constructor(
@@ -104,7 +107,34 @@ export class TwoSlotFile {
 
   async sync(): Promise<void> {
     await this.#file?.sync()
+    if (this.#isRenamed) await this.#disk.syncFolder(parentOf(this.#path))
+    this.#isRenamed = false
     this.#isSynced = true
+  }
+
+  /** See `StoredFile.isIntact`. */
+  async isIntact(read: () => Promise<Buffer>): Promise<boolean> {
+    if (this.#value === null) return true
+    const sequence = this.#sequence
+    const bytes = await read()
+    const slots = [bytes.subarray(0, slotSize), bytes.subarray(slotSize, 2 * slotSize)]
+    return sequence !== this.#sequence || slots.every(isSlotIntact)
+  }
+
+  /** Stores the value in a new file, atomically and durably. No write or sync may run meanwhile. @throws Faulted */
+  async replace(): Promise<void> {
+    assert(this.#value !== null, 'the file is created before it is replaced')
+    // Two further sequence numbers keep the order of the slots, in case the old file stays.
+    const slots = [this.#slot(this.#value), this.#slot(this.#value)]
+    if (this.#sequence % 2 === 0) slots.reverse()
+    this.close()
+    try {
+      await replaceWholeFile({ disk: this.#disk, files: this.#files }, this.#path, slots)
+    } finally {
+      this.#file = this.#files.open(this.#path, 'write', 'control')
+    }
+    this.#isRenamed = true
+    await this.sync()
   }
 
   close(): void {
@@ -123,13 +153,17 @@ export class TwoSlotFile {
 
   #load(): void {
     const file = this.#files.open(this.#path, 'write', 'control')
-    loaded.fill(0, file.read(loaded, 0))
+    loaded.fill(0, readAroundBadSectors(file, loaded, 0))
     const [first, second] = loadedSlots
     const newestFirst = int64At(first, 4) >= int64At(second, 4) ? [first, second] : [second, first]
-    const slot = newestFirst.find((one) => one.readUInt32BE(0) === crc32c(one.subarray(4)))
+    const slot = newestFirst.find(isSlotIntact)
     if (slot === undefined) throw new Faulted('bytes', `${this.#path}: both slots are damaged`)
     this.#sequence = int64At(slot, 4)
     this.#value = Buffer.from(slot.subarray(headerSize, headerSize + slot.readUInt16BE(12)))
     this.#file = file
   }
+}
+
+function isSlotIntact(slot: Buffer): boolean {
+  return slot.length === slotSize && slot.readUInt32BE(0) === crc32c(slot.subarray(4))
 }

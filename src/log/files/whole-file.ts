@@ -1,5 +1,6 @@
 /** Small files that are read and replaced as a whole. */
 import type { Disk, File, WritePurpose } from '../../io/world.ts'
+import { type OnBadSector, readAroundBadSectors } from './bad-sectors.ts'
 import type { FilePool } from './file-pool.ts'
 import { temporarySuffix } from './names.ts'
 
@@ -10,13 +11,32 @@ interface Files {
 }
 
 /** The content of the file, empty if it does not exist. @throws Faulted */
-export function readWholeFile({ disk, files }: Files, path: string): Buffer {
+export function readWholeFile(options: Files, path: string): Buffer {
+  return readWith(options, path, (file, bytes) => file.read(bytes, 0))
+}
+
+/** As `readWholeFile`, for content that the caller validates: bad sectors are read as zeros. */
+export function readCheckedFile(options: Files, path: string, onBadSector?: OnBadSector): Buffer {
+  return readWith(options, path, (file, bytes) => readAroundBadSectors(file, bytes, 0, onBadSector))
+}
+
+/** As `readCheckedFile`, for a file that may be lost. One with a bad sector is removed, because overwriting it would fail. */
+export function readHintFile(options: Files, path: string): Buffer {
+  let hasBadSector = false
+  const bytes = readCheckedFile(options, path, () => {
+    hasBadSector = true
+  })
+  if (hasBadSector) options.disk.remove(path)
+  return bytes
+}
+
+function readWith({ disk, files }: Files, path: string, read: (file: File, into: Buffer) => number): Buffer {
   const size = disk.stat(path)?.size ?? 0
   const bytes = Buffer.allocUnsafe(size)
   if (size === 0) return bytes
   const file = files.open(path, 'read')
   try {
-    return bytes.subarray(0, file.read(bytes, 0))
+    return bytes.subarray(0, read(file, bytes))
   } finally {
     file.close()
   }
@@ -24,16 +44,16 @@ export function readWholeFile({ disk, files }: Files, path: string): Buffer {
 
 const smallFile = Buffer.allocUnsafeSlow(4096)
 
-/** As `readWholeFile`, for a file that is known to exist. A small one needs no `stat`, which costs more than its read. */
-export function readExistingFile(options: Files, path: string): Buffer {
+/** As `readCheckedFile`, for a file that is known to exist. A small one needs no `stat`, which costs more than its read. */
+export function readExistingFile(options: Files, path: string, onBadSector?: OnBadSector): Buffer {
   const file = options.files.open(path, 'read')
   try {
-    const size = file.read(smallFile, 0)
+    const size = readAroundBadSectors(file, smallFile, 0, onBadSector)
     if (size < smallFile.length) return Buffer.from(smallFile.subarray(0, size))
   } finally {
     file.close()
   }
-  return readWholeFile(options, path)
+  return readCheckedFile(options, path, onBadSector)
 }
 
 /** Writes `content` at the start of the file, without a sync. The file is created if necessary. @throws Faulted */

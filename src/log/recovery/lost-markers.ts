@@ -7,7 +7,7 @@ import { Faulted } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 import { buildEndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import * as names from '../files/names.ts'
-import { readWholeFile } from '../files/whole-file.ts'
+import { readCheckedFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
 import { scanFile } from '../segment/scan.ts'
 import type { CleanState } from '../state/clean-marker.ts'
@@ -133,7 +133,10 @@ export class LostMarkers {
 
   #snapshotAt(offset: number): State | null {
     const { directory, controlEntries } = this.#options
-    const snapshot = decodeSnapshot(readWholeFile(this.#options, names.snapshotPath(directory, offset)))
+    const snapshot = decodeSnapshot(
+      readCheckedFile(this.#options, names.snapshotPath(directory, offset)),
+      directory,
+    )
     if (snapshot?.offset !== offset) return null
     return offset <= controlEntries.base.offset || snapshot.epoch === controlEntries.epochAt(offset - 1)
       ? snapshot

@@ -59,7 +59,10 @@ export interface Recovered {
 export async function recover(context: LogContext, wasSynced = false, isInWal = false): Promise<Recovered> {
   const { disk, files, directory, settings } = context
   const fileNames = await completeSwaps(context, listOrCreate(context))
-  const controlLog = ControlLog.load(context, fileNames)
+  const controlLog = ControlLog.load(context, fileNames, ({ message }) => {
+    // An unreadable part of the journal must not be truncated as if a crash had torn it.
+    throw damagedBelowRecoveryPoint(directory, message)
+  })
   const { controlEntries } = controlLog
   const { base } = controlEntries
   const baseOffsets = names.offsetsIn(fileNames, names.segmentSuffixes.batches)

@@ -17,7 +17,7 @@ import { epochAfterRepair } from '../../raft/epochs.ts'
 import { nextOffset } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
 import * as names from '../files/names.ts'
-import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
+import { readCheckedFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { ControlEntry } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import { isDamage } from '../segment/segment.ts'
@@ -129,7 +129,7 @@ class Salvage {
     this.#options = options
     this.#fileNames = fileNames
     this.#recoveryPoint = openRecoveryPoint(options)
-    this.#clean = decodeCleanMarker(readWholeFile(options, `${options.directory}/${names.cleanName}`))
+    this.#clean = decodeCleanMarker(readCheckedFile(options, `${options.directory}/${names.cleanName}`))
     this.#controlLog = ControlLog.load(options)
     const { controlEntries } = this.#controlLog
     const durable = this.#clean ?? (this.#recoveryPoint?.exists === true ? this.#recoveryPoint.durable : null)

@@ -27,6 +27,7 @@ import { int64At, putInt32, putInt64, uint32At } from '../../base/big-endian.ts'
 import { partitionPoint } from '../../base/binary-search.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { File } from '../../io/world.ts'
+import { readAroundBadSectors } from '../files/bad-sectors.ts'
 import type { CachedIndex, IndexCache } from './index-cache.ts'
 
 export const indexEntryBytes = 16
@@ -256,7 +257,7 @@ export class SegmentIndex implements CachedIndex {
     this.trim()
     if (entries.length === 0) return
     const crc = Buffer.allocUnsafe(crcSize)
-    crc.writeUInt32BE(this.#crc(entries, this.#blocks), 0)
+    crc.writeUInt32BE(blockCrc(entries, this.#baseOffset, this.#blocks), 0)
     this.#tailFlushed = -1 // until the write has succeeded, because a full disk may leave a part of it
     this.file.write([entries, crc], at)
   }
@@ -267,7 +268,7 @@ export class SegmentIndex implements CachedIndex {
     this.#blocks = Math.floor(size / blockSize)
     for (let block = 0; block < this.#blocks; block++) {
       const head = Buffer.allocUnsafe(indexEntryBytes)
-      this.file.read(head, block * blockSize)
+      readAroundBadSectors(this.file, head, block * blockSize)
       this.#addFirstEntry(block, head)
     }
     const rest = size - this.#blocks * blockSize
@@ -290,9 +291,10 @@ export class SegmentIndex implements CachedIndex {
 
   #readIfIntact(block: number, count: number): Buffer | null {
     const bytes = Buffer.allocUnsafeSlow(count * indexEntryBytes + crcSize)
-    const got = this.file.read(bytes, block * blockSize)
+    const got = readAroundBadSectors(this.file, bytes, block * blockSize)
     const entries = bytes.subarray(0, count * indexEntryBytes)
-    return got === bytes.length && bytes.readUInt32BE(entries.length) === this.#crc(entries, block)
+    return got === bytes.length &&
+      bytes.readUInt32BE(entries.length) === blockCrc(entries, this.#baseOffset, block)
       ? entries
       : null
   }
@@ -314,10 +316,21 @@ export class SegmentIndex implements CachedIndex {
       throw new IndexDamaged(`${this.file.path}: block ${block} begins with an unexpected entry`)
     return entries
   }
+}
 
-  #crc(entries: Buffer, block: number): number {
-    return crc32c(entries, (this.#baseOffset + block) >>> 0)
+function blockCrc(entries: Buffer, baseOffset: number, block: number): number {
+  return crc32c(entries, (baseOffset + block) >>> 0)
+}
+
+/** Whether every block in the content of an index file has its checksum. */
+export function isIndexIntact(content: Buffer, baseOffset: number): boolean {
+  for (let block = 0; block * blockSize < content.length; block++) {
+    const bytes = content.subarray(block * blockSize, (block + 1) * blockSize)
+    if (bytes.length % indexEntryBytes !== crcSize) return false
+    const entries = bytes.subarray(0, -crcSize)
+    if (bytes.readUInt32BE(entries.length) !== blockCrc(entries, baseOffset, block)) return false
   }
+  return true
 }
 
 function lastAmong(entries: Buffer, count: number, column: Column, most: number): number {

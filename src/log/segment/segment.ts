@@ -471,7 +471,13 @@ export class Segment implements SegmentSummary {
     } catch (error) {
       if (!(error instanceof IndexDamaged)) throw error
       this.rebuildIndex(error.message)
+    }
+    try {
       return action()
+    } catch (error) {
+      if (!(error instanceof IndexDamaged)) throw error
+      this.#damage = new Faulted('disk', `read an index that has just been rebuilt: ${error.message}`)
+      throw this.#damage
     }
   }
 }

@@ -10,8 +10,9 @@ import { AssertionFailed } from '../../base/assert.ts'
 import { Malformed, sizeOf } from '../../base/bytes.ts'
 import { Faulted } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
+import type { OnBadSector } from '../files/bad-sectors.ts'
 import { journalName, temporarySuffix } from '../files/names.ts'
-import { readExistingFile, readWholeFile } from '../files/whole-file.ts'
+import { readCheckedFile, readExistingFile } from '../files/whole-file.ts'
 import type { NewStart, PlacedControlEntry } from '../log.ts'
 import type { LogFiles } from '../log-context.ts'
 import { ControlEntries } from './control-entries.ts'
@@ -64,11 +65,11 @@ export class ControlLog {
    * @param fileNames the files in the directory, if the caller has listed them
    * @throws Faulted if the file cannot be read or holds an invalid entry
    */
-  static load(options: LogFiles, fileNames: readonly string[] = []): ControlLog {
+  static load(options: LogFiles, fileNames: readonly string[] = [], onBadSector?: OnBadSector): ControlLog {
     const path = `${options.directory}/${journalName}`
     const bytes = fileNames.includes(journalName)
-      ? readExistingFile(options, path)
-      : readWholeFile(options, path)
+      ? readExistingFile(options, path, onBadSector)
+      : readCheckedFile(options, path, onBadSector)
     try {
       const { controlEntries, at, end } = replayAll(bytes)
       return new ControlLog(options, controlEntries, at, bytes.length - at, end)
@@ -170,6 +171,15 @@ export class ControlLog {
     if (this.#bytes === 0) return
     this.#file.write([this.#read(0)], 0)
     this.#isDirty = true
+  }
+
+  /** See `StoredFile.isIntact`. Entries that are appended during the read are left to the next check. */
+  async isIntact(read: () => Promise<Buffer>): Promise<boolean> {
+    const [file, bytes] = [this.#file, this.#bytes]
+    const stored = await read()
+    let at = 0
+    while (at < bytes) at = decodeEntry(stored, at)?.next ?? Infinity
+    return at === bytes || file !== this.#file
   }
 
   /** Whether obsolete entries take up more than half of the file. */

@@ -11,9 +11,10 @@
 import { assert } from '../../base/assert.ts'
 import { putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
-import { UpgradeRequired } from '../../base/errors.ts'
+import { Faulted, UpgradeRequired } from '../../base/errors.ts'
 import { imageSuffix, offsetName } from '../files/names.ts'
-import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
+import type { StoredFile } from '../files/stored-file.ts'
+import { readCheckedFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { Images } from '../log.ts'
 import type { LogContext, LogFiles } from '../log-context.ts'
 
@@ -29,6 +30,7 @@ interface ImageId {
 }
 
 export class ImageFiles implements Images {
+  onCorruption: ((fault: Faulted) => void) | null = null
   readonly #options: ImageFilesOptions
   readonly #writes = new Set<Promise<void>>()
 
@@ -89,8 +91,23 @@ export class ImageFiles implements Images {
     return id === null ? null : this.#read(id)
   }
 
+  /** The newest image, if a machine runs on the log. The machine replaces it in its own time. @throws Faulted */
+  storedFiles(): StoredFile[] {
+    const id = this.onCorruption === null ? null : this.newestId()
+    if (id === null) return []
+    const path = this.#path(id)
+    const storeAgain = async (): Promise<boolean> => {
+      this.onCorruption?.(new Faulted('bytes', `${path} cannot be read or fails its checksum`))
+      return false
+    }
+    return [{ path, isIntact: async (read) => this.#decode(id, await read()) !== null, storeAgain }]
+  }
+
   #read(id: ImageId): Buffer | null {
-    const bytes = readWholeFile(this.#options, this.#path(id))
+    return this.#decode(id, readCheckedFile(this.#options, this.#path(id)))
+  }
+
+  #decode(id: ImageId, bytes: Buffer): Buffer | null {
     if (bytes.length < headerSize) return null
     const image = bytes.subarray(headerSize)
     const found = bytes.readUInt8(4)

@@ -1,6 +1,7 @@
 import type { LogParts } from '../log-parts.ts'
-import { scanFileNow } from '../segment/scan.ts'
+import { scanFile, scanFileNow } from '../segment/scan.ts'
 import { damaged } from '../segment/segment.ts'
+import type { ProducerSnapshot } from './producer-snapshots.ts'
 import { type ProducerEntry, Producers } from './producers.ts'
 
 /**
@@ -34,4 +35,41 @@ export function producersAt(parts: LogParts, end: number): ProducerEntry[] {
   const producers = new Producers(parts.context.settings(), parts.context.clock)
   rebuildProducers({ ...parts, producers }, [], end)
   return [...producers.entries()]
+}
+
+/**
+ * Returns the content for a damaged snapshot: from the page cache if that still has it, or else from an earlier snapshot
+ * and the batches in between. The result is wrong if the log is truncated or compacted meanwhile. @throws Faulted
+ */
+export async function rebuildSnapshot(parts: LogParts, offset: number): Promise<ProducerSnapshot> {
+  const { context, snapshots, segments } = parts
+  const { controlEntries } = parts.controlLog
+  const cached = snapshots.newest(offset, controlEntries)
+  if (cached?.offset === offset) return cached
+  const epoch = controlEntries.epochAt(offset - 1)
+  const last = segments.holding(offset - 1)
+  // The batches below the first segment are deleted, so only memory knows their producers.
+  if (last === undefined)
+    return {
+      offset,
+      epoch,
+      entries: parts.producers.entriesBelow(offset),
+      aborted: { from: offset, list: [] },
+    }
+  const earlier = snapshots.restorable(last.baseOffset, controlEntries)
+  const from = earlier?.offset ?? 0
+  const producers = new Producers(context.settings(), context.clock)
+  producers.restore(earlier?.entries ?? [], from, { from, list: [] })
+  for (const segment of segments.list.filter((one) => one.endOffset > from && one.baseOffset < offset)) {
+    const start = segment.locate(Math.max(from, segment.baseOffset))
+    const onBatch = (bytes: Buffer, at: number) => producers.append(bytes, at)
+    const { problem } = await scanFile(segment, {
+      ...start,
+      fileSize: segment.locate(offset).position,
+      onBatch,
+    })
+    if (problem !== null) throw damaged(segment.file.path, problem.position, problem.detail)
+  }
+  const { aborted } = producers.transactions
+  return { offset, epoch, entries: [...producers.entries()], aborted, lastAppendMs: last.lastAppendMs }
 }

@@ -8,26 +8,29 @@
  * states follow from the next complete snapshot.
  *
  *     uint32 crc32c of the rest, uint8 version, int64 offset, int32 epoch before it, uint32 count, entries,
- *     int64 last append ms (-1 unknown), aborted transactions, int8 1 if partial
+ *     int64 last append ms (-1 unknown), aborted transactions, int8 1 if partial, uint32 owner
  *     entry: int64 producer id, int16 epoch, int64 last offset, int64 used ms, int32 coordinator epoch,
  *            int64 transaction start, uint8 count, batches
  *     batch: int32 first sequence, int32 last sequence, int64 base offset, int64 last offset, int64 timestamp
  *     aborted transactions: int64 from, uint32 count, each: int64 producer id, int64 first offset, int64 marker
  *
- * The last three fields may be missing. The aborted transactions are those with a marker between `from` and the
+ * The last four fields may be missing. The aborted transactions are those with a marker between `from` and the
  * snapshot's offset: the snapshots of all segments together are the log's index of them (aborted-index.ts).
  *
  * Offset and epoch together identify one history of the log. A snapshot that a truncation deleted and a crash
- * brought back does not match the log any more, and is ignored.
+ * brought back does not match the log any more, and is ignored. Another partition may have the same offset and epoch, so
+ * `owner` is the CRC-32C of the topic id and partition. A snapshot with a different owner counts as damaged. Releases
+ * before 0.9 neither write nor read that field.
  */
 
+import { partitionPoint } from '../../base/binary-search.ts'
 import { Malformed, Reader } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { isDiskFull, OutOfResources } from '../../base/errors.ts'
 import { Writer } from '../../base/writer.ts'
 import type { File, RemoveOptions } from '../../io/world.ts'
-import { offsetsIn, snapshotPath, snapshotSuffix, temporarySuffix } from '../files/names.ts'
-import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
+import { logNameOf, offsetsIn, snapshotPath, snapshotSuffix, temporarySuffix } from '../files/names.ts'
+import { readCheckedFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { LogContext, LogFiles } from '../log-context.ts'
 import type { ControlEntries } from './control-entries.ts'
 import type { ProducerEntry, SequencedBatch } from './producers.ts'
@@ -136,6 +139,14 @@ export class ProducerSnapshots {
     )
   }
 
+  /** The offsets of the snapshots in [from, to). */
+  offsetsBetween(from: number, to: number): number[] {
+    const offsets = this.#offsets
+    const countBelow = (bound: number) =>
+      partitionPoint(offsets.length, (at) => (offsets[at] as number) < bound)
+    return offsets.slice(countBelow(from), countBelow(to))
+  }
+
   /** Whether there is an intact snapshot with this offset and epoch. */
   has(offset: number, epoch: number): boolean {
     return this.#read(offset)?.epoch === epoch
@@ -195,7 +206,7 @@ export class ProducerSnapshots {
     const above = this.#offsets.findIndex((other) => other > offset)
     this.#offsets.splice(above < 0 ? this.#offsets.length : above, 0, offset)
     try {
-      this.#create(offset, encodeSnapshot(snapshot))
+      this.#create(offset, encodeSnapshot(snapshot, this.#log.directory))
     } catch (error) {
       if (error instanceof OutOfResources) this.#remove(offset)
       throw error
@@ -212,7 +223,7 @@ export class ProducerSnapshots {
     // The sync closes the old file.
     await this.sync()
     try {
-      await replaceWholeFile(this.#log, path, encodeSnapshot(snapshot))
+      await replaceWholeFile(this.#log, path, encodeSnapshot(snapshot, this.#log.directory))
     } catch (error) {
       if (error instanceof OutOfResources) this.#log.disk.remove(`${path}${temporarySuffix}`)
       throw error
@@ -229,7 +240,7 @@ export class ProducerSnapshots {
     for (const offset of this.#offsets.filter((other) => other >= recoveryPoint)) {
       const snapshot = this.#read(offset)
       if (snapshot === null) this.#remove(offset)
-      else this.#write(offset, encodeSnapshot(snapshot))
+      else this.#write(offset, encodeSnapshot(snapshot, this.#log.directory))
     }
   }
 
@@ -352,7 +363,7 @@ export class ProducerSnapshots {
 
   #read(offset: number): ProducerSnapshot | null {
     if (!this.#offsets.includes(offset)) return null
-    const snapshot = decodeSnapshot(readWholeFile(this.#log, this.#path(offset)))
+    const snapshot = decodeSnapshot(readCheckedFile(this.#log, this.#path(offset)), this.#log.directory)
     // After a power loss, a file that came from the reserve may have its earlier content.
     return snapshot?.offset === offset ? snapshot : null
   }
@@ -362,18 +373,25 @@ export class ProducerSnapshots {
   }
 }
 
-/** The content of a snapshot file. */
-export function encodeSnapshot(snapshot: ProducerSnapshot): Buffer[] {
+/** Identifies the partition. In a directory's name, a dot begins the incarnation or the suffix of a kept copy. */
+function ownerOf(directory: string): number {
+  return crc32c(Buffer.from(logNameOf(directory).replace(/\..*/, '')))
+}
+
+/** The content of a snapshot file in `directory`, or without it of a message to another replica. */
+export function encodeSnapshot(snapshot: ProducerSnapshot, directory?: string): Buffer[] {
   const writer = new Writer()
   writer.int8(version)
   writer.int64(snapshot.offset)
   writer.int32(snapshot.epoch)
   encodeProducers(writer, snapshot.entries)
   const { lastAppendMs, aborted = noneAborted, isPartial = false } = snapshot
-  const hasAborted = isPartial || aborted.from > 0 || aborted.list.length > 0
+  const hasPartial = isPartial || directory !== undefined
+  const hasAborted = hasPartial || aborted.from > 0 || aborted.list.length > 0
   if (lastAppendMs !== undefined || hasAborted) writer.int64(Math.round(lastAppendMs ?? -1))
   if (hasAborted) encodeAborted(writer, aborted)
-  if (isPartial) writer.int8(1)
+  if (hasPartial) writer.int8(Number(isPartial))
+  if (directory !== undefined) writer.uint32(ownerOf(directory))
   return withChecksum(writer.finish())
 }
 
@@ -426,8 +444,8 @@ export function decodeChecked<T>(bytes: Buffer, version: number, decode: (reader
   }
 }
 
-/** Returns null if the snapshot is damaged or of an unknown version. */
-export function decodeSnapshot(bytes: Buffer): ProducerSnapshot | null {
+/** Returns null if the snapshot is damaged, of an unknown version, or not of the log in `directory`. */
+export function decodeSnapshot(bytes: Buffer, directory?: string): ProducerSnapshot | null {
   return decodeChecked(bytes, version, (reader) => {
     const offset = reader.int64('offset')
     const epoch = reader.int32('epoch')
@@ -435,6 +453,8 @@ export function decodeSnapshot(bytes: Buffer): ProducerSnapshot | null {
     const appendMs = reader.remaining > 0 ? reader.int64('last append') : -1
     const aborted = decodeAborted(reader)
     const isPartial = reader.remaining > 0 && reader.int8('partial') === 1
+    if (directory !== undefined && reader.remaining > 0 && reader.uint32('owner') !== ownerOf(directory))
+      return null
     return { offset, epoch, entries, lastAppendMs: appendMs < 0 ? undefined : appendMs, aborted, isPartial }
   })
 }

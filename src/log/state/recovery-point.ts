@@ -53,6 +53,10 @@ export class RecoveryPoint {
     this.storedAppendMs = value?.length === 24 ? int64At(value, 16) : null
   }
 
+  get file(): Pick<TwoSlotFile, 'isIntact' | 'replace'> {
+    return this.#slots
+  }
+
   get durable(): DurableEnd {
     return this.#durable
   }

@@ -4,10 +4,11 @@
  */
 import { int64At, uint32At } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
-import { Faulted } from '../../base/errors.ts'
+import { Faulted, isBadSector } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { checkBatch } from '../../records/scan.ts'
+import { readAroundBadSectors } from '../files/bad-sectors.ts'
 import { frameHeaderBytes, padded, pageBytes, recordHeaderBytes, type WalPlace } from './frames.ts'
 
 /** How much of a file a scan has in memory. */
@@ -123,13 +124,17 @@ class FileScan {
       const before = end
       end = await this.#addFrames(end)
       if (end > before) continue
-      throw new Faulted(
-        'bytes',
-        `the write-ahead log ${this.#file.path} is corrupt at byte ${end}, so acknowledged records may be missing: ` +
-          'see "A corrupt write-ahead log" in docs/recovery.md',
-      )
+      throw this.#corrupt(`at byte ${end}`)
     }
     return this.#records
+  }
+
+  #corrupt(where: string): Faulted {
+    return new Faulted(
+      'bytes',
+      `the write-ahead log ${this.#file.path} is corrupt ${where}, so acknowledged records may be missing: ` +
+        'see "A corrupt write-ahead log" in docs/recovery.md',
+    )
   }
 
   /** Adds the records of the consecutive intact frames from `start` on, and returns where those frames end. */
@@ -198,7 +203,15 @@ class FileScan {
   async #load(start: number): Promise<void> {
     const wanted = this.#window.subarray(0, this.#size - start)
     this.#start = start
-    this.#end = start + (await this.#file.readAsync(wanted, start))
+    try {
+      this.#end = start + (await this.#file.readAsync(wanted, start))
+    } catch (error) {
+      if (!isBadSector(error)) throw error
+      const got = readAroundBadSectors(this.#file, wanted, start, () => {
+        throw this.#corrupt('in a sector that cannot be read (EIO)')
+      })
+      this.#end = start + got
+    }
     if (this.#end < start + wanted.length)
       throw new Faulted(
         'disk',

@@ -1,9 +1,9 @@
 /** The file in a data directory that names the object store with which the broker has last worked. */
 import { Faulted } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
-import { readWholeFile, replaceWholeFile } from '../../log/files/whole-file.ts'
+import { readCheckedFile, replaceWholeFile } from '../../log/files/whole-file.ts'
 
-type Files = Parameters<typeof readWholeFile>[0]
+type Files = Parameters<typeof readCheckedFile>[0]
 
 export class KnownStore {
   readonly #files: Files
@@ -18,7 +18,7 @@ export class KnownStore {
     this.#address = Buffer.from(
       `${settings.get('lograft.remote.url')}\n${settings.get('lograft.remote.endpoint')}\n`,
     )
-    this.#isConfigured = readWholeFile(files, this.#path).equals(this.#address)
+    this.#isConfigured = readCheckedFile(files, this.#path).equals(this.#address)
   }
 
   /** Whether the settings name that store. */

@@ -39,7 +39,9 @@ class Work {
 
 t.test('retention and scrubbing keep turns of the event loop short', async (t) => {
   const replica = Object.assign(new FakeReplica(), { isReady: false })
-  const partition = { topic: { name: 'orders' }, replica } as unknown as Partition
+  const scrub = async () => ({ nextOffset: Infinity, bytes: 0 })
+  Object.assign(replica.maintenance, { scrub, storedFiles: () => [] })
+  const partition = { topic: { name: 'orders' }, replica, scrub } as unknown as Partition
   const agreedClock = { rangeOf: () => ({ earliestMs: 0, latestMs: 0 }), reportJump() {}, onChanged() {} }
   for (const sweep of ['scrubber', 'retention']) {
     const work = new Work()
@@ -57,7 +59,9 @@ t.test('retention and scrubbing keep turns of the event loop short', async (t) =
         ? new Scrubber({
             ...options,
             clusterLog: replica,
-            file: { load: () => null, store() {}, remove() {} },
+            dataDirectory: { storedFiles: [] },
+            files: { scrub: async () => 0, damaged: [] },
+            progress: { load: () => null, store() {}, remove() {} },
           })
         : new Retention({
             image: emptyClusterState(),

@@ -1,4 +1,4 @@
-// @slow simulates seven clusters
+// @slow simulates a cluster for each test
 /** Damage to batches that a running broker has written is found and repaired, and takes no partition offline (R-18). */
 import t from 'tap'
 import { clusterLog, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
@@ -158,6 +158,58 @@ t.test('a pass that takes longer than the broker runs reaches the end of a log',
         cluster.machine(1).kill()
       }
       t.ok(starts > 2 && starts < 30, `found after ${starts} starts`)
+    },
+  ),
+)
+
+for (const damage of ['wrong bytes', 'a bad sector'])
+  t.test(`with ${damage} in their state files, all brokers store them again and can restart`, (t) =>
+    SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+      const { directory } = await fill(cluster, 3)
+      const inLogs = [directory, clusterLog].flatMap((log) =>
+        ['journal', 'vote', 'barrier'].map((name) => `${log}/${name}`),
+      )
+      const names = ['identity.json', 'inventory', ...inLogs]
+      for (const machine of cluster.machines) {
+        const { disk, dataDir } = machine
+        const paths = names.map((name) => `${dataDir}/${name}`)
+        const bad = new Set(paths.map((path) => disk.find(path)))
+        if (damage === 'wrong bytes') for (const path of paths) disk.damage(path, (bytes) => bytes.fill(0xaa))
+        else
+          machine.onDisk = ({ kind, path }) =>
+            kind === 'read' && bad.has(disk.find(path)) ? { code: 'EIO' } : undefined
+      }
+      for (const id of cluster.ids) await untilEvent(cluster, id, 'log.file.rewritten', names.length)
+      await cluster.stop(...cluster.ids)
+      await cluster.start()
+      t.strictSame(await cluster.consume(topic), all)
+      t.equal(cluster.eventsOf(1, 'log.file.rewritten').length, names.length)
+      cluster.assertNoAlarm(t)
+    }),
+  )
+
+t.test("a coordinator's damaged log or image is stored again from memory", (t) =>
+  SimulatedCluster.run(
+    { brokers: 1, settings: { ...settings, walRecordBytesMax: 0, 'offsets.topic.num.partitions': 1 } },
+    async (cluster) => {
+      await fill(cluster, 1)
+      const commit = (offset: number) =>
+        cluster.withClient((client) =>
+          client.admin().resetOffsets('billing', { topics: [topic], to: offset }),
+        )
+      await commit(1)
+      const [segment = ''] = [...cluster.files(1)].find(([, bytes]) => bytes?.includes('billing')) ?? []
+      for (const [round, suffix] of ['.log', '.image'].entries()) {
+        flip(cluster, 1, segment.slice(0, segment.lastIndexOf('/')), suffix)
+        await untilEvent(cluster, 1, 'machine.log.damaged', round + 1)
+        await commit(round + 2)
+        await cluster.pass(1000)
+        cluster.machine(1).kill()
+        await cluster.start()
+        t.match(await cluster.withClient((client) => client.admin().committedOffsets('billing')), [
+          { offset: round + 2 },
+        ])
+      }
     },
   ),
 )

@@ -19,7 +19,7 @@ async function start(t: Test) {
   return { node, segment: `${node.directoryOf(topicId, 1)}/${'0'.repeat(20)}` }
 }
 
-async function check(t: Test, node: Node, offset: number) {
+async function check(t: Test, node: Node, offset: number, isRebuilt = false) {
   const found = await node
     .ask(Fetch, fetchFrom([0, offset]), fetchVersion)
     .then(
@@ -29,17 +29,17 @@ async function check(t: Test, node: Node, offset: number) {
         ),
       String,
     )
-  t.strictSame(found, ['records', 'KAFKA_STORAGE_ERROR'])
-  t.strictSame(node.eventNames('error'), ['partition.read.failed'])
+  t.strictSame(found, ['records', isRebuilt ? 'records' : 'KAFKA_STORAGE_ERROR'])
+  t.strictSame(node.eventNames('error'), isRebuilt ? [] : ['partition.read.failed'])
 }
 
 for (const offset of [0, 1]) {
-  t.test(`an unreadable index, from offset ${offset}`, async (t) => {
+  t.test(`an unreadable index is rebuilt, from offset ${offset}`, async (t) => {
     const { node, segment } = await start(t)
     await node.restart()
     node.onDisk = ({ kind, path }) =>
       kind === 'read' && path === `${segment}.index` ? { code: 'EIO' } : undefined
-    await check(t, node, offset)
+    await check(t, node, offset, true)
   })
 
   t.test(`a damaged index of a damaged segment, from offset ${offset}`, async (t) => {
