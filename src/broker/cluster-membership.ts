@@ -146,7 +146,7 @@ export class ClusterMembership {
       nodeId, clock, settings, partitions, leaders, peers, fullDisks, calls, onEvent,
     })
     const reconciler = new Reconciler({
-      nodeId, clock, loopBudget, settings, image, dataDirectory, replicas, partitions, space, schemas,
+      nodeId, clock, disk: world.disk, loopBudget, settings, image, dataDirectory, replicas, partitions, space, schemas,
       traffic, remoteReader, leaders, calls,
       controller: {
         execute: (command) => commands.execute(command),

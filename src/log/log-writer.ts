@@ -42,6 +42,11 @@ export class LogWriter {
     this.#deletedStart = parts.controlLog.controlEntries.start
   }
 
+  /** See `LogView.lacksProducerStates`. The segments and snapshots from which they are rebuilt must then stay. */
+  get lacksProducerStates(): boolean {
+    return this.#parts.snapshots.unknownFrom < Infinity
+  }
+
   /** Whether the log start offset is durable, and the segments below that offset are deleted. */
   get isTrimmed(): boolean {
     return this.#deletedStart >= this.#parts.controlLog.controlEntries.start
@@ -59,6 +64,7 @@ export class LogWriter {
     await this.sync('background')
     if (this.tail.writeStall !== null) throw this.tail.writeStall
     context.disk.remove(`${context.directory}/${syncFailedName}`)
+    if (this.lacksProducerStates) return
     for (const baseOffset of obsolete) segments.removeFiles(baseOffset, { isGarbage: true })
   }
 
@@ -207,6 +213,7 @@ export class LogWriter {
   }
 
   async #deleteObsolete(): Promise<void> {
+    if (this.lacksProducerStates) return
     this.#deletedStart = await deleteObsolete(this.#parts, this.tail)
   }
 
@@ -261,7 +268,7 @@ export class LogWriter {
     // Seal the active segment without syncing its index: the next opening checks that index.
     if (isAtRest()) diskQueue.guardSync(() => segments.active?.seal())
     await this.#syncOnce(kind)
-    if (!isAtRest() || tail.isClosed) return
+    if (!isAtRest() || tail.isClosed || this.lacksProducerStates) return
     diskQueue.guardSync(() =>
       cleanMarker.write({
         offset: endOffset,

@@ -34,7 +34,7 @@
  * - Offsets and positions are dense, and epochs never decrease.
  * - A batch carries the epoch that the control log gives its position.
  * - The recovery point is never ahead of what is durable in these files. The write-ahead log (wal/) may hold more.
- * - Recovery never truncates below the recovery point. It refuses such a log, and leaves the files as they are.
+ * - Recovery never truncates below the recovery point. It opens such a log with holes, or refuses it.
  *
  * broker/storage/layout.ts lists the files. segmented-log.ts opens logs.
  * positions.ts orders the stages. dump.ts and verify.ts read the files of a log that is not open.
@@ -93,6 +93,13 @@ export interface LogView {
   readonly unwrittenBytes: number
   readonly lastEpoch: number
   readonly fault: Faulted | null
+  /** The offsets of the batches that are known to be damaged, in ascending order, without the deleted ones. */
+  readonly damage: readonly DamagedRange[]
+  /**
+   * Whether the log was opened without some producer states, because the batches that hold them are damaged. It must
+   * not serve clients until it is repaired and opened again.
+   */
+  readonly lacksProducerStates: boolean
   /** The error that has paused writes (no disk space or no file descriptor), or null. Each `sync` tries again. */
   readonly writeStall: OutOfResources | null
   /** Returns the time to store as the append time of the next batch, in ms since 1970. */
@@ -200,6 +207,9 @@ export interface LogMaintenance {
   readonly producers: ProducerStates
   /** Called whenever a read fails because of a corrupt batch, whoever the reader is. */
   onCorruption: (fault: Faulted) => void
+  /** Whether `repair.patch` has work to do. */
+  readonly needsRepair: boolean
+  readonly repair: Repair
   /** Verifies about `bytesMax` bytes of batches from `offset` on, as the device has them. */
   scrub(offset: number, bytesMax: number): Promise<ScrubStep>
   /** The indexes and producer snapshots at the offsets [from, to). The log's other files count as offset 0. @throws Faulted */
@@ -241,6 +251,51 @@ export interface LogMaintenance {
    * @param highWatermark no snapshot above it is rewritten
    */
   cleanProducers(highWatermark: number): Promise<void>
+}
+
+/** Fills the holes of a log with the batches of its peers. @see docs/internals/repair.md */
+export interface Repair {
+  /** Makes the next `patch` scan the segment in which a read has failed. Returns false if that damage is known. */
+  suspect(damage: { readonly path: string; readonly position: number }): boolean
+  /** Makes one attempt at each hole. @param committedOffset the high watermark */
+  patch(sources: readonly PatchSource[], committedOffset: number): Promise<PatchResult>
+  /** Whether a log that `lacksProducerStates` would have them all if it were opened again. */
+  readonly canRebuildProducerStates: boolean
+}
+
+/** The offsets from `offset` up to the exclusive `endOffset`. */
+export interface DamagedRange {
+  readonly offset: number
+  readonly endOffset: number
+}
+
+export interface PatchRequest extends DamagedRange {
+  /** The first batch is returned even if it is larger. */
+  readonly bytesMax: number
+}
+
+export type CompactionState = Pick<LogView, 'cleanOffset' | 'removalOffset'>
+
+/** The first batches that a peer has in a range, and what is needed to judge them. */
+export interface Patch extends CompactionState {
+  readonly batches: Buffer
+  /** The epoch of the peer's last entry. */
+  readonly lastEpoch: number
+  /** The peer knows the outcome of every transaction below this offset. */
+  readonly stableOffset: number
+  readonly aborted: readonly AbortedTransaction[]
+}
+
+/** Asks one peer. A peer that cannot be reached yields a patch without batches. */
+export type PatchSource = (request: PatchRequest) => Promise<Patch>
+
+export interface PatchResult {
+  /** The size of the batches that were stored. */
+  readonly bytes: number
+  /** Whether there is a hole for which no peer had usable batches. */
+  readonly isUnavailable: boolean
+  /** The fault that has kept a hole from being found or filled, such as a full disk. */
+  readonly obstacle: Faulted | null
 }
 
 /** The writable interface of a log. Its only user is the replica, or a tool while the broker is stopped. */
@@ -380,7 +435,7 @@ export interface FetchLimits {
   readonly minOne: boolean
   /**
    * The caller only passes the batches on with their checksums, which the receiver can compare. The read then skips the
-   * verification of trusted batches (segment/segment.ts).
+   * checksums of trusted batches (segment/segment.ts), and verifies only the header fields that no checksum covers.
    */
   readonly isRelayed?: boolean | undefined
 }

@@ -41,6 +41,7 @@ export async function resetFiles(
   // Write the new log's snapshot first, so that after a crash recovery does not take the producer states from the old
   // log's snapshots. The old log ignores it, because its epoch at that offset differs.
   const entries = producersIn(start)
+  snapshots.unknownFrom = Infinity
   await diskQueue.complete(async () => {
     snapshots.write({ offset: start.offset, epoch: start.epoch, entries })
     await Promise.all([snapshots.sync(), durability.syncDirectory()])

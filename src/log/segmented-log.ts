@@ -1,6 +1,6 @@
 import { unpooledBuffers } from '../base/buffer-pool.ts'
 import { Faulted, type OutOfResources } from '../base/errors.ts'
-import { withItem } from '../base/short-list.ts'
+import { noItems, withItem } from '../base/short-list.ts'
 import type { World, WritePurpose } from '../io/world.ts'
 import { LogCompaction } from './compaction/compaction.ts'
 import { isWorthCopying } from './compaction/deleted-records.ts'
@@ -11,10 +11,11 @@ import type {
   CompactionResult,
 } from './compaction/options.ts'
 import { SegmentSwap } from './compaction/segment-swap.ts'
+import { LogRepair } from './damage/log-repair.ts'
 import { DirectoryUsage } from './directory-usage.ts'
 import type { LogEvent } from './events.ts'
 import type { FilePool } from './files/file-pool.ts'
-import { logNameOf } from './files/names.ts'
+import { damagedSegmentsName, logNameOf } from './files/names.ts'
 import type { StoredFile } from './files/stored-file.ts'
 import type * as face from './log.ts'
 import type { LogContext } from './log-context.ts'
@@ -58,6 +59,8 @@ export interface OpenLogOptions {
   readonly wasSynced?: boolean
   /** The caller runs `removePlaceholder` after a crash, so a new log may save a sync (recovery-point.ts). */
   readonly allowsPlaceholder?: boolean
+  /** Whether the log may open with damaged batches, because it has peers that can supply them. */
+  readonly allowsHoles?: boolean | undefined
   readonly settings: face.LogSettings
   /** The pool of file descriptors, shared by all logs of the broker. */
   readonly files: FilePool
@@ -98,6 +101,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     pageCache: options.memory?.pageCache ?? new PageCache(cachedBytesAlone),
     random: world.random,
     allowsPlaceholder: options.allowsPlaceholder,
+    allowsHoles: options.allowsHoles,
     space: options.space,
     purpose: options.purpose ?? 'progress',
     wal: options.wal,
@@ -139,6 +143,8 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   readonly #compaction: LogCompaction
   readonly #usage: DirectoryUsage
   readonly #producerCleaner: ProducerCleaner
+  /** Created at the first sign of damage, which most logs never have. */
+  #repair: LogRepair | null = null
   #walFiles: WalFiles | null = null
   #closing: Promise<void> | null = null
 
@@ -163,6 +169,25 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     this.#compaction = new LogCompaction(this, recovered.fileNames, context)
     this.#usage = new DirectoryUsage(this.#parts)
     this.#producerCleaner = new ProducerCleaner(this.#parts, this.writer.tail, this.#usage)
+    if (
+      recovered.fileNames.includes(damagedSegmentsName) ||
+      recovered.scanned.some(({ holes }) => holes.length > 0)
+    )
+      this.#repair = this.repair
+  }
+
+  get repair(): LogRepair {
+    this.#repair ??= new LogRepair(this, this.#parts, this.#compaction)
+    return this.#repair
+  }
+  get needsRepair(): boolean {
+    return this.#repair?.isNeeded === true
+  }
+  get damage(): readonly face.DamagedRange[] {
+    return this.#repair?.ranges ?? noItems
+  }
+  get lacksProducerStates(): boolean {
+    return this.writer.lacksProducerStates
   }
 
   /** Replays what the log lacks, and takes part in checkpoints from now on. @throws Faulted */
@@ -500,6 +525,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     const name = logNameOf(this.directory)
     this.#walFiles?.openLogs.delete(name)
     this.#parts.context.producerMemory?.release(this.directory)
+    this.#repair?.stop()
     await Promise.all([this.images.idle(), this.#compaction.stop()])
     await closeFiles().finally(() => this.#parts.durability.walTail?.abandon())
     if (this.fault === null && this.#parts.positions.synced === this.durablePosition)

@@ -54,7 +54,7 @@ export type Event<Entries> =
    */
   | { readonly type: 'transferLeadership'; readonly to: number; readonly nowMs: number }
   /** On the leader: step down at once, and tell `to` to campaign. For a leader that cannot replicate its whole log. */
-  | { readonly type: 'resign'; readonly to: number; readonly nowMs: number }
+  | { readonly type: 'resign'; readonly to?: number; readonly nowMs: number }
   /**
    * Asks the leader to change the voters to `voters`, once the new voters have caught up. The leader ignores this event
    * while another change of voters is in progress.

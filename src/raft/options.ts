@@ -28,6 +28,8 @@ export interface RaftOptions<Entries> {
    * outdated, so it does not campaign until it has caught up with a leader.
    */
   readonly isNonElectable?: boolean
+  /** This member votes and follows, but never campaigns, because it could not serve as a leader. Default: false. */
+  readonly neverCampaigns?: boolean
   /** Whether followers act on each commit, so that they must hear of it at once. Default: false. */
   readonly announcesEachCommit?: boolean
   /**

@@ -42,6 +42,7 @@ export class State<Entries> {
    */
   readonly divergedEpoch: number
   readonly #mayStartOver: boolean
+  readonly #neverCampaigns: boolean
   readonly #shouldPutOffElection: () => boolean
   #epoch: number
   #votedFor: number
@@ -63,6 +64,7 @@ export class State<Entries> {
     this.announcesEachCommit = options.announcesEachCommit ?? false
     this.isNonElectable = options.isNonElectable ?? false
     this.divergedEpoch = options.divergedEpoch ?? 0
+    this.#neverCampaigns = options.neverCampaigns ?? false
     this.#mayStartOver = options.mayStartOver ?? false
     this.#shouldPutOffElection = options.shouldPutOffElection ?? (() => false)
     // This node must not vote in an epoch that already has a leader. Two such epochs can be newer than the stored one:
@@ -97,11 +99,12 @@ export class State<Entries> {
     return isVoter(this.membership, this.id)
   }
   get mayCampaign(): boolean {
+    if (this.#neverCampaigns) return false
     if (this.isNonElectable && !(this.#mayStartOver && this.log.end === 0)) return false
     return !this.isInstalling && this.memberships.mayCampaign(this.id, this.#highWatermark)
   }
   get isSingleVoter(): boolean {
-    return isSingleVoter(this.membership, this.id) && !this.isNonElectable
+    return isSingleVoter(this.membership, this.id) && !this.isNonElectable && !this.#neverCampaigns
   }
   /** The membership in force. */
   get membership(): PlacedMembership {

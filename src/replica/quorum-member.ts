@@ -268,6 +268,10 @@ export class QuorumMember implements Replica, HostedMember {
     this.#context.step({ type: 'observers', observers, nowMs: this.#context.host.nowMs() })
   }
 
+  stepDown(): void {
+    if (this.#context.isOpen) this.#context.step({ type: 'resign', nowMs: this.#context.host.nowMs() })
+  }
+
   campaign(): void {
     if (!this.space.yieldsElection)
       this.#context.step({ type: 'campaign', nowMs: this.#context.host.nowMs() })

@@ -207,6 +207,7 @@ export class ReplicaHost implements MemberHost {
       random: () => world.random.float(),
       mayLoseCommitted: settings.flushMessages > 1,
       isNonElectable: options.isNonElectable ?? false,
+      neverCampaigns: log.lacksProducerStates,
       announcesEachCommit: hasMachine,
       divergedEpoch: options.divergedEpoch ?? 0,
       mayStartOver: options.mayStartOver ?? false,

@@ -148,6 +148,8 @@ export interface Replica {
   observe(observers: readonly number[]): void
   /** Starts an election now. Does nothing on a leader, and on a member that may not lead. */
   campaign(): void
+  /** Makes a leader step down without a successor, so that the voters hold an election. */
+  stepDown(): void
   /**
    * Hands leadership over as soon as `to` has the whole log. Does nothing during a change of
    * voters, and on other members.

@@ -159,6 +159,7 @@ export class FakeReplica implements Replica {
   observe(observers: readonly number[]): void {
     this.observers = [...observers]
   }
+  stepDown(): void {}
   campaign(): void {}
   transferLeadership(): void {}
   replicationStatus(): readonly ReplicaStatus[] {

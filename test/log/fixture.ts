@@ -43,6 +43,7 @@ export class Bench {
   memory: Omit<LogMemory, 'pageCache'> | undefined
   buffers: BufferPool | undefined
   space: SharedSpace | undefined
+  allowsHoles = false
 
   constructor(
     options: SimDiskOptions & {
@@ -98,7 +99,7 @@ export class Bench {
 export function openOn(
   disk: Disk,
   bench: Pick<Bench, 'clock' | 'settings' | 'files' | 'events' | 'warmBytes'> &
-    Partial<Pick<Bench, 'memory' | 'buffers' | 'space'>> & { pageCache?: PageCache },
+    Partial<Pick<Bench, 'memory' | 'buffers' | 'space' | 'allowsHoles'>> & { pageCache?: PageCache },
   path = directory,
 ): Promise<Log> {
   return openLog({
@@ -106,6 +107,7 @@ export function openOn(
     directory: path,
     settings: bench.settings,
     files: bench.files,
+    allowsHoles: bench.allowsHoles,
     onEvent: (event) => bench.events.push(event),
     memory: {
       ...bench.memory,

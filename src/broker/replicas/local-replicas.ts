@@ -86,13 +86,15 @@ export interface ReplicaOptions {
   readonly hasMachine: boolean
   /** See `OpenLogOptions`. */
   readonly purpose?: WritePurpose
+  /** See `OpenLogOptions`. */
+  readonly allowsHoles?: boolean
   /** Replaces the voters of the log before the replica opens. */
   readonly forced?: ForcedVoters | undefined
 }
 
 export type ReplicaName = Pick<ReplicaOptions, 'name' | 'title' | 'member'>
 
-type LogOptions = Pick<ReplicaOptions, 'name' | 'member' | 'settings' | 'purpose'>
+type LogOptions = Pick<ReplicaOptions, 'name' | 'member' | 'settings' | 'purpose' | 'allowsHoles'>
 
 export class LocalReplicas {
   readonly #options: LocalReplicasOptions
@@ -133,7 +135,8 @@ export class LocalReplicas {
     const found = { hasFiles: dataDirectory.hasFiles(directoryName), isOrphaned, isOnlyReplica }
     const attempts = planOpen(standings.of(directoryName), acceptedLoss, found)
     const replica = await this.#openAfterLoss(
-      options,
+      // The operator has given up waiting for the peers, so damage counts as the loss that was accepted.
+      { ...options, allowsHoles: false },
       attempts,
       acceptedLoss === 'discard' ? 0 : acceptedLoss,
     )
@@ -394,6 +397,7 @@ export class LocalReplicas {
       memory: logMemory,
       space,
       purpose: options.purpose,
+      allowsHoles: options.allowsHoles,
       appendTime,
       walFiles: this.#options.walFiles,
       // The metadata log does not use the shared write-ahead log. It must open even on a full disk, and replaying the

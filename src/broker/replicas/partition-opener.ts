@@ -123,6 +123,7 @@ export class PartitionOpener {
       isFounder: kept.includes(brokerOf(member)),
       isOrphaned,
       isOnlyReplica: members.length === 1,
+      allowsHoles: (moveOf(topic, index)?.from ?? members).length > 1,
       // Decide whether an operator's `discard` is unsafe. It is safe during a move between two members: an election
       // needs both votes, and a member that has records never votes for a candidate with an empty log.
       areVotersUncertain:
@@ -148,7 +149,7 @@ export class PartitionOpener {
     })
     try {
       // Wait only for a single voter. With others, the election may need brokers that are not up yet.
-      if (replica.isSingleVoter) await replica.whenReady()
+      if (replica.isSingleVoter && !replica.log.lacksProducerStates) await replica.whenReady()
       return partition
     } catch (error) {
       partition.close()

@@ -7,6 +7,7 @@ import { assert } from '../../base/assert.ts'
 import { Faulted, FileHeld, OutOfResources, Refused, UpgradeRequired } from '../../base/errors.ts'
 import { brokerOf, incarnationOf } from '../../base/member.ts'
 import type { Timer } from '../../io/world.ts'
+import { SegmentDamaged } from '../../log/segment/segment.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { historyOf } from '../../machines/cluster/state.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
@@ -14,7 +15,9 @@ import { isVoter } from '../../raft/membership.ts'
 import { Diverged } from '../../replica/diverged.ts'
 import type { ForcedVoters } from '../../replica/force-voters.ts'
 import { membershipsIn } from '../../replica/log-summary.ts'
+import type { Replica } from '../../replica/replica.ts'
 import type { DamageExtent, Partition } from '../partitions/partition.ts'
+import { damageOf, ReplicaRepair } from '../repair/replica-repair.ts'
 import { UnfinishedCopy } from './earlier-copies.ts'
 import {
   canBeSpared,
@@ -41,8 +44,6 @@ const refusalRetryMs = 100
 /** How long a damaged leader waits for its successor. After that, clients wait for an election. */
 const transferMs = 1000
 const transferPollMs = 10
-/** The shortest time between two hand-overs of a damaged leader, whose successor may be damaged too. */
-const handOverIntervalMs = 10_000
 
 const adviceDuringMove =
   'Its reassignment can neither continue nor be cancelled without this replica ' +
@@ -62,10 +63,10 @@ export class PartitionRunner {
   /** The partition while its replica is open, even if that has failed since. */
   #partition: Partition | null = null
   #unusable: UnusableReplica | null = null
-  /** The partition whose replica has corrupt batches, and keeps running until its quorum can spare it. */
-  #awaitingRepair: Partition | null = null
-  /** When that replica last handed over its leadership. */
-  #handedOverMs = -Infinity
+  /** The repair of the open replica, once that has met damaged batches. */
+  #repair: ReplicaRepair | null = null
+  /** The last fault that has stopped the replica. */
+  #stoppedBy: Faulted | null = null
   /** The local steps in progress. */
   #working: Promise<void> | undefined
   /** The remote step in progress, or the pause after it. Local steps do not wait for it. */
@@ -89,6 +90,11 @@ export class PartitionRunner {
   ) {
     this.#context = context
     this.files = new PartitionFiles(context, topicId, index)
+  }
+
+  /** The open replica, unless it is unusable. */
+  get replica(): Replica | undefined {
+    return this.#unusable === null ? this.#partition?.replica : undefined
   }
 
   /** Whether the replica is unusable and will be replaced without an operator's help. */
@@ -167,7 +173,7 @@ export class PartitionRunner {
       if (this.#unusable?.state === 'retired') copies.push(withoutLog(this.#unusable.member))
       for (const member of this.files.leftovers)
         copies.push(await this.#context.opener.inspect(topic, this.index, member))
-      const replica = this.#unusable === null ? this.#partition?.replica : undefined
+      const { replica } = this
       // Refuse rather than omit it: the caller would not miss a member that its metadata has lost.
       if (replica?.hasLeader === true)
         throw new Refused('ELECTION_NOT_NEEDED', `${this.files.name} has a leader`)
@@ -346,8 +352,9 @@ export class PartitionRunner {
     files.add(member)
     files.opened = member
     const onDamaged = (fault: Faulted, extent: DamageExtent): void => {
-      if (extent === 'replica') this.#damaged(member, fault)
-      else void this.#repairWhenSpared(fault)
+      if (fault instanceof SegmentDamaged && this.#partition !== null)
+        this.#repairOf(this.#partition).readFailed(fault, extent === 'replica')
+      else if (extent === 'replica') this.#damaged(member, fault)
     }
     const partition = await opener
       .open({ topic, index: this.index, member, forced, isOrphaned: files.isOrphaned(member), onDamaged })
@@ -369,7 +376,7 @@ export class PartitionRunner {
     replica.onChange(() => {
       if (replica.lacksReplicas && !lackedReplicas) this.#reportMissingMajority(partition)
       lackedReplicas = replica.lacksReplicas
-      if (replica.fault !== null && !partition.isClosed) this.#failed(member, replica.fault)
+      if (replica.fault !== null && !partition.isClosed) this.#replicaFailed(partition, replica.fault)
       const isSameRole = role === replica.role && isReady === replica.isReady
       const isUnpublished = replica.isServing && partition.publishedEpoch !== replica.epoch
       role = replica.role
@@ -381,6 +388,10 @@ export class PartitionRunner {
       if (this.#isReplacement && isVoter(membership, member)) this.#repaired()
       void this.run()
     })
+    if (replica.maintenance.needsRepair || replica.log.lacksProducerStates) this.#repairOf(partition).start()
+    // Without its producer states, the replica takes part in its quorum, but is offline for everything else.
+    if (replica.log.lacksProducerStates)
+      return partitions.setFault(this.topicId, this.index, damageOf(replica.log))
     partitions.add(partition)
     listener.partitionChanged(partition)
     await opener.startMachine(partition)
@@ -396,29 +407,33 @@ export class PartitionRunner {
     this.#context.listener.partitionOffline(this.topicId, this.index)
   }
 
-  /** Sets a replica with corrupt batches aside as soon as that leaves the partition online. */
-  async #repairWhenSpared(fault: Faulted): Promise<void> {
-    const partition = this.#partition
-    if (partition === null) return
-    const { scope, clock } = this.#context
-    const { replica } = partition
-    const isSpare = (): boolean => canBeSpared(this.#facts(), this.#requiredReplicas(partition))
-    // Leadership may return while the replica waits, and the copy that it waits for may need the corrupt batch.
-    if (replica.isReady && clock.monotonic() - this.#handedOverMs >= handOverIntervalMs && !isSpare()) {
-      this.#handedOverMs = clock.monotonic()
-      await this.#transferLeadership()
-    }
-    if (partition.isClosed || partition === this.#awaitingRepair) return
-    this.#awaitingRepair = partition
-    await scope.retry(recheckMs, async () => {
-      // Replicas that find damage at the same time take turns, so that each hears of the loss of the previous one.
-      const turn = replica.isReady ? 0 : replica.membership.voters.indexOf(replica.member) + 1
-      if (turn > 0 && isSpare()) await scope.sleep(turn * (transferMs + recheckMs))
-      if (partition.isClosed || scope.isCancelled) return true
-      if (isSpare()) this.#damaged(replica.member, fault)
-      return this.#unusable !== null
+  #repairOf(partition: Partition): ReplicaRepair {
+    this.#repair ??= new ReplicaRepair(this.#context, partition, {
+      canBeSpared: () => canBeSpared(this.#facts(), this.#requiredReplicas(partition)),
+      handOver: (to) => this.#transferLeadership(to),
+      replace: (fault) => this.#damaged(partition.replica.member, fault),
+      reopen: () => this.#reopen(partition),
     })
-    if (this.#awaitingRepair === partition) this.#awaitingRepair = null
+    return this.#repair
+  }
+
+  /** Closes the replica, which the next step opens again. */
+  #reopen(partition: Partition): void {
+    void this.#betweenSteps(async () => {
+      if (this.#partition === partition && this.#unusable === null) await this.#close('close')
+    })
+  }
+
+  /**
+   * A truncation that meets a damaged batch stops the log. Recovery turns that batch into a hole, so the replica is opened
+   * again and keeps its vote. It is given up only if the same damage stops it a second time.
+   */
+  #replicaFailed(partition: Partition, fault: Faulted): void {
+    if (fault === this.#stoppedBy) return
+    const isNewDamage = fault instanceof SegmentDamaged && fault.message !== this.#stoppedBy?.message
+    this.#stoppedBy = fault
+    if (isNewDamage) this.#reopen(partition)
+    else this.#failed(partition.replica.member, fault)
   }
 
   /** Sets the replica aside, unless it is the only copy. */
@@ -469,6 +484,7 @@ export class PartitionRunner {
     const partition = this.#partition
     if (partition === null) return
     this.#partition = null
+    this.#repair = null
     this.#context.listener.partitionClosing(partition)
     this.#context.partitions.remove(partition)
     await this.#context.opener.close(partition, how)
@@ -528,10 +544,10 @@ export class PartitionRunner {
     await this.#close('close')
   }
 
-  async #transferLeadership(): Promise<void> {
+  async #transferLeadership(successor?: number): Promise<void> {
     const { nodeId, clock, scope, isAlive, remote } = this.#context
     const replica = this.#partition?.replica
-    const to = replica?.inSync.find((id) => id !== nodeId && isAlive(id))
+    const to = replica?.inSync.find((id) => id !== nodeId && isAlive(id) && id === (successor ?? id))
     if (replica === undefined || to === undefined) return
     // Cancel a pending change of voters, during which Raft ignores a transfer. The next leader starts that change again.
     remote.cancel(replica)

@@ -9,7 +9,7 @@ import { brokerOf, memberOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { TaskScope } from '../../io/task-scope.ts'
-import type { Clock } from '../../io/world.ts'
+import type { Clock, Disk } from '../../io/world.ts'
 import type { RemoteLogs } from '../../log/remote-log.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
@@ -19,6 +19,7 @@ import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { PartitionTable, parseDirectory } from '../partitions/partition-table.ts'
 import type { RegisteredSchemas } from '../partitions/schema-validation.ts'
 import type { Traffic } from '../partitions/traffic.ts'
+import { PatchExchange } from '../repair/patch-exchange.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { CopyTurns } from './copy-turns.ts'
@@ -32,6 +33,7 @@ import type { PartitionListener, RunnerContext } from './runner-context.ts'
 export interface ReconcilerOptions {
   readonly nodeId: number
   readonly clock: Clock
+  readonly disk: Disk
   readonly loopBudget: LoopBudget
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
@@ -93,6 +95,15 @@ export class Reconciler {
       leaders: options.leaders,
       isAlive,
       onEvent,
+      space,
+      patches: new PatchExchange({
+        disk: options.disk,
+        dataDir: dataDirectory.path,
+        settings,
+        image,
+        calls,
+        replicaOf: ({ topicId, index }) => this.#runners.get(topicId, index)?.replica,
+      }),
       opener: new PartitionOpener({
         settings,
         loopBudget,

@@ -1,11 +1,11 @@
 /** The parts of the broker that a `PartitionRunner` uses and notifies. */
-import type { BrokerEvent } from '../../base/event.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
+import type { RepairContext } from '../repair/replica-repair.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import type { PartitionOpener } from './partition-opener.ts'
@@ -13,8 +13,7 @@ import type { RemoteSteps } from './remote-steps.ts'
 import type { ReplicaDirectories } from './replica-directories.ts'
 
 /** What all runners of a broker share. */
-export interface RunnerContext {
-  readonly nodeId: number
+export interface RunnerContext extends RepairContext {
   readonly clock: Clock
   readonly image: Readonly<ClusterState>
   readonly dataDirectory: DataDirectory
@@ -30,7 +29,6 @@ export interface RunnerContext {
   readonly leaders: Pick<Leaders, 'leaderOf'>
   /** Called when nothing of the partition is left on this broker. */
   readonly onGone: (partition: { readonly topicId: string; readonly index: number }) => void
-  readonly onEvent: (event: BrokerEvent) => void
 }
 
 export interface PartitionListener {

@@ -1,6 +1,6 @@
 import { ReusedBuffer } from '../../records/scratch.ts'
 import { Scan } from '../segment/scan.ts'
-import { damaged, type Segment } from '../segment/segment.ts'
+import { damaged, type OffsetPosition, type Segment } from '../segment/segment.ts'
 
 /** Whole batches of a segment, which have been checked. The buffer is valid until the next chunk is requested. */
 export interface Chunk {
@@ -32,18 +32,28 @@ export class LogChanged extends Error {
  * is read while the caller works on the current one.
  * @throws Faulted 'bytes' when a batch is damaged: cleaning would give it a new checksum
  */
-export async function* chunksOf(
+export function chunksOf(
   segment: Segment,
   offset = segment.baseOffset,
   memory = new ChunkMemory(),
 ): AsyncGenerator<Chunk, void> {
   const from =
     offset <= segment.baseOffset ? { offset: segment.baseOffset, position: 0 } : segment.locate(offset)
+  return chunksBetween(segment, from, segment.bytes, memory)
+}
+
+/** As `chunksOf`, from the batch at `from` up to the file position `endPosition`. */
+export async function* chunksBetween(
+  segment: Segment,
+  from: OffsetPosition,
+  endPosition: number,
+  memory = new ChunkMemory(),
+): AsyncGenerator<Chunk, void> {
   let buffer: Buffer = Buffer.alloc(0)
   let positions: number[] = []
   const scan = new Scan({
     ...from,
-    fileSize: segment.bytes,
+    fileSize: endPosition,
     allocate: (bytes) => memory.take(bytes),
     onBatch: (bytes, at) => {
       buffer = bytes

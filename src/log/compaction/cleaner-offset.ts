@@ -7,7 +7,7 @@
 import { int64At, putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { cleanerOffsetName } from '../files/names.ts'
-import { overwriteFile, readHintFile } from '../files/whole-file.ts'
+import { overwriteFile, readHintFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { LogFiles } from '../log-context.ts'
 
 const size = 12
@@ -20,8 +20,17 @@ export function readCleanerOffset(context: LogFiles, name = cleanerOffsetName): 
 
 /** Stores the clean offset. The cleaned segments must already be durable. @throws Faulted */
 export function writeCleanerOffset(context: LogFiles, offset: number, name = cleanerOffsetName): void {
+  overwriteFile(context, `${context.directory}/${name}`, [encode(offset)])
+}
+
+/** Stores a clean offset that is durable once the caller has synced the directory. @throws Faulted */
+export async function replaceCleanerOffset(context: LogFiles, offset: number): Promise<void> {
+  await replaceWholeFile(context, `${context.directory}/${cleanerOffsetName}`, [encode(offset)])
+}
+
+function encode(offset: number): Buffer {
   const bytes = Buffer.alloc(size)
   putInt64(bytes, 4, offset)
   bytes.writeUInt32BE(crc32c(bytes.subarray(4)), 0)
-  overwriteFile(context, `${context.directory}/${name}`, [bytes])
+  return bytes
 }

@@ -18,7 +18,7 @@ import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import { backlogOf, type DirtyRange, dirtyRange } from './backlog.ts'
 import { LogChanged } from './chunks.ts'
-import { readCleanerOffset, writeCleanerOffset } from './cleaner-offset.ts'
+import { readCleanerOffset, replaceCleanerOffset, writeCleanerOffset } from './cleaner-offset.ts'
 import { CleaningRound, type CompactedLog } from './cleaning-round.ts'
 import { copyWithoutDeleted } from './deleted-records.ts'
 import type { CompactionBacklog, CompactionLimits, CompactionOptions, CompactionResult } from './options.ts'
@@ -52,7 +52,7 @@ export class LogCompaction {
 
   /** See Log.compact. Calls that overlap run one after the other. */
   compact(options: CompactionOptions): Promise<CompactionResult> {
-    return this.#inTurn(() => this.#compact(options))
+    return this.inTurn(() => this.#compact(options))
   }
 
   /**
@@ -64,7 +64,7 @@ export class LogCompaction {
       await budget.yieldIfSpent()
       if (this.#isStopped || segment.isRemoved) throw new LogChanged()
     }
-    return this.#inTurn(async () => {
+    return this.inTurn(async () => {
       if (end === this.#reclaimedEnd) return 0
       try {
         await pause()
@@ -78,16 +78,29 @@ export class LogCompaction {
     })
   }
 
-  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+  /** Runs `work` while nothing else rewrites the log's segments. */
+  inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     const result = this.#running.then(work)
     this.#running = result.catch(() => {}) // the caller handles the error of `result`
     return result
   }
 
+  /** Ends the round in progress early. Later rounds run as usual. */
+  interrupt(): void {
+    this.#round?.stop()
+  }
+
+  /** Durably marks the log as dirty from `offset` on. Call it inside `inTurn`. @throws Faulted */
+  async lowerCleanOffset(offset: number): Promise<void> {
+    await replaceCleanerOffset(this.#context, offset)
+    await this.#log.swap.sync()
+    this.#cleanEnd = offset
+  }
+
   /** Ends the round in progress. The log does not change any more when this has resolved. */
   async stop(): Promise<void> {
     this.#isStopped = true
-    this.#round?.stop()
+    this.interrupt()
     await this.#running
   }
 

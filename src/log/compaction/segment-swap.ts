@@ -13,12 +13,15 @@ import * as names from '../files/names.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { ProducerSnapshot } from '../state/producer-snapshots.ts'
-import type { AbortedTransactions } from '../state/transactions.ts'
+import type { AbortedTransactions, EndedTransaction } from '../state/transactions.ts'
 import type { CleanedSegment } from './cleaned-segment.ts'
-import type { SegmentCleaner } from './segment-cleaner.ts'
 
 /** The abort markers that a cleaned segment has kept, and those that it has left out. */
-type CleanedMarkers = Pick<SegmentCleaner, 'aborted' | 'removedMarkers'>
+interface CleanedMarkers {
+  /** null if the transactions were not collected, because no segments are joined. */
+  readonly aborted: readonly EndedTransaction[] | null
+  readonly removedMarkers: ReadonlySet<number>
+}
 
 export class SegmentSwap {
   readonly #parts: LogParts
@@ -54,6 +57,21 @@ export class SegmentSwap {
     return new Set(open.map(({ producerId }) => producerId))
   }
 
+  /** Returns the offsets in [from, end) at which the log's index of aborted transactions expects a marker. */
+  abortMarkersBetween(from: number, end: number): number[] {
+    const { snapshots, producers, controlLog } = this.#parts
+    const lists = [producers.transactions.aborted.list]
+    for (let offset = from; offset < end; ) {
+      const part = snapshots.transactionsAbove(offset, controlLog.controlEntries)
+      lists.push(part?.aborted.list ?? [])
+      offset = part?.offset ?? end
+    }
+    return lists
+      .flat()
+      .map(({ markerOffset }) => markerOffset)
+      .filter((offset) => offset >= from && offset < end)
+  }
+
   /**
    * Replaces `sources` by the finished segment. Returns false, without a change, when that is not possible any
    * more. @throws Faulted
@@ -72,7 +90,7 @@ export class SegmentSwap {
         // The log may have been marked as clean during the round.
         diskQueue.guardSync(() => this.#parts.cleanMarker.remove())
         const { baseOffset, endOffset } = cleaned.segment
-        if (this.openProducersAt(baseOffset) !== null) {
+        if (this.openProducersAt(baseOffset) !== null || markers.removedMarkers.size > 0) {
           await diskQueue.guard(() => this.#updateSnapshots(baseOffset, endOffset, markers))
           await diskQueue.guard(() => snapshots.sync())
         }
@@ -122,7 +140,7 @@ export class SegmentSwap {
     let part = snapshots.transactionsAbove(end - 1, controlEntries)
     for (; part !== null; part = snapshots.transactionsAbove(part.offset, controlEntries)) {
       const { offset } = part
-      const reachesFar = part.aborted.from <= from || offset > end
+      const reachesFar = aborted === null || part.aborted.from <= from || offset > end
       const known: AbortedTransactions = reachesFar ? part.aborted : { from, list: aborted }
       const list = known.list.filter(({ markerOffset }) => !removedMarkers.has(markerOffset))
       const snapshot = snapshots.newest(offset, controlEntries)
@@ -144,7 +162,10 @@ export class SegmentSwap {
   #mayReplace(sources: readonly Segment[], cleaned: Segment): boolean {
     const { segments, controlLog } = this.#parts
     const { offset } = controlLog.controlEntries.base
-    if (!segments.hasRun(sources)) return false
+    // Where writes are not synced, even committed batches can be truncated, which makes their segment the active one.
+    const last = sources.at(-1)
+    if (!segments.hasRun(sources) || last === segments.active || last?.endOffset !== cleaned.endOffset)
+      return false
     return (
       offset <= cleaned.baseOffset || offset >= cleaned.endOffset || cleaned.locate(offset).offset === offset
     )

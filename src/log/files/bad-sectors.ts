@@ -2,7 +2,7 @@ import { type Faulted, isBadSector } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 
 /** The system reads files in pages, so one bad sector costs this much. */
-const pageBytes = 4096
+export const pageBytes = 4096
 
 export type OnBadSector = (fault: Faulted) => void
 
@@ -34,4 +34,25 @@ export function readAroundBadSectors(
     at += page.length
   }
   return length
+}
+
+/** As `readAroundBadSectors`, in the thread pool. @throws Faulted */
+export async function readAroundBadSectorsAsync(
+  file: Pick<File, 'readAsync'>,
+  into: Buffer,
+  position: number,
+): Promise<number> {
+  try {
+    return await file.readAsync(into, position)
+  } catch (error) {
+    if (!isBadSector(error)) throw error
+  }
+  const firstBytes = pageBytes - (position % pageBytes)
+  if (into.length <= firstBytes) return into.fill(0).length
+  // The range is halved at a page boundary, so that its readable parts take few reads.
+  const half = firstBytes + Math.floor((into.length - firstBytes) / pageBytes / 2) * pageBytes
+  const got = await readAroundBadSectorsAsync(file, into.subarray(0, half), position)
+  return got < half
+    ? got
+    : half + (await readAroundBadSectorsAsync(file, into.subarray(half), position + half))
 }

@@ -19,6 +19,7 @@ export const journalName = 'journal'
 export const barrierName = 'barrier'
 export const cleanName = 'clean'
 export const cleanerOffsetName = 'compacted-offset'
+export const damagedSegmentsName = 'damaged-segments'
 export const removalOffsetName = 'removal-offset'
 /**
  * The same file as written by releases without coordinated compaction. They leave committed batches transactional, so

@@ -127,7 +127,7 @@ export class SegmentReader {
         const slice = await this.#readVerified(read, tried)
         return tried === limits ? slice : { ...slice, mayContinue: false }
       } catch (error) {
-        if (!(isDamage(error) || isBadSector(error)) || segment.isRemoved) throw error
+        if (!isDamage(error) || segment.isRemoved) throw error
         segment.distrust(read.offset)
         if (tried !== limits && tried.maxBytes === 0) {
           this.#log.onCorruption(error)
@@ -146,9 +146,13 @@ export class SegmentReader {
       slice = await this.#readFrom(read, floor, limits)
     } catch (error) {
       if (truncations !== this.#log.truncations) throw new StaleRead()
-      if (segment.isRemoved || floor.position === 0 || !isDamage(error)) throw error
+      if (segment.isRemoved || !isDamage(error)) throw error
+      const { message } = error
+      const hole = segment.holeAt(offset)
+      if (hole !== undefined) throw damaged(segment.file.path, hole.from.position, hole.detail)
+      if (floor.position === 0 || isBadSector(error)) throw error
       // Rebuild the index, which may be wrong, and retry. If the batches are damaged, `rebuildIndex` throws.
-      segment.rebuildIndex(error.message)
+      segment.rebuildIndex(message)
       slice = await this.#readFrom(read, segment.floorOfOffset(offset), limits)
     }
     // A truncation may have changed the epochs, against which intact batches would then fail.
@@ -211,7 +215,7 @@ export class SegmentReader {
     const { buffers, settings } = this.#context
     const size = bytes + settings().indexIntervalBytes + batchHeaderSize
     // A wrong index may point beyond the segment. Nothing is read then, which the caller treats as damage.
-    return buffers.take(Math.max(0, Math.min(size, segment.bytes - position)))
+    return buffers.take(Math.max(0, Math.min(size, segment.bytesUntilHole(position))))
   }
 
   /** Reads on the event loop. The time it takes corrects the estimate of what is cached. */

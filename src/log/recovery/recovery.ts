@@ -5,7 +5,8 @@
  * files as they are, or it truncates the torn tail:
  *
  *     intact bytes ... | bad bytes     at or above the recovery point: torn by a crash, truncated
- *                                      below the recovery point: durable bytes are damaged, the log does not open
+ *                                      below the recovery point: durable bytes are damaged. They become a hole, which
+ *                                      the peers can fill (damage/), or else the log does not open
  *
  * After a clean shutdown, recovery checks the file sizes and the batches after the last index entry. After a crash it
  * also checks every batch after the last producer snapshot below the recovery point. All other batches are checked when
@@ -27,7 +28,12 @@ import { Producers } from '../state/producers.ts'
 import { type DurableEnd, RecoveryPoint } from '../state/recovery-point.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
 import { requireControlLog, requireRecoveryPoint } from './missing-files.ts'
-import { type CheckResult, damagedBelowRecoveryPoint, SegmentChecker } from './segment-checker.ts'
+import {
+  type CheckResult,
+  damagedBelowRecoveryPoint,
+  describeProblem,
+  SegmentChecker,
+} from './segment-checker.ts'
 
 export interface Recovered {
   /** The state files in the directory before any repair. Their names have no suffix. */
@@ -101,6 +107,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
     syncedOffset,
     storedAppendMs: recoveryPoint?.storedAppendMs ?? null,
     clean,
+    allowsHoles: context.allowsHoles === true,
     producers,
     snapshots,
   })
@@ -217,7 +224,7 @@ function repair(
       found.index?.file.close()
       const path = segments.path(found.baseOffset, 'batches')
       if (found.problem !== null)
-        reportTornTail(path, 0, found.fileBytes, found.baseOffset, `: ${found.problem}`)
+        reportTornTail(path, 0, found.fileBytes, found.baseOffset, `: ${describeProblem(found.problem)}`)
       // Delete an empty segment now, because the next one may begin at the same offset and need its file name.
       if (isEmpty) segments.removeFiles(found.baseOffset)
       continue
@@ -228,7 +235,13 @@ function repair(
     if (found.fileBytes === segment.bytes) continue
     const { bytes, endOffset, file } = segment
     if (found.problem !== null)
-      reportTornTail(file.path, bytes, found.fileBytes - bytes, endOffset, `: ${found.problem}`)
+      reportTornTail(
+        file.path,
+        bytes,
+        found.fileBytes - bytes,
+        endOffset,
+        `: ${describeProblem(found.problem)}`,
+      )
     file.truncate(bytes)
   }
   for (const baseOffset of checked.detached) setAside(context, baseOffset, end)
@@ -274,13 +287,16 @@ function rewriteInPlace(segment: Segment, fromOffset: number, isAlways: boolean)
   let position = fromOffset <= segment.baseOffset ? 0 : segment.floorOfOffset(fromOffset).position
   if (!isAlways && segment.bytes - position > inDoubtBytesMax) return
   const chunk = Buffer.allocUnsafe(Math.min(chunkBytes, segment.bytes - position))
-  while (position < segment.bytes) {
-    const wanted = Math.min(chunk.length, segment.bytes - position)
-    const got = segment.file.read(chunk.subarray(0, wanted), position)
-    if (got < wanted)
-      throw new Faulted('disk', `read ${segment.file.path}: ${got} of ${wanted} bytes at ${position}`)
-    segment.file.write([chunk.subarray(0, got)], position)
-    position += got
+  for (const { from, to } of segment.intactRuns()) {
+    position = Math.max(position, from.position)
+    while (position < to.position) {
+      const wanted = Math.min(chunk.length, to.position - position)
+      const got = segment.file.read(chunk.subarray(0, wanted), position)
+      if (got < wanted)
+        throw new Faulted('disk', `read ${segment.file.path}: ${got} of ${wanted} bytes at ${position}`)
+      segment.file.write([chunk.subarray(0, got)], position)
+      position += got
+    }
   }
 }
 

@@ -16,6 +16,7 @@ import { brokerOf, incarnationOf } from '../../base/member.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
 import { nextOffset } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
+import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import * as names from '../files/names.ts'
 import { readCheckedFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { ControlEntry } from '../log.ts'
@@ -419,7 +420,7 @@ class Salvage {
       target,
       async (copy) => {
         for (let at = from, got = 1; at < to && got > 0; at += got) {
-          got = await source.readAsync(chunk.subarray(0, Math.min(copyBytes, to - at)), at)
+          got = await readAroundBadSectorsAsync(source, chunk.subarray(0, Math.min(copyBytes, to - at)), at)
           copy.write([chunk.subarray(0, got)], at - from)
         }
       },

@@ -3,18 +3,21 @@
  * changes no file.
  */
 
-import { Faulted } from '../../base/errors.ts'
+import { Faulted, isBadSector } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { offsetName, type SegmentFileKind, segmentPath, segmentSuffixes } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
+import { type HoleSearch, nextIntactBatch, placeAfter } from '../segment/holes.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { lastAppendAfterCrash } from '../segment/roll.ts'
-import { scanFile } from '../segment/scan.ts'
+import { misplacedIn, type ScanProblem, scanFile } from '../segment/scan.ts'
 import {
   type AppendTimes,
   damaged,
+  type Hole,
   headerProblem,
+  type OffsetPosition,
   type SegmentContent,
   SegmentTotals,
 } from '../segment/segment.ts'
@@ -34,7 +37,7 @@ export interface CheckedSegment extends SegmentContent {
    * What is wrong with the bytes after the last intact batch; null if there are none, or only preallocated
    * zeros.
    */
-  readonly problem: string | null
+  readonly problem: ScanProblem | null
 }
 
 export interface CheckResult {
@@ -62,6 +65,8 @@ export interface SegmentCheckerOptions extends Pick<LogContext, 'disk' | 'files'
   /** When the broker last appended to the log, as of `durableEnd`; null if it is not known. */
   readonly storedAppendMs: number | null
   readonly clean: CleanState | null
+  /** See `OpenLogOptions.allowsHoles`. */
+  readonly allowsHoles: boolean
   /** The producer states, which the checker updates as it reads batches. */
   readonly producers: Producers
   readonly snapshots: ProducerSnapshots
@@ -102,8 +107,11 @@ export class SegmentChecker {
       segments.push(segment)
       end = segment.totals.endOffset
       if (segment.problem !== null && !(next !== undefined && next <= base)) {
-        const problem = `${this.#path(baseOffset)} at ${segment.totals.bytes}: ${segment.problem}`
+        const problem = `${this.#path(baseOffset)} at ${segment.totals.bytes}: ${describeProblem(segment.problem)}`
         this.#throwIfDurable(Math.max(end, base), problem)
+        // A bad sector is no sign of an interrupted write, so the batches on it may have been acknowledged.
+        if (segment.problem.reason === 'unreadable')
+          throw new Faulted('bytes', `open log ${directory}: ${problem}; nothing was changed`)
         return { segments, end, detached: baseOffsets.slice(index + 1), boundaries }
       }
       if (
@@ -165,10 +173,10 @@ export class SegmentChecker {
       const checked = await this.#checkEnd(baseOffset, expectedEnd, known, nextBase === undefined)
       if (checked !== null) return checked
     } else if (baseOffset < this.#producersOffset && this.#producersOffset <= syncedOffset) {
-      const checked = await this.#checkFrom(baseOffset, this.#producersOffset)
+      const checked = await this.#checkFrom(baseOffset, this.#producersOffset, expectedEnd)
       if (checked !== null) return checked
     }
-    return await this.#scan(baseOffset, null)
+    return await this.#scan(baseOffset, null, expectedEnd)
   }
 
   /**
@@ -211,11 +219,15 @@ export class SegmentChecker {
    * at least one batch early, so that a wrong index is not mistaken for a write interrupted by a crash. Returns null if
    * the intact batches end before the checkpoint.
    */
-  #checkFrom(baseOffset: number, checkpointOffset: number): Promise<CheckedSegment | null> {
+  #checkFrom(
+    baseOffset: number,
+    checkpointOffset: number,
+    endOffset?: number,
+  ): Promise<CheckedSegment | null> {
     return this.#withIndex(baseOffset, async (file, index) => {
       if (!beginsAt(file, baseOffset)) return null
       index.loadIntact(checkpointOffset - 1 - baseOffset)
-      const checked = await this.#scan(baseOffset, index)
+      const checked = await this.#scan(baseOffset, index, endOffset)
       return checked.totals.endOffset >= checkpointOffset ? checked : null
     })
   }
@@ -237,7 +249,7 @@ export class SegmentChecker {
     try {
       checked = await check(file, index)
     } catch (error) {
-      if (!(error instanceof IndexDamaged)) throw error
+      if (!(error instanceof IndexDamaged || isBadSector(error))) throw error
     } finally {
       file.close()
       if (checked?.index !== index) index.file.close()
@@ -246,27 +258,41 @@ export class SegmentChecker {
   }
 
   /** Checks the batches after the last entry of `index`, or all without one. */
-  async #scan(baseOffset: number, index: SegmentIndex | null): Promise<CheckedSegment> {
-    const { files, settings, producers } = this.#options
+  async #scan(baseOffset: number, index: SegmentIndex | null, endOffset = Infinity): Promise<CheckedSegment> {
+    const { files, settings, producers, snapshots } = this.#options
     const { bytes: fileBytes, firstAppendMs, lastAppendMs } = this.#stat(baseOffset)
     const interval = settings().indexIntervalBytes
     const totals =
       index === null ? new SegmentTotals(baseOffset) : totalsAt(baseOffset, index, index.count - 1)
     const entries = new EntryList()
     const file = files.open(this.#path(baseOffset), 'read')
-    const { problem, position } = await scanFile(file, {
-      position: totals.bytes,
-      offset: totals.endOffset,
+    const search = {
       fileSize: fileBytes,
-      misplaced: (buffer, at) => this.#misplaced(buffer, at),
-      onBatch: (buffer, at) => {
-        totals.add(buffer, at, interval, entries.add)
-        if (batch.baseOffset(buffer, at) < this.#producersOffset) return
-        producers.append(buffer, at)
-        this.#producersOffset = batch.nextOffset(buffer, at)
-      },
-    })
-    const isPreallocated = problem?.reason === 'zeros' && (await isZeros(file, position, fileBytes))
+      endOffset,
+      misplaced: (buffer: Buffer, at: number) => this.#misplaced(buffer, at),
+    }
+    const onBatch = (buffer: Buffer, at: number): void => {
+      totals.add(buffer, at, interval, entries.add)
+      if (batch.baseOffset(buffer, at) < this.#producersOffset) return
+      producers.append(buffer, at)
+      this.#producersOffset = batch.nextOffset(buffer, at)
+    }
+    const holes: Hole[] = []
+    let { problem } = await scanFile(file, { ...search, ...totals.end, onBatch })
+    // Before the producer checkpoint, a problem may come from a wrong index. The caller then scans without it.
+    while (problem !== null && (index === null || totals.endOffset >= this.#producersOffset)) {
+      const to = await this.#endOfHole(file, totals.end, problem, search)
+      if (to === null) break
+      holes.push({ from: totals.end, to, detail: problem.detail })
+      if (to.offset > this.#producersOffset)
+        snapshots.unknownFrom = Math.min(
+          snapshots.unknownFrom,
+          Math.max(totals.endOffset, this.#producersOffset),
+        )
+      totals.skipTo(to, entries.add)
+      ;({ problem } = await scanFile(file, { ...search, ...to, onBatch }))
+    }
+    const isPreallocated = problem?.reason === 'zeros' && (await isZeros(file, totals.bytes, fileBytes))
     file.close()
     return {
       baseOffset,
@@ -277,8 +303,33 @@ export class SegmentChecker {
       firstAppendMs,
       lastAppendMs,
       isScanned: true,
-      problem: problem === null || isPreallocated ? null : `${problem.reason}: ${problem.detail}`,
+      holes,
+      problem: isPreallocated ? null : problem,
     }
+  }
+
+  /**
+   * Returns where the damage at `from` ends, if the log can open with it as a hole. Returns null for a torn tail, and if
+   * the damage hides where the log ended: the replica could then vote for a leader that lacks what it has acknowledged.
+   */
+  async #endOfHole(
+    file: File,
+    from: OffsetPosition,
+    { reason }: ScanProblem,
+    search: HoleSearch,
+  ): Promise<OffsetPosition | null> {
+    const { allowsHoles, durableEnd, controlEntries } = this.#options
+    const { fileSize, endOffset } = search
+    if (!allowsHoles || durableEnd === null || Math.max(from.offset, controlEntries.base.offset) >= endOffset)
+      return null
+    if (Math.max(from.offset, controlEntries.base.offset) >= durableEnd.offset && reason !== 'unreadable')
+      return null
+    const next = await nextIntactBatch(file, from, search)
+    if (next !== null) return next
+    if (endOffset <= durableEnd.offset) return { offset: endOffset, position: fileSize }
+    const end = await placeAfter(file, from)
+    if (end === null || end.offset !== durableEnd.offset || end.position > fileSize) return null
+    return (await isZeros(file, end.position, fileSize)) ? end : null
   }
 
   /**
@@ -300,24 +351,8 @@ export class SegmentChecker {
     return { ...segment, firstAppendMs: lastAppendMs, lastAppendMs }
   }
 
-  /**
-   * Checks that a batch has the leader epoch recorded for its offset, and that no Raft control entry lies inside the
-   * batch. Returns a description of the problem, or null.
-   */
   #misplaced(buffer: Buffer, at: number): string | null {
-    const { controlEntries } = this.#options
-    const offset = batch.baseOffset(buffer, at)
-    const next = batch.nextOffset(buffer, at)
-    const base = controlEntries.base.offset
-    // The epochs below the base are not known any more. A batch that reaches over the base is left from the
-    // log before a reset.
-    if (offset < base)
-      return next > base ? `a batch up to ${next} that spans the start of the log at ${base}` : null
-    const epoch = batch.leaderEpoch(buffer, at)
-    const expected = controlEntries.epochAt(offset)
-    if (epoch !== expected) return `epoch ${epoch} where the journal has ${expected}`
-    const controlEntry = controlEntries.nextControlEntryOffset(offset)
-    return controlEntry < next ? `a batch up to ${next} that spans a control entry at ${controlEntry}` : null
+    return misplacedIn(this.#options.controlEntries, buffer, at)
   }
 
   #stat(baseOffset: number): AppendTimes & { bytes: number } {
@@ -368,6 +403,8 @@ function beginsAt(file: File, offset: number): boolean {
   const header = Buffer.allocUnsafe(batch.batchHeaderSize)
   return file.read(header, 0) === header.length && headerProblem(header, 0, offset) === null
 }
+
+export const describeProblem = ({ reason, detail }: ScanProblem): string => `${reason}: ${detail}`
 
 export function damagedBelowRecoveryPoint(directory: string, what: string): Faulted {
   return new Faulted(

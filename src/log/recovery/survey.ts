@@ -1,10 +1,10 @@
 /** The first step of a salvage: reads every batch of a log and finds the intact ones. It changes no file. */
 
 import { brokerOf } from '../../base/member.ts'
-import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import * as names from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
+import { nextIntactBatch } from '../segment/holes.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { scanFile } from '../segment/scan.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
@@ -78,6 +78,8 @@ export class Survey {
     try {
       const fileSize = file.size()
       const runs: IntactRun[] = []
+      const misplaced = (buffer: Buffer, at: number): string | null =>
+        this.#fitsControlLog(buffer, at) ? null : 'it contradicts the journal'
       let isCorrupt = false
       let start: OffsetPosition | null = { position: 0, offset: baseOffset }
       while (start !== null && start.offset < nextBase) {
@@ -85,7 +87,7 @@ export class Survey {
         const { position, nextOffset } = await scanFile(file, {
           ...start,
           fileSize,
-          misplaced: (buffer, at) => (this.#fitsControlLog(buffer, at) ? null : 'it contradicts the journal'),
+          misplaced,
           onBatch: (buffer, at) => {
             lastCrc = batch.crc(buffer, at)
             this.#startEpoch(buffer, at)
@@ -102,7 +104,11 @@ export class Survey {
           })
         if (position === fileSize || (await isZeros(file, position, fileSize))) break
         isCorrupt = true
-        start = placeAfter(file, { position, offset: nextOffset })
+        start = await nextIntactBatch(
+          file,
+          { position, offset: nextOffset },
+          { fileSize, endOffset: nextBase, misplaced },
+        )
       }
       return { baseOffset, runs, isCorrupt }
     } finally {
@@ -136,18 +142,6 @@ export class Survey {
     const controlEntry = { kind: 'epochStart', leaderId: brokerOf(member) } as const
     controlLog.append({ controlEntry, offset, position: controlEntries.positionOf(offset), epoch })
   }
-}
-
-/**
- * The place of the batch after a corrupt one, according to the corrupt one's header. The caller accepts that batch only
- * if it is intact and has this offset, so a wrong header does no harm.
- */
-function placeAfter(file: File, { position, offset }: OffsetPosition): OffsetPosition | null {
-  const header = Buffer.alloc(batch.batchHeaderSize)
-  if (file.read(header, position) < header.length) return null
-  const [size, delta] = [batch.batchSize(header, 0), batch.lastOffsetDelta(header, 0)]
-  if (size < header.length || delta < 0 || position + size >= file.size()) return null
-  return { position: position + size, offset: offset + delta + 1 }
 }
 
 /** The parts of `whole` that the ascending `ranges` do not cover. */

@@ -10,7 +10,7 @@
  * recovery does not take zeros for a torn tail (`isZeros`). @see docs/internals/durability.md
  */
 import { sizeOf } from '../../base/bytes.ts'
-import { OutOfResources } from '../../base/errors.ts'
+import { isBadSector, OutOfResources } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 
 /** Zeros are written only if `bytesMax` of them would last for this many writes of the current size. */
@@ -82,7 +82,10 @@ function zerosOf(bytes: number): Buffer {
 export async function isZeros(file: File, position: number, end: number): Promise<boolean> {
   const chunk = Buffer.allocUnsafe(Math.min(65_536, end - position))
   for (let at = position; at < end; ) {
-    const got = await file.readAsync(chunk.subarray(0, end - at), at)
+    const got = await file.readAsync(chunk.subarray(0, end - at), at).catch((error: unknown) => {
+      if (isBadSector(error)) return 0
+      throw error
+    })
     if (got === 0 || !chunk.subarray(0, got).equals(zerosOf(got))) return false
     at += got
   }

@@ -2,18 +2,21 @@
  * Reads the batches of a segment's file one after the other and checks each: for recovery, for rebuilding an
  * index and for the commands `log dump` and `log verify`.
  */
+import { isBadSector } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { type BatchCheck, checkBatch } from '../../records/scan.ts'
 import type { Allocate } from '../../records/scratch.ts'
+import { pageBytes } from '../files/bad-sectors.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 
 /** A file, or a segment with its unflushed batches. */
-type Readable = Pick<File, 'read' | 'readAsync'>
+export type Readable = Pick<File, 'read' | 'readAsync'>
 
 /** Where the scan has found something other than an intact batch in its place. */
 export interface ScanProblem {
   readonly position: number
-  readonly reason: Extract<BatchCheck, { ok: false }>['reason'] | 'misplaced'
+  readonly reason: Extract<BatchCheck, { ok: false }>['reason'] | 'misplaced' | 'unreadable'
   readonly detail: string
 }
 
@@ -39,7 +42,10 @@ export class Scan {
   problem: ScanProblem | null = null
   readonly #options: ScanOptions
   #buffer = Buffer.allocUnsafe(0)
-  #wanted = chunkSize
+  /** The size of the next batch, or of its header while the size is unknown. */
+  #needed = batch.batchHeaderSize
+  /** The end of the last chunk that the disk failed to read. Up to there, the scan reads no page that it does not need. */
+  #failedEnd = 0
 
   constructor(options: ScanOptions) {
     this.#options = options
@@ -54,13 +60,39 @@ export class Scan {
   /** Reads and checks the next chunk. Its buffer is valid until the next call. */
   async next(file: Readable): Promise<void> {
     const chunk = this.#chunk()
-    this.#check(chunk.subarray(0, await file.readAsync(chunk, this.position)))
+    try {
+      this.#check(chunk.subarray(0, await file.readAsync(chunk, this.position)))
+    } catch (error) {
+      this.#readFailed(error, chunk)
+    }
   }
 
   /** As `next`, but blocks the event loop. */
   nextNow(file: Readable): void {
     const chunk = this.#chunk()
-    this.#check(chunk.subarray(0, file.read(chunk, this.position)))
+    try {
+      this.#check(chunk.subarray(0, file.read(chunk, this.position)))
+    } catch (error) {
+      this.#readFailed(error, chunk)
+    }
+  }
+
+  /** Repeats a chunk that has a bad sector in small reads, which find the first batch on that sector. */
+  #readFailed(error: unknown, chunk: Buffer): void {
+    if (!isBadSector(error)) throw error
+    if (this.position < this.#failedEnd)
+      this.problem = {
+        position: this.position,
+        reason: 'unreadable',
+        detail: 'the disk cannot read a batch (EIO)',
+      }
+    this.#failedEnd = this.position + chunk.length
+    this.#needed = batch.batchHeaderSize
+  }
+
+  get #wanted(): number {
+    if (this.position >= this.#failedEnd) return Math.max(chunkSize, this.#needed)
+    return Math.ceil((this.position + this.#needed) / pageBytes) * pageBytes - this.position
   }
 
   /** Memory for the next read: a chunk, or all of a batch that is larger. */
@@ -76,14 +108,14 @@ export class Scan {
     const { fileSize, misplaced, onBatch } = this.#options
     const isLast = this.position + buffer.length >= fileSize || buffer.length < this.#wanted
     let at = 0
-    this.#wanted = chunkSize
+    this.#needed = batch.batchHeaderSize
     while (at < buffer.length) {
       // The end of a chunk may cut a header in two: the next chunk begins with it.
       if (!isLast && buffer.length - at < batch.batchHeaderSize) return
       const check = checkBatch(buffer, at, buffer.length)
       if (!check.ok && check.reason === 'short' && !isLast) {
-        this.#wanted = Math.max(chunkSize, batch.batchSize(buffer, at))
-        if (this.#wanted <= fileSize - this.position || this.#wanted === chunkSize) return
+        this.#needed = batch.batchSize(buffer, at)
+        if (this.#needed <= Math.max(chunkSize, fileSize - this.position)) return
       }
       if (!check.ok) {
         this.problem = { position: this.position, reason: check.reason, detail: check.detail }
@@ -129,4 +161,23 @@ export function scanFileNow(file: Readable, options: ScanOptions): Scan {
   const scan = new Scan(options)
   while (!scan.isDone) scan.nextNow(file)
   return scan
+}
+
+/**
+ * Checks that a batch has the leader epoch recorded for its offset, and that no Raft control entry lies inside the
+ * batch. Returns a description of the problem, or null.
+ */
+export function misplacedIn(controlEntries: ControlEntries, buffer: Buffer, at: number): string | null {
+  const offset = batch.baseOffset(buffer, at)
+  const next = batch.nextOffset(buffer, at)
+  const base = controlEntries.base.offset
+  // The epochs below the base are not known any more. A batch that reaches over the base is left from the
+  // log before a reset.
+  if (offset < base)
+    return next > base ? `a batch up to ${next} that spans the start of the log at ${base}` : null
+  const epoch = batch.leaderEpoch(buffer, at)
+  const expected = controlEntries.epochAt(offset)
+  if (epoch !== expected) return `epoch ${epoch} where the journal has ${expected}`
+  const controlEntry = controlEntries.nextControlEntryOffset(offset)
+  return controlEntry < next ? `a batch up to ${next} that spans a control entry at ${controlEntry}` : null
 }

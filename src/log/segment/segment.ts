@@ -7,8 +7,8 @@
 
 import { assert } from '../../base/assert.ts'
 import { releaseAll, retainAll } from '../../base/buffer-pool.ts'
-import { Faulted, OutOfResources } from '../../base/errors.ts'
-import { withItem } from '../../base/short-list.ts'
+import { Faulted, isBadSector, OutOfResources } from '../../base/errors.ts'
+import { noItems, withItem } from '../../base/short-list.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import type { SegmentSummary } from '../log.ts'
@@ -37,12 +37,29 @@ export interface SegmentContent extends AppendTimes {
   readonly index: SegmentIndex | null
   /** The entries that follow those of `index`, or without it all entries; null if the index on disk is complete. */
   readonly entries: EntryList | null
+  readonly holes?: readonly Hole[]
 }
 
 /** The base offset of a batch and its position in the segment's file, as in Kafka's class of this name. */
 export interface OffsetPosition {
   readonly offset: number
   readonly position: number
+}
+
+/** The offsets and the bytes of consecutive damaged batches. */
+export interface Hole {
+  readonly from: OffsetPosition
+  readonly to: OffsetPosition
+  /** What is wrong with the first of them. */
+  readonly detail: string
+}
+
+/** The batches between two holes, or between a hole and an end of the segment. There may be none. */
+export interface IntactRun {
+  readonly from: OffsetPosition
+  readonly to: OffsetPosition
+  /** The hole that begins at `to`. */
+  readonly hole: Hole | undefined
 }
 
 export interface IndexedPosition extends OffsetPosition {
@@ -88,6 +105,7 @@ export class Segment implements SegmentSummary {
    * scan the segment again.
    */
   #damage: Faulted | null = null
+  #holes: readonly Hole[]
   #unflushed: Unflushed | null = null
   /** Where the last write began. Readers that keep up with the log continue there, and need no search. */
   #lastWrite: { offset: number; position: number; timestampBefore: number } | null = null
@@ -111,6 +129,7 @@ export class Segment implements SegmentSummary {
     const isIndexNew = content === null || content.entries !== null
     this.#openedIndex = content?.index ?? (isIndexNew ? store.openIndex(baseOffset, true) : null)
     this.#totals = content?.totals ?? new SegmentTotals(baseOffset)
+    this.#holes = content?.holes ?? noItems
     this.recoveredBytes = this.#totals.bytes
     this.#trustedFrom = this.#totals.endOffset
     this.firstAppendMs = content?.firstAppendMs ?? 0
@@ -162,7 +181,41 @@ export class Segment implements SegmentSummary {
   }
 
   get #end(): OffsetPosition {
-    return { offset: this.endOffset, position: this.bytes }
+    return this.#totals.end
+  }
+
+  /** The damage that a scan has found, in ascending order. */
+  get holes(): readonly Hole[] {
+    return this.#holes
+  }
+
+  setHoles(holes: readonly Hole[]): void {
+    this.#holes = holes
+    this.#damage = null
+    this.distrust()
+  }
+
+  intactRuns(): IntactRun[] {
+    const starts = [{ offset: this.baseOffset, position: 0 }, ...this.#holes.map(({ to }) => to)]
+    return starts.map((from, at) => ({ from, to: this.#holes[at]?.from ?? this.#end, hole: this.#holes[at] }))
+  }
+
+  holeAt(offset: number): Hole | undefined {
+    return this.#holes.find(({ from, to }) => from.offset <= offset && offset < to.offset)
+  }
+
+  /** Returns how many bytes follow `position` before the next hole begins, or the segment ends. */
+  bytesUntilHole(position: number): number {
+    for (const { from } of this.#holes) if (from.position > position) return from.position - position
+    return this.bytes - position
+  }
+
+  /** Writes `bytes` at the end, as a hole that reaches up to `endOffset`. @throws Faulted */
+  async appendHole(bytes: Buffer, endOffset: number, detail: string): Promise<void> {
+    const from = this.#end
+    await this.file.writeAsync([bytes], from.position)
+    this.#totals.skipTo({ offset: endOffset, position: from.position + bytes.length }, this.#addEntry)
+    this.setHoles([...this.#holes, { from, to: this.#end, detail }])
   }
 
   /** Adds batches that are not in the file yet. The caller puts their bytes into the result. @throws Faulted */
@@ -251,16 +304,30 @@ export class Segment implements SegmentSummary {
   read(into: Buffer, position: number): number {
     const inFile = this.#partInFile(into, position)
     const copied = this.#unflushed?.copyTo(into, position) ?? 0
-    const got = inFile.length === 0 ? 0 : this.file.read(inFile, position)
-    return got < inFile.length ? got : got + copied
+    try {
+      const got = inFile.length === 0 ? 0 : this.file.read(inFile, position)
+      return got < inFile.length ? got : got + copied
+    } catch (error) {
+      throw this.#asDamage(error, position)
+    }
   }
 
   /** As `File.readAsync`, with the unflushed batches. They are copied first, because a flush may free their memory. */
   async readAsync(into: Buffer, position: number): Promise<number> {
     const inFile = this.#partInFile(into, position)
     const copied = this.#unflushed?.copyTo(into, position) ?? 0
-    const got = inFile.length === 0 ? 0 : await this.file.readAsync(inFile, position)
-    return got < inFile.length ? got : got + copied
+    try {
+      const got = inFile.length === 0 ? 0 : await this.file.readAsync(inFile, position)
+      return got < inFile.length ? got : got + copied
+    } catch (error) {
+      throw this.#asDamage(error, position)
+    }
+  }
+
+  #asDamage(error: unknown, position: number): unknown {
+    return isBadSector(error)
+      ? new SegmentDamaged(this.file.path, position, 'a bad sector', error.cause)
+      : error
   }
 
   #partInFile(into: Buffer, position: number): Buffer {
@@ -287,7 +354,11 @@ export class Segment implements SegmentSummary {
   /** The last indexed batch at or before the one that holds `offset`. It is not checked against the file. */
   floorOfOffset(offset: number): IndexedPosition {
     if (offset === this.#lastWrite?.offset) return { ...this.#lastWrite }
-    return this.#withIndex(() => this.#entry(this.index.floorOfOffset(offset - this.baseOffset)))
+    let floor = this.#withIndex(() => this.#entry(this.index.floorOfOffset(offset - this.baseOffset)))
+    // The headers in a hole may not lead to the batches after it.
+    for (const { to } of this.#holes)
+      if (floor.offset < to.offset && to.offset <= offset) floor = { ...floor, ...to }
+    return floor
   }
 
   /** The first indexed batch that begins above `offset`, or else the end of the segment. */
@@ -323,7 +394,7 @@ export class Segment implements SegmentSummary {
     try {
       return this.#search(floor, offset)
     } catch (error) {
-      if (floor.position === 0 || !isDamage(error)) throw error
+      if (floor.position === 0 || !isDamage(error) || this.holeAt(offset) !== undefined) throw error
       this.rebuildIndex(error.message)
       return this.#search(this.floorOfOffset(offset), offset)
     }
@@ -341,11 +412,12 @@ export class Segment implements SegmentSummary {
     if (bytes.length === 0) return
     const from = batch.baseOffset(bytes, 0)
     const isTrusted = this.#isTrusted(from, nextOffset)
-    if (isTrusted && isRelayed) return
+    const skipsChecksums = isTrusted && isRelayed
     let offset = from
     for (let at = 0; at < bytes.length; at += batch.batchSize(bytes, at)) {
       const problem =
-        headerProblem(bytes, at, offset) ?? contentProblem(bytes, at, controlEntries.epochOf(offset))
+        headerProblem(bytes, at, offset) ??
+        contentProblem(bytes, at, controlEntries.epochOf(offset), skipsChecksums)
       if (problem !== null) throw damaged(this.file.path, position + at, problem)
       offset = batch.nextOffset(bytes, at)
       this.#hasEmptyBatch ||= batch.recordCount(bytes, at) === 0
@@ -375,8 +447,9 @@ export class Segment implements SegmentSummary {
     return got === batch.batchHeaderSize && headerProblem(headersBuffer, 0, offset) === null
   }
 
-  /** The CRC in the header of the last batch. @throws Faulted */
-  lastBatchCrc(): number {
+  /** The CRC in the header of the last batch; null if that batch is damaged. @throws Faulted */
+  lastBatchCrc(): number | null {
+    if (this.holeAt(this.endOffset - 1) !== undefined) return null
     const { position } = this.locate(this.endOffset - 1)
     this.read(headersBuffer.subarray(0, batch.batchHeaderSize), position)
     return batch.crc(headersBuffer, 0)
@@ -386,6 +459,9 @@ export class Segment implements SegmentSummary {
   truncate(place: IndexedPosition): void {
     assert(place.position <= this.bytes, 'a truncation lies inside the segment')
     this.#damage = null
+    this.#holes = this.#holes
+      .filter(({ from }) => from.offset < place.offset)
+      .map((hole) => (hole.to.offset > place.offset ? { ...hole, to: place } : hole))
     this.#lastWrite = null
     this.#preallocation.forget()
     this.#unflushed?.truncate(place.position)
@@ -405,15 +481,17 @@ export class Segment implements SegmentSummary {
     const entries = new EntryList()
     const totals = new SegmentTotals(this.baseOffset)
     const interval = this.#store.indexIntervalBytes
-    const { problem } = scanFileNow(this, {
-      position: 0,
-      offset: this.baseOffset,
-      fileSize: this.bytes,
-      onBatch: (buffer, at) => totals.add(buffer, at, interval, entries.add),
-    })
-    if (problem !== null) {
-      this.#damage = damaged(this.file.path, problem.position, problem.detail)
-      throw this.#damage
+    for (const { from, to, hole } of this.intactRuns()) {
+      const { problem } = scanFileNow(this, {
+        ...from,
+        fileSize: to.position,
+        onBatch: (buffer, at) => totals.add(buffer, at, interval, entries.add),
+      })
+      if (problem !== null) {
+        this.#damage = damaged(this.file.path, problem.position, problem.detail)
+        throw this.#damage
+      }
+      if (hole !== undefined) totals.skipTo(hole.to, entries.add)
     }
     if (totals.endOffset !== this.endOffset || totals.bytes !== this.bytes) {
       const problem = `the batches end at offset ${totals.endOffset} instead of ${this.endOffset}`
@@ -439,10 +517,13 @@ export class Segment implements SegmentSummary {
     let { offset: at, position, timestampBefore } = from
     let begin = position
     let got = 0
-    while (position < this.bytes) {
+    // The start of a hole is known without its header.
+    const hole = this.holeAt(offset)
+    const end = hole?.from.offset === offset ? hole.from.position : this.bytes
+    while (position < end) {
       if (position + batch.batchHeaderSize > begin + got) {
         begin = position
-        got = this.read(bytes.subarray(0, this.bytes - begin), begin)
+        got = this.read(bytes.subarray(0, this.bytesUntilHole(begin)), begin)
       }
       const header = position - begin
       const problem = got - header < batch.batchHeaderSize ? `${got} bytes` : headerProblem(bytes, header, at)
@@ -504,6 +585,17 @@ export class SegmentTotals {
     this.endOffset = batch.nextOffset(buffer, at)
     const timestamp = batch.maxTimestamp(buffer, at)
     if (timestamp > this.maxTimestamp) this.maxTimestamp = timestamp
+  }
+
+  get end(): OffsetPosition {
+    return { offset: this.endOffset, position: this.bytes }
+  }
+
+  /** Adds a hole that ends at `to`. The index gets an entry there, so that no search has to cross the hole. */
+  skipTo(to: OffsetPosition, onEntry: OnIndexEntry): void {
+    this.endOffset = to.offset
+    this.bytes = to.position
+    this.addEntry(onEntry)
   }
 
   addEntry(onEntry: OnIndexEntry): void {
@@ -579,6 +671,7 @@ class Unflushed {
 
 /** What is wrong with the header of the batch that should begin with `expectedOffset`, or null. */
 export function headerProblem(buffer: Buffer, at: number, expectedOffset: number): string | null {
+  if (buffer.length - at < batch.batchHeaderSize) return `${buffer.length - at} bytes`
   if (batch.magic(buffer, at) !== batch.currentMagic) return `magic ${batch.magic(buffer, at)}`
   if (batch.batchSize(buffer, at) < batch.batchHeaderSize)
     return `a batch of ${batch.batchSize(buffer, at)} bytes`
@@ -588,18 +681,35 @@ export function headerProblem(buffer: Buffer, at: number, expectedOffset: number
 }
 
 /** Checks a batch whose header is valid. Returns what is wrong, or null. Pass -1 as `epoch` to accept any epoch. */
-export function contentProblem(buffer: Buffer, at: number, epoch: number): string | null {
+export function contentProblem(
+  buffer: Buffer,
+  at: number,
+  epoch: number,
+  skipsChecksum = false,
+): string | null {
   const found = batch.leaderEpoch(buffer, at)
   const size = batch.batchSize(buffer, at)
   if (size > buffer.length - at) return `a batch of ${size} bytes where ${buffer.length - at} are left`
   if (epoch !== -1 && found !== epoch) return `epoch ${found} where ${epoch} should be`
-  return batch.verifyCrc(buffer, at) ? null : 'a batch fails its checksum'
+  return skipsChecksum || batch.verifyCrc(buffer, at) ? null : 'a batch fails its checksum'
 }
 
 export function isDamage(error: unknown): error is Faulted {
   return error instanceof Faulted && error.source === 'bytes'
 }
 
+/** The bytes of a segment at or shortly after `position` are wrong, missing or unreadable. A peer may have them. */
+export class SegmentDamaged extends Faulted {
+  constructor(
+    readonly path: string,
+    readonly position: number,
+    detail: string,
+    cause?: unknown,
+  ) {
+    super('bytes', `${path} at ${position}: ${detail}`, cause === undefined ? undefined : { cause })
+  }
+}
+
 export function damaged(path: string, position: number, detail: string): Faulted {
-  return new Faulted('bytes', `${path} at ${position}: ${detail}`)
+  return new SegmentDamaged(path, position, detail)
 }

@@ -15,6 +15,11 @@ export function rebuildProducers(parts: LogParts, queued: Iterable<Buffer>, end:
   const snapshot = snapshots.restorable(end, controlEntries)
   const from = snapshot?.offset ?? segments.list[0]?.baseOffset ?? controlEntries.base.offset
   producers.restore(snapshot?.entries ?? [], from, snapshot?.aborted)
+  if (snapshots.unknownFrom < Infinity) {
+    // The log lacks producer states anyway, and rebuilds them when it is opened after its repair.
+    snapshots.unknownFrom = Math.min(snapshots.unknownFrom, from)
+    return
+  }
   for (const segment of segments.list) {
     if (segment.endOffset <= from) continue
     const { problem } = scanFileNow(segment, {

@@ -75,6 +75,11 @@ export class ProducerSnapshots {
   #base: number
   /** Rises whenever a file is written or deleted. */
   revision = 0
+  /**
+   * The first offset that recovery could not add to the producer states, because its batch is damaged. No snapshot is
+   * written above it, so that the next recovery reads that batch again.
+   */
+  unknownFrom = Infinity
 
   constructor(log: SnapshotFiles, transactions: Transactions, names: readonly string[], base: number) {
     this.#log = log
@@ -192,6 +197,7 @@ export class ProducerSnapshots {
   /** Writes a snapshot with a copy of the aborted transactions below it. `sync` makes it durable. @throws Faulted */
   add(snapshot: ProducerSnapshot): void {
     const { offset } = snapshot
+    if (offset > this.unknownFrom) return
     const from = Math.min(this.#transactions.aborted.from, offset)
     const list = this.#transactions.abortedBetween(from, offset)
     // Keep an existing snapshot: it has the same content and may be durable already, which writing it again would undo.

@@ -18,7 +18,8 @@ export interface LogEnd {
   /** The Raft log position at which the log ends; null if the file with the log's Raft control entries is lost. */
   readonly position: number | null
   readonly epoch: number
-  readonly lastCrc: number
+  /** The CRC of the last batch; null if that batch is damaged. */
+  readonly lastCrc: number | null
 }
 
 /** A log's records in each file that has any, oldest first. */
@@ -33,7 +34,11 @@ export function* continuationOf(end: LogEnd, written: WalRecords): Generator<Wal
       const { bytes } = candidate
       if (batch.baseOffset(bytes, 0) !== offset || candidate.position !== (position ?? candidate.position))
         continue
-      if (batch.leaderEpoch(bytes, 0) !== end.epoch || candidate.previousCrc !== lastCrc) continue
+      if (
+        batch.leaderEpoch(bytes, 0) !== end.epoch ||
+        candidate.previousCrc !== (lastCrc ?? candidate.previousCrc)
+      )
+        continue
       continuation.push(candidate)
       position = candidate.position + batch.nextOffset(bytes, 0) - offset
       offset = batch.nextOffset(bytes, 0)

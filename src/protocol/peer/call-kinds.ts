@@ -22,6 +22,12 @@ const peerAddress = struct({ id: int32, host: string, port: int32 })
 export const admissionOutcomes = ['redirected', 'member', 'replaced', 'outdated', 'fenced'] as const
 const replicas = array({ ...partition, incarnation: int32 })
 
+/**
+ * What a broker says of its replica in `peerCalls.patch`: it is not open; it has damage of its own; its log ends before
+ * the range; or none of these.
+ */
+export const patchPeerStates = ['unavailable', 'damaged', 'behind', 'whole'] as const
+
 /** A question to the coordinator on partition `index` about open transactions, with a response for each. */
 const transactionInquiry = {
   request: {
@@ -384,6 +390,22 @@ export const peerCalls = {
     timeoutMs: 5000,
     request: { partitions: array(struct(partition)) },
     response: { offsets: array(int64) },
+  }),
+
+  /** To another replica: its batches for offsets that are damaged on the sender. See `Patch` in log/log.ts. */
+  patch: peerCall({
+    kind: 101,
+    timeoutMs: 10_000,
+    request: { ...partition, offset: int64, endOffset: int64, bytesMax: int32 },
+    response: {
+      state: int8,
+      lastEpoch: int32,
+      cleanOffset: int64,
+      removalOffset: int64,
+      stableOffset: int64,
+      aborted: array({ producerId: int64, firstOffset: int64 }),
+      batches: bytes,
+    },
   }),
 
   /** To the leader of `_schemas`: responds when it is the caller's turn to write to the schema registry. */

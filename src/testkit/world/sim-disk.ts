@@ -37,6 +37,8 @@ export interface DiskOperation {
   readonly bytes: number
   /** By how much a write makes its file longer: what is written in place needs no space on a full disk. */
   readonly growth?: number
+  /** Where a read begins. */
+  readonly position?: number
 }
 
 /**
@@ -432,13 +434,13 @@ class SimFile implements File {
 
   read(into: Buffer, position: number): number {
     this.#check('read')
-    this.#mount.before({ kind: 'read', path: this.path, bytes: into.length })
+    this.#mount.before({ kind: 'read', path: this.path, bytes: into.length, position })
     return this.#content.read(into, position)
   }
 
   async readAsync(into: Buffer, position: number): Promise<number> {
     this.#check('read')
-    const operation: DiskOperation = { kind: 'read', path: this.path, bytes: into.length }
+    const operation: DiskOperation = { kind: 'read', path: this.path, bytes: into.length, position }
     this.#mount.before(operation)
     await this.#mount.device(operation)
     return this.#content.read(into, position)

@@ -61,7 +61,7 @@ t.test('a topic that is deleted during a repair leaves no replica behind', async
   }
 })
 
-t.test('a replacement that is damaged before it has rejoined is replaced again', (t) =>
+t.test('a replacement that is damaged before it has rejoined is patched', (t) =>
   SimulatedCluster.run(
     { brokers: 3, settings: { appendBytesMax: 200, appendsInFlightMax: 1, 'log.segment.bytes': 1024 } },
     async (cluster) => {
@@ -82,8 +82,8 @@ t.test('a replacement that is damaged before it has rejoined is replaced again',
       await cluster.start(1, 2)
       await cluster.start(3)
 
-      await cluster.until(() => cluster.eventsOf(3, 'partition.quarantined').length === 2)
-      await cluster.until(() => cluster.eventsOf(3, 'partition.repaired').length === 1)
+      await cluster.until(() => cluster.eventsOf(3, 'partition.repaired').length === 2)
+      t.equal(cluster.eventsOf(3, 'partition.quarantined').length, 1)
       await cluster.stop(1)
       t.equal((await cluster.consume('orders')).length, 60)
     },

@@ -83,14 +83,12 @@ t.test('a log that was cut while its broker was stopped is restored', async (t) 
   await brokers.start(3)
   await brokers.until(() => brokers.eventsOf(3, 'partition.repaired').length > 0)
   await brokers.until(() => areAllInSync(brokers))
-  t.equal(brokers.eventsOf(3, 'partition.quarantined').length, 1)
-  const aside = brokers.eventsOf(3, 'partition.quarantined')[0]?.path
-  t.ok(brokers.diskOf(3).mount().list(String(aside)).length > 0, 'the damaged files are kept')
+  t.same(brokers.eventsOf(3, 'partition.quarantined'), [])
   await brokers.until(() => batchesOn(brokers, 3) === batchesOn(brokers, 1))
   t.same(await readAll(brokers), values(250))
 })
 
-t.test('a leader with a damaged old segment hands over, and its replica is restored', async (t) => {
+t.test('a leader with a damaged old segment gets the batch from its followers', async (t) => {
   const brokers = await startBrokers(t, 3, { 'lograft.scrub.bytes.per.second': 0 })
   const [found] = await brokers.client().admin().describeTopics([topic])
   const leader = found?.partitions[0]?.leader ?? 0
@@ -111,7 +109,7 @@ t.test('a leader with a damaged old segment hands over, and its replica is resto
   t.same(await readAll(brokers), values(200), 'consumers read the records of the other replicas')
   await brokers.until(() => brokers.eventsOf(leader, 'partition.repaired').length > 0)
   await brokers.until(() => areAllInSync(brokers))
-  t.equal(brokers.eventsOf(leader, 'partition.quarantined').length, 1)
+  t.same(brokers.eventsOf(leader, 'partition.quarantined'), [])
 })
 
 t.test('damage in records that no client reads is found and repaired', async (t) => {

@@ -48,7 +48,7 @@ t.test('the records of the model stay, also when the map fills up inside a segme
 t.test('a full disk, or a failure of any read, leaves the segment to the next round', async (t) => {
   let left = Infinity
   const keyed = await largeLog(1, {
-    onOperation: (operation) => (isSegmentRead(operation) && left-- === 0 ? { code: 'EIO' } : undefined),
+    onOperation: (operation) => (isSegmentRead(operation) && left-- <= 0 ? { code: 'EIO' } : undefined),
   })
   keyed.bench.disk.fill(500_000)
   await t.rejects(keyed.compact(), OutOfResources)

@@ -1,0 +1,95 @@
+/** Both ends of the call with which a replica asks another broker for the batches that are damaged in its log. */
+import { Faulted, Refused } from '../../base/errors.ts'
+import type { Settings } from '../../config/settings.ts'
+import { Semaphore } from '../../io/waiting.ts'
+import type { Disk } from '../../io/world.ts'
+import { noPatch } from '../../log/damage/patch.ts'
+import { readKeptBatches, readPatch } from '../../log/damage/patch-reader.ts'
+import type { Patch, PatchRequest } from '../../log/log.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import { UnsupportedCall } from '../../peers/unsupported-call.ts'
+import { patchPeerStates, peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { Replica } from '../../replica/replica.ts'
+import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
+import { sharedTopicSettings } from '../partitions/component-settings.ts'
+import { parseDirectory } from '../partitions/partition-table.ts'
+import { keptCopiesIn } from '../storage/kept-copies.ts'
+import type { PeerState } from './repair-step.ts'
+
+export interface PatchExchangeOptions {
+  readonly disk: Disk
+  readonly dataDir: string
+  readonly settings: Settings
+  readonly image: Readonly<ClusterState>
+  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
+  /** Returns the partition's replica on this broker, if it is open and has not failed. */
+  readonly replicaOf: (partition: PartitionId) => Replica | undefined
+}
+
+export interface PatchResponse {
+  readonly patch: Patch
+  readonly state: PeerState
+}
+
+/** How many logs are repaired at a time. Each holds a patch in memory, and may copy a segment. */
+const repairsMax = 4
+
+export class PatchExchange {
+  readonly permits = new Semaphore(repairsMax)
+  readonly #options: PatchExchangeOptions
+
+  constructor(options: PatchExchangeOptions) {
+    this.#options = options
+    options.calls.serve(peerCalls.patch, async (request) => {
+      const { patch, state } = await this.#respond(request)
+      return { ...patch, state: patchPeerStates.indexOf(state) }
+    })
+  }
+
+  async fetch(broker: number, request: PartitionId & PatchRequest): Promise<PatchResponse> {
+    try {
+      const response = await this.#options.calls.call(broker, peerCalls.patch, request)
+      return { patch: response, state: patchPeerStates[response.state] ?? 'unavailable' }
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      return { patch: noPatch, state: error instanceof UnsupportedCall ? 'whole' : 'unavailable' }
+    }
+  }
+
+  async #respond(request: PartitionId & PatchRequest): Promise<PatchResponse> {
+    const replica = this.#options.replicaOf(request)
+    const own = replica === undefined ? null : await orNull(readPatch(replica.log, request))
+    const patch =
+      own !== null && own.batches.length > 0 ? own : ((await orNull(this.#readKept(request))) ?? noPatch)
+    if (replica?.maintenance.needsRepair === true) return { patch, state: 'damaged' }
+    if (replica === undefined || own === null) return { patch, state: 'unavailable' }
+    return { patch, state: replica.log.end < request.endOffset ? 'behind' : 'whole' }
+  }
+
+  /** Reads from replicas that were set aside because of other damage, which may have the last intact copy of a batch. */
+  async #readKept(request: PartitionId & PatchRequest): Promise<Patch> {
+    const { disk, dataDir, settings, image } = this.#options
+    const topic = image.topics.byId(request.topicId)
+    if (topic === undefined) return noPatch
+    // A kept copy takes no part in the removal of tombstones. The highest removal offset allows only an exact fit.
+    const isCompacted = sharedTopicSettings(settings, topic).cleanupPolicy.includes('compact')
+    const removalOffset = isCompacted ? Number.MAX_SAFE_INTEGER : 0
+    for (const { name, path, reason } of keptCopiesIn(disk, dataDir).toReversed()) {
+      const { topicId, index } = parseDirectory(name) ?? {}
+      if (reason !== 'damaged' || topicId !== request.topicId || index !== request.index) continue
+      const batches = await readKeptBatches(disk, path, request)
+      if (batches.length > 0) return { ...noPatch, batches, removalOffset }
+    }
+    return noPatch
+  }
+}
+
+/** Ignores a failed read. The log reports its own damage, and the peer asks again. */
+async function orNull(read: Promise<Patch>): Promise<Patch | null> {
+  try {
+    return await read
+  } catch (error) {
+    if (error instanceof Faulted || error instanceof Refused) return null
+    throw error
+  }
+}

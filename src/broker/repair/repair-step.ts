@@ -1,0 +1,51 @@
+/** Decides what a running replica does about damage that no patch has repaired. @see docs/internals/repair.md */
+import type { patchPeerStates } from '../../protocol/peer/call-kinds.ts'
+
+/** The state of another replica, by its last response. A broker of release 0.8 cannot tell, and counts as 'whole'. */
+export type PeerState = (typeof patchPeerStates)[number]
+
+export interface RepairFacts {
+  readonly broker: number
+  /** How many rounds in a row have stored no patch. */
+  readonly failedRounds: number
+  /** Whether no peer has a usable patch. Otherwise the patch only waits, for example for a commit or for disk space. */
+  readonly isUnavailable: boolean
+  /** The other voters, by broker id. */
+  readonly peers: ReadonlyMap<number, PeerState>
+  readonly isLeader: boolean
+  /** See `canBeSpared` in replicas/next-step.ts. */
+  readonly canBeSpared: boolean
+  /** Whether a second copy of the log fits on the disk, which keeps the damaged one. */
+  readonly hasSpaceForCopy: boolean
+}
+
+export type RepairStep =
+  | { readonly type: 'retry' }
+  | { readonly type: 'copy' }
+  | { readonly type: 'handOver'; readonly to: number }
+  | { readonly type: 'stepDown' }
+
+/** These rounds take about three seconds, in which peers can find their own damage, patch it, and catch up. */
+export const roundsOfPatience = 6
+
+export function nextRepairStep(facts: RepairFacts): RepairStep {
+  const { broker, failedRounds, isUnavailable, peers, isLeader, canBeSpared, hasSpaceForCopy } = facts
+  if (failedRounds < roundsOfPatience) return { type: 'retry' }
+  const brokersThatAre = (state: PeerState): number[] =>
+    [...peers.keys()].filter((id) => peers.get(id) === state)
+  const [whole] = brokersThatAre('whole')
+  const damaged = brokersThatAre('damaged')
+  // If the others are a majority and lack the range, it was never committed, and they can continue without it.
+  const isOnlyHere = whole === undefined && damaged.length === 0 && brokersThatAre('behind').length > 0
+  // Damaged replicas leave in the order of their ids, because two that left together could cost the majority.
+  const isFirst = damaged.every((other) => other > broker)
+  const helps = isOnlyHere || (whole !== undefined && isFirst)
+  if (isUnavailable && helps && canBeSpared && hasSpaceForCopy) return { type: 'copy' }
+  if (isLeader && whole !== undefined) return { type: 'handOver', to: whole }
+  return isLeader && isOnlyHere && canBeSpared ? { type: 'stepDown' } : { type: 'retry' }
+}
+
+/** The pause after a round. It doubles with each failed one, because a batch may be damaged everywhere for good. */
+export function pauseAfter(failedRounds: number): number {
+  return Math.min(50 * 2 ** failedRounds, 5000)
+}

@@ -1,0 +1,229 @@
+/** Finds the holes of a log, and fills them with its peers' batches. @see docs/internals/repair.md */
+import { Faulted } from '../../base/errors.ts'
+import * as batch from '../../records/batch.ts'
+import { LogChanged } from '../compaction/chunks.ts'
+import { type CompactedLog, rewriteBytesMax, rewriteShortage } from '../compaction/cleaning-round.ts'
+import type { LogCompaction } from '../compaction/compaction.ts'
+import type { DamagedRange, Log, PatchResult, PatchSource, Repair } from '../log.ts'
+import type { LogParts } from '../log-parts.ts'
+import { findHoles } from '../segment/holes.ts'
+import { misplacedIn, scanFile } from '../segment/scan.ts'
+import { type Hole, type Segment, SegmentDamaged } from '../segment/segment.ts'
+import { readDamagedSegments, writeDamagedSegments } from './damage-file.ts'
+import { PatchFetcher } from './patch-fetcher.ts'
+import { PatchedCopy } from './patched-copy.ts'
+
+interface RepairedLog extends CompactedLog, Pick<Log, 'maybeRoll' | 'sync' | 'onWritten'> {
+  /** See `ReadableLog.truncations`. */
+  readonly truncations: number
+}
+
+/** The result of a round of patches, while it is collected. */
+type Outcome = { -readonly [Key in keyof PatchResult]: PatchResult[Key] }
+
+export class LogRepair implements Repair {
+  readonly #log: RepairedLog
+  readonly #parts: LogParts
+  readonly #compaction: LogCompaction
+  /** The segments that have to be scanned for holes. */
+  readonly #suspects: Set<Segment>
+  /** The base offsets in the file `damaged-segments`. */
+  #stored: readonly number[]
+  /** Ends the wait for a peer. */
+  #cancelFetch: (error: LogChanged) => void = () => {}
+  #isStopped = false
+
+  constructor(log: RepairedLog, parts: LogParts, compaction: LogCompaction) {
+    this.#log = log
+    this.#parts = parts
+    this.#compaction = compaction
+    this.#stored = readDamagedSegments(parts.context)
+    this.#suspects = new Set(this.#stored.flatMap((offset) => parts.segments.holding(offset) ?? []))
+  }
+
+  get #damagedSegments(): Segment[] {
+    return this.#parts.segments.list.filter(({ holes }) => holes.length > 0)
+  }
+
+  /** See `LogView.damage`. */
+  get ranges(): DamagedRange[] {
+    const holes = this.#damagedSegments.flatMap((segment) => segment.holes)
+    return holes.map(offsetsOf).filter(({ endOffset }) => endOffset > this.#log.start)
+  }
+
+  /** See `LogMaintenance.needsRepair`. */
+  get isNeeded(): boolean {
+    return this.#suspects.size > 0 || this.#stored.length > 0 || this.#damagedSegments.length > 0
+  }
+
+  get canRebuildProducerStates(): boolean {
+    const last = this.#damagedSegments.at(-1)?.holes.at(-1)
+    return last === undefined || last.to.offset <= this.#parts.snapshots.unknownFrom
+  }
+
+  suspect({ path, position }: Pick<SegmentDamaged, 'path' | 'position'>): boolean {
+    const { segments } = this.#parts
+    const segment = segments.list.find(({ baseOffset }) => segments.path(baseOffset, 'batches') === path)
+    if (segment === undefined || this.#suspects.has(segment)) return false
+    if (segment.holes.some(({ from, to }) => from.position <= position && position < to.position))
+      return false
+    this.#suspects.add(segment)
+    // A round of compaction can take minutes, and the patch would have to wait for it.
+    this.#compaction.interrupt()
+    return true
+  }
+
+  patch(sources: readonly PatchSource[], committedOffset: number): Promise<PatchResult> {
+    const fetcher = new PatchFetcher({
+      log: this.#log,
+      compaction: this.#compaction,
+      snapshots: this.#parts.snapshots,
+      sources: sources.map((source) => this.#untilStopped(source)),
+    })
+    return this.#compaction.inTurn(async () => {
+      const outcome: Outcome = { bytes: 0, isUnavailable: false, obstacle: null }
+      for (const segment of [...this.#suspects])
+        await this.#attempt(segment, outcome, () => this.#scan(segment))
+      for (const segment of this.#damagedSegments)
+        await this.#attempt(segment, outcome, () =>
+          this.#patchSegment(segment, fetcher, committedOffset, outcome),
+        )
+      const baseOffsets = this.#damagedSegments.map(({ baseOffset }) => baseOffset)
+      if (this.#isStopped) return outcome
+      if (baseOffsets.join() !== this.#stored.join()) writeDamagedSegments(this.#parts.context, baseOffsets)
+      this.#stored = baseOffsets
+      // The log's owner has to hear of a sync that has completed or failed.
+      this.#log.onWritten()
+      return outcome
+    })
+  }
+
+  /** Ends the round in progress. The caller waits for it with `LogCompaction.stop`. */
+  stop(): void {
+    this.#isStopped = true
+    this.#cancelFetch(new LogChanged())
+  }
+
+  readonly #checkOpen = (): void => {
+    if (this.#isStopped) throw new LogChanged()
+  }
+
+  readonly #misplaced = (buffer: Buffer, at: number): string | null =>
+    misplacedIn(this.#log.controlEntries, buffer, at)
+
+  #untilStopped(source: PatchSource): PatchSource {
+    return (request) =>
+      new Promise((resolve, reject) => {
+        this.#checkOpen()
+        this.#cancelFetch = reject
+        source(request).then(resolve, reject)
+      })
+  }
+
+  /** Runs the work for one segment. If it fails, the other segments are still repaired, and the next round repeats it. */
+  async #attempt(segment: Segment, outcome: Outcome, work: () => Promise<void>): Promise<void> {
+    try {
+      this.#checkOpen()
+      if (segment.isRemoved) this.#suspects.delete(segment)
+      else await work()
+    } catch (error) {
+      if (error instanceof LogChanged || segment.isRemoved) return
+      if (error instanceof SegmentDamaged) this.suspect(error)
+      else if (error instanceof Faulted) outcome.obstacle = error
+      else throw error
+    }
+  }
+
+  async #scan(segment: Segment): Promise<void> {
+    const { truncations } = this.#log
+    const { position: fileSize, offset: endOffset } = segment.flushedEnd
+    const start = { offset: segment.baseOffset, position: 0 }
+    const holes = await findHoles(
+      segment,
+      start,
+      { fileSize, endOffset, misplaced: this.#misplaced },
+      this.#checkOpen,
+    )
+    if (truncations !== this.#log.truncations) return
+    segment.setHoles(holes)
+    this.#suspects.delete(segment)
+  }
+
+  async #patchSegment(
+    segment: Segment,
+    fetcher: PatchFetcher,
+    committedOffset: number,
+    outcome: Outcome,
+  ): Promise<void> {
+    let needsCopy = false
+    for (const hole of segment.holes) {
+      if (await this.#closeIfIntact(segment, hole)) continue
+      if (await this.#writeInPlace(segment, hole, await fetcher.exactFit(hole)))
+        outcome.bytes += hole.to.position - hole.from.position
+      else if ((await fetcher.firstPiece(offsetsOf(hole))).length > 0) needsCopy = true
+      else outcome.isUnavailable = true
+    }
+    if (needsCopy) outcome.bytes += await this.#copy(segment, fetcher, committedOffset)
+  }
+
+  /** Returns whether the hole is gone. A torn write harms nothing, because it covers only the hole's bytes. */
+  async #writeInPlace(segment: Segment, hole: Hole, batches: readonly Buffer[]): Promise<boolean> {
+    if (batches.length === 0) return false
+    const { diskQueue } = this.#parts
+    await diskQueue.enqueue(async () => {
+      diskQueue.throwIfFaulted()
+      if (!this.#parts.segments.hasRun([segment]) || !segment.holes.includes(hole)) throw new LogChanged()
+      try {
+        segment.file.write(batches, hole.from.position)
+      } catch (error) {
+        // A write to a part of a bad block fails, because the system has to read the rest. The segment is copied then.
+        if (!(error instanceof Faulted)) throw error
+      }
+      await diskQueue.guard(() => segment.file.sync())
+    })
+    return await this.#closeIfIntact(segment, hole)
+  }
+
+  /** Reads a hole again, and removes it if its batches are intact: it was patched, or the disk's error has passed. */
+  async #closeIfIntact(segment: Segment, hole: Hole): Promise<boolean> {
+    let maxTimestamp = -1
+    const { problem, nextOffset } = await scanFile(segment, {
+      ...hole.from,
+      fileSize: hole.to.position,
+      misplaced: this.#misplaced,
+      onBatch: (buffer, at) => {
+        maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp(buffer, at))
+      },
+    })
+    if (!segment.holes.includes(hole)) throw new LogChanged()
+    if (problem !== null || nextOffset !== hole.to.offset) return false
+    segment.setHoles(segment.holes.filter((other) => other !== hole))
+    // An index that was built around the hole lacks its timestamps, so lookups by time would miss its records.
+    if (maxTimestamp > segment.locate(nextOffset).timestampBefore) {
+      this.#parts.cleanMarker.remove()
+      segment.rebuildIndex('it lacked the repaired batches')
+    }
+    return true
+  }
+
+  /** Returns the size of the patches; 0 if the segment cannot be replaced yet. */
+  async #copy(source: Segment, fetcher: PatchFetcher, committedOffset: number): Promise<number> {
+    const log = this.#log
+    const { context, segments } = this.#parts
+    if (source === segments.active && !log.maybeRoll(Infinity)) return 0
+    // An election may truncate uncommitted batches, which must not happen during the swap.
+    if (source.endOffset > committedOffset) return 0
+    const bytesMax = rewriteBytesMax(context)
+    if (source.bytes > bytesMax) throw rewriteShortage(context, source.baseOffset, source.bytes, bytesMax)
+    await log.sync()
+    return await new PatchedCopy({
+      log,
+      context,
+      source,
+      fetcher,
+      checkOpen: this.#checkOpen,
+    }).replaceSource()
+  }
+}
+
+const offsetsOf = ({ from, to }: Hole): DamagedRange => ({ offset: from.offset, endOffset: to.offset })

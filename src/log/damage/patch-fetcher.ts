@@ -1,0 +1,122 @@
+/** Asks the peers for the batches of a hole, and returns those that the rules in patch.ts allow. */
+import { sizeOf } from '../../base/bytes.ts'
+import { Faulted } from '../../base/errors.ts'
+import * as batch from '../../records/batch.ts'
+import { emptyBatch, emptyBatchOffsetsMax } from '../../records/empty-batch.ts'
+import type { CompactedLog } from '../compaction/cleaning-round.ts'
+import type { LogCompaction } from '../compaction/compaction.ts'
+import type { DamagedRange, Patch, PatchRequest, PatchSource } from '../log.ts'
+import type { Hole } from '../segment/segment.ts'
+import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
+import {
+  agreeOnRemovals,
+  isCompacted,
+  type KnownTransactions,
+  matchingBatches,
+  needsMarker,
+  patchBytesMax,
+  rangeOf,
+  withoutUnknownAborts,
+} from './patch.ts'
+
+export interface PatchFetcherOptions {
+  readonly log: CompactedLog
+  readonly compaction: Pick<LogCompaction, 'cleanOffset' | 'removalOffset' | 'lowerCleanOffset'>
+  readonly snapshots: Pick<ProducerSnapshots, 'unknownFrom'>
+  readonly sources: readonly PatchSource[]
+}
+
+/** A large hole is fetched in pieces of this size, so that replication on the same connection is not held up. */
+const pieceBytes = 1024 * 1024
+
+/** No round of compaction may run between a fetch and the write of its batches. Every method may throw Faulted. */
+export class PatchFetcher {
+  readonly #options: PatchFetcherOptions
+
+  constructor(options: PatchFetcherOptions) {
+    this.#options = options
+  }
+
+  /** Returns batches with exactly the offsets and the size of `hole`; none if no peer has them. */
+  async exactFit({ from, to }: Hole): Promise<Buffer[]> {
+    const { log, compaction, sources } = this.#options
+    const request = { offset: from.offset, endOffset: to.offset, bytesMax: to.position - from.position }
+    if (request.bytesMax > patchBytesMax || from.offset < log.controlEntries.base.offset) return []
+    for (const source of sources) {
+      const fitting = await this.#fetch(source, request, (batches, patch) => {
+        const { offset, endOffset } = rangeOf(batches)
+        const fits = offset === from.offset && endOffset === to.offset && sizeOf(batches) === request.bytesMax
+        // Equal sizes mean equal records. But compaction also clears the transactional flag, which changes no size.
+        return fits && (!batches.some(needsMarker) || agreeOnRemovals(compaction, patch, offset))
+          ? batches
+          : []
+      })
+      if (fitting.length > 0) return fitting
+    }
+    return []
+  }
+
+  /** Returns the first consecutive batches in `range` that any peer has, whatever their size. */
+  async firstPiece(range: DamagedRange): Promise<Buffer[]> {
+    const { log, compaction, snapshots, sources } = this.#options
+    const { offset, endOffset } = range
+    const { base } = log.controlEntries
+    const deletedEnd = Math.min(endOffset, base.offset, offset + emptyBatchOffsetsMax)
+    // Deleted records need no peer, unless the producer states have yet to be rebuilt from them.
+    if (offset < deletedEnd && deletedEnd <= snapshots.unknownFrom)
+      return [emptyBatch(offset, deletedEnd, base.epoch)]
+    let first: Buffer[] = []
+    for (const source of sources) {
+      const piece = await this.#fetch(
+        source,
+        { offset, endOffset, bytesMax: pieceBytes },
+        async (batches, patch) => {
+          if (!agreeOnRemovals(compaction, patch, offset)) return []
+          // After a restore, a peer with an older epoch may have removed values in favor of records that are lost.
+          if (patch.lastEpoch < log.controlEntries.lastEpoch && batches.some(isCompacted)) return []
+          if (!batches.some(needsMarker)) return batches
+          return withoutUnknownAborts(batches, patch, await this.#transactionsIn(range))
+        },
+      )
+      if (rangeOf(piece).offset < rangeOf(first).offset) first = piece
+      if (rangeOf(first).offset === offset) break
+    }
+    return first
+  }
+
+  /**
+   * Fetches from one peer. If the peer has compacted less, this log first lowers its own clean offset, because compaction
+   * would never remove the old values that return below it. It then fetches again: other replicas that still saw the
+   * higher offset must have seen the peer's too.
+   */
+  async #fetch(
+    source: PatchSource,
+    request: PatchRequest,
+    select: (matching: Buffer[], patch: Patch) => Buffer[] | Promise<Buffer[]>,
+  ): Promise<Buffer[]> {
+    const { log, compaction } = this.#options
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const patch = await source(request)
+      const batches = await select(matchingBatches(patch, request, log.controlEntries), patch)
+      const cleanOffset = Math.max(patch.cleanOffset, request.offset, compaction.removalOffset, log.start)
+      if (batches.length === 0 || compaction.cleanOffset <= cleanOffset) return batches
+      await compaction.lowerCleanOffset(cleanOffset)
+    }
+    return []
+  }
+
+  async #transactionsIn({ offset, endOffset }: DamagedRange): Promise<KnownTransactions> {
+    const { log, snapshots } = this.#options
+    const awaitsMarker = (bytes: Buffer): boolean => {
+      const start = log.producers.transactionStart(batch.producerId(bytes, 0), batch.producerEpoch(bytes, 0))
+      return batch.baseOffset(bytes, 0) >= Math.min(snapshots.unknownFrom, start < 0 ? Infinity : start)
+    }
+    try {
+      return { aborted: await log.abortedTransactions(offset, endOffset), awaitsMarker }
+    } catch (error) {
+      // The index of aborted transactions may have to be rebuilt from the damaged batches.
+      if (error instanceof Faulted) return { aborted: [], awaitsMarker }
+      throw error
+    }
+  }
+}

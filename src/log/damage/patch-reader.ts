@@ -1,0 +1,72 @@
+/** Reads the patch for a hole in a peer's log, from an open log or from the files of a replica that was set aside. */
+import { releaseAll } from '../../base/buffer-pool.ts'
+import { Faulted } from '../../base/errors.ts'
+import type { Disk } from '../../io/world.ts'
+import * as batch from '../../records/batch.ts'
+import type { LogView, Patch, PatchRequest } from '../log.ts'
+import { segmentFiles } from '../recovery/dump.ts'
+import { findHoles } from '../segment/holes.ts'
+import { noPatch, patchBytesMax } from './patch.ts'
+
+/** Returns the first intact batches that `log` has in the range. @throws Faulted; Refused if it is trimmed meanwhile */
+export async function readPatch(log: LogView, request: PatchRequest): Promise<Patch> {
+  let offset = Math.max(request.offset, log.start)
+  for (const hole of log.damage) if (hole.offset <= offset) offset = Math.max(offset, hole.endOffset)
+  if (offset >= Math.min(request.endOffset, log.end)) return noPatch
+  // Compaction may run during the read. So the clean offset is taken before it, and the removal offset after it.
+  const { cleanOffset } = log
+  const transactions = await transactionsIn(log, offset, request.endOffset)
+  const maxBytes = Math.min(request.bytesMax, patchBytesMax)
+  const read = await log.read(offset, { boundOffset: log.end, maxBytes, minOne: true })
+  const bytes = Buffer.concat(read.batches)
+  releaseAll(read.batches)
+  let end = 0
+  while (end < bytes.length && batch.baseOffset(bytes, end) < request.endOffset)
+    end += batch.batchSize(bytes, end)
+  return {
+    batches: bytes.subarray(0, end),
+    lastEpoch: log.lastEpoch,
+    cleanOffset: Math.min(cleanOffset, log.cleanOffset),
+    removalOffset: log.removalOffset,
+    ...transactions,
+  }
+}
+
+async function transactionsIn(
+  log: LogView,
+  from: number,
+  to: number,
+): Promise<Pick<Patch, 'stableOffset' | 'aborted'>> {
+  const unknown = { stableOffset: 0, aborted: [] }
+  if (log.lacksProducerStates) return unknown
+  const stableOffset = log.producers.lastStableOffset(log.end)
+  try {
+    return { stableOffset, aborted: await log.abortedTransactions(from, Math.min(to, log.end)) }
+  } catch (error) {
+    if (error instanceof Faulted) return unknown
+    throw error
+  }
+}
+
+/** Returns the first intact batches in the range that one segment in `directory` has. @throws Faulted */
+export async function readKeptBatches(disk: Disk, directory: string, request: PatchRequest): Promise<Buffer> {
+  const segment = segmentFiles(disk, directory).findLast(({ baseOffset }) => baseOffset <= request.offset)
+  if (segment === undefined) return noPatch.batches
+  const batches: Buffer[] = []
+  let bytesLeft = Math.min(request.bytesMax, patchBytesMax)
+  const onBatch = (buffer: Buffer, at: number): void => {
+    const isInRange =
+      batch.nextOffset(buffer, at) > request.offset && batch.baseOffset(buffer, at) < request.endOffset
+    if (!isInRange || bytesLeft <= 0) return
+    batches.push(Buffer.from(buffer.subarray(at, at + batch.batchSize(buffer, at))))
+    bytesLeft -= batch.batchSize(buffer, at)
+  }
+  const file = disk.open(segment.path, 'read')
+  try {
+    const search = { fileSize: segment.bytes, endOffset: segment.nextBaseOffset ?? Infinity }
+    await findHoles(file, { offset: segment.baseOffset, position: 0 }, search, onBatch)
+    return Buffer.concat(batches)
+  } finally {
+    file.close()
+  }
+}

@@ -1,0 +1,113 @@
+/** Replaces a segment by a copy whose holes are filled, for patches that do not fit in place. */
+import { putInt64 } from '../../base/big-endian.ts'
+import { sizeOf } from '../../base/bytes.ts'
+import * as batch from '../../records/batch.ts'
+import { chunksBetween, LogChanged } from '../compaction/chunks.ts'
+import { CleanedSegment } from '../compaction/cleaned-segment.ts'
+import type { CompactedLog } from '../compaction/cleaning-round.ts'
+import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
+import type { DamagedRange } from '../log.ts'
+import type { LogContext } from '../log-context.ts'
+import type { Hole, OffsetPosition, Segment } from '../segment/segment.ts'
+import { patchBytesMax, rangeOf } from './patch.ts'
+import type { PatchFetcher } from './patch-fetcher.ts'
+
+export interface PatchedCopyOptions {
+  readonly log: CompactedLog
+  readonly context: LogContext
+  /** The damaged segment, which must be closed, committed and synced. */
+  readonly source: Segment
+  readonly fetcher: Pick<PatchFetcher, 'firstPiece'>
+  /** Called after each chunk. It throws to cancel the copy. */
+  readonly checkOpen: () => void
+}
+
+export class PatchedCopy {
+  readonly #options: PatchedCopyOptions
+  readonly #copy: CleanedSegment
+  readonly #patched: DamagedRange[] = []
+  /** The offsets of the transaction markers in the patches. */
+  readonly #markers = new Set<number>()
+  #patchedBytes = 0
+
+  /** @throws Faulted */
+  constructor(options: PatchedCopyOptions) {
+    const { segments, controlEntries, swap } = options.log
+    this.#options = options
+    swap.begin()
+    this.#copy = new CleanedSegment({
+      ...options.context,
+      segments,
+      controlEntries,
+      baseOffset: options.source.baseOffset,
+    })
+  }
+
+  /** Returns the size of the patches. What no peer has stays a hole. @throws LogChanged, Faulted */
+  async replaceSource(): Promise<number> {
+    const { log, source } = this.#options
+    try {
+      for (const { from, to, hole } of source.intactRuns()) {
+        await this.#copyBatches(from, to)
+        if (hole !== undefined) await this.#fill(hole)
+      }
+      await this.#copy.finish(source)
+      const markers = { aborted: null, removedMarkers: this.#removedMarkers() }
+      if (!(await log.swap.replace([source], this.#copy, markers))) throw new LogChanged()
+      return this.#patchedBytes
+    } finally {
+      this.#copy.discardIfUnused()
+    }
+  }
+
+  async #copyBatches(from: OffsetPosition, to: OffsetPosition): Promise<void> {
+    const { source, checkOpen } = this.#options
+    for await (const { buffer, positions } of chunksBetween(source, from, to.position)) {
+      const last = positions.at(-1) ?? 0
+      this.#copy.add(buffer.subarray(0, last + batch.batchSize(buffer, last)))
+      await this.#copy.write(source)
+      checkOpen()
+    }
+  }
+
+  async #fill(hole: Hole): Promise<void> {
+    const { source, fetcher } = this.#options
+    const endOffset = hole.to.offset
+    for (let { offset } = hole.from; offset < endOffset; ) {
+      const batches = await fetcher.firstPiece({ offset, endOffset })
+      const piece = rangeOf(batches)
+      if (piece.offset > offset)
+        await this.#keepHole(hole, { offset, endOffset: Math.min(piece.offset, endOffset) })
+      for (const bytes of batches) {
+        this.#copy.add(bytes)
+        if (batch.isControl(bytes, 0)) this.#markers.add(batch.baseOffset(bytes, 0))
+      }
+      await this.#copy.write(source)
+      if (batches.length > 0) this.#patched.push(piece)
+      this.#patchedBytes += sizeOf(batches)
+      offset = piece.endOffset
+    }
+  }
+
+  /**
+   * An unchanged hole keeps its bytes, so that a later patch can still fit in place. Any other gets only the base offset
+   * of a header, by which a scan recognizes the end of the batches before it.
+   */
+  async #keepHole({ from, to, detail }: Hole, { offset, endOffset }: DamagedRange): Promise<void> {
+    const size = to.position - from.position
+    const keepsBytes = offset === from.offset && endOffset === to.offset && size <= patchBytesMax
+    const bytes = Buffer.alloc(keepsBytes ? size : 8)
+    if (keepsBytes) await readAroundBadSectorsAsync(this.#options.source, bytes, from.position)
+    else putInt64(bytes, 0, offset)
+    await this.#copy.segment.appendHole(bytes, endOffset, detail)
+  }
+
+  /** Returns the offsets of the abort markers that this log knows of, and that the peer's compaction has removed. */
+  #removedMarkers(): Set<number> {
+    const { swap } = this.#options.log
+    const known = this.#patched.flatMap(({ offset, endOffset }) =>
+      swap.abortMarkersBetween(offset, endOffset),
+    )
+    return new Set(known.filter((offset) => !this.#markers.has(offset)))
+  }
+}

@@ -1,0 +1,136 @@
+/** Finds the holes of a segment's file: the damaged bytes between its intact batches. @see docs/internals/repair.md */
+import * as batch from '../../records/batch.ts'
+import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
+import { type Readable, type ScanOptions, scanFile } from './scan.ts'
+import { type Hole, headerProblem, type OffsetPosition } from './segment.ts'
+
+export interface HoleSearch extends Pick<ScanOptions, 'fileSize' | 'misplaced'> {
+  /** The offset at which the segment ends; Infinity if that is unknown. */
+  readonly endOffset: number
+}
+
+const windowBytes = 1024 * 1024
+const magicAt = 16
+
+/** Scans from the batch at `start` to the end, and passes the intact batches to `onBatch`. @throws Faulted */
+export async function findHoles(
+  file: Readable,
+  start: OffsetPosition,
+  search: HoleSearch,
+  onBatch: ScanOptions['onBatch'] = () => {},
+): Promise<Hole[]> {
+  const holes: Hole[] = []
+  for (let place = start; ; ) {
+    const { problem, position, nextOffset } = await scanFile(file, { ...search, ...place, onBatch })
+    if (problem === null || nextOffset >= search.endOffset) return holes
+    const from = { position, offset: nextOffset }
+    place = (await nextIntactBatch(file, from, search)) ?? {
+      position: search.fileSize,
+      offset: search.endOffset,
+    }
+    holes.push({ from, to: place, detail: problem.detail })
+  }
+}
+
+/** Returns the first intact batch after the damaged one at `from`; null if there is none. @throws Faulted */
+export async function nextIntactBatch(
+  file: Readable,
+  from: OffsetPosition,
+  search: HoleSearch,
+): Promise<OffsetPosition | null> {
+  for (let place = await placeAfter(file, from); place !== null && place.position <= search.fileSize; ) {
+    if (place.position === search.fileSize && place.offset === search.endOffset) return null
+    const next = await placeAfter(file, place)
+    if (next === null || next.position > search.fileSize) break
+    if ((await intactRun(file, place, { ...search, fileSize: next.position })).count > 0) return place
+    place = next
+  }
+  return await searchBytes(file, from, search)
+}
+
+/** Returns where the batch at `place` ends according to its header, which may be damaged; null if it is implausible. */
+export async function placeAfter(file: Readable, place: OffsetPosition): Promise<OffsetPosition | null> {
+  const header = await headerAt(file, place.position)
+  const [size, delta] = [batch.batchSize(header, 0), batch.lastOffsetDelta(header, 0)]
+  const isHeader =
+    batch.magic(header, 0) === batch.currentMagic || batch.baseOffset(header, 0) === place.offset
+  if (!isHeader || size < header.length || delta < 0) return null
+  return { position: place.position + size, offset: place.offset + delta + 1 }
+}
+
+/** Tries every position after `from` whose bytes look like the header of a later batch. */
+async function searchBytes(
+  file: Readable,
+  from: OffsetPosition,
+  search: HoleSearch,
+): Promise<OffsetPosition | null> {
+  const { fileSize, endOffset, misplaced } = search
+  const window = Buffer.allocUnsafe(Math.min(windowBytes, fileSize - from.position))
+  for (let start = from.position + 1; start + batch.batchHeaderSize <= fileSize; ) {
+    const last =
+      (await readAroundBadSectorsAsync(file, window.subarray(0, fileSize - start), start)) -
+      batch.batchHeaderSize
+    if (last < 0) break
+    let at = 0
+    for (; at <= last; at++) {
+      if (window[at + magicAt] !== batch.currentMagic) continue
+      const place = { position: start + at, offset: batch.baseOffset(window, at) }
+      const isPlausible =
+        place.offset > from.offset &&
+        batch.nextOffset(window, at) <= Math.min(endOffset, Number.MAX_SAFE_INTEGER) &&
+        place.position + batch.batchSize(window, at) <= fileSize &&
+        (headerProblem(window, at, place.offset) ?? misplaced?.(window, at) ?? null) === null
+      if (!isPlausible) continue
+      const run = await intactRun(file, place, search)
+      if (run.count === 0) continue
+      if (await belongsToSegment(file, run, search)) return place
+      at = run.end.position - start - 1
+    }
+    start += at
+  }
+  return null
+}
+
+/** Consecutive intact batches. */
+interface Run {
+  readonly count: number
+  readonly end: OffsetPosition
+  readonly lastEpoch: number
+}
+
+async function intactRun(file: Readable, from: OffsetPosition, search: HoleSearch): Promise<Run> {
+  let [count, lastEpoch] = [0, -1]
+  const onBatch = (buffer: Buffer, at: number): void => {
+    count++
+    lastEpoch = batch.leaderEpoch(buffer, at)
+  }
+  const { position, nextOffset } = await scanFile(file, { ...search, ...from, onBatch })
+  return { count, lastEpoch, end: { position, offset: nextOffset } }
+}
+
+/**
+ * Tells the segment's own batches from batches that a producer has stored inside a record, by the bytes that follow them:
+ * the end of the file, zeros, or the header of the next batch, which may be damaged too.
+ */
+async function belongsToSegment(
+  file: Readable,
+  { count, end, lastEpoch }: Run,
+  search: HoleSearch,
+): Promise<boolean> {
+  // No checksum covers a base offset, so that of a single batch needs confirmation.
+  if (end.position === search.fileSize)
+    return count > 1 || search.endOffset === Infinity || end.offset === search.endOffset
+  const header = await headerAt(file, end.position)
+  if (batch.baseOffset(header, 0) === end.offset) return true
+  if (end.position + header.length > search.fileSize) return false
+  if (header.subarray(8).every((byte) => byte === 0)) return true
+  return (
+    count > 1 && batch.magic(header, 0) === batch.currentMagic && batch.leaderEpoch(header, 0) >= lastEpoch
+  )
+}
+
+async function headerAt(file: Readable, position: number): Promise<Buffer> {
+  const header = Buffer.alloc(batch.batchHeaderSize)
+  await readAroundBadSectorsAsync(file, header, position)
+  return header
+}
