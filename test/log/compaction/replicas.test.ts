@@ -2,7 +2,7 @@
 import t from 'tap'
 import type { Log } from '../../../src/log/log.ts'
 import * as batch from '../../../src/records/batch.ts'
-import { appendLogEntries, readLogEntries } from '../../../src/replica/log-entries.ts'
+import { replicate } from '../damage/replicas.ts'
 import { Bench, flush, openOn } from '../fixture.ts'
 import {
   batchesOf,
@@ -15,14 +15,6 @@ import {
 
 const settings = { segmentMs: 60_000 }
 const limits = { boundOffset: Infinity, minLagMs: 0 }
-
-/** Replicates as a leader does, up to an offset. */
-async function copy(from: Log, to: Log, endOffset = from.end): Promise<void> {
-  const read = { from: to.endPosition, boundPosition: from.positionOf(endOffset), bytesMax: 1 << 20 }
-  const found = await readLogEntries(from, read, () => true)
-  if (found !== null) appendLogEntries(to, found.entries)
-  await flush(to)
-}
 
 async function markersOf(log: Log): Promise<number[]> {
   const offsets: number[] = []
@@ -77,7 +69,7 @@ t.test('a copy that changes its source between a transaction and its commit mark
   keyed.append([['b', '1']], { producerId: 7, producerEpoch: 1, baseSequence: 0 }, { isAborted: true })
   keyed.endTransaction({ isAborted: true }, 7, 2)
   await flush(ahead)
-  await copy(ahead, behind)
+  await replicate(ahead, behind)
   keyed.append([['a', '2']])
   await keyed.roll()
   behind.maybeRoll()
@@ -85,9 +77,9 @@ t.test('a copy that changes its source between a transaction and its commit mark
   await churn(keyed, cleanOffset)
   t.strictSame(await markersOf(ahead), [3], 'one source has removed the commit marker')
 
-  await copy(behind, added, 1)
+  await replicate(behind, added, 1)
   t.equal(added.producers.lastStableOffset(1), 1, 'what the other source has left needs no marker')
-  await copy(ahead, added)
+  await replicate(ahead, added)
   t.strictSame(await added.abortedTransactions(0, added.end), [])
   t.strictSame(tableOf(await committedRecordsOf(added, 0)), { a: '2', filler: 'x' })
   await Promise.all([ahead.close(), behind.close(), added.close()])
@@ -104,7 +96,7 @@ t.test(
     keyed.append([['b', null]])
     await keyed.roll()
     await leader.compact(compactionOptions)
-    await copy(leader, follower)
+    await replicate(leader, follower)
     await bench.clock.advance(settings.segmentMs + 1)
     follower.maybeRoll()
     await follower.compact({ ...compactionOptions, boundOffset: follower.end })

@@ -1,0 +1,147 @@
+/** Patches between replicas that have compacted differently bring back no deleted key and no aborted record. */
+import t from 'tap'
+import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
+import { committedRecordsOf, compactionOptions, KeyedLog, tableOf } from '../compaction/keyed-log.ts'
+import { Bench, flush } from '../fixture.ts'
+import { type Copy, copyOf, flip, patch, replicate } from './replicas.ts'
+
+const seeds = Number(process.env.LOGRAFT_SEEDS ?? 6)
+const tableIn = async ({ log }: Copy) => tableOf(await committedRecordsOf(log, 0))
+
+async function compact({ bench, log }: Copy, removalOffset: number): Promise<void> {
+  await bench.clock.advance(compactionOptions.deleteRetentionMs + 1)
+  log.maybeRoll(Infinity)
+  await flush(log)
+  await log.compact({
+    ...compactionOptions,
+    boundOffset: log.producers.lastStableOffset(log.end),
+    removalOffset,
+  })
+}
+
+/** Runs enough rounds to remove every tombstone and marker that is in the log now. */
+async function compactFully(origin: KeyedLog, copy: Copy): Promise<void> {
+  for (let round = 0; round < 4; round++) {
+    origin.append([['filler', 'x']])
+    await flush(origin.log)
+    await replicate(origin.log, copy.log)
+    await compact(copy, copy.log.cleanOffset)
+  }
+}
+
+function transact(origin: KeyedLog, producerEpoch: number, key: string, isAborted: boolean): void {
+  origin.append(
+    [[key, `${origin.log.end}`]],
+    { producerId: 7, producerEpoch, baseSequence: 0 },
+    { isAborted },
+  )
+  origin.endTransaction({ isAborted }, 7, producerEpoch + 1)
+}
+
+async function withDeletedKey(): Promise<KeyedLog> {
+  const origin = await KeyedLog.open(new Bench())
+  for (const record of [
+    ['gone', '1'],
+    ['kept', '1'],
+    ['gone', null],
+  ] as const)
+    origin.append([record])
+  return origin
+}
+
+t.test('an old value from a peer that has compacted less does not outlive its tombstone', async (t) => {
+  const origin = await withDeletedKey()
+  const copy = await copyOf(origin.log)
+  await compact(copy, 0)
+  flip(copy, 0)
+  await patch(copy.log, origin.log)
+  copy.bench.losePower()
+  copy.log = await copy.bench.open()
+  await compactFully(origin, copy)
+  t.strictSame(await tableIn(copy), { filler: 'x', kept: '1' })
+})
+
+t.test(
+  'a restored replica and one that has removed a tombstone exchange only unchanged batches',
+  async (t) => {
+    const origin = await withDeletedKey()
+    const [restored, current] = [await copyOf(origin.log), await copyOf(origin.log)]
+    await compactFully(origin, current)
+    flip(current, 1)
+    t.match(await patch(current.log, restored.log), { isUnavailable: false })
+    flip(current, 0)
+    flip(restored, 2)
+    t.match(await patch(current.log, restored.log), { bytes: 0, isUnavailable: true })
+    t.match(await patch(restored.log, current.log), { bytes: 0, isUnavailable: true })
+  },
+)
+
+t.test('a value that a lost history has superseded is not given up', async (t) => {
+  const lost = await KeyedLog.open(new Bench())
+  lost.append([['a', '1']])
+  const restored = await copyOf(lost.log)
+  restored.log.appendControlEntry({ kind: 'epochStart', leaderId: 2 }, 100)
+  lost.append([['a', '2']])
+  await flush(lost.log)
+  await compact(lost, 0)
+  flip(restored, 0)
+  t.match(await patch(restored.log, lost.log), { bytes: 0, isUnavailable: true })
+})
+
+t.test('aborted records stay hidden in a replica that has never seen their transaction', async (t) => {
+  const origin = await KeyedLog.open(new Bench())
+  transact(origin, 0, 'aborted', true)
+  transact(origin, 1, 'committed', false)
+  const compacted = await copyOf(origin.log)
+  await compact(compacted, 0)
+  const added = await copyOf(compacted.log)
+  flip(added, 0)
+  await patch(added.log, origin.log)
+  t.strictSame(await tableIn(added), { committed: '2' })
+})
+
+t.test('an abort marker that the peer has removed hides no later transaction', async (t) => {
+  const origin = await KeyedLog.open(new Bench())
+  transact(origin, 0, 'aborted', true)
+  transact(origin, 1, 'first', false)
+  const [behind, ahead] = [await copyOf(origin.log), await copyOf(origin.log)]
+  await compactFully(origin, ahead)
+  await replicate(origin.log, behind.log)
+  await compact(behind, 0)
+  transact(origin, 2, 'second', false)
+  await flush(origin.log)
+  await replicate(origin.log, behind.log)
+  flip(behind, 1)
+  await patch(behind.log, ahead.log)
+  t.strictSame(await tableIn(behind), await tableIn(origin))
+})
+
+t.test('replicas that compact, crash and patch each other at random hold the same table', async (t) => {
+  for (let seed = 0; seed < seeds; seed++) {
+    const random = new SeededRandom(seed)
+    const origin = await KeyedLog.open(new Bench())
+    const copies: Copy[] = []
+    for (const segmentBytesMax of [400, 900, 3000])
+      copies.push(await copyOf(origin.log, { seed, settings: { segmentBytesMax } }))
+    for (let step = 0; step < 40; step++) {
+      const key = () => `k${random.below(12)}`
+      if (random.chance(0.5)) transact(origin, step, key(), random.chance(0.5))
+      origin.append([
+        [key(), `${step}`],
+        [key(), null],
+      ])
+      await flush(origin.log)
+      for (const { log } of copies) await replicate(origin.log, log)
+      await compact(copies[random.below(3)]!, Math.min(...copies.map(({ log }) => log.cleanOffset)))
+      const at = random.below(3)
+      const [victim, peer] = [copies[at]!, copies[(at + 1 + random.below(2)) % 3]!]
+      flip(victim, random.below(victim.log.end), random.below(61), random.below(8))
+      await patch(victim.log, peer.log)
+      if (random.chance(0.2)) {
+        victim.bench.kill()
+        victim.log = await victim.bench.open()
+      }
+      t.strictSame(await tableIn(victim), await tableIn(origin), `seed ${seed}, step ${step}`)
+    }
+  }
+})

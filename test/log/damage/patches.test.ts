@@ -1,0 +1,235 @@
+/** A log finds exactly its damaged batches, serves the others, and gets the damaged ones from its peers. */
+import t from 'tap'
+import { OutOfResources } from '../../../src/base/errors.ts'
+import { verify } from '../../../src/log/recovery/verify.ts'
+import { SegmentDamaged } from '../../../src/log/segment/segment.ts'
+import * as batch from '../../../src/records/batch.ts'
+import { BatchBuilder } from '../../../src/records/records.ts'
+import type { DiskOperation } from '../../../src/testkit/world/sim-disk.ts'
+import {
+  append,
+  type BatchShape,
+  Bench,
+  batchAt,
+  directory,
+  flush,
+  readAll,
+  segmentPath,
+  startEpoch,
+} from '../fixture.ts'
+import { type Copy, copyOf, flip, patch, placeOf, replicate } from './replicas.ts'
+
+/** One segment without producer checkpoints, so that a start after a crash reads every batch. */
+const oneSegment = { settings: { segmentBytesMax: 1 << 20, recoveryPointBytes: Infinity } }
+const range = (offset: number, endOffset = offset + 1) => ({ offset, endOffset })
+
+/** Its segments end at other offsets than those of its copies. */
+async function leaderWith(count: number, shape: BatchShape = {}) {
+  const log = await new Bench({ settings: { segmentBytesMax: 700 } }).open()
+  startEpoch(log)
+  for (let n = 0; n < count; n++) append(log, { producerId: n, producerEpoch: 0, baseSequence: 0, ...shape })
+  await flush(log)
+  return log
+}
+
+async function restart(copy: Copy, how: 'kill' | 'losePower' | 'close'): Promise<void> {
+  if (how === 'close') await copy.log.close()
+  else copy.bench[how]()
+  copy.log = await copy.bench.open()
+}
+
+const findingsOf = async ({ bench }: Copy) =>
+  (await verify({ disk: bench.mount, path: directory, expandedBytesMax: 1 << 20 })).findings
+
+t.test('a flipped bit in any byte costs one batch until it is patched, even on a full disk', async (t) => {
+  const leader = await leaderWith(24)
+  const copy = await copyOf(leader)
+  const { log, bench } = copy
+  const lastOfSegment = log.segmentSummaries[0]!.endOffset - 1
+  const before = bench.contents()
+  bench.disk.fill(0)
+  const wrong: unknown[] = []
+  for (const offset of [0, 5, lastOfSegment, 23]) {
+    for (let at = 0; at < placeOf(copy, offset).size; at++) {
+      flip(copy, offset, at, (at + offset) % 8)
+      await patch(log)
+      const found = [log.damage, (await readAll(log, offset + 1)).length]
+      if (JSON.stringify(found) !== JSON.stringify([[range(offset)], 23 - offset]))
+        wrong.push({ offset, at, found })
+      await patch(log, leader)
+    }
+  }
+  t.strictSame(wrong, [])
+  t.strictSame(bench.contents(), before)
+})
+
+t.test('a fetch never relays a wrong offset, length or epoch, which no checksum covers', async (t) => {
+  const leader = await leaderWith(200)
+  for (const at of [3, 7, 11, 15]) {
+    const copy = await copyOf(leader, oneSegment)
+    flip(copy, 21, at)
+    const limits = { boundOffset: 200, maxBytes: 1 << 20, minOne: true, isRelayed: true }
+    t.ok((await copy.log.read(0, limits)).nextOffset <= 21)
+    await t.rejects(async () => await copy.log.read(21, limits), SegmentDamaged)
+  }
+})
+
+t.test(
+  'a bad sector costs the batches on it, and the segment is copied if a write does not cure it',
+  async (t) => {
+    for (const foundBy of ['read', 'start']) {
+      const leader = await leaderWith(20, { size: 900 })
+      let isBad = false
+      const onOperation = ({ kind, path, position = 0, bytes }: DiskOperation) => {
+        if (path === segmentPath(0) && kind === 'remove') isBad = false
+        const hits =
+          isBad && kind === 'read' && path === segmentPath(0) && position < 8192 && position + bytes > 4096
+        return hits ? { code: 'EIO' } : undefined
+      }
+      const copy = await copyOf(leader, { ...oneSegment, onOperation })
+      isBad = true
+      t.match((await findingsOf(copy))[0], { kind: 'damage', detail: /EIO/ })
+      if (foundBy === 'start') await restart(copy, 'kill')
+      else await patch(copy.log)
+      t.strictSame(copy.log.damage, [range(4, 9)], foundBy)
+      t.equal((await copy.log.read(0, { boundOffset: 20, maxBytes: 1 << 20, minOne: true })).nextOffset, 4)
+      await patch(copy.log, leader)
+      await restart(copy, 'close')
+      t.strictSame([await readAll(copy.log), await findingsOf(copy)], [await readAll(leader), []])
+    }
+  },
+)
+
+t.test('batches inside a record are not taken for batches of the log', async (t) => {
+  const leader = await leaderWith(1)
+  const builder = new BatchBuilder({ codec: 'none' })
+  builder.append({ key: null, value: Buffer.concat([batchAt(2, 1), batchAt(3, 1)]), timestamp: 1 })
+  const outer = builder.build()
+  batch.stamp(outer, 0, { baseOffset: 1, leaderEpoch: 1 })
+  leader.append(outer)
+  for (let n = 0; n < 5; n++) append(leader, { timestamp: 7 })
+  const copy = await copyOf(leader)
+  flip(copy, 1, 9)
+  await patch(copy.log)
+  t.strictSame(copy.log.damage, [range(1)])
+  t.strictSame(await readAll(copy.log, 2), await readAll(leader, 2))
+})
+
+t.test(
+  'each peer supplies its part of a hole, and a batch that none has stays known across restarts',
+  async (t) => {
+    const leader = await leaderWith(30)
+    const [a, b, c] = [await copyOf(leader), await copyOf(leader), await copyOf(leader)]
+    for (const offset of [3, 4, 5, 6, 7]) flip(a, offset)
+    for (const offset of [3, 5]) flip(b, offset)
+    for (const offset of [4, 5, 7]) flip(c, offset)
+    for (const { log } of [b, c]) await patch(log)
+    await patch(a.log, b.log, c.log)
+    t.strictSame(a.log.damage, [range(5)])
+    await restart(a, 'close')
+    t.match(await a.log.repair.patch([], 30), { isUnavailable: true })
+    t.strictSame(a.log.damage, [range(5)])
+    await patch(a.log, leader)
+    t.strictSame([await readAll(a.log), a.log.needsRepair], [await readAll(leader), false])
+    t.notOk(a.bench.mount.list(directory).includes('damaged-segments'))
+  },
+)
+
+t.test('a batch of another epoch is no patch, and a truncation removes the hole', async (t) => {
+  const leader = await leaderWith(3)
+  const copy = await copyOf(leader)
+  append(copy.log)
+  startEpoch(leader)
+  append(leader)
+  await Promise.all([flush(leader), flush(copy.log)])
+  flip(copy, 3, 16)
+  t.match(await patch(copy.log, leader), { bytes: 0, isUnavailable: true })
+  copy.log.truncate(copy.log.positionOf(3))
+  await replicate(leader, copy.log)
+  t.strictSame([copy.log.damage, await readAll(copy.log)], [[], await readAll(leader)])
+})
+
+t.test('damage in deleted records needs no peer, but space for a copy of the segment', async (t) => {
+  const leader = await leaderWith(30)
+  const copy = await copyOf(leader)
+  await copy.log.advanceLogStart(6)
+  flip(copy, 2)
+  copy.bench.disk.fill(100)
+  t.type((await patch(copy.log)).obstacle, OutOfResources)
+  copy.bench.disk.fill(null)
+  await patch(copy.log)
+  t.strictSame([await findingsOf(copy), await readAll(copy.log)], [[], await readAll(leader, 6)])
+})
+
+t.test(
+  'a log that opens without some producer states stores none, until it is patched and opened again',
+  async (t) => {
+    const leader = await leaderWith(10)
+    const copy = await copyOf(leader, { settings: { recoveryPointBytes: Infinity } })
+    flip(copy, 4, 10)
+    await restart(copy, 'kill')
+    for (let n = 0; n < 40; n++) append(leader)
+    await flush(leader)
+    await replicate(leader, copy.log)
+    await restart(copy, 'close')
+    t.match(copy.log, { end: 50, lacksProducerStates: true, damage: [range(4)] })
+    t.notOk(copy.log.repair.canRebuildProducerStates)
+    await patch(copy.log, leader)
+    t.ok(copy.log.repair.canRebuildProducerStates)
+    await restart(copy, 'close')
+    t.strictSame(copy.log.producers.list(), leader.producers.list())
+  },
+)
+
+t.test('damage in the last batch is not a torn tail, and lookups by time find the patch', async (t) => {
+  const leader = await leaderWith(10)
+  for (const how of ['kill', 'close'] as const) {
+    const copy = await copyOf(leader, oneSegment)
+    flip(copy, 9)
+    await restart(copy, how)
+    t.match(copy.log, { end: 10, damage: [range(9)] }, how)
+    await patch(copy.log, leader)
+    t.match(await copy.log.offsetForTime(1009, 10), { offset: 9 })
+  }
+})
+
+t.test('a log whose damage hides where it ended does not open', async (t) => {
+  const copy = await copyOf(await leaderWith(10), oneSegment)
+  const { path, position } = placeOf(copy, 8)
+  copy.bench.disk.damage(path, (bytes) => bytes.fill(0, position + 70))
+  await t.rejects(restart(copy, 'kill'), { message: /Damage below the durable end/ })
+})
+
+t.test('a power loss at any step of a patch loses no other record', async (t) => {
+  const leader = await leaderWith(30)
+  const partial = await copyOf(leader)
+  flip(partial, 9)
+  await patch(partial.log)
+  let step = 0
+  for (let isDone = false; !isDone; step++) {
+    let left = Infinity
+    let onPowerOff = () => {}
+    const poweredOff = new Promise<void>((resolve) => {
+      onPowerOff = resolve
+    })
+    const onOperation = ({ kind }: DiskOperation) => {
+      if (kind === 'read' || left-- !== 0) return undefined
+      onPowerOff()
+      return 'powerOff' as const
+    }
+    const copy = await copyOf(leader, { seed: step, onOperation })
+    copy.bench.disk.syncAll()
+    // The first hole is patched in place, and the second in a copy, because the peer has only a part of it.
+    for (const offset of [2, 8, 9, 10]) flip(copy, offset)
+    left = step
+    await Promise.race([patch(copy.log, partial.log), poweredOff])
+    isDone = left >= 0
+    left = Infinity
+    await restart(copy, 'losePower')
+    await patch(copy.log, partial.log)
+    t.strictSame(copy.log.damage, [range(9)], `step ${step}`)
+    await patch(copy.log, leader)
+    t.strictSame(await readAll(copy.log), await readAll(leader))
+  }
+  t.ok(step > 15)
+})
