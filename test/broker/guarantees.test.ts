@@ -6,9 +6,9 @@
  * and reads what is left. It asserts both that the older records survive and that the stated loss really happens.
  */
 import t from 'tap'
-import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import type { Machine } from '../support/machine.ts'
 import { SimulatedCluster } from '../support/simulated-cluster.ts'
+import { losePower } from './worst-power-loss.ts'
 
 type Acks = 0 | 1 | 'all'
 type Loss = keyof typeof survivors
@@ -106,12 +106,6 @@ async function prepare(cluster: SimulatedCluster, acks: Acks, syncs: 'on' | 'off
 
 function kill(machine: Machine): void {
   machine.kill()
-}
-
-/** The worst power loss: with the last of its choices, the simulated disk drops every write that was not synced. */
-function losePower(machine: Machine): void {
-  machine.disk.losePower(Object.assign(new SeededRandom(0), { below: (bound: number) => bound - 1 }))
-  machine.losePower()
 }
 
 function send(cluster: SimulatedCluster, acks: Acks, name: string, onAcknowledged = () => {}): Promise<void> {

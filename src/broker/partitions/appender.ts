@@ -196,3 +196,16 @@ export function inSyncRefusal({ name, replica, settings }: AppendTarget): Refuse
     `${length} replicas of ${name} are in sync, and min.insync.replicas is ${minInsyncReplicas}`,
   )
 }
+
+/**
+ * The refusal for a committed batch with acks=all that waited while voters were removed. A commit never waits for more
+ * than all voters, so the batch may be on fewer than `min.insync.replicas` disks.
+ */
+export function refusalAfterCommit({ name, replica, settings }: AppendTarget): Refused | null {
+  const { minInsyncReplicas } = settings
+  if (minInsyncReplicas <= 1 || replica.voters.length >= minInsyncReplicas) return null
+  return new Refused(
+    'NOT_ENOUGH_REPLICAS_AFTER_APPEND',
+    `the batch is stored on ${replica.voters.length} replicas of ${name}, and min.insync.replicas is ${minInsyncReplicas}`,
+  )
+}

@@ -11,6 +11,7 @@
 import { assert } from '../../base/assert.ts'
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
+import { refusalAfterCommit } from '../../broker/partitions/appender.ts'
 import { isClosedToClients } from '../../broker/partitions/internal-topics.ts'
 import type { AppendResult, Partition } from '../../broker/partitions/partition.ts'
 import type { OrderedBatch, RetryOrder } from '../../broker/partitions/retry-order.ts'
@@ -218,7 +219,7 @@ export class ProducedBatch implements OrderedBatch {
     const onSettled = (refusal: Refused | null): void => {
       // The next leader may lack a batch that has failed here.
       if (refusal !== null) this.#retryOrder?.refused(this, { code: 'NOT_LEADER_OR_FOLLOWER' })
-      this.#settle(refusal)
+      this.#settle(refusal ?? (acks === -1 ? refusalAfterCommit(partition) : null))
     }
     if (acks === -1 || this.#mustSlowDown(partition)) {
       this.#enterTimed('committing', partition)

@@ -172,6 +172,7 @@ t.test('only acks=all requires min.insync.replicas', async (t) => {
   t.match(await produce(1), { errorCode: 0, baseOffset: 0 })
 
   t.match(await produce(-1, 0), { errorCode: errorCode('NOT_ENOUGH_REPLICAS') })
+  replicas[0].voters = [1, 2]
   replicas[0].inSync = [1, 2]
   t.match(
     await produce(-1, 1),
