@@ -1,7 +1,8 @@
 /**
  * Checks at each acknowledgement that a majority of the replication factor has synced the batch. It believes neither
  * Raft nor the logs: the simulated disks report the bytes that become durable, and the factor is the one that an
- * operator has last asked for. The metadata log and the coordinators' logs are checked too.
+ * operator has last asked for. The metadata log and the coordinators' logs are checked too, and so are the batches that
+ * consumers receive.
  */
 import { clusterLogName } from '../../src/broker/partitions/internal-topics.ts'
 import { keyOf } from '../../src/broker/partitions/partition-table.ts'
@@ -92,6 +93,19 @@ export class AcknowledgedDisks {
     if (factor !== undefined && holders.size > factor / 2) return
     this.#recorder.violate(
       `${name}: offset ${endOffset - 1} is acknowledged on the disks [${[...holders].join(' ')}], with a replication factor of ${factor}`,
+    )
+  }
+
+  /**
+   * A consumer has received a batch of a synced topic. Consumers wait only for a majority of the voters, which may be a
+   * single one once replicas are lost.
+   */
+  served(name: string, batch: Buffer, mayLackReplicas: boolean): void {
+    const holders = this.#holders.get(batch.toString('latin1', 0, identityBytes)) ?? new Set()
+    const factor = mayLackReplicas ? 1 : (this.#factors.get(name)?.lowest ?? 1)
+    if (holders.size > factor / 2) return
+    this.#recorder.violate(
+      `uncommitted-read: offset ${batch.readBigInt64BE(0)} of ${name} is served from the disks [${[...holders].join(' ')}] of ${factor}`,
     )
   }
 

@@ -20,6 +20,8 @@ export interface Context {
   readonly partitions: readonly TopicPartition[]
   /** The names of the quorums by partition, known once the topics exist. */
   readonly quorumNames: Map<string, string>
+  /** Checks against the disks that a batch which a consumer has received from this partition is committed. */
+  checkServed(key: string, batch: Buffer): void
   /** Returns a value that no other record has. */
   nextValue(): string
 }

@@ -10,6 +10,8 @@ import type { Disk } from '../../src/io/world.ts'
 import { batchesOf, recordsOf, segmentFiles } from '../../src/log/recovery/dump.ts'
 import type { Machine } from '../support/machine.ts'
 import type { Copy, Operation, Poll } from './checker/history.ts'
+import type { Context } from './context.ts'
+import type { Plan } from './plan.ts'
 import type { StateChecker } from './state-checker.ts'
 import type { Placement } from './workloads/probes.ts'
 import { textOf } from './workloads/readers.ts'
@@ -82,28 +84,33 @@ async function batchesOn(disk: Disk, path: string): Promise<Map<string, Batches>
   return directories
 }
 
-/** Returns, for each partition, what was read at the end and what its first replica holds. */
+/** Returns, for each partition, what was read at the end and what the disk of each replica holds. */
 export async function readCopies(
   machines: readonly Machine[],
   placed: readonly Placement[],
   logs: Logs,
-  operations: readonly Operation[],
-  partitions: readonly TopicPartition[],
+  { plan, partitions, recorder }: Context,
 ): Promise<Copy[]> {
   const copies: Copy[] = []
   for (const tp of partitions) {
-    const read = readCopy(partitionName(tp), operations)
+    const read = readCopy(partitionName(tp), recorder.operations)
     const found = placed.find(({ topic, partition }) => topic === tp.topic && partition === tp.partition)
-    const machine = machines.find(({ nodeId }) => nodeId === found?.replicas[0])
-    if (read === null || found === undefined || machine === undefined) continue
-    const directory = logs.logOf(`${found.topicId}-${found.partition}`, machine.nodeId)?.directory
-    const records =
-      directory === undefined ? new Map<number, string>() : await recordsIn(machine.mount, directory)
-    // Retention may have removed more after the final reading.
-    const start = Math.max(read.start, Math.min(...records.keys(), read.highWatermark))
-    copies.push(read, { ...read, node: machine.host, start, records })
+    if (read === null || found === undefined) continue
+    copies.push(read)
+    for (const { nodeId, host, mount } of machines.filter((one) => found.replicas.includes(one.nodeId))) {
+      const directory = logs.logOf(`${found.topicId}-${found.partition}`, nodeId)?.directory
+      const records = directory === undefined ? new Map<number, string>() : await recordsIn(mount, directory)
+      const first = mayDelete(plan, tp) ? Math.min(...records.keys(), read.highWatermark) : 0
+      copies.push({ ...read, node: host, start: Math.max(read.start, first), records })
+    }
   }
   return copies
+}
+
+/** Whether the configs let a replica delete records that consumers could still read at the end. */
+function mayDelete({ topics, tiering, fullMajority }: Plan, { topic }: TopicPartition): boolean {
+  const configs = topics.find(({ name }) => name === topic)?.configs ?? {}
+  return (tiering ?? fullMajority) !== undefined || 'retention.ms' in configs || 'retention.bytes' in configs
 }
 
 async function recordsIn(disk: Disk, directory: string): Promise<Map<number, string>> {

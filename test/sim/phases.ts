@@ -193,7 +193,7 @@ export class Phases {
   /** Reads everything for the checker of the history, and compares the disks. */
   async checkAll(topics: TopicStates, workloads: readonly Pick<Workload, 'anomaliesOf'>[]): Promise<void> {
     const context = this.#context
-    const { plan, recorder, partitions } = context
+    const { plan, recorder } = context
     await this.eventually('final reading', () => readAll(context, 'final'))
     const groups = Array.from({ length: plan.clients.offsetCommitters }, (_, i) => `group-${i}`)
     await this.eventually('committed offsets', () => readCommitted(context, 'final', groups))
@@ -208,9 +208,7 @@ export class Phases {
     await Promise.all(machines.map((machine) => this.#injector.bringDown(machine, 'stop')))
     const copied = placed.filter(({ topic }) => !this.#isCompacted(topic))
     for (const difference of await compareDisks(machines, copied, stateChecker)) recorder.violate(difference)
-    recorder.copies.push(
-      ...(await readCopies(machines, placed, stateChecker, recorder.operations, partitions)),
-    )
+    recorder.copies.push(...(await readCopies(machines, placed, stateChecker, context)))
   }
 
   /** Each replica compacts at a time of its own, so only the latest values of such a topic can be compared. */

@@ -173,6 +173,10 @@ class Simulation {
       isStopping: false,
       partitions: partitionsOf(plan),
       quorumNames: new Map(),
+      checkServed: (key, batch) => {
+        if (recorder.unsynced.has(key)) return
+        stateChecker.disks.served(this.#context.quorumNames.get(key) ?? key, batch, losesReplicas(plan))
+      },
       nextValue: () => `v${values++}`,
     }
     this.#injector = new Injector(this.#context, cluster)
@@ -328,6 +332,12 @@ function workloadsOf(context: GroupContext, cluster: Cluster): Map<string, Workl
   if (retention !== undefined)
     workloads.set('retention', new ExpiringTopicWorkload(context, cluster, retention))
   return workloads
+}
+
+function losesReplicas({ faults, disaster, accident, damage, queue }: Plan): boolean {
+  const kinds = ['wipeDisk', 'removeFiles', 'loseReplica', 'failSync']
+  const step = disaster ?? accident ?? damage ?? queue?.jobs?.restore
+  return step !== undefined || faults.some(({ kind }) => kinds.includes(kind))
 }
 
 function partitionsOf(plan: Plan): TopicPartition[] {

@@ -1,9 +1,23 @@
-/** Bugs of fetch sessions and of fetching from followers. */
+/** Bugs of fetches, of their sessions, and of fetching from followers. */
 import { type Bug, edit } from './bug.ts'
 import { threeBrokers } from './scenarios.ts'
 import { transactional, withoutOpenRangeCheck } from './transactions.ts'
 
 export const fetchBugs: readonly Bug[] = [
+  {
+    name: 'a leader reports the end of its log as the high watermark, and serves up to there',
+    caughtBy: /^uncommitted-read:/,
+    seed: 0,
+    scenario: threeBrokers(),
+    edits: [
+      edit(
+        'broker/partitions/partition',
+        'return this.replica.highWatermark;',
+        'return this.replica.log.end;',
+      ),
+      edit('broker/partitions/partition', 'Math.min(boundOffset, this.replica.highWatermark)', 'boundOffset'),
+    ],
+  },
   {
     name: 'a fetch session does not watch its idle partitions',
     caughtBy: /^session-stale:/,

@@ -3,6 +3,7 @@ import type { Fault } from '../faults.ts'
 import type { Plan } from '../plan.ts'
 import { type ExpiringTopicPlan, withExpiringTopic, wrongClock } from '../retention/configs.ts'
 import { type Bug, edit } from './bug.ts'
+import { onePartition, threeBrokers } from './scenarios.ts'
 
 const weekMs = 604_800_000
 const early = /^retention-early:/
@@ -73,6 +74,43 @@ export const retentionBugs: readonly Bug[] = [
     seed: 0,
     scenario: expiring(3, []),
     edits: [edit('config/retention-schedule', 'retentionMs === Infinity', 'true')],
+  },
+  {
+    name: 'the schedule allows a longer delay than the manual',
+    caughtBy: late,
+    seed: 0,
+    scenario: expiring(1, []),
+    edits: [edit('config/retention-schedule', 'graceMsMin = 5000', 'graceMsMin = 10000')],
+  },
+  {
+    name: 'a log forgets an expired segment, and keeps its file',
+    caughtBy: late,
+    seed: 0,
+    scenario: expiring(1, []),
+    edits: [
+      edit(
+        'log/segment/segments',
+        "this.#context.disk.remove(this.path(baseOffset, 'batches'), options);",
+        '',
+      ),
+    ],
+  },
+  {
+    name: 'one follower deletes committed records that its leader keeps',
+    caughtBy: /^replica-equal /,
+    seed: 0,
+    scenario: (plan) => {
+      const calm = onePartition(threeBrokers()(plan))
+      const topics = calm.topics.map((topic) => ({ ...topic, configs: { 'segment.bytes': '1024' } }))
+      return { ...calm, topics, clients: { ...calm.clients, deletesRecords: false } }
+    },
+    edits: [
+      edit(
+        'replica/log-trimmer',
+        'let offset = Math.min(earlyStart,',
+        "let offset = Math.min(raft.id === 3 && raft.role === 'follower' && log.segmentSummaries.length > 20 ? log.offsetAt(raft.highWatermark) : earlyStart,",
+      ),
+    ],
   },
   {
     name: 'retention waits for the periodic check',

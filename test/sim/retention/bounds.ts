@@ -2,10 +2,9 @@
  * Checks both bounds of retention against true time, by looking at all replicas of one partition.
  *
  * - retention-early: no record is deleted sooner than retention.ms after it was sent.
- * - retention-late: retention.ms and the grace after its acknowledgement, no running replica has a segment with the
- *   record, unless there is a reason. The reasons are judged from outside, and not by what the brokers say.
+ * - retention-late: retention.ms and the grace after its acknowledgement, no running replica has a segment file with
+ *   the record, unless there is a reason. Except for a missing leader, the reasons are judged from outside.
  */
-import { graceMsOf } from '../../../src/config/retention-schedule.ts'
 import { segmentsOfBothTiers } from '../../../src/log/retention.ts'
 import { logStartOf } from '../../../src/log/state/manifest.ts'
 import type { Replica } from '../../../src/replica/replica.ts'
@@ -22,7 +21,12 @@ export interface Written {
 /** How long a deletion may still take after its obstacle has gone. */
 const catchUpMs = 2500
 
+/** The delay that docs/retention.md allows. It is not imported, so that a wrong schedule cannot excuse itself. */
+const graceMsOf = (retentionMs: number): number => Math.max(5000, retentionMs / 10)
+
 export class RetentionBounds {
+  /** By the responses to its producer, no open transaction has a record that was sent before this time. */
+  transactionsSinceMs = Infinity
   readonly #cluster: Cluster
   readonly #recorder: Recorder
   readonly #retentionMs: number
@@ -71,8 +75,10 @@ export class RetentionBounds {
   }
 
   #checkIsGone({ offset }: Written, nodeId: number, { log }: Replica): void {
+    const files = this.#cluster.machine(nodeId).mount.list(log.directory)
     const firstOffset = Math.min(
-      ...[segmentsOfBothTiers(log), log.segmentSummaries].map(([first]) => first?.baseOffset ?? Infinity),
+      ...files.filter((name) => name.endsWith('.log')).map((name) => Number.parseInt(name, 10)),
+      segmentsOfBothTiers(log)[0]?.baseOffset ?? Infinity,
     )
     if (firstOffset > offset) {
       this.#recorder.count('retention: looks on time')
@@ -105,8 +111,6 @@ export class RetentionBounds {
     const isRight = (nodeId: number): boolean => cluster.machine(nodeId).clockErrorMs === 0
     if (!voters.every(isRight) && 2 * reachable.filter(isRight).length <= voters.length)
       excuse('clocks', this.#retentionMs + graceMsOf(this.#retentionMs) + catchUpMs)
-    if (leader === undefined) return
-    const oldestEnd = segmentsOfBothTiers(leader.log)[0]?.endOffset ?? 0
-    if (leader.log.producers.lastStableOffset(Infinity) < oldestEnd) excuse('open transaction')
+    if (this.transactionsSinceMs + this.#retentionMs <= cluster.clock.monotonic()) excuse('open transaction')
   }
 }

@@ -86,11 +86,16 @@ export class ExpiringTopicWorkload implements Workload {
   }
 
   #transact(): Promise<void> {
+    const { clock } = this.#context
+    this.#bounds.transactionsSinceMs = clock.monotonic()
     return writeTransactions(
       this.#context,
       'expiring transactions',
       async (transaction) => {
+        const sentMs = clock.monotonic()
         await transaction.send({ topic: expiringTopic, key: 'transactional', value: 'v' })
+        // A producer's earlier transactions have ended in a partition before its next one can write there.
+        this.#bounds.transactionsSinceMs = sentMs
         return () => {}
       },
       12_000,

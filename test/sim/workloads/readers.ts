@@ -97,6 +97,8 @@ async function readOnce(
       recorder.violate(`${name}: ${offset} of ${key} was called out of range, and the log starts at ${start}`)
     return start
   }
+  for (const run of row.records)
+    for (const at of batchPositions(run)) context.checkServed(key, run.subarray(at))
   const records = recordsIn(row.records, offset)
   const { highWatermark, logStartOffset: logStart } = row
   const endedMs = context.clock.monotonic()
