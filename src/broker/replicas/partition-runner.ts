@@ -243,7 +243,10 @@ export class PartitionRunner {
     const { revision } = membership
     const required = requiredReplicas(this.#context.image, topic, this.index, revision)
     if (revision <= historyOf(topic, this.index).revision || revision === this.#lostRevision) return required
-    return Math.max(required, requiredByLog(membershipsIn(log.controlEntriesBetween(0, log.endPosition))))
+    return Math.max(
+      required,
+      requiredByLog(membershipsIn(log.controlEntriesBetween(0, log.endPosition)), log.base.position > 0),
+    )
   }
 
   /** Sets how many replicas an acknowledgement needs. A leader with too few voters adds the new replicas as observers. */
@@ -388,6 +391,7 @@ export class PartitionRunner {
       if (this.#isReplacement && isVoter(membership, member)) this.#repaired()
       void this.run()
     })
+    if (replica.log.damage.length > 0) replica.maintenance.onCorruption(damageOf(replica.log))
     if (replica.maintenance.needsRepair || replica.log.lacksProducerStates) this.#repairOf(partition).start()
     // Without its producer states, the replica takes part in its quorum, but is offline for everything else.
     if (replica.log.lacksProducerStates)

@@ -34,12 +34,15 @@ export function requiredReplicas(
 
 /**
  * Returns the majority of a placement that this broker's image does not have yet. Its voters have entered the log
- * together, and repairs remove voters without changing the revision.
+ * together, and repairs remove voters without changing the revision. If retention may have removed that entry, the
+ * factor is unknown. The result then exceeds the voters, so that nothing is acknowledged until the image has caught up.
  * @param memberships those of the partition's log, in its order
  */
-export function requiredByLog(memberships: readonly Membership[]): number {
-  const newest = memberships.at(-1)?.revision
-  return majority(memberships.find(({ revision }) => revision === newest)?.voters.length ?? 1)
+export function requiredByLog(memberships: readonly Membership[], isTrimmed: boolean): number {
+  const newest = memberships.at(-1)
+  const first = memberships.find(({ revision }) => revision === newest?.revision)
+  if (first === undefined) return 1
+  return isTrimmed && first === memberships[0] ? first.voters.length + 1 : majority(first.voters.length)
 }
 
 /**

@@ -4,6 +4,7 @@ import t from 'tap'
 import { hostOf } from '../../support/machine.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 import { recover } from '../../tools/recovery/offline.ts'
+import { flipBit } from '../repair/flip-bit.ts'
 
 const settings = { 'log.segment.bytes': 1024, 'lograft.scrub.interval.ms': 1000 }
 /** Broker 1 is the only controller and holds no replica, so the others may fail together. */
@@ -50,17 +51,6 @@ async function interruptReplacement(
   await cluster.pass(1000)
 }
 
-function flipBit(cluster: SimulatedCluster, id: number, directory: string, value: string): void {
-  const { disk, dataDir } = cluster.machine(id)
-  const [path] = [...cluster.files(id)].find(
-    ([name, bytes]) => name.startsWith(directory) && name.endsWith('.log') && bytes?.includes(value),
-  )!
-  disk.damage(`${dataDir}/${path}`, (bytes) => {
-    bytes[bytes.indexOf(value)]! ^= 1
-    return bytes
-  })
-}
-
 const holdersOf = (cluster: SimulatedCluster, value: string): number[] =>
   cluster.ids.filter((id) => [...cluster.files(id).values()].some((bytes) => bytes?.includes(value)))
 
@@ -80,7 +70,7 @@ for (const [role, second] of [
   ['follower', 3],
   ['leader', 2],
 ] as const) {
-  t.test(`a ${role} that finds damage during another repair keeps its vote until that has ended`, (t) =>
+  t.test(`a ${role} that finds damage during another repair keeps its vote`, (t) =>
     SimulatedCluster.run(withReplicas(3), async (cluster) => {
       const directory = await createOrders(cluster)
       await interruptReplacement(cluster, 4)
@@ -96,7 +86,7 @@ for (const [role, second] of [
   )
 }
 
-t.test('two voters with different damage take turns as the source of a copy', (t) =>
+t.test('two voters with different damage repair each other, and then supply a copy', (t) =>
   SimulatedCluster.run(withReplicas(3), async (cluster) => {
     const directory = await createOrders(cluster)
     await interruptReplacement(cluster, 4)
@@ -202,21 +192,32 @@ t.test('a replica that is moving away is rebuilt if its successor is down', (t) 
   }),
 )
 
-t.test('a leader whose metadata has missed a raised factor takes it from its log', (t) =>
-  SimulatedCluster.run(withReplicas(5), async (cluster) => {
-    await createOrders(cluster)
-    await cluster.reassign('orders', [2, 3, 4])
-    for (const id of [3, 4]) cluster.net.cut(hostOf(1), hostOf(id))
-    await cluster.pass(15_000)
-    const raised = [{ topic: 'orders', partition: 0, replicas: [2, 3, 4, 5, 6] }]
-    await cluster.withClient((client) => client.admin().alterPartitionReassignments(raised), [1])
-    await cluster.pass(3000)
-    for (const id of [6, 5]) await interruptReplacement(cluster, id)
-    await cluster.stop(2)
-    await cluster.until(async () => ((await cluster.leaderNamedBy(4, 'orders')) ?? -1) > 2)
-    t.equal(await send(cluster, '<refused>', [4]), 'pending')
-  }),
-)
+for (const log of ['whole', 'trimmed'])
+  t.test(`a leader with a ${log} log does not apply the old factor if its metadata has missed a raise`, (t) =>
+    SimulatedCluster.run(withReplicas(5), async (cluster) => {
+      await createOrders(cluster)
+      await cluster.reassign('orders', [2, 3, 4])
+      for (const id of [3, 4]) cluster.net.cut(hostOf(1), hostOf(id))
+      await cluster.pass(15_000)
+      const raised = [{ topic: 'orders', partition: 0, replicas: [2, 3, 4, 5, 6] }]
+      await cluster.withClient((client) => client.admin().alterPartitionReassignments(raised), [1])
+      await cluster.pass(3000)
+      for (const id of [6, 5]) await interruptReplacement(cluster, id)
+      if (log === 'trimmed') {
+        await cluster.withClient(
+          async (client) => {
+            await client.producer().send({ topic: 'orders', value: 'last' })
+            await client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: 21 }])
+          },
+          [1],
+        )
+        await cluster.pass(1000)
+      }
+      await cluster.stop(2)
+      await cluster.until(async () => ((await cluster.leaderNamedBy(4, 'orders')) ?? -1) > 2)
+      t.equal(await send(cluster, '<refused>', [4]), 'pending')
+    }),
+  )
 
 t.test('a coordinator confirms no offset commit on one disk of three', (t) => {
   const offsets = { 'offsets.topic.num.partitions': 1 }
