@@ -142,6 +142,7 @@ export class KeptCopySweeper {
   }
 
   async #sweep(copies: readonly KeptCopy[]): Promise<void> {
+    await orLater(() => this.#makeRoomForCopies())
     for (const copy of copies) if (!this.#scope.isCancelled) await orLater(() => this.#visit(copy))
     const inDoubt = this.#list().filter(({ reason }) => reason === 'doubt' || reason === 'tail')
     let bytes = inDoubt.reduce((sum, copy) => sum + copy.bytes, 0)
@@ -150,6 +151,30 @@ export class KeptCopySweeper {
       await this.#remove(copy)
       bytes -= copy.bytes
     }
+  }
+
+  /** While the disk has no space for damaged replicas and their successors, each gives up what its successor has copied. */
+  async #makeRoomForCopies(): Promise<void> {
+    const damaged = this.#list().filter(({ reason }) => reason === 'damaged')
+    if (this.#options.space.allowance('records') >= damaged.reduce((sum, { bytes }) => sum + bytes, 0)) return
+    for (const copy of damaged) await this.#removeBelow(copy, await this.#copiedOffset(copy))
+  }
+
+  /** Returns the start of a segment of `copy` below which the replica here has the same records, intact and committed. */
+  async #copiedOffset(copy: KeptCopy): Promise<number> {
+    const { world, partitions } = this.#options
+    const { topicId = '', index = 0 } = parseDirectory(copy.name) ?? {}
+    const replica = partitions.get(topicId, index)?.replica
+    if (replica === undefined || replica.maintenance.needsRepair) return 0
+    const { log, highWatermark } = replica
+    const copiedEnd = Math.min(highWatermark, log.offsetAt(log.durablePosition))
+    const begun = segmentFiles(world.disk, copy.path).filter(({ baseOffset }) => baseOffset < copiedEnd)
+    for (const segment of begun.slice(1).reverse()) {
+      // Two logs that have the same epoch at an offset are equal up to there.
+      for await (const { summary } of batchesOf(world.disk, segment))
+        return summary.leaderEpoch === log.epochOf(segment.baseOffset) ? segment.baseOffset : 0
+    }
+    return 0
   }
 
   async #visit(copy: KeptCopy): Promise<void> {

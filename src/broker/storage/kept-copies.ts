@@ -4,7 +4,7 @@
  *     reason      holds                                                     goes
  *     loss        committed records that the partition has lost             when an operator discards it
  *     orphan      a replica that the cluster does not know (in `orphans/`)  when an operator discards it
- *     damaged     a replica that was corrupt, incomplete or an older copy   with its records
+ *     damaged     a replica that was corrupt, incomplete or an older copy   with its records; for lack of space, once copied
  *     unchecked   a replica that has yet to be compared with its leader     after that, unless it is a loss or in doubt
  *     doubt       such a replica, whose last records the leader lacks       with its records, or for lack of space
  *     tail        records that a replica has truncated                      with its records, or for lack of space
