@@ -79,7 +79,7 @@ function addLogRepair(log: Command): void {
       `
 Stop the broker first. Intact records keep their offsets, and damaged bytes go to *.cut files.
 
-A corrupt batch is discarded, or the rest of its segment if its length or record count is corrupt. A
+A batch that is corrupt or lies on a bad sector is discarded, and the batches around it are kept. A
 lost transaction marker is written again; if no *.producers file tells the outcome, the records
 before the gap are aborted. __consumer_offsets and __transaction_state return to their last state
 before the gap.

@@ -1,0 +1,142 @@
+// @slow starts three brokers for each case
+/** Damaged replicas keep their votes, and repair each other. */
+import t from 'tap'
+import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { flipBit } from './flip-bit.ts'
+
+const three = {
+  brokers: 3,
+  settings: { 'lograft.scrub.interval.ms': 1000, 'offsets.topic.num.partitions': 1 },
+}
+const written = values('a', 20).map((value, offset) => `${offset} ${value}`)
+
+/** Writes twenty records. A restart then moves them from the write-ahead log into the segments. */
+async function createOrders(cluster: SimulatedCluster, replicas = [1, 2, 3]): Promise<string> {
+  await cluster.start()
+  const directory = await cluster.createTopic('orders', 3)
+  await cluster.reassign('orders', replicas)
+  await cluster.produce('orders', values('a', 20))
+  await cluster.pass(500)
+  await cluster.stop()
+  await cluster.start()
+  await cluster.untilInSync()
+  return directory
+}
+
+function killAll(cluster: SimulatedCluster): void {
+  for (const machine of cluster.machines) machine.kill()
+}
+
+const untilEvent = (cluster: SimulatedCluster, event: string, ids: number[]) =>
+  cluster.until(() => ids.every((id) => cluster.eventsOf(id, event).length > 0))
+
+for (const replicas of [
+  [1, 2],
+  [1, 2, 3],
+]) {
+  for (const foundBy of ['the scrubber', 'a start after a crash']) {
+    t.test(`${replicas.length} replicas repair the different damage that ${foundBy} finds on each`, (t) =>
+      SimulatedCluster.run(three, async (cluster) => {
+        const directory = await createOrders(cluster, replicas)
+        await cluster.produce('orders', ['b', 'c'])
+        if (foundBy !== 'the scrubber') killAll(cluster)
+        for (const id of replicas) for (const n of [id, 20 - id]) flipBit(cluster, id, directory, `a-${n}.`)
+        if (foundBy !== 'the scrubber') await cluster.start()
+        await untilEvent(cluster, 'partition.repaired', replicas)
+        await cluster.produce('orders', ['d'])
+        t.strictSame(await cluster.consume('orders'), [...written, '20 b', '21 c', '22 d'])
+        t.ok(replicas.every((id) => cluster.eventsOf(id, 'partition.read.failed').length > 0))
+        cluster.assertNoAlarm(t)
+      }),
+    )
+  }
+}
+
+t.test(
+  'a replica that starts with damage votes and stores records while the only intact copy is offline',
+  (t) =>
+    SimulatedCluster.run(three, async (cluster) => {
+      const directory = await createOrders(cluster)
+      await cluster.stop(3)
+      await cluster.produce('orders', ['b'])
+      cluster.machine(1).kill()
+      for (const id of [1, 2]) flipBit(cluster, id, directory, 'a-5.')
+      await cluster.start(1)
+      await untilEvent(cluster, 'partition.repair.waiting', [1, 2])
+      t.equal(await cluster.produce('orders', ['c']), 21)
+
+      await cluster.start(3)
+      await untilEvent(cluster, 'partition.repaired', [1, 2])
+      await cluster.reassign('orders', [1])
+      t.strictSame(await cluster.consume('orders'), [...written, '20 b', '21 c'])
+      cluster.assertNoAlarm(t)
+    }),
+)
+
+t.test('the last intact copy of a batch may be in a replica that was set aside', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    const directory = await createOrders(cluster)
+    await cluster.stop()
+    await cluster.remove(3, `${directory}/journal`)
+    for (const id of [1, 2]) flipBit(cluster, id, directory, 'a-5.')
+    await cluster.start()
+    await untilEvent(cluster, 'partition.repaired', [1, 2, 3])
+    t.strictSame(await cluster.consume('orders'), written)
+  }),
+)
+
+t.test('a batch that is damaged everywhere costs no replica, and the manual removes only that batch', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    const directory = await createOrders(cluster)
+    for (const id of cluster.ids) for (const n of [id, 10]) flipBit(cluster, id, directory, `a-${n}.`)
+    await cluster.pass(15_000)
+    t.equal(await cluster.produce('orders', ['b']), 20)
+    cluster.assertNoAlarm(t)
+
+    await cluster.reassign('orders', [1])
+    await cluster.stop(1)
+    cluster.acceptLoss(1, directory)
+    await cluster.start(1)
+    await cluster.reassign('orders', [2, 3])
+    t.strictSame(await cluster.consume('orders'), [...written.toSpliced(10, 1), '20 b'])
+  }),
+)
+
+t.test('coordinators that start with different damage in their logs keep the committed offsets', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    await createOrders(cluster)
+    await cluster.withClient(async (client) => {
+      for (let n = 0; n < 100; n++)
+        await client.admin().resetOffsets(`group-${n}.`, { topics: ['orders'], to: 5 })
+    })
+    // The checkpointer marks the idle logs as clean, so that the coordinators meet the damage and not the recovery.
+    await cluster.pass(70_000)
+    killAll(cluster)
+    for (const id of cluster.ids) flipBit(cluster, id, 'partitions/', `group-${id}.`)
+    await cluster.start()
+    t.match(
+      await cluster.withClient((client) => client.admin().groupOffsets({ groupId: 'group-2.', members: [] })),
+      [{ committed: 5 }],
+    )
+    cluster.assertNoAlarm(t)
+  }),
+)
+
+t.test('a replica that has to be copied again needs no space for two whole logs', (t) =>
+  SimulatedCluster.run(
+    { brokers: 3, settings: { 'log.segment.bytes': 1_000_000, 'lograft.disk.free.bytes.min': 1_000_000 } },
+    async (cluster) => {
+      await cluster.start()
+      const directory = await cluster.createTopic('orders', 3)
+      await cluster.produce('orders', Array(60).fill('x'.repeat(200_000)))
+      await cluster.pass(500)
+      await cluster.stop(3)
+      await cluster.remove(3, `${directory}/journal`)
+      cluster.machine(3).fillDisk(10_000_000)
+      await cluster.start(3)
+      await untilEvent(cluster, 'partition.repaired', [3])
+      await cluster.reassign('orders', [3])
+      t.equal(await cluster.produce('orders', ['b']), 60)
+    },
+  ),
+)
