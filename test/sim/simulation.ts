@@ -27,6 +27,7 @@ import type { Anomaly } from './checker/history.ts'
 import { Cluster } from './cluster.ts'
 import { sleep } from './context.ts'
 import { damageLeader } from './damage/damage.ts'
+import { refusePatches } from './damage/old-peers.ts'
 import { Disaster } from './disaster/disaster.ts'
 import { Ledger } from './disaster/ledger.ts'
 import { reducedForDisaster } from './disaster/plan.ts'
@@ -107,6 +108,7 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
   }
   process.on('unhandledRejection', onUncaught)
   stateChecker.attach()
+  const allowPatches = plan.damage?.hasOldPeers === true ? refusePatches() : null
   let simulation: Simulation | undefined
   try {
     simulation = new Simulation(plan, clock, recorder, stateChecker)
@@ -128,6 +130,7 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
     await setImmediate()
     process.off('unhandledRejection', onUncaught)
     stateChecker.detach()
+    allowPatches?.()
     simulation?.end()
   }
   const { violations, counts, lines, hash: traceHash } = recorder

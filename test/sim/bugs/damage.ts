@@ -4,7 +4,7 @@ import { type Bug, edit } from './bug.ts'
 
 const unrepaired = /^the repair of the damage/
 const onMinority = /is acknowledged on the disks/
-const scrubbed = { foundBy: 'scrubber', part: 'records' } as const
+const scrubbed = { foundBy: 'scrubber', part: 'records', hasOldPeers: true } as const
 
 export const damageBugs: readonly Bug[] = [
   {

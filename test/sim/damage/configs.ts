@@ -12,6 +12,8 @@ export interface DamagePlan {
   /** Where a bit of the batch is flipped. The header includes the fields that no checksum covers. */
   readonly part: 'header' | 'records'
   readonly replicas: number
+  /** Whether the peers serve no patches, so that only a full copy repairs the replica. */
+  readonly hasOldPeers?: boolean
   /** If set, the damage comes while as many disks are half replaced as a majority can do without. */
   readonly interrupted?: InterruptedCopy
 }

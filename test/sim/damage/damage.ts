@@ -1,6 +1,6 @@
 /**
- * Flips a bit in a batch that a running leader has written, while a producer works (R-18). That replica must be replaced
- * without a restart, and no other. While other disks are being replaced, it must keep voting. The later
+ * Flips a bit in a batch that a running leader has written, while a producer works (R-18). That replica must be patched
+ * without a restart, or replaced if its peers serve no patches. While other disks are being replaced, it must keep voting. The later
  * phases check that all replicas have every record.
  */
 import { partitionName, type TopicPartition } from '../../../client/base/partition.ts'
@@ -16,13 +16,13 @@ import { probe } from '../workloads/probes.ts'
 import type { DamagePlan } from './configs.ts'
 import { type DamageParts, interruptReplacement, loseMajorityBriefly } from './unfinished-replacements.ts'
 
-const repairTimeoutMs = 10_000
-/** Long enough for a pass of the scrubber, and for the turn of the third voter to leave. */
+const repairTimeoutMs = 15_000
+/** Long enough for a pass of the scrubber, and for the rounds of requests that precede a full copy. */
 const discoveryMs = 7000
 
 export async function damageLeader(
   parts: DamageParts,
-  { foundBy, part, replicas, interrupted }: DamagePlan,
+  { foundBy, part, replicas, interrupted, hasOldPeers = false }: DamagePlan,
 ): Promise<void> {
   const { context, cluster, injector, phases } = parts
   const { stateChecker } = cluster
@@ -63,7 +63,9 @@ export async function damageLeader(
 
   const { member: victim, log } = leader()
   const path = `${log.directory}/${offsetName(pick(newSegments(), random).baseOffset, '.log')}`
-  machineOf(victim).disk.damage(path, (bytes) => {
+  const { disk } = machineOf(victim)
+  const intact = disk.bytesOf(path)
+  disk.damage(path, (bytes) => {
     const start = pick([...batchPositions(bytes)], random)
     const [first, end] = part === 'header' ? [0, batchHeaderSize] : [batchHeaderSize, batchSize(bytes, start)]
     const at = start + first + random.below(end - first)
@@ -83,9 +85,9 @@ export async function damageLeader(
 
   const notRepaired = async (): Promise<string | null> => {
     if (stateChecker.intactVotersOf(quorum)?.length !== replicas) return 'a replica does not vote'
-    if (stateChecker.logOf(quorum, brokerOf(victim)) === log) return 'the damaged log is still in use'
+    if (disk.find(path) !== null && !disk.bytesOf(path).equals(intact)) return 'the segment is still damaged'
     const replaced = voters.filter((voter) => !leader().membership.voters.includes(voter))
-    return haveSameMembers(replaced, [victim, ...lost])
+    return haveSameMembers(replaced, hasOldPeers ? [victim, ...lost] : lost)
       ? null
       : `the replaced members are [${replaced.join(' ')}]`
   }

@@ -17,6 +17,7 @@ export function damagePlanFor(seed: number): Plan {
       foundBy: replicas > 2 && !isReplacing && random.chance(0.5) ? 'follower' : 'scrubber',
       part: pick(['header', 'records'] as const, random),
       ...(isReplacing && { interrupted: pick(['metadata', 'partition', 'partition'] as const, random) }),
+      hasOldPeers: random.chance(0.5),
     },
   )
 }
