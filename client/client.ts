@@ -183,15 +183,19 @@ export {
 } from './share/record-lock.ts'
 export type { ShareConsumer } from './share/share-consumer.ts'
 export type { ShareConsumerOptions } from './share/share-settings.ts'
+export type { RetiredSnapshots } from './snapshots/retire.ts'
+export type { SnapshotName } from './snapshots/series.ts'
 export type {
+  ListSnapshotsOptions,
   NewSnapshot,
   RestoredSnapshot,
   Snapshot,
   SnapshotConsumerOptions,
+  SnapshotSeries,
   Snapshots,
 } from './snapshots/snapshots.ts'
 export type { EventTable, Table, ValueTable } from './table/table.ts'
-export { NotWritten, TableFailed } from './table/table-errors.ts'
+export { KeyFailed, NotWritten, TableFailed } from './table/table-errors.ts'
 export type {
   EventTableOptions,
   TableCallOptions,

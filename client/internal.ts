@@ -81,6 +81,14 @@ export {
   schemaIdOf,
   writeHeader,
 } from './registry/wire-format.ts'
-export { Snapshots } from './snapshots/snapshots.ts'
+export { readChunks } from './snapshots/content-chunks.ts'
+export {
+  alterSeries,
+  describeAllSeries,
+  type NamedSnapshot,
+  type PartitionSeries,
+  type StoredSeries,
+} from './snapshots/series.ts'
+export { Snapshots, upload } from './snapshots/snapshots.ts'
 export { findSnapshottedTopic } from './snapshots/snapshotted-topic.ts'
-export { findSnapshots, type StoredSnapshot } from './snapshots/stored-snapshots.ts'
+export { readSavedKey } from './table/saved-key.ts'

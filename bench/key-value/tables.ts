@@ -167,6 +167,7 @@ export const tables: Benchmark<Scenario & { readonly measure: Measure }> = {
     { name: 'one-spread', title: 'one instance, 10,000 keys', measure: updates(1, 10_000, 64) },
     { name: 'three-hot', title: 'three instances, one key', measure: updates(3, 1, 64) },
     { name: 'three-spread', title: 'three instances, 10,000 keys', measure: updates(3, 10_000, 64) },
+    { name: 'eight-spread', title: 'eight instances, 10,000 keys', measure: updates(8, 10_000, 64) },
     { name: 'start-small', title: '250,000 keys', measure: starts(250_000) },
     { name: 'start-large', title: 'a million keys', measure: starts(1_000_000) },
   ],

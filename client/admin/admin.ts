@@ -14,6 +14,8 @@ import type { BrokerMetadata, TopicMetadata } from '../connection/metadata.ts'
 import { committedOffsets } from '../consumer/group-offsets.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
 import { discardSnapshot } from '../snapshots/discard.ts'
+import { type RetiredSnapshots, retireSnapshots } from '../snapshots/retire.ts'
+import type { SnapshotName } from '../snapshots/series.ts'
 import * as acls from './admin-acls.ts'
 import { type BalancerDescription, describeBalancer, setDraining } from './admin-balancer.ts'
 import {
@@ -201,16 +203,25 @@ export class Admin {
   }
 
   /**
-   * Undoes the newest snapshot of a partition, which `offset` must name. Applications that start afterwards rebuild the
+   * Undoes the newest snapshot of a name and version, which must be at `offset`. Applications that start afterwards rebuild the
    * state from the snapshot before it. It needs Read and Delete on the topic.
    * @throws KafkaError SNAPSHOT_NOT_FOUND without a snapshot at that offset; POLICY_VIOLATION if a newer one exists, or if
    *   its records are deleted, which `lograft.snapshot.undo.ms` delays. Without `allowGaps`, also if they have a gap
    */
   discardSnapshot(
-    snapshot: TopicPartition & { readonly offset: number },
+    snapshot: TopicPartition & SnapshotName & { readonly offset: number },
     options: { readonly allowGaps?: boolean } = {},
   ): Promise<void> {
     return this.#run('discardSnapshot', (cluster) => discardSnapshot(cluster, snapshot, options))
+  }
+
+  /**
+   * Removes a name of snapshots, or one version, from all partitions. The records that only it has held are deleted at
+   * once. Stop its application first, which would hold the log again. It needs Read and Delete on the topic.
+   * @throws KafkaError SNAPSHOT_NOT_FOUND; POLICY_VIOLATION for a version that has the only state of its name
+   */
+  retireSnapshots(snapshots: RetiredSnapshots): Promise<void> {
+    return this.#run('retireSnapshots', (cluster) => retireSnapshots(cluster, snapshots))
   }
 
   /**

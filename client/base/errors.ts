@@ -26,6 +26,7 @@ export type ErrorCode =
   | 'RECORD_REJECTED'
   | 'LOCK_LOST'
   | 'TABLE_FAILED'
+  | 'KEY_FAILED'
 
 export interface ErrorOptions {
   readonly retriable?: boolean
@@ -120,6 +121,8 @@ export class OffsetConflict extends KafkaError {
     { topic, partition }: { readonly topic: string; readonly partition: number },
     readonly expectedOffset: number,
     cause: KafkaError,
+    /** Where the log ended, including records that were not committed yet; -1 if the broker has not told. */
+    readonly endOffset = -1,
   ) {
     const why = cause.message.replace(/^partition \S+: | \(\w+\)$/g, '')
     super('OFFSET_CONFLICT', `nothing was appended: ${why}`, {

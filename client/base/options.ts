@@ -92,3 +92,9 @@ function nearestName(name: string, known: readonly string[]): string | undefined
 function simplify(name: string): string {
   return name.toLowerCase().replace(/[._-]|ms$/g, '')
 }
+
+/** @throws InvalidArgument */
+export function checkBoolean(name: string, value: unknown): void {
+  if (typeof value !== 'boolean')
+    throw new InvalidArgument(`${name} must be true or false, not ${describeValue(value)}`)
+}

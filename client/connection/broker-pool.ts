@@ -24,7 +24,7 @@ import { SilenceWatch } from './silence-watch.ts'
  * waits for new records, and a JoinGroup waits for the other members, which may be consumers of the same
  * client.
  */
-export type ConnectionPurpose = 'main' | `fetch-${number}` | `group-${number}` | 'metadata'
+export type ConnectionPurpose = 'main' | `fetch-${number}` | `group-${number}` | 'metadata' | 'snapshots'
 
 /** A connection that takes longer is reported, and the next address is tried meanwhile if any broker will do. */
 export const connectMs = 1_500

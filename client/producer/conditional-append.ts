@@ -5,10 +5,16 @@
  * outcome, a conflict may be with that very attempt. So the first record has a random id, by which the batch is
  * recognized in the log: two writers may well send the same records in the same millisecond.
  */
-import { ConditionalProduce, type TurnRequest } from '../../src/protocol/apis/conditional-produce.ts'
+import {
+  ConditionalProduce,
+  type StateCondition,
+  type TurnRequest,
+} from '../../src/protocol/apis/conditional-produce.ts'
 import * as batch from '../../src/records/batch.ts'
 import { mayBeDelayed } from '../../src/records/deliver-at.ts'
+import type { RecordHeader } from '../../src/records/record.ts'
 import { BatchBuilder, type RecordContent, readRecords } from '../../src/records/records.ts'
+import { batchPositions } from '../../src/records/scan.ts'
 import type { CallOptions } from '../base/abort.ts'
 import { delaysSinceLevel, delaysUnsupported } from '../base/delay.ts'
 import { describeValue } from '../base/describe-value.ts'
@@ -38,6 +44,15 @@ export interface Append extends TopicPartition {
   readonly topicId?: string | undefined
 }
 
+type TableTerms = TurnRequest & StateCondition
+
+interface Stored {
+  readonly baseOffset: number
+  /** -1 unless the topic's timestamps are the broker's. */
+  readonly logAppendTimeMs: number
+}
+
+const scanBytes = 1024 * 1024
 const idHeader = 'lograft.append.id'
 /** The limit of a consumer, by default. */
 const readLimits = { maxExpandedBytes: 128 * 1024 * 1024 }
@@ -46,7 +61,7 @@ export class ConditionalAppend {
   readonly #settings: ProducerSettings
   readonly #target: TopicPartition
   readonly #expectedOffset: number
-  readonly #turn: TurnRequest | undefined
+  readonly #terms: TableTerms | undefined
   readonly #id: Buffer
   readonly #timestamps: readonly number[]
   readonly #batch: Buffer
@@ -56,9 +71,9 @@ export class ConditionalAppend {
   #mayBeStored = false
 
   /** Encodes the records, so that their buffers may be reused. @throws InvalidArgument, RecordTooLarge */
-  constructor(cluster: Cluster, settings: ProducerSettings, append: Append, turn?: TurnRequest) {
+  constructor(cluster: Cluster, settings: ProducerSettings, append: Append, terms?: TableTerms) {
     checkAppend(append)
-    this.#turn = turn
+    this.#terms = terms
     const { topic, partition, records } = append
     const { clock, random } = cluster.settings.transport
     this.#settings = settings
@@ -101,14 +116,14 @@ export class ConditionalAppend {
     const what = `append to ${partitionName(this.#target)}`
     const { deliveryTimeoutMs } = this.#settings
     try {
-      const logAppendTimeMs = await cluster.retryUntilTopicExists(
+      const { baseOffset, logAppendTimeMs } = await cluster.retryUntilTopicExists(
         what,
         () => this.#attempt(cluster),
         deliveryTimeoutMs,
       )
       return this.#timestamps.map((timestamp, i) => ({
         ...this.#target,
-        offset: this.#expectedOffset + i,
+        offset: baseOffset + i,
         timestamp: logAppendTimeMs < 0 ? timestamp : logAppendTimeMs,
       }))
     } catch (cause) {
@@ -122,8 +137,7 @@ export class ConditionalAppend {
     }
   }
 
-  /** Resolves with the log append time, or -1. */
-  async #attempt(cluster: Cluster): Promise<number> {
+  async #attempt(cluster: Cluster): Promise<Stored> {
     const { topic, partition: index } = this.#target
     const { requestTimeoutMs: timeoutMs, createTopics } = this.#settings
     const what = `partition ${partitionName(this.#target)}`
@@ -140,6 +154,7 @@ export class ConditionalAppend {
     }
     if (mayBeDelayed(this.#batch, 0) && (await cluster.levelMax(leader)) < delaysSinceLevel)
       throw delaysUnsupported(what)
+    let endOffset = -1
     try {
       const request = {
         topicId,
@@ -147,21 +162,26 @@ export class ConditionalAppend {
         expectedEnd: this.#expectedOffset,
         timeoutMs,
         records: this.#batch,
-        ...this.#turn,
+        isRetry: this.#mayBeStored,
+        ...this.#terms,
       }
       // The broker may use all of `timeoutMs`, and its response needs some time as well.
       const response = await cluster.request(leader, ConditionalProduce, request, {
         timeoutMs: timeoutMs + 1_000,
       })
+      endOffset = response.endOffset
       expectNoError(response.errorCode, what, response.errorMessage)
-      return response.logAppendTimeMs
+      return {
+        baseOffset: this.#expectedOffset + response.passedOffsets,
+        logAppendTimeMs: response.logAppendTimeMs,
+      }
     } catch (cause) {
       const error = asKafkaError(cause)
       if (error.mayHaveSucceeded) this.#mayBeStored = true
       if (error.code !== 'OFFSET_OUT_OF_RANGE') throw error
-      const stored = this.#mayBeStored ? await this.#findInLog(cluster, topicId) : null
-      if (stored !== null) return stored.logAppendTimeMs
-      throw new OffsetConflict(this.#target, this.#expectedOffset, error)
+      const stored = this.#mayBeStored ? await this.#findInLog(cluster, topicId, endOffset) : null
+      if (stored !== null) return stored
+      throw new OffsetConflict(this.#target, this.#expectedOffset, error, endOffset)
     }
   }
 
@@ -175,25 +195,49 @@ export class ConditionalAppend {
     })
   }
 
-  /** Resolves with null when other records have the expected offset. @throws KafkaError while the log cannot tell */
-  async #findInLog(cluster: Cluster, topicId: string) {
-    const offset = this.#expectedOffset
+  /**
+   * Resolves with null when the log lacks the batch. With keys, it may lie anywhere below the end that has refused the retry.
+   * @throws KafkaError while the log cannot tell
+   */
+  async #findInLog(cluster: Cluster, topicId: string, endOffset: number): Promise<Stored | null> {
+    const end = Math.max(this.#expectedOffset + 1, this.#terms?.keyHashes.length ? endOffset : 0)
+    for (let offset = this.#expectedOffset; offset < end; ) {
+      const bytes = await this.#fetch(cluster, topicId, offset, end - offset > 1 ? scanBytes : 1)
+      for (const at of batchPositions(bytes)) {
+        const base = batch.baseOffset(bytes, at)
+        if (offset >= end || (base === offset && batch.isControl(bytes, at))) return null
+        const record =
+          base > offset
+            ? undefined
+            : readRecords(bytes, at, readLimits).find((read) => read.offset === offset)
+        if (record === undefined)
+          throw new KafkaError(
+            'NO_OFFSET',
+            `the record at offset ${offset} of ${partitionName(this.#target)} has been removed`,
+          )
+        if (record.headers.some(({ key, value }) => key === idHeader && value?.equals(this.#id)))
+          return {
+            baseOffset: offset,
+            logAppendTimeMs: batch.timestampType(bytes, at) === 'LogAppendTime' ? record.timestamp : -1,
+          }
+        offset = batch.nextOffset(bytes, at)
+      }
+    }
+    return null
+  }
+
+  async #fetch(cluster: Cluster, topicId: string, offset: number, bytesMax: number): Promise<Buffer> {
     const what = `offset ${offset} of ${partitionName(this.#target)}`
-    const fetch = { ...this.#target, topicId, offset, bytesMax: 1, isolation: 'read_uncommitted' } as const
+    const fetch = { ...this.#target, topicId, offset, bytesMax, isolation: 'read_uncommitted' } as const
     const fetched = await fetchPartition(cluster, fetch)
     if (fetched.outcome === 'outOfRange') throw new BrokerRefused('OFFSET_OUT_OF_RANGE', what)
     if (fetched.outcome !== 'batches') throw nothingFetched(what, fetched)
-    const { bytes } = fetched
-    const base = batch.baseOffset(bytes, 0)
-    if (base === offset && batch.isControl(bytes, 0)) return null
-    const record =
-      base > offset ? undefined : readRecords(bytes, 0, readLimits).find((read) => read.offset === offset)
-    if (record === undefined) throw new KafkaError('NO_OFFSET', `the record at ${what} has been removed`)
-    const isOwn = record.headers.some(({ key, value }) => key === idHeader && value?.equals(this.#id))
-    return isOwn
-      ? { logAppendTimeMs: batch.timestampType(bytes, 0) === 'LogAppendTime' ? record.timestamp : -1 }
-      : null
+    return fetched.bytes
   }
+}
+
+export function hasAppendId(headers: readonly RecordHeader[]): boolean {
+  return headers.some(({ key }) => key === idHeader)
 }
 
 /** Sets the append id, replacing any that a consumed record still carries from an earlier append. */

@@ -9,25 +9,35 @@ import { BrokerRefused, KafkaError } from '../base/errors.ts'
 import { checkOptions, checkWholeNumber } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { describeSeries, type SnapshotName, seriesIdOf, snapshotsIn } from './series.ts'
 import { findSnapshottedTopic } from './snapshotted-topic.ts'
-import { fetchBatch, findSnapshots, logStartOf } from './stored-snapshots.ts'
+import { fetchBatch, logStartOf } from './stored-snapshots.ts'
 
 const scanBytes = 1024 * 1024
 
 /** @throws as `Admin.discardSnapshot` */
 export async function discardSnapshot(
   cluster: Cluster,
-  target: TopicPartition & { readonly offset: number },
+  target: TopicPartition & SnapshotName & { readonly offset: number },
   options: { readonly allowGaps?: boolean },
 ): Promise<void> {
   checkOptions('discardSnapshot', options, ['allowGaps'])
-  checkOptions('discardSnapshot', target, ['topic', 'partition', 'offset', 'sizeBytes', 'savedAtMs'])
+  checkOptions('discardSnapshot', target, [
+    'topic',
+    'partition',
+    'offset',
+    'sizeBytes',
+    'savedAtMs',
+    'name',
+    'version',
+  ])
   const { partition, offset } = target
   checkWholeNumber('offset', offset)
+  const id = seriesIdOf(target)
   const topic = await findSnapshottedTopic(cluster, target)
   const { name, topicId } = topic
-  const stored = await findSnapshots(cluster, topic, [partition])
-  const snapshot = stored.find((one) => one.offset === offset)
+  const stored = snapshotsIn((await describeSeries(cluster, topic, partition)).series, id)
+  const snapshot = stored.findLast((one) => one.offset === offset)
   if (snapshot === undefined)
     throw new KafkaError('SNAPSHOT_NOT_FOUND', `${partitionName(target)} has no snapshot at offset ${offset}`)
   const what = `discarding the snapshot of ${partitionName(target)} at offset ${offset}`

@@ -1,9 +1,11 @@
 /** Restores an application's state of one partition: at its start, and whenever a trim has overtaken its consumer. */
 import { snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
+import type { SeriesId } from '../../src/protocol/snapshot-series.ts'
 import { KafkaError, NoOffset } from '../base/errors.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { RestoredState } from '../consumer/restored-state.ts'
+import { describeSeries, snapshotsIn } from './series.ts'
 import { findSnapshottedTopic } from './snapshotted-topic.ts'
 import { findSnapshots, logStartOf, readContent, type StoredSnapshot } from './stored-snapshots.ts'
 
@@ -17,10 +19,19 @@ export class PartitionState implements RestoredState {
   readonly #partition: TopicPartition
   readonly #restore: Restore
   readonly #allowCompacted: boolean
+  /** null for the indexed series. */
+  readonly #series: SeriesId | null
   /** What the application's state has begun with. Only an empty state can begin without a snapshot. */
   #origin: 'empty' | 'log' | 'snapshot' = 'empty'
 
-  constructor(partition: TopicPartition, topicId: string, restore: Restore, allowCompacted: boolean) {
+  constructor(
+    partition: TopicPartition,
+    topicId: string,
+    restore: Restore,
+    allowCompacted: boolean,
+    series: SeriesId | null = null,
+  ) {
+    this.#series = series
     this.topicId = topicId
     this.#partition = partition
     this.#restore = restore
@@ -51,7 +62,11 @@ export class PartitionState implements RestoredState {
         throw new NoOffset(`topic ${topic.name} was deleted and created again`, 'restore the state again')
       // The log start is read first, because it advances only after the snapshot that covers it exists.
       const logStart = await logStartOf(cluster, partition)
-      const snapshot = (await findSnapshots(cluster, topic, [partition.partition])).at(-1)
+      const stored =
+        this.#series === null
+          ? await findSnapshots(cluster, topic, [partition.partition])
+          : snapshotsIn((await describeSeries(cluster, topic, partition.partition)).series, this.#series)
+      const snapshot = stored.at(-1)
       if (snapshot === undefined) return await this.#startWithoutSnapshot(cluster, logStart)
       if (snapshot.offset < logStart) {
         const what = `the records of ${partitionName(partition)} from offset ${snapshot.offset} on were deleted`
@@ -97,7 +112,7 @@ export class PartitionState implements RestoredState {
         'begin with an empty state',
       )
     if (logStart > 0) {
-      if (this.#origin !== 'empty' || (await hasLostSnapshots(cluster, partition))) {
+      if (this.#origin !== 'empty' || this.#series !== null || (await hasLostSnapshots(cluster, partition))) {
         const what = `the records of ${name} below offset ${logStart} were deleted, and no snapshot contains them`
         throw new NoOffset(what, repairAdvice(logStart))
       }

@@ -1,19 +1,22 @@
 /**
  * Saves, lists and restores snapshots of an application's state. A topic with `cleanup.policy=snapshot` keeps the
- * newest snapshots, and every record that follows the oldest of these. Snapshots are stored as records of an
+ * newest snapshots of each name, and every record that follows the oldest of these. Snapshots are stored as records of an
  * internal topic, in the format of src/protocol/snapshot-format.ts.
  */
 
 import { crc32c } from '../../src/base/crc32c.ts'
+import { messageOf } from '../../src/base/errors.ts'
 import {
   encodeDescription,
   type SnapshotDescription,
   snapshotsTopicOf,
 } from '../../src/protocol/snapshot-format.ts'
+import { defaultName, type SeriesId } from '../../src/protocol/snapshot-series.ts'
 import type { CallOptions } from '../base/abort.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { BrokerRefused, InvalidArgument, type KafkaError, SnapshotRefused } from '../base/errors.ts'
-import { checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
+import { mapConcurrently } from '../base/map-concurrently.ts'
+import { checkBoolean, checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
 import { checkPartition, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
@@ -22,10 +25,23 @@ import { listOffsets } from '../consumer/list-offsets.ts'
 import { createProducer, Producer } from '../producer/producer.ts'
 import { readChunks, type SnapshotContent } from './content-chunks.ts'
 import { PartitionState } from './partition-state.ts'
-import { findSnapshottedTopic } from './snapshotted-topic.ts'
-import { findSnapshots, readContent, type StoredSnapshot } from './stored-snapshots.ts'
+import {
+  alterSeries,
+  describeAllSeries,
+  describeSeries,
+  isHoldDenied,
+  type PartitionSeries,
+  type SnapshotName,
+  seriesIdOf,
+  snapshotsIn,
+} from './series.ts'
+import { findSnapshottedTopic, type SnapshottedTopic } from './snapshotted-topic.ts'
+import { readContent, type StoredSnapshot } from './stored-snapshots.ts'
 
 export interface Snapshot extends TopicPartition {
+  /** Name and version are absent for version 1 of the default name. */
+  readonly name?: string
+  readonly version?: number
   /** The state contains the effect of all records below this offset. */
   readonly offset: number
   readonly sizeBytes: number
@@ -33,7 +49,7 @@ export interface Snapshot extends TopicPartition {
   readonly savedAtMs: number
 }
 
-export interface NewSnapshot extends TopicPartition {
+export interface NewSnapshot extends TopicPartition, SnapshotName {
   /** The offset of the first record that the state does not contain. */
   readonly offset: number
   /**
@@ -48,6 +64,31 @@ export interface NewSnapshot extends TopicPartition {
    * from `admin.describeTopics` before you load the state.
    */
   readonly topicId?: string
+  /** Replaces the newest snapshot, which must be at `offset`. That cannot be undone, and needs Delete on the topic. */
+  readonly replace?: boolean
+  /** Makes this name and version keep every record, until it is retired. */
+  readonly keepHistory?: boolean
+}
+
+/** One version of one name in a partition. It holds the log from its oldest snapshot on, and all of it without one. */
+export interface SnapshotSeries extends TopicPartition {
+  readonly name: string
+  readonly version: number
+  readonly keepsHistory: boolean
+  /** Instances of a table disagree about the snapshots from this offset on, which delete nothing; -1 if they agree. */
+  readonly disputedFrom: number
+  /** When an application last used it, to the hour; 0 if unknown. */
+  readonly usedAtMs: number
+  /** For how long other versions have been in use since. At `lograft.snapshot.rollback.ms` it is retired. */
+  readonly unusedMs: number
+  /** The oldest first. */
+  readonly snapshots: readonly Snapshot[]
+}
+
+export interface ListSnapshotsOptions extends CallOptions {
+  /** Defaults to all. */
+  readonly partitions?: readonly number[]
+  readonly timeoutMs?: number
 }
 
 export interface RestoredSnapshot extends Snapshot {
@@ -55,19 +96,20 @@ export interface RestoredSnapshot extends Snapshot {
   readonly content: AsyncIterable<Buffer>
 }
 
-export type SnapshotConsumerOptions = Omit<ConsumerOptions, 'groupId' | 'from' | 'offsetReset'> & {
-  /**
-   * Called with the newest snapshot of each partition before the consumer reads on from there. It replaces the
-   * state of that partition. It is called again if a newer snapshot deletes records that the consumer has not read, but
-   * never while the application processes a record of that partition.
-   */
-  readonly restore: (snapshot: RestoredSnapshot) => void | Promise<void>
-  /**
-   * Accept that compaction, while the topic had that cleanup.policy, or `lograft log repair` has removed records after
-   * a snapshot. By default the loop throws NoOffset there.
-   */
-  readonly allowCompacted?: boolean
-}
+export type SnapshotConsumerOptions = Omit<ConsumerOptions, 'groupId' | 'from' | 'offsetReset'> &
+  SnapshotName & {
+    /**
+     * Called with the newest snapshot of each partition before the consumer reads on from there. It replaces the
+     * state of that partition. It is called again if a newer snapshot deletes records that the consumer has not read, but
+     * never while the application processes a record of that partition.
+     */
+    readonly restore: (snapshot: RestoredSnapshot) => void | Promise<void>
+    /**
+     * Accept that compaction, while the topic had that cleanup.policy, or `lograft log repair` has removed records after
+     * a snapshot. By default the loop throws NoOffset there.
+     */
+    readonly allowCompacted?: boolean
+  }
 
 /** Memory for the chunks that are not acknowledged yet. */
 const bufferBytesMax = 8 * 1024 * 1024
@@ -91,7 +133,21 @@ export class Snapshots {
    *   UNKNOWN_TOPIC_ID when the topic was deleted and created again
    */
   save(snapshot: NewSnapshot, options: CallOptions = {}): Promise<Snapshot> {
-    checkOptions('save', snapshot, ['topic', 'partition', 'offset', 'content', 'topicId'])
+    checkOptions('save', snapshot, [
+      'topic',
+      'partition',
+      'offset',
+      'content',
+      'topicId',
+      'name',
+      'version',
+      'replace',
+      'keepHistory',
+    ])
+    const { replace = false, keepHistory = false } = snapshot
+    checkBoolean('replace', replace)
+    checkBoolean('keepHistory', keepHistory)
+    const id = seriesIdOf(snapshot)
     const { topic, partition, offset, content, topicId = this.#topicIdInUse(snapshot) } = snapshot
     checkWholeNumber('offset', offset)
     if (topicId !== undefined && typeof topicId !== 'string') {
@@ -103,8 +159,14 @@ export class Snapshots {
       const target = { topic, partition, offset, topicId: topicId ?? present.topicId }
       checkTopicId(target, present.topicId)
       try {
+        const series =
+          id ?? (replace || keepHistory ? await indexedSeriesOf(cluster, present, partition) : null)
+        // A replacement with a mistyped name must not leave a hold.
+        if (series !== null && (keepHistory || !replace))
+          await alterSeries(cluster, target, 'open', { ...series, keepsHistory: keepHistory })
         // An aborted call must not wait for the source of the content.
-        return toSnapshot({ ...target, ...(await cluster.scope.race(upload(cluster, target, chunks))) })
+        const saved = await cluster.scope.race(upload(cluster, target, chunks, { series, replace }))
+        return toSnapshot({ ...target, ...saved, ...series })
       } catch (error) {
         if (!(error instanceof BrokerRefused) || error.retriable) throw error
         throw new SnapshotRefused(nameOf(target), error)
@@ -118,34 +180,50 @@ export class Snapshots {
   }
 
   /**
-   * The snapshots of `partitions`, by default of all, each partition's oldest first. The log has all records after
-   * each of them.
+   * The snapshots of one name, each partition's oldest first; without `version`, of all its versions. The log has all
+   * records after each of them.
    */
-  list(
-    topic: string,
-    options: CallOptions & { readonly partitions?: readonly number[]; readonly timeoutMs?: number } = {},
-  ): Promise<Snapshot[]> {
+  async list(topic: string, options: ListSnapshotsOptions & SnapshotName = {}): Promise<Snapshot[]> {
+    seriesIdOf(options)
+    return (await this.#describe(topic, options)).flatMap(({ series }) =>
+      withTails(snapshotsIn(series, options)),
+    )
+  }
+
+  /** Every name and version that holds the log of a partition, with its snapshots. The most recently used is last. */
+  async series(topic: string, options: ListSnapshotsOptions = {}): Promise<SnapshotSeries[]> {
+    return (await this.#describe(topic, options))
+      .flatMap(({ series }) => series)
+      .map(({ fingerprint: _fingerprint, isIndexed: _isIndexed, ...one }) => ({
+        ...one,
+        snapshots: withTails(one.snapshots),
+      }))
+  }
+
+  #describe(topic: string, options: ListSnapshotsOptions): Promise<PartitionSeries[]> {
     return this.#cluster.runInScope('list', options, async (cluster) => {
       checkList('list: partitions', options.partitions ?? [])
       for (const partition of options.partitions ?? []) checkPartition(partition)
       const last = Math.max(0, ...(options.partitions ?? []))
       const present = await findSnapshottedTopic(cluster, { topic, partition: last })
-      const partitions = options.partitions ?? [...Array(present.partitions).keys()]
-      const found = await findSnapshots(cluster, present, partitions)
-      return found.filter(({ hasTail }) => hasTail).map(toSnapshot)
+      return await describeAllSeries(cluster, present, options.partitions)
     })
   }
 
   /**
    * Returns the newest snapshot of a partition, or the one at `offset`; null when there is none. The newest is
-   * returned even if records after it were deleted, because nothing else has its state.
+   * returned even if records after it were deleted, because nothing else has its state. Without a name and a
+   * version, it searches all versions of the default name.
    * @throws KafkaError
    */
-  async restore(from: TopicPartition & { readonly offset?: number }): Promise<RestoredSnapshot | null> {
-    checkOptions('restore', from, ['topic', 'partition', 'offset'])
+  async restore(
+    from: TopicPartition & SnapshotName & { readonly offset?: number },
+  ): Promise<RestoredSnapshot | null> {
+    checkOptions('restore', from, ['topic', 'partition', 'offset', 'name', 'version'])
+    const id = seriesIdOf(from)
     checkWholeNumber('offset', from.offset ?? 0)
     const topic = await findSnapshottedTopic(this.#cluster, from)
-    const found = await findSnapshots(this.#cluster, topic, [from.partition])
+    const found = snapshotsIn((await describeSeries(this.#cluster, topic, from.partition)).series, id)
     const snapshot = found
       .filter(({ hasTail }, i) => hasTail || i === found.length - 1)
       .findLast(({ offset }) => offset === (from.offset ?? offset))
@@ -158,41 +236,56 @@ export class Snapshots {
    * by default with 'read_committed'. It reads the partitions that exist now. The option `restore` must replace the
    * partition's state, because it is called again whenever the consumer falls behind the oldest snapshot. A partition
    * that has never had a snapshot or an upload starts at its log start offset, with a warning if that is not 0.
+   * With a name or a version, the consumer holds the log for it, and needs offset 0 or a snapshot.
    * @throws NoOffset when records are gone that no snapshot contains. So does the loop, also when the topic is
    *   created again
    */
   async consumer({
     restore,
+    name,
+    version,
     allowCompacted = false,
     topics = [],
     assignments = [],
     ...options
   }: SnapshotConsumerOptions): Promise<Consumer> {
-    const fixed = ['groupId', 'from', 'offsetReset'].find((name) => Reflect.get(options, name) !== undefined)
+    const fixed = ['groupId', 'from', 'offsetReset'].find(
+      (option) => Reflect.get(options, option) !== undefined,
+    )
     if (fixed !== undefined) {
       throw new InvalidArgument(
         `a snapshot consumer has no option '${fixed}': it always continues from the snapshot`,
       )
     }
-    if (typeof allowCompacted !== 'boolean') {
-      throw new InvalidArgument(`allowCompacted must be true or false, not ${describeValue(allowCompacted)}`)
-    }
+    checkBoolean('allowCompacted', allowCompacted)
+    const series = seriesIdOf({ name, version })
     const starts: (TopicPartition & { from: number })[] = []
     const states = new Map<string, PartitionState>()
     const apply = (snapshot: StoredSnapshot, content: AsyncIterable<Buffer>) =>
       restore({ ...toSnapshot(snapshot), content })
-    for (const { topicId, ...partition } of await this.#partitionsOf(assignments, topics)) {
-      const state = new PartitionState(partition, topicId, apply, allowCompacted)
+    const partitions = await this.#partitionsOf(assignments, topics)
+    for (const { topicId, ...partition } of partitions) {
+      const state = new PartitionState(partition, topicId, apply, allowCompacted, series)
       starts.push({ ...partition, from: await state.restoreNewest(this.#cluster) })
       states.set(partitionName(partition), state)
     }
+    if (series !== null) await this.#hold(partitions, series)
     // Default to read_committed, because aborted records are not part of the state.
     const isolation = options.isolation ?? 'read_committed'
     const settings = { ...options, isolation, assignments: starts, offsetReset: 'none' } as const
     const consumer = new Consumer(this.#cluster, createProducer, settings, states)
-    for (const [name, used] of this.#consumers) if (!used.consumer.isReading) this.#consumers.delete(name)
-    for (const [name, { topicId }] of states) this.#consumers.set(name, { consumer, topicId })
+    for (const [key, used] of this.#consumers) if (!used.consumer.isReading) this.#consumers.delete(key)
+    for (const [key, { topicId }] of states) this.#consumers.set(key, { consumer, topicId })
     return consumer
+  }
+
+  async #hold(partitions: readonly Omit<Target, 'offset'>[], series: SeriesId): Promise<void> {
+    try {
+      await mapConcurrently(partitions, (place) => alterSeries(this.#cluster, place, 'open', series))
+    } catch (error) {
+      if (!isHoldDenied(error)) throw error
+      this.#cluster.settings.logger.warn(series, `consumer: it does not hold the log: ${messageOf(error)}`)
+    }
   }
 
   async #partitionsOf(assignments: readonly TopicPartition[], topics: readonly string[]) {
@@ -222,19 +315,34 @@ function checkTopicId(target: Target, presentId: string): void {
   throw new SnapshotRefused(nameOf(target), new BrokerRefused('UNKNOWN_TOPIC_ID', nameOf(target), why))
 }
 
-/**
- * @param predecessor the upload fails if this snapshot is discarded or moved first. The description claims the records
- *   from there on, and brokers refuse one whose first record is trimmed
- */
+async function indexedSeriesOf(
+  cluster: Cluster,
+  topic: SnapshottedTopic,
+  partition: number,
+): Promise<SeriesId> {
+  const { series } = await describeSeries(cluster, topic, partition)
+  return { name: defaultName, version: series.find(({ isIndexed }) => isIndexed)?.version ?? 1 }
+}
+
+export interface Publication {
+  /** A series that holds the log. With null, a description is produced, which brokers of every release accept. */
+  readonly series: SeriesId | null
+  readonly replace?: boolean
+  /** The upload fails if this snapshot is discarded first. */
+  readonly predecessor?: StoredSnapshot | undefined
+}
+
 export async function upload(
   cluster: Cluster,
   target: Target,
   chunks: AsyncIterable<Buffer>,
-  predecessor?: StoredSnapshot,
+  { series, replace = false, predecessor }: Publication,
 ): Promise<SnapshotDescription> {
   const { topic, partition, offset, topicId } = target
   const to = { topic: snapshotsTopicOf(topic), partition }
-  const firstChunk = predecessor?.at ?? (await listOffsets(cluster, [{ ...to, at: 'end' }]))[0]?.offset ?? 0
+  // A description claims the records from its predecessor on, because brokers refuse one whose first record is trimmed.
+  const claimedFrom = series === null ? predecessor?.at : undefined
+  const firstChunk = claimedFrom ?? (await listOffsets(cluster, [{ ...to, at: 'end' }]))[0]?.offset ?? 0
   const { random, clock } = cluster.settings.transport
   const key = `${random.float().toString(36).slice(2)}${random.float().toString(36).slice(2)}`
   const { callTimeoutMs } = cluster.settings
@@ -264,13 +372,35 @@ export async function upload(
     // Brokers of older releases ignore the id in the description.
     checkTopicId(target, (await findSnapshottedTopic(cluster, target)).topicId)
     const description = { offset, sizeBytes, checksum, firstChunk, savedAtMs: clock.now(), topicId }
-    await producer.send({ ...to, key, value: encodeDescription(description), timestamp: offset })
+    if (series === null)
+      await producer.send({ ...to, key, value: encodeDescription(description), timestamp: offset })
+    else {
+      const change = {
+        ...series,
+        upload: { ...description, uploadId: key },
+        predecessor: predecessor?.uploadId ?? '',
+      }
+      await alterSeries(cluster, target, replace ? 'replace' : 'save', change)
+    }
     return description
   } finally {
     await producer.close({ timeoutMs: 0 })
   }
 }
 
-function toSnapshot({ topic, partition, offset, sizeBytes, savedAtMs }: Snapshot): Snapshot {
-  return { topic, partition, offset, sizeBytes, savedAtMs }
+function withTails(stored: readonly StoredSnapshot[]): Snapshot[] {
+  return stored.filter(({ hasTail }) => hasTail).map(toSnapshot)
+}
+
+function toSnapshot({
+  topic,
+  partition,
+  offset,
+  sizeBytes,
+  savedAtMs,
+  name = defaultName,
+  version = 1,
+}: Snapshot): Snapshot {
+  const isNamed = name !== defaultName || version !== 1
+  return { topic, partition, offset, sizeBytes, savedAtMs, ...(isNamed && { name, version }) }
 }

@@ -2,10 +2,12 @@
 
 import { crc32c } from '../../src/base/crc32c.ts'
 import {
+  chunkBytesMax,
   decodeDescription,
   type SnapshotDescription,
   snapshotsTopicOf,
 } from '../../src/protocol/snapshot-format.ts'
+import type { RecordView } from '../../src/records/record.ts'
 import { readRecords } from '../../src/records/records.ts'
 import { ClientClosed, KafkaError, NoOffset } from '../base/errors.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
@@ -27,7 +29,7 @@ type Source = TopicPartition & Pick<SnapshottedTopic, 'snapshotsTopicId'>
 
 export interface StoredSnapshot extends SnapshotDescription, Source {
   readonly uploadId: string
-  /** The offset of the description. */
+  /** The offset of the description. Without one, an offset above all chunks. */
   readonly at: number
   /** Whether the log had all records from `offset` on when the search began. */
   readonly hasTail: boolean
@@ -36,10 +38,13 @@ export interface StoredSnapshot extends SnapshotDescription, Source {
 /** Memory for the chunks that were fetched and not read yet. */
 const prefetchBytesMax = 8 * 1024 * 1024
 
+/** The limit with which brokers check chunks. */
+const chunkLimits = { maxExpandedBytes: 16 * 1024 * 1024 }
+
 /** A description is far smaller. */
 const descriptionLimits = { maxExpandedBytes: 1024 * 1024 }
 
-/** The snapshots of these partitions, each partition's oldest first. @throws KafkaError */
+/** The indexed snapshots of these partitions, each partition's oldest first. @throws KafkaError */
 export async function findSnapshots(
   cluster: Cluster,
   { name, topicId, snapshotsTopicId }: SnapshottedTopic,
@@ -120,16 +125,11 @@ export async function* readContent(
   cluster: Cluster,
   snapshot: StoredSnapshot,
 ): AsyncGenerator<Buffer, void, void> {
-  const { offset, firstChunk, at, uploadId } = snapshot
+  const { offset, at, uploadId } = snapshot
   const what = `the snapshot of ${partitionName(snapshot)} at offset ${offset}`
   let [sizeBytes, checksum] = [0, 0]
   try {
-    for await (const { key, value, ...record } of recordsFrom(
-      cluster,
-      snapshot,
-      firstChunk,
-      prefetchBytesMax,
-    )) {
+    for await (const { key, value, ...record } of recordsOf(cluster, snapshot)) {
       if (record.offset >= at || snapshot.sizeBytes === 0) break
       // Another upload may have been under way at the same time.
       if (value === null || String(key) !== uploadId) continue
@@ -149,6 +149,23 @@ export async function* readContent(
   }
   if (sizeBytes !== snapshot.sizeBytes || checksum !== snapshot.checksum) {
     throw new KafkaError('CORRUPT_MESSAGE', `${what} is damaged: its size or checksum is wrong`)
+  }
+}
+
+/** A small snapshot is fetched on the shared connection, because a consumer would open one of its own. */
+async function* recordsOf(
+  cluster: Cluster,
+  snapshot: StoredSnapshot,
+): AsyncGenerator<RecordView, void, void> {
+  const { topic, partition, snapshotsTopicId: topicId, firstChunk, at, sizeBytes } = snapshot
+  if (sizeBytes > chunkBytesMax) return yield* recordsFrom(cluster, snapshot, firstChunk, prefetchBytesMax)
+  const storage = { topic: snapshotsTopicOf(topic), partition, topicId }
+  for (let next = firstChunk; next < at; ) {
+    const fetched = await fetchBatch(cluster, storage, next, sizeBytes + 4096)
+    if (fetched === null) throw new NoOffset(`offset ${next} of ${partitionName(storage)} was trimmed`)
+    for (const position of committedBatches(storage, fetched))
+      yield* readRecords(fetched.bytes, position, chunkLimits).filter(({ offset }) => offset >= firstChunk)
+    next = fetched.nextOffset
   }
 }
 

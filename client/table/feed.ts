@@ -1,5 +1,6 @@
 import * as batch from '../../src/records/batch.ts'
 import { batchPositions } from '../../src/records/scan.ts'
+import type { PartitionOffset } from '../base/offsets.ts'
 import type { ConsumerSettings } from '../consumer/consumer-settings.ts'
 import { type FetchedRecords, PartitionReader } from '../consumer/partition-reader.ts'
 import { checkNotCompacted } from '../consumer/restored-state.ts'
@@ -8,18 +9,22 @@ import type { TableTopic } from './table-topic.ts'
 
 /** The fetched records that continue one partition's state. */
 export class Feed extends PartitionReader {
+  /** The offset at which the state has caught up. */
+  readonly liveAt: number
   /** The first fetched offset at which records turned out to be missing. */
   gapAt: number | null = null
+  /** The ids of keys with a bad record that has not been reported yet. */
+  readonly unreportedKeys = new Set<string | null>()
 
   /**
-   * @param liveAt the offset at which the state has caught up
+   * @param end the end of the log when the state was restored
    * @param completeFrom the offset from which the state needs every record
    */
   constructor(
     topic: TableTopic,
     { expandedBytesMax }: ConsumerSettings,
     readonly state: TablePartition,
-    readonly liveAt: number,
+    end: PartitionOffset,
     readonly completeFrom: number,
     readonly createdAt: number,
   ) {
@@ -28,7 +33,8 @@ export class Feed extends PartitionReader {
       expandedBytesMax,
     })
     this.topicId = topic.topicId
-    this.startAt(state.offset)
+    this.liveAt = end.offset
+    this.startAt(state.offset, end.leaderEpoch)
   }
 
   override addFetched(fetched: FetchedRecords): void {

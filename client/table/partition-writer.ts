@@ -1,6 +1,6 @@
 /**
  * Carries out the writes of one partition, in rounds. A round decides the waiting updates in order, each on the results
- * of those before it, and appends all their records on the condition that the log still ends where the state does.
+ * of those before it, and appends all their records on the condition that no record after the state has one of their keys.
  *
  * A successful append proves that the state was current, and so also confirms the round's refusals. A round without
  * records needs the reader's barrier instead.
@@ -12,8 +12,11 @@ import type { Cluster } from '../connection/cluster.ts'
 import { ConditionalAppend } from '../producer/conditional-append.ts'
 import type { Producer } from '../producer/producer.ts'
 import { type ProducerSettings, producerSettingsOf } from '../producer/producer-settings.ts'
+import { writerHeaders } from './event-writers.ts'
 import type { PendingWrite } from './pending-write.ts'
-import { type EncodedKey, type StateText, type TableModel, versionHeader } from './table-model.ts'
+import { hashOfKey } from './state-digests.ts'
+import { KeyFailed } from './table-errors.ts'
+import type { EncodedKey, StateText, TableModel } from './table-model.ts'
 import { entryBytes, entryOf, type TablePartition } from './table-partition.ts'
 import type { TableReader } from './table-reader.ts'
 import type { TableTopic } from './table-topic.ts'
@@ -25,6 +28,8 @@ const roundBytesMax = 256 * 1024
 const writableShare = 0.9
 /** A turn lasts at least this long, which covers an attempt on a local network. */
 const turnMsMin = 10
+/** The records that have caused a conflict may never be committed, so after this long the barrier takes over. */
+const commitWaitMs = 1000
 /** One update can cause these errors for the whole batch. */
 const recordErrors = new Set(['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD'])
 
@@ -47,6 +52,8 @@ interface Queued {
 interface Decision {
   readonly call: PendingWrite
   readonly records: readonly { readonly key: Buffer; readonly value: Buffer | null }[]
+  /** For each record, whether it changes the state. */
+  readonly effects: readonly boolean[]
   /** Reports the decision to the caller. */
   settle(): void
 }
@@ -113,7 +120,9 @@ export class PartitionWriter {
     const { reader, topic } = this.#context
     // An instance that already knows of added partitions would put a new key elsewhere. An existing key makes it fail.
     const known = reader.states[this.#partition]?.entries
-    if (round.some(({ key, isCaughtUp }) => !isCaughtUp && known?.has(key.id) !== true))
+    const isConditional = round[0]?.call.write.isConditional === true
+    const hasNewKey = round.some(({ key, isCaughtUp }) => !isCaughtUp && known?.has(key.id) !== true)
+    if (hasNewKey && !(isConditional && (await topic.leaderCountsPartitions(this.#partition))))
       await topic.checkUnchanged()
     const state = await reader.reach(this.#partition, 0)
     const { offset } = state
@@ -122,10 +131,10 @@ export class PartitionWriter {
     const isVoid = () => state !== reader.liveState(this.#partition)
     // A call that has ended meanwhile must not be written, and later decisions may depend on it.
     if (decisions.length === 0 || isVoid() || writing.some(({ call }) => call.stage === 'settled')) return
-    if (round[0]?.call.write.isConditional === false) return this.#send(writing, offset)
+    if (!isConditional) return this.#send(writing, offset)
     if (writing.length === 0) await this.#catchUp()
     const isConfirmed =
-      writing.length === 0 ? !isVoid() && state.offset === offset : await this.#append(writing, offset)
+      writing.length === 0 ? !isVoid() && state.offset === offset : await this.#append(writing, round, offset)
     if (isConfirmed) for (const decision of decisions) decision.settle()
   }
 
@@ -144,7 +153,9 @@ export class PartitionWriter {
       let decision: Decision
       try {
         if (reader.routingHazard !== null) throw reader.routingHazard
-        const { values, after } = await this.#preview(call, key, before)
+        const doubt = call.write.isConditional ? reader.doubtOf(key.id) : undefined
+        if (doubt !== undefined) throw new KeyFailed(topic.name, doubt.why, doubt.advice)
+        const { values, effects, after } = await this.#preview(call, key, before)
         const growth = entryBytes(entryOf(key, after)) - entryBytes(entryOf(key, before))
         if (growth > Math.max(0, freeBytes)) throw tableFull(model)
         if (values.length > 0 && topic.hazard !== null) throw topic.hazard
@@ -154,10 +165,11 @@ export class PartitionWriter {
         decision = {
           call,
           records: values.map((value) => ({ key: key.bytes, value })),
+          effects,
           settle: () => call.resolve(after),
         }
       } catch (error) {
-        decision = { call, records: [], settle: () => call.reject(error) }
+        decision = { call, records: [], effects: [], settle: () => call.reject(error) }
       }
       const isFinal = !call.write.isConditional || (isCaughtUp && !drafts.has(key.id))
       if (decision.records.length === 0 && isFinal) decision.settle()
@@ -173,20 +185,32 @@ export class PartitionWriter {
       ? await Promise.all(encoded.map(async (value) => value))
       : (encoded as (Buffer | null)[])
     let after = before
-    // `evolve` may change an event that shares memory with the bytes.
-    for (const value of values)
-      after = await this.#context.model.apply(key.id, after, value && Buffer.from(value))
-    return { values, after }
+    const { model } = this.#context
+    const effects: boolean[] = []
+    for (const value of values) {
+      // `evolve` may change an event that shares memory with the bytes.
+      const next = await model.apply(key.id, after, value && Buffer.from(value))
+      effects.push(model.differs(after, next))
+      after = next
+    }
+    return { values, effects, after }
   }
 
   /** Resolves with true when the records are committed and applied, and with false if they must be decided again. */
-  async #append(writing: readonly Decision[], expectedOffset: number): Promise<boolean> {
+  async #append(
+    writing: readonly Decision[],
+    round: readonly Queued[],
+    expectedOffset: number,
+  ): Promise<boolean> {
     const { cluster, model, topic, reader } = this.#context
-    const { snapshot, version } = model.settings
-    const headers = snapshot && { [versionHeader]: `${version}` }
+    const { settings } = model
+    const effects = writing.flatMap((decision) => decision.effects)
     const records = writing
       .flatMap((decision) => decision.records)
-      .map((record, i) => (i === 0 ? { ...record, headers } : record))
+      .map((record, i) => ({
+        ...record,
+        headers: settings.snapshot && writerHeaders(settings, i === 0, effects[i] === true),
+      }))
     const append = {
       topic: topic.name,
       topicId: topic.topicId,
@@ -195,11 +219,20 @@ export class PartitionWriter {
       records,
     }
     for (const { call } of writing) call.moveTo('sent')
+    const terms = {
+      ...this.#requestTurn(),
+      lastEpoch: reader.epochOf(this.#partition),
+      partitionCount: topic.partitions.length,
+      // Other instances may encode or identify a key with a serde differently.
+      keyHashes: model.hasStringKeys ? round.map(({ key }) => hashOfKey(key.id)) : [],
+    }
+    let endOffset: number
     try {
-      await new ConditionalAppend(cluster, this.#producerSettings, append, this.#requestTurn()).run(
+      const [first] = await new ConditionalAppend(cluster, this.#producerSettings, append, terms).run(
         cluster,
         {},
       )
+      endOffset = (first?.offset ?? expectedOffset) + records.length
     } catch (cause) {
       const error = asKafkaError(cause)
       if (error.mayHaveSucceeded) throw error
@@ -209,7 +242,7 @@ export class PartitionWriter {
     }
     this.#contention = null
     this.#roundWrites = Math.min(roundWritesMax, this.#roundWrites * 2)
-    await reader.reach(this.#partition, expectedOffset + records.length)
+    await reader.reach(this.#partition, endOffset)
     return true
   }
 
@@ -227,17 +260,31 @@ export class PartitionWriter {
   }
 
   async #appendRefused(writing: readonly Decision[], error: KafkaError): Promise<void> {
-    const { reader, topic } = this.#context
+    const { cluster, topic } = this.#context
     if (error instanceof OffsetConflict) {
+      await this.#passConflict(error)
+    } else if (error.code === 'POSITION_OUT_OF_RANGE' || error.code === 'INVALID_PARTITIONS') {
+      // The barrier rebuilds the state or ends the table, unless a broker with outdated metadata has responded.
       await this.#catchUp()
-      // If the log has not grown, a different writer has the turn. That writer may never use it.
-      await Promise.allSettled([reader.reach(this.#partition, error.expectedOffset + 1, turnMsMin)])
+      await cluster.scope.sleep(turnMsMin)
     } else if (recordErrors.has(error.code) && writing.length > 1) {
       this.#roundWrites = Math.ceil(writing.length / 2)
     } else {
       if (error.code.startsWith('UNKNOWN_TOPIC')) await topic.checkUnchanged()
       for (const { call } of writing) call.interrupt(error)
     }
+  }
+
+  async #passConflict({ expectedOffset, endOffset }: OffsetConflict): Promise<void> {
+    const reaches = async (offset: number, timeoutMs: number): Promise<boolean> => {
+      const [{ status }] = await Promise.allSettled([
+        this.#context.reader.reach(this.#partition, offset, timeoutMs),
+      ])
+      return status === 'fulfilled'
+    }
+    if (endOffset < expectedOffset || !(await reaches(endOffset, commitWaitMs))) await this.#catchUp()
+    // If the log has not grown, a different writer has the turn. That writer may never use it.
+    await reaches(expectedOffset + 1, turnMsMin)
   }
 
   async #catchUp(): Promise<void> {

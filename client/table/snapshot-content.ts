@@ -11,6 +11,8 @@ const trailer = '"end"'
 /** A line of this size takes under a millisecond to write or parse. */
 const lineBytes = 128 * 1024
 
+export class NotTableSnapshot extends Error {}
+
 export interface SnapshotHeader {
   readonly version: number
   /** It reveals a different table on the same topic, and a version that was not raised. */
@@ -53,6 +55,7 @@ export async function* decodeEntries(
     if (last !== '' && line !== trailer) yield JSON.parse(line)
     last = line
   }
+  if (last === '') throw new NotTableSnapshot('it was not saved by a table')
   if (last !== trailer) throw new SyntaxError('its end is missing')
 }
 

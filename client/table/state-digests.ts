@@ -33,6 +33,11 @@ function hashOf(id: string, text: string | undefined): number {
   return text === undefined ? 0 : mix(mixText(mixText(1, id), text))
 }
 
+/** Leaders compare these hashes among all instances, so it must not change either. */
+export function hashOfKey(id: string): number {
+  return mixText(1, id)
+}
+
 function mixText(seed: number, text: string): number {
   let hash = mix(seed + text.length)
   for (let at = 0; at < text.length; at++) hash = mix(hash ^ text.charCodeAt(at))

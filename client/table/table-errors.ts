@@ -8,6 +8,18 @@ export class TableFailed extends KafkaError {
   }
 }
 
+/** The state of one key is unknown or incomplete. The table's other keys work. */
+export class KeyFailed extends KafkaError {
+  override name = 'KeyFailed'
+  constructor(topic: string, why: string, advice: string) {
+    super('KEY_FAILED', `table ${topic}: the key is unavailable, because ${why}`, { advice })
+  }
+
+  override get mayHaveSucceeded(): boolean {
+    return false
+  }
+}
+
 /** A write to a table has not taken effect, and never will. `cause` is the reason, such as a timeout. */
 export class NotWritten extends KafkaError {
   override name = 'NotWritten'

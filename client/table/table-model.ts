@@ -8,6 +8,7 @@ import { toBuffer } from '../base/record.ts'
 import { type Serde, string } from '../base/serdes.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
 import { serialize } from '../typed/typed-records.ts'
+import { jsonLosses } from './json-losses.ts'
 import { fromText, toCanonicalText, toText } from './state-text.ts'
 import type { TableSettings } from './table-settings.ts'
 
@@ -19,9 +20,6 @@ export interface EncodedKey {
   readonly id: string
   readonly bytes: Buffer
 }
-
-/** The first record of an append has the application's version in this header, if the table uses snapshots. */
-export const versionHeader = 'lograft.table.version'
 
 /** Most serdes are synchronous most of the time, and a promise for each record would slow a start down. */
 export type Awaitable<T> = T | Promise<T>
@@ -42,8 +40,12 @@ export class TableModel {
   readonly settings: TableSettings
   readonly initialText: StateText
   readonly #keySerde: Serde<unknown>
+  readonly #warn: (message: string) => void
+  /** The types whose change by JSON has been reported. */
+  readonly #reported = new Set<string>()
 
-  constructor(settings: TableSettings) {
+  constructor(settings: TableSettings, warn: (message: string) => void) {
+    this.#warn = warn
     this.settings = settings
     this.#keySerde = settings.type.key ?? string
     this.initialText =
@@ -100,8 +102,28 @@ export class TableModel {
     if (fold === null && given === null) return null
     return andThen(serialize(type, { topic, part }, given), (encoded) => {
       const bytes = toBuffer(encoded, part)
+      if (bytes !== null) this.#checkJson(given, bytes)
       return bytes && Buffer.from(bytes)
     })
+  }
+
+  #checkJson(given: unknown, encoded: Buffer): void {
+    for (const { what, isEmptied } of jsonLosses(given, encoded)) {
+      if (isEmptied)
+        throw new InvalidArgument(
+          `JSON would lose ${what} in an event or value: use lists, plain objects and finite numbers`,
+        )
+      if (!this.#reported.has(what))
+        this.#warn(
+          `${what} in an event or value is stored as JSON, and is read back as ${what === 'a Date' ? 'a string' : 'an object'}`,
+        )
+      this.#reported.add(what)
+    }
+  }
+
+  /** Whether an event has changed a key. A key without events has the initial state. */
+  differs(before: StateText, after: StateText): boolean {
+    return (before ?? this.initialText) !== (after ?? this.initialText)
   }
 
   /** Returns a key's state after a record. @throws what the serde or `evolve` throws */

@@ -1,6 +1,9 @@
 /** The states of one partition's keys, as of an offset. */
+
+import { EventWriters } from './event-writers.ts'
 import type { StateDigests } from './state-digests.ts'
 import type { EncodedKey, StateText } from './table-model.ts'
+import { Unsaved } from './unsaved.ts'
 
 /** An entry never changes, so a list of entries is a consistent copy of the partition. */
 export interface Entry {
@@ -26,18 +29,31 @@ export function entryBytes(entry: Entry | undefined): number {
 interface Origin {
   readonly offset: number
   readonly checksum: number
-  /** The log start offset of the snapshots' topic when the snapshot was last seen there. */
-  checkedAt: number
+  readonly savedAtMs: number
+  /** Whether an earlier version has saved it. */
+  readonly isMigrated: boolean
 }
+
+/** Why a key takes no updates, and its partition saves no snapshots. */
+export interface KeyDoubt {
+  /** A failed key has no state. An outdated one has a state that ignores an event of a later version. */
+  readonly kind: 'failed' | 'outdated'
+  readonly why: string
+  readonly advice: string
+  readonly cause?: unknown
+}
+
+/** About what the texts of a doubt and the stack of its cause need. */
+const doubtBytes = 1000
 
 export class TablePartition {
   /** By the id of the key. */
   readonly entries = new Map<string, Entry>()
   sizeBytes = 0
-  /** The events since the last snapshot, or the last attempt to save one. */
-  unsaved = { events: 0, bytes: 0 }
-  /** The highest version of the application that has written one of the events. */
-  writerVersion = 0
+  /** By the id of the key; null stands for keys that cannot be deserialized. */
+  readonly doubts = new Map<string | null, KeyDoubt>()
+  readonly writers = new EventWriters()
+  unsaved = new Unsaved()
   /** The newest snapshot from which the state is known to follow: it was restored, saved, or found equal. */
   origin: Origin | null = null
 
@@ -51,8 +67,17 @@ export class TablePartition {
     readonly digests: StateDigests | null = null,
   ) {}
 
-  advanceOrigin({ offset, checksum }: Omit<Origin, 'checkedAt'>): void {
-    if (offset > (this.origin?.offset ?? -1)) this.origin = { offset, checksum, checkedAt: -1 }
+  advanceOrigin({ offset, checksum, savedAtMs }: Omit<Origin, 'isMigrated'>): void {
+    if (offset >= (this.origin?.offset ?? -1))
+      this.origin = { offset, checksum, savedAtMs, isMigrated: false }
+  }
+
+  setDoubt(id: string | null, doubt: KeyDoubt | undefined): void {
+    const bytesOf = (one: KeyDoubt | undefined) =>
+      one?.kind === 'failed' ? doubtBytes + (id?.length ?? 0) : 0
+    this.sizeBytes += bytesOf(doubt) - bytesOf(this.doubts.get(id))
+    if (doubt === undefined) this.doubts.delete(id)
+    else this.doubts.set(id, doubt)
   }
 
   set(id: string, entry: Entry | undefined): void {

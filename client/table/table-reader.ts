@@ -16,25 +16,31 @@ import type { Cluster } from '../connection/cluster.ts'
 import { type ConsumerSettings, consumerSettingsOf } from '../consumer/consumer-settings.ts'
 import { Fetcher } from '../consumer/fetcher.ts'
 import type { TakenBatch } from '../consumer/partition-reader.ts'
+import { findTruncations } from '../consumer/truncation.ts'
+import { hasAppendId } from '../producer/conditional-append.ts'
+import { partitionOfKey } from '../producer/partitioner.ts'
 import { isUnknownSchema } from '../typed/typed-records.ts'
+import type { LaterWriter } from './event-writers.ts'
 import { Feed } from './feed.ts'
 import { TableFailed } from './table-errors.ts'
-import {
-  type Awaitable,
-  andThen,
-  type EncodedKey,
-  type StateText,
-  type TableModel,
-  versionHeader,
-} from './table-model.ts'
-import { type Entry, entryOf, entryOverheadBytes, TablePartition } from './table-partition.ts'
-import type { TableSnapshots } from './table-snapshots.ts'
+import { type Awaitable, andThen, type EncodedKey, type StateText, type TableModel } from './table-model.ts'
+import { type Entry, entryOf, entryOverheadBytes, type KeyDoubt, TablePartition } from './table-partition.ts'
+import type { TableStart } from './table-start.ts'
 import type { TableTopic } from './table-topic.ts'
+import { deletionDueMs, eventDueMs } from './unsaved.ts'
 
 /** A load may take this long whatever delete.retention.ms is, because no load could meet a value such as 0. */
 const loadMsMin = 10_000
 
-type Changes = Map<string, Entry | undefined>
+/** The effects of a batch, before they become visible. */
+interface StagedBatch {
+  readonly state: TablePartition
+  readonly entries: Map<string, Entry | undefined>
+  readonly doubts: Map<string | null, KeyDoubt | undefined>
+  readonly laterWriter: LaterWriter | null
+  /** Whether a conditional append has written it, as a table's updates do. */
+  readonly isAppended: boolean
+}
 
 export class TableReader {
   /** The visible state of each partition. Its offset is -1 before the first load. */
@@ -53,7 +59,7 @@ export class TableReader {
   readonly #cluster: Cluster
   readonly #model: TableModel
   readonly #topic: TableTopic
-  readonly #snapshots: TableSnapshots
+  readonly #start: TableStart
   readonly #consumerSettings: ConsumerSettings
   readonly #fetcher: Fetcher
   readonly #slice: TimeSlice
@@ -61,11 +67,11 @@ export class TableReader {
   #fetchError: KafkaError | null = null
   #wake = (): void => {}
 
-  constructor(cluster: Cluster, model: TableModel, topic: TableTopic, snapshots: TableSnapshots) {
+  constructor(cluster: Cluster, model: TableModel, topic: TableTopic, start: TableStart) {
     this.#cluster = cluster
     this.#model = model
     this.#topic = topic
-    this.#snapshots = snapshots
+    this.#start = start
     this.#slice = new TimeSlice(cluster.clock, 16)
     this.states = topic.partitions.map((partition) => new TablePartition(partition, -1))
     this.#consumerSettings = consumerSettingsOf({
@@ -99,6 +105,10 @@ export class TableReader {
       if (entry !== undefined) return entry
     }
     return undefined
+  }
+
+  doubtOf(id: string): KeyDoubt | undefined {
+    return this.states.find(({ doubts }) => doubts.size > 0 && doubts.has(id))?.doubts.get(id)
   }
 
   /** Returns undefined while the partition is invalid or loading. */
@@ -160,17 +170,43 @@ export class TableReader {
    * it also waits for the transactions that are open now.
    */
   async catchUp(partitions: readonly number[], isolation: Isolation): Promise<void> {
-    const before = this.states.map(({ offset }) => offset)
+    const before = new Map(
+      [...this.#feeds.values()].map((feed) => [feed, { offset: feed.state.offset, epoch: feed.lastEpoch }]),
+    )
     // ListOffsets knows topics only by name.
     const [ends] = await Promise.all([
       this.#topic.offsets('end', partitions, isolation),
       this.#topic.checkUnchanged(),
     ])
-    for (const [partition, end] of ends) {
-      if (end < (before[partition] ?? 0) && this.liveState(partition) !== undefined)
-        this.invalidate(partition, 'the log has lost records')
-      await this.reach(partition, end)
+    for (const [partition, { offset, leaderEpoch }] of ends) {
+      const feed = this.#feeds.get(partition)
+      const read = feed && before.get(feed)
+      if (feed !== undefined && read !== undefined) {
+        const isBehind = offset < read.offset || (leaderEpoch >= 0 && leaderEpoch < read.epoch)
+        if (isBehind || (await this.#hasDiverged(feed, leaderEpoch)))
+          this.invalidate(partition, 'the log has lost records')
+      }
+      await this.reach(partition, offset)
     }
+  }
+
+  /** A restored log may have grown to its former length before the fetcher learns of the new epoch. */
+  async #hasDiverged(feed: Feed, leaderEpoch: number): Promise<boolean> {
+    if (leaderEpoch <= Math.max(feed.lastEpoch, feed.checkedEpoch)) return false
+    const cluster = this.#cluster
+    return await cluster.retry(`the epochs of ${feed.name}`, async () => {
+      const { lastEpoch } = feed
+      const { leader } = await cluster.metadata.leader(feed.topic, feed.partition)
+      const found = (await findTruncations(cluster, leader, [feed])).get(feed)
+      if (found instanceof KafkaError) throw found
+      // The fetcher enters a new epoch only after its own check.
+      return found !== undefined && feed.lastEpoch === lastEpoch
+    })
+  }
+
+  /** A leader epoch whose log had all records of the partition's state; -1 if unknown. */
+  epochOf(partition: number): number {
+    return this.#feeds.get(partition)?.lastEpoch ?? -1
   }
 
   invalidate(partition: number, why: string): void {
@@ -219,7 +255,7 @@ export class TableReader {
     const starts = await topic.offsets('beginning', topic.partitions)
     const ends = await topic.offsets('end', topic.partitions)
     for (const { partition, position } of positions) {
-      if (position < (starts.get(partition) ?? 0) || position > (ends.get(partition) ?? 0))
+      if (position < (starts.get(partition)?.offset ?? 0) || position > (ends.get(partition)?.offset ?? 0))
         this.invalidate(partition, 'its position is no longer in the log')
     }
     this.#fetchError = null
@@ -228,23 +264,36 @@ export class TableReader {
 
   async #load(): Promise<void> {
     const topic = this.#topic
-    for (const partition of topic.partitions) {
-      if (this.#feeds.has(partition)) continue
-      const othersBytes = this.sizeBytes - (this.states[partition]?.sizeBytes ?? 0)
-      const state = await this.#snapshots.startOf(partition, (restored, key) => {
-        this.#progress++
-        this.#checkPartition(partition, key)
-        this.#checkSize(othersBytes + restored.sizeBytes)
-      })
-      const end = (await topic.offsets('end', [partition], 'read_committed')).get(partition) ?? 0
-      if (end < state.offset)
+    const partitions = topic.partitions.filter((partition) => !this.#feeds.has(partition))
+    let bytes = partitions.reduce(
+      (rest, partition) => rest - (this.states[partition]?.sizeBytes ?? 0),
+      this.sizeBytes,
+    )
+    const counted = new Map<number, number>()
+    const states = await this.#start.statesOf(partitions, ({ partition, sizeBytes }, key) => {
+      this.#progress++
+      this.#checkPartition(partition, key)
+      bytes += sizeBytes - (counted.get(partition) ?? 0)
+      counted.set(partition, sizeBytes)
+      this.#checkSize(bytes)
+    })
+    const ends = await topic.offsets('end', partitions, 'read_committed')
+    for (const state of states) {
+      const { partition } = state
+      const end = ends.get(partition)
+      if (end === undefined) continue
+      // Keys with a schema may be in two of the snapshots, which were restored side by side.
+      if (!this.#model.hasStringKeys)
+        for (const [id, { key }] of state.entries)
+          this.#checkPartition(partition, { id, bytes: Buffer.from(key, 'latin1') })
+      if (end.offset < state.offset)
         throw new TableFailed(
           topic.name,
-          `partition ${partition} ends at offset ${end}, before its snapshot`,
+          `partition ${partition} ends at offset ${end.offset}, before its snapshot`,
           "the log has lost records: see the brokers' logs",
         )
       // Latest values may be compacted. But a gap in the records that follow the load may have held a tombstone.
-      const completeFrom = this.#model.settings.fold === null ? end : 0
+      const completeFrom = this.#model.settings.fold === null ? end.offset : 0
       this.#feeds.set(
         partition,
         new Feed(topic, this.#consumerSettings, state, end, completeFrom, this.#cluster.clock.monotonic()),
@@ -269,31 +318,50 @@ export class TableReader {
     this.#fetcher.wake()
     for (const taken of batches) await this.#applyBatch(state, taken)
     state.offset = delivered
+    if (delivered >= feed.liveAt) this.#reportFailures(feed)
     if (feed.hasData) this.#wake()
   }
 
   /** A batch becomes visible as a whole, so no reader sees some of an update's events without the others. */
   async #applyBatch(state: TablePartition, taken: TakenBatch): Promise<void> {
-    const changes: Changes = new Map()
     const records = taken.decode().filter(({ offset }) => offset >= state.offset)
+    const { settings } = this.#model
+    const headers = records[0]?.headers ?? []
+    const laterWriter = settings.snapshot === undefined ? null : state.writers.note(headers, settings)
+    if (laterWriter !== null)
+      this.#topic.warn(
+        `version ${laterWriter.version} has written events, which this table applies with the evolve of version ${settings.version}`,
+      )
+    const changes: StagedBatch['entries'] = new Map()
+    const staging: StagedBatch = {
+      state,
+      entries: changes,
+      doubts: new Map(),
+      laterWriter,
+      isAppended: hasAppendId(headers),
+    }
     for (const record of records) {
       try {
-        const staged = this.#stage(state, record, changes)
+        const staged = this.#stage(staging, record)
         if (isPromise(staged)) await staged
       } catch {
-        await this.#outlastOutages(() => this.#stage(state, record, changes)).catch((error: unknown) =>
-          this.#skipOrFail(state.partition, record, error),
+        await this.#outlastOutages(() => this.#stage(staging, record)).catch((error: unknown) =>
+          this.#skipOrFail(staging, record, error),
         )
       }
       if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
     }
     this.#cluster.scope.throwIfCancelled()
+    for (const [id, doubt] of staging.doubts) state.setDoubt(id, doubt)
+    // A producer's timestamp counts only between the last snapshot and the present.
+    const timestamp = Math.max(batch.maxTimestamp(taken.bytes, taken.at), state.origin?.savedAtMs ?? 0)
+    const writtenAtMs = Math.min(timestamp, this.#cluster.brokerTimeMs())
+    if (state.origin !== null) state.unsaved.saveBy(writtenAtMs + eventDueMs)
     for (const [id, entry] of changes) {
       state.set(id, entry)
+      if (entry === undefined) state.unsaved.saveBy(writtenAtMs + deletionDueMs)
       if (entry === undefined && this.routingHazard !== null) this.#deletedIn?.set(id, state.partition)
     }
-    const version = records[0]?.headers.find(({ key }) => key === versionHeader)?.value
-    state.writerVersion = Math.max(state.writerVersion, Number(version?.toString()) || 0)
     state.offset = Math.max(state.offset, batch.nextOffset(taken.bytes, taken.at))
     state.digests?.record(state.offset)
     state.unsaved.events += records.length
@@ -301,39 +369,108 @@ export class TableReader {
     this.#progress++
     this.#checkSize(this.sizeBytes + (this.#deletedIn?.size ?? 0) * entryOverheadBytes)
     if (state === this.states[state.partition])
-      for (const [id, entry] of changes) this.#notify(id, entry?.text)
+      for (const [id, entry] of changes)
+        if (state.doubts.get(id)?.kind !== 'failed') this.#notify(id, entry?.text)
   }
 
-  #stage(state: TablePartition, record: RecordView, changes: Changes): Awaitable<void> {
+  #stage(staging: StagedBatch, record: RecordView): Awaitable<void> {
+    const { state, entries, doubts } = staging
     const { headers, value } = record
-    return andThen(this.#model.decodeKey(record.key, headers), (key) => {
-      const before = (changes.has(key.id) ? changes : state.entries).get(key.id)
+    const model = this.#model
+    const isFolding = model.settings.fold !== null
+    return andThen(model.decodeKey(record.key, headers), (key) => {
+      const doubt = (doubts.has(key.id) ? doubts : state.doubts).get(key.id)
+      if (isFolding && doubt?.kind === 'failed') return
+      const before = (entries.has(key.id) ? entries : state.entries).get(key.id)
       if (before === undefined) this.#checkPartition(state.partition, key)
-      return andThen(this.#model.apply(key.id, before?.text, value, headers), (text) => {
-        changes.set(
+      return andThen(model.apply(key.id, before?.text, value, headers), (text) => {
+        entries.set(
           key.id,
           before === undefined || text === undefined ? entryOf(key, text) : { key: before.key, text },
         )
+        // A latest value and a deletion do not depend on the key's earlier records.
+        if (!isFolding || text === undefined) {
+          if (doubt !== undefined) doubts.set(key.id, undefined)
+        } else if (!model.differs(before?.text, text)) this.#noteIgnored(staging, key, record)
       })
     })
   }
 
-  #skipOrFail(partition: number, record: RecordView, error: unknown): void {
+  /** An event that has changed a later version's state, and not this one's, is one that this code does not understand. */
+  #noteIgnored(
+    { state, doubts, laterWriter }: StagedBatch,
+    key: EncodedKey,
+    { offset, headers }: RecordView,
+  ): void {
+    if (laterWriter?.hadEffect(headers) !== true) return
+    doubts.set(key.id, {
+      kind: 'outdated',
+      why: `version ${laterWriter.version} has written the event at offset ${offset} of partition ${state.partition}, and version ${this.#model.settings.version} ignores it`,
+      advice: `use an instance of version ${laterWriter.version}, or deploy a later version that handles or deliberately ignores the event`,
+    })
+  }
+
+  async #skipOrFail(staging: StagedBatch, record: RecordView, error: unknown): Promise<void> {
     this.#cluster.scope.throwIfCancelled()
     // A registry that denies access says nothing about the record.
     if (error instanceof RegistryFailed && !isUnknownSchema(error)) throw error
-    const { topic, skip } = this.#model.settings
-    if (skip?.(Object.assign(record, { topic, partition }), error) === true) return
-    const why = messageOf(error).replace(`table ${topic}: `, '')
-    const advice =
-      error instanceof TableFailed
-        ? error.advice
-        : 'correct the code, or leave the record out with the option skip'
-    throw new TableFailed(
-      topic,
-      `the record at offset ${record.offset} of partition ${partition} cannot be applied: ${why}`,
-      advice,
-      error,
+    const { topic, skip, fold, isolateKeys = false } = this.#model.settings
+    const { partition } = staging.state
+    const key = await this.#keyOf(record)
+    const isMisplaced = error instanceof TableFailed
+    const reason = messageOf(error).replace(`table ${topic}: `, '')
+    const why = `the record at offset ${record.offset} of partition ${partition} cannot be applied: ${reason}`
+    const correction = fold === null ? 'write a correct value for its key' : 'correct the code'
+    const advice = isMisplaced ? error.advice : `${correction}, or leave the record out with the option skip`
+    if (isMisplaced && key !== null && this.#predatesPartitions(staging, key))
+      throw new TableFailed(topic, why, advice, error)
+    if (skip?.(Object.assign(record, { topic, partition }), error) === true) {
+      if (isMisplaced) this.#topic.warn(`it skips records in a wrong partition: ${advice}`)
+      if (key !== null) this.#noteIgnored(staging, key, record)
+      return
+    }
+    const mayBeCorrected = fold === null && key !== null && !isMisplaced
+    if (!isolateKeys && !mayBeCorrected) throw new TableFailed(topic, why, advice, error)
+    if (record.key === null)
+      return this.#topic.warn(`it ignores records without a key in partition ${partition}`)
+    staging.doubts.set(key?.id ?? null, { kind: 'failed', why, advice, cause: error })
+    if (key !== null) staging.entries.set(key.id, undefined)
+    this.#feeds.get(partition)?.unreportedKeys.add(key?.id ?? null)
+  }
+
+  async #keyOf({ key, headers }: RecordView): Promise<EncodedKey | null> {
+    try {
+      return await this.#model.decodeKey(key, headers)
+    } catch {
+      return null
+    }
+  }
+
+  /** Whether a misplaced key was in the right partition before partitions were added. Its records are no strays. */
+  #predatesPartitions({ state, isAppended }: StagedBatch, { bytes }: EncodedKey): boolean {
+    const { length } = this.states
+    const rule = this.#model.settings.partitionOf ?? partitionOfKey
+    if (rule(bytes, length) === state.partition) return false
+    const countMin = this.#topic.initialPartitions ?? (isAppended ? 1 : length)
+    for (let count = countMin; count < length; count++)
+      if (rule(bytes, count) === state.partition) return true
+    return false
+  }
+
+  /** Bad records count only once the partition has caught up, because a later value may have corrected them. */
+  #reportFailures({ topic, partition, state, unreportedKeys }: Feed): void {
+    if (unreportedKeys.size === 0) return
+    const failures = [...unreportedKeys].flatMap((id) => state.doubts.get(id) ?? [])
+    const [first] = failures
+    unreportedKeys.clear()
+    if (first === undefined) return
+    if (this.#model.settings.isolateKeys !== true)
+      throw new TableFailed(topic, first.why, first.advice, first.cause)
+    const subject =
+      failures.length === 1 ? 'a key has failed' : `${failures.length} keys have failed, the first`
+    this.#cluster.settings.logger.error(
+      { topic, partition, code: 'KEY_FAILED' },
+      `table ${topic}: ${subject} because ${first.why}; ${first.advice}`,
     )
   }
 
@@ -389,7 +526,8 @@ export class TableReader {
     const old = this.states[partition]?.entries
     this.states[partition] = state
     if (old === undefined || this.watchers.size === 0) return
-    for (const id of old.keys()) if (!state.entries.has(id)) this.#notify(id, undefined)
+    for (const id of old.keys())
+      if (!state.entries.has(id) && !state.doubts.has(id)) this.#notify(id, undefined)
     for (const [id, { text }] of state.entries) if (old.get(id)?.text !== text) this.#notify(id, text)
   }
 

@@ -1,11 +1,13 @@
+import { defaultName } from '../../src/protocol/snapshot-series.ts'
 import type { ConfigValue } from '../admin/admin-configs.ts'
 import type { CallOptions } from '../base/abort.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
-import { checkOptions, checkWholeNumber } from '../base/options.ts'
+import { checkBoolean, checkOptions, checkWholeNumber } from '../base/options.ts'
 import { checkTopic } from '../base/partition.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import type { TopicType } from '../base/serdes.ts'
+import { seriesIdOf } from '../snapshots/series.ts'
 
 /** TypeScript has this type built in only from version 5.4 on. */
 type NoInfer<T> = [T][T extends unknown ? 0 : never]
@@ -28,9 +30,14 @@ export interface TableOptions<S> {
   readonly pendingMax?: number
   /**
    * Called with a record that has no key, is in the wrong partition, cannot be deserialized, or makes `evolve` throw.
-   * Unless it returns true, the table fails. All instances must skip the same records.
+   * Unless it returns true, the record fails the table or its key. All instances must skip the same records.
    */
   readonly skip?: (record: ConsumerRecord, error: unknown) => boolean
+  /**
+   * Makes a bad record fail only its key, instead of the table. The error is logged, `get` and `update` of that key throw
+   * KeyFailed, and `failedKeys` lists it.
+   */
+  readonly isolateKeys?: boolean
   /** Converts a state that contains instances of your own classes to plain data, and back. */
   readonly codec?: { readonly encode: (state: S) => unknown; readonly decode: (data: never) => NoInfer<S> }
 }
@@ -48,7 +55,11 @@ export interface EventTableOptions<S, E, K = string> extends TableOptions<S> {
 }
 
 export interface TableSnapshotOptions<S> {
-  /** The fewest events of a partition between two snapshots. Without it, this instance saves none. */
+  /** Names the code that folds the events, so that its snapshots stay apart from others. Defaults to 'default'. */
+  readonly name?: string
+  /** Keeps all events, so that snapshots only make the start fast. It lasts until this version is retired. */
+  readonly keepHistory?: boolean
+  /** The number of events of a partition after which a snapshot is due. Without it, this instance saves none. */
   readonly every?: number
   /** Raise it whenever `initial`, `evolve` or `codec` gives different results. Defaults to 1. */
   readonly version?: number
@@ -71,6 +82,7 @@ export interface TableSettings extends TableOptions<unknown> {
   /** null for a table of latest values. */
   readonly fold: Pick<AllOptions, 'initial' | 'evolve'> | null
   readonly snapshot: TableSnapshotOptions<unknown> | undefined
+  readonly name: string
   readonly version: number
 }
 
@@ -85,6 +97,7 @@ const optionNames = [
   'bytesMax',
   'pendingMax',
   'skip',
+  'isolateKeys',
   'codec',
 ]
 
@@ -94,10 +107,13 @@ export function tableSettingsOf(topic: string, type: TopicType, options: Partial
   checkOptions('table', options, optionNames)
   const { initial, evolve, snapshot, codec, partitionOf, skip, partitions, replicationFactor } = options
   const { bytesMax = 512 * 1024 * 1024, pendingMax = 100_000 } = options
-  if (snapshot !== undefined) checkOptions('snapshot', snapshot, ['every', 'version', 'migrate'])
-  const { every, version = 1, migrate } = snapshot ?? {}
-  checkWholeNumber('version', version)
-  for (const [name, value] of Object.entries({
+  if (snapshot !== undefined)
+    checkOptions('snapshot', snapshot, ['name', 'every', 'version', 'migrate', 'keepHistory'])
+  const { name = defaultName, every, version = 1, migrate, keepHistory = false } = snapshot ?? {}
+  seriesIdOf({ name, version })
+  checkBoolean('keepHistory', keepHistory)
+  checkBoolean('isolateKeys', options.isolateKeys ?? false)
+  for (const [option, value] of Object.entries({
     bytesMax,
     pendingMax,
     every,
@@ -105,10 +121,10 @@ export function tableSettingsOf(topic: string, type: TopicType, options: Partial
     replicationFactor,
   })) {
     if (value !== undefined && !(Number.isSafeInteger(value) && value > 0))
-      throw new InvalidArgument(`${name} must be a whole number from 1, not ${describeValue(value)}`)
+      throw new InvalidArgument(`${option} must be a whole number from 1, not ${describeValue(value)}`)
   }
-  for (const [name, value] of Object.entries({ partitionOf, skip, migrate }))
-    if (value !== undefined) checkFunction(name, value)
+  for (const [option, value] of Object.entries({ partitionOf, skip, migrate }))
+    if (value !== undefined) checkFunction(option, value)
   if (codec !== undefined) {
     checkFunction('codec.encode', codec?.encode)
     checkFunction('codec.decode', codec.decode)
@@ -117,7 +133,7 @@ export function tableSettingsOf(topic: string, type: TopicType, options: Partial
   const fold = isFolding
     ? { evolve: checkFunction('evolve', evolve), initial: checkFunction('initial', initial) }
     : null
-  return { ...options, topic, type, bytesMax, pendingMax, fold, snapshot, version }
+  return { ...options, topic, type, bytesMax, pendingMax, fold, snapshot, name, version }
 }
 
 /** @throws InvalidArgument */

@@ -1,230 +1,180 @@
 /**
- * Decides which snapshot a partition starts from, and when it may save one. A snapshot lets the brokers delete events,
- * so only code that has understood all of them may save it.
+ * Saves a table's snapshots, and compares its state with those of other instances. A snapshot lets the brokers delete
+ * events, so only code that has understood all of them may save it.
  */
 import { messageOf } from '../../src/base/errors.ts'
-import { snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
+import { isSameSeries, seriesLabel } from '../../src/protocol/snapshot-series.ts'
 import { asKafkaError } from '../base/errors.ts'
-import { isPromise } from '../base/is-promise.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { readChunks } from '../snapshots/content-chunks.ts'
 import { upload } from '../snapshots/snapshots.ts'
-import { findSnapshottedTopic } from '../snapshots/snapshotted-topic.ts'
-import { findSnapshots, logStartOf, readContent, type StoredSnapshot } from '../snapshots/stored-snapshots.ts'
-import { decodeEntries, decodeHeader, encodeSnapshot, type SnapshotHeader } from './snapshot-content.ts'
-import { StateDigests } from './state-digests.ts'
-import { fromText } from './state-text.ts'
-import { TableFailed } from './table-errors.ts'
-import { type EncodedKey, synchronous, type TableModel } from './table-model.ts'
-import { entryOf, TablePartition } from './table-partition.ts'
+import type { StoredSnapshot } from '../snapshots/stored-snapshots.ts'
+import { encodeSnapshot } from './snapshot-content.ts'
+import type { TableModel } from './table-model.ts'
+import type { TablePartition } from './table-partition.ts'
+import type { SeriesListing, TableSeries } from './table-series.ts'
 import type { TableTopic } from './table-topic.ts'
+import { deletionDueMs, Unsaved } from './unsaved.ts'
 
-/** A larger state is saved only after events of a tenth of its size, so that snapshots cost a constant per event. */
-const smallStateBytes = 1024 * 1024
+/** A suspect state may stem from a discarded snapshot. A disputed one differs from a snapshot of the same events. */
+type Standing = 'sound' | 'suspect' | 'disputed'
 
-/** Throws TableFailed if the key may not be added to the state. */
-type KeyCheck = (state: TablePartition, key: EncodedKey) => void
-
-/** A state's standing is unknown if it has not reached the newest snapshot, or if a rebuild could not restore that one. */
-type Standing = 'sound' | 'suspect' | 'unknown'
+/** A snapshot is incomparable if the state has not reached it, or if a rebuild could not restore it. */
+type Comparison = 'equal' | 'different' | 'unproven' | 'incomparable'
 
 export class TableSnapshots {
   readonly #cluster: Cluster
   readonly #model: TableModel
   readonly #topic: TableTopic
+  readonly #series: TableSeries
   readonly #slice: TimeSlice
 
-  constructor(cluster: Cluster, model: TableModel, topic: TableTopic) {
+  constructor(cluster: Cluster, model: TableModel, topic: TableTopic, series: TableSeries) {
     this.#cluster = cluster
     this.#model = model
     this.#topic = topic
+    this.#series = series
     this.#slice = new TimeSlice(cluster.clock, 1)
   }
 
-  /**
-   * Returns the state from which to read the log. If the newest snapshot is unusable, the oldest one is the most likely
-   * to precede the deployment or the mistake.
-   */
-  async startOf(partition: number, check: KeyCheck): Promise<TablePartition> {
-    const { topic, fold, snapshot: options } = this.#model.settings
-    const logStart = await logStartOf(this.#cluster, { topic, partition })
-    if (fold === null) return new TablePartition(partition, logStart)
-    const stored = options === undefined ? [] : (await this.#list(partition)).filter(({ hasTail }) => hasTail)
-    const problems: string[] = []
-    for (const snapshot of new Set(await this.#candidates(stored, logStart))) {
-      try {
-        return await this.#restore(snapshot, check)
-      } catch (error) {
-        if (error instanceof TableFailed || asKafkaError(error).retriable) throw error
-        problems.push(`the snapshot at offset ${snapshot.offset} is unusable: ${messageOf(error)}`)
-        this.#topic.warn(`in partition ${partition}, ${problems.at(-1)}`)
-      }
-    }
-    if (logStart === 0) return new TablePartition(partition, 0, options && new StateDigests())
-    const why =
-      problems[0] ??
-      (options === undefined ? 'the table has no option snapshot' : 'no snapshot contains them')
-    throw new TableFailed(
-      topic,
-      `the events of partition ${partition} below offset ${logStart} were deleted, and ${why}`,
-      "pass the option snapshot with the version of the topic's snapshots, or with a later version and migrate",
+  /** Renews the hold on the log, and returns whether the state has to be rebuilt. */
+  async inspect(state: TablePartition): Promise<boolean> {
+    const { origin } = state
+    const listing = await this.#series.list(state.partition)
+    await this.#series.hold(listing, 'renew')
+    // A save that has completed meanwhile is missing from the listing.
+    if (state.origin !== origin) return false
+    state.unsaved.noteSeries(listing, this.#series.id)
+    return (await this.#standingOf(state, listing)) === 'suspect'
+  }
+
+  /** Brokers remove replaced snapshots just like discarded ones, so a state whose origin is gone must agree with a later one. */
+  async #standingOf(
+    state: TablePartition,
+    { own, versions, logStart, hasNames }: SeriesListing,
+  ): Promise<Standing> {
+    const { origin, partition } = state
+    const { id } = this.#series
+    const stored = versions
+      .filter(({ version }) => version <= id.version)
+      .flatMap(({ snapshots }) => snapshots)
+    const base = stored.find(
+      ({ offset, checksum }) => offset === origin?.offset && checksum === origin.checksum,
     )
-  }
-
-  /**
-   * Old code keeps saving during a deployment. New instances therefore all start from the oldest point, so that they
-   * agree even if `migrate` and a replay give different states.
-   */
-  async #candidates(stored: readonly StoredSnapshot[], logStart: number): Promise<StoredSnapshot[]> {
-    const [oldest, newest] = [stored[0], stored.at(-1)]
-    if (oldest === undefined || newest === undefined) return []
-    const header = await this.#headerOf(newest).catch((error: unknown) => {
-      if (asKafkaError(error).retriable) throw error
-      return null
-    })
-    if (header === null || header.version === this.#model.settings.version) return [newest, oldest]
-    return logStart === 0 ? [] : [oldest, newest]
-  }
-
-  async #restore(snapshot: StoredSnapshot, check: KeyCheck): Promise<TablePartition> {
-    const model = this.#model
-    const { version } = await this.#headerOf(snapshot)
-    const migrate = version < model.settings.version ? model.settings.snapshot?.migrate : null
-    if (migrate === undefined)
-      throw new Error(`it has version ${version}, and the table has no snapshot.migrate`)
-    const state = new TablePartition(snapshot.partition, snapshot.offset, new StateDigests())
-    state.advanceOrigin(snapshot)
-    if (migrate !== null) state.unsaved = { events: Infinity, bytes: Infinity }
-    for await (const entries of decodeEntries(readContent(this.#cluster, snapshot))) {
-      for (const [bytes, saved] of entries) {
-        const decoded = model.decodeKey(Buffer.from(bytes, 'latin1'))
-        const key = isPromise(decoded) ? await decoded : decoded
-        const text =
-          migrate === null
-            ? saved
-            : model.textOf(synchronous('migrate', migrate(fromText(saved) as never, version)))
-        if (text === undefined) throw new Error('migrate has returned undefined')
-        check(state, key)
-        state.set(key.id, entryOf(key, text))
-      }
-      if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
+    const newest = own?.snapshots.at(-1)
+    // A replacement of the origin is not compared, because an operator's edit leaves the digest in its header unchanged.
+    const comparedFrom = origin === null || origin.isMigrated ? 0 : origin.offset + 1
+    const isNew = newest !== undefined && newest !== base && newest.offset >= comparedFrom
+    const comparison = isNew ? await this.#compare(state, newest) : 'unproven'
+    // All instances of a new version adopt its first snapshot. The earlier version moves on without them.
+    if (origin?.isMigrated && own !== undefined && isSameSeries(own, id))
+      return comparison === 'different' && own.disputedFrom < 0 ? 'suspect' : 'sound'
+    if (comparison === 'different' && hasNames && (origin === null ? logStart === 0 : base?.hasTail)) {
+      if (this.#model.settings.snapshot?.every !== undefined)
+        await this.#series.dispute(partition, (origin?.offset ?? -1) + 1)
+      return 'disputed'
     }
-    state.digests?.record(state.offset)
-    return state
-  }
-
-  /** @throws unless this version of the table, or an earlier one, has saved the snapshot */
-  async #headerOf(snapshot: StoredSnapshot): Promise<SnapshotHeader> {
-    const { settings, initialText } = this.#model
-    const header = await decodeHeader(readContent(this.#cluster, snapshot))
-    if (header === null) throw new Error('the stored snapshot was not saved by a table')
-    if (header.version > settings.version)
-      throw new Error(
-        `the stored snapshot has version ${header.version}, and this table has only version ${settings.version}`,
-      )
-    if (header.version === settings.version && header.initial !== initialText)
-      throw new Error('the stored snapshot has the same version, but a different initial state')
-    return header
-  }
-
-  /** Whether the state may stem from a discarded snapshot. Any removal advances the start of the snapshots' topic. */
-  async isDiscarded(state: TablePartition): Promise<boolean> {
-    const { origin, partition } = state
-    if (origin === null) return false
-    const storageStart = await logStartOf(this.#cluster, {
-      topic: snapshotsTopicOf(this.#topic.name),
-      partition,
-    })
-    if (storageStart === origin.checkedAt) return false
-    const { standing } = await this.#compare(state)
-    if (standing === 'sound') origin.checkedAt = storageStart
-    return standing === 'suspect'
-  }
-
-  /**
-   * Compares the state with the stored snapshots. Brokers remove replaced snapshots just like discarded ones, so a state
-   * whose origin is gone is sound only if it agrees with a later snapshot.
-   */
-  async #compare(state: TablePartition): Promise<{ standing: Standing; newest: StoredSnapshot | undefined }> {
-    const { origin, partition } = state
-    const stored = await this.#list(partition)
-    const newest = stored.at(-1)
-    const isNew = newest !== undefined && newest.offset > (origin?.offset ?? -1)
-    const standing = isNew ? await this.#compareWith(state, newest) : 'suspect'
-    const isKept =
-      origin === null ||
-      stored.some(({ offset, checksum }) => offset === origin.offset && checksum === origin.checksum)
     // A discard leaves a snapshot or all events. After any other loss, this state may be the only copy.
-    const isOnlyCopy =
-      newest === undefined && (await logStartOf(this.#cluster, { topic: this.#topic.name, partition })) > 0
-    return { standing: isKept || isOnlyCopy ? 'sound' : standing, newest }
+    if (origin === null || base !== undefined || (stored.length === 0 && logStart > 0)) return 'sound'
+    return comparison === 'equal' || comparison === 'incomparable' ? 'sound' : 'suspect'
   }
 
-  async #compareWith(state: TablePartition, snapshot: StoredSnapshot): Promise<Standing> {
+  async #compare(state: TablePartition, snapshot: StoredSnapshot): Promise<Comparison> {
     const { version, snapshot: options } = this.#model.settings
-    const header = await decodeHeader(readContent(this.#cluster, snapshot))
-    if (header === null || header.version > version || snapshot.offset > state.offset) return 'unknown'
-    if (header.version < version) return options?.migrate === undefined ? 'unknown' : 'suspect'
-    if (header.initial !== this.#model.initialText) return 'unknown'
+    const header = await this.#series.headerOf(snapshot)
+    if (header === null || this.#series.objectionTo(header) !== null || snapshot.offset > state.offset)
+      return 'incomparable'
+    if (header.version < version) return options?.migrate === undefined ? 'incomparable' : 'unproven'
     const digest = state.digests?.at(snapshot.offset)
-    if (digest === undefined) return 'suspect'
-    if (digest === header.digest) {
+    if (digest !== undefined && digest === header.digest) {
       state.advanceOrigin(snapshot)
-      return 'sound'
+      return 'equal'
     }
+    // Equal states have different texts after a change in the order of properties, or in a Date of the initial state.
+    if (digest === undefined || header.initial !== this.#model.initialText || state.doubts.size > 0)
+      return 'unproven'
     this.#topic.warn(
       `in partition ${state.partition}, the snapshot at offset ${snapshot.offset} differs from this instance's state. ` +
-        'Unless a snapshot was discarded, evolve is not deterministic or has changed without a new snapshot.version: ' +
-        'correct that, and discard the wrong snapshots before their events are deleted',
+        'Unless a snapshot was discarded, another service uses this snapshot.name, or evolve is not deterministic or has ' +
+        'changed without a new snapshot.version: correct that, and discard the wrong snapshots',
     )
-    return 'suspect'
+    return 'different'
   }
 
-  isDue({ unsaved, sizeBytes }: TablePartition): boolean {
+  /** Saves a snapshot if one is due. A closing table does not leave a deleted key to the next instance. Never rejects. */
+  async maybeSave(state: TablePartition, isClosing: boolean): Promise<void> {
     const every = this.#model.settings.snapshot?.every
-    return every !== undefined && unsaved.events >= every && unsaved.bytes * 10 >= sizeBytes - smallStateBytes
+    if (every === undefined) return
+    const isOverdue = state.unsaved.isOverdue(this.#cluster.brokerTimeMs() + (isClosing ? deletionDueMs : 0))
+    if (isOverdue || state.unsaved.isDueByCount(every, state.sizeBytes)) await this.save(state, isOverdue)
   }
 
   /** Never rejects: without a snapshot, the brokers just keep the events. */
-  async save(state: TablePartition): Promise<void> {
-    const { partition, offset, writerVersion, unsaved } = state
-    const entries = [...state.entries.values()]
-    const digest = state.digests?.current
-    state.unsaved = { events: 0, bytes: 0 }
-    const { topic, version } = this.#model.settings
+  async save(state: TablePartition, isOverdue: boolean): Promise<void> {
+    const { partition, unsaved } = state
+    state.unsaved = new Unsaved(this.#cluster.brokerTimeMs())
     try {
-      if (writerVersion > version)
-        throw new Error(
-          `version ${writerVersion} has written events, and this table has only version ${version}`,
-        )
-      const { standing, newest } = await this.#compare(state)
-      const isUpgrade = newest === undefined || (await this.#headerOf(newest)).version < version
-      const uncovered = offset - (newest?.offset ?? 0)
-      if (!isUpgrade && uncovered < unsaved.events) {
-        // A different instance has saved a snapshot, so only the events after that one count.
-        state.unsaved.events += Math.max(0, uncovered)
-        return
-      }
-      if (uncovered <= 0 || standing === 'suspect') return
-      const content = encodeSnapshot(
-        { version, initial: this.#model.initialText, digest },
-        entries,
-        this.#slice,
-      )
-      const target = { topic, partition, offset, topicId: this.#topic.topicId }
-      state.advanceOrigin(await upload(this.#cluster, target, readChunks(content), newest))
+      const uncovered = await this.#save(state, isOverdue ? 1 : unsaved.events)
+      state.unsaved.events += uncovered
+      if (uncovered > 0) state.unsaved.saveBy(unsaved.deadlineMs)
     } catch (error) {
-      if (asKafkaError(error).code !== 'DUPLICATE_RESOURCE')
-        this.#topic.warn(
-          `no snapshot of partition ${partition} was saved, so its events are kept: ${messageOf(error)}`,
-        )
+      const isOvertaken = asKafkaError(error).code === 'DUPLICATE_RESOURCE'
+      state.unsaved.saveBy(isOvertaken ? unsaved.deadlineMs : -Infinity)
+      if (!isOvertaken)
+        this.#topic.warn(`no snapshot of partition ${partition} was saved: ${messageOf(error)}`)
     }
   }
 
-  async #list(partition: number): Promise<StoredSnapshot[]> {
-    const found = await findSnapshottedTopic(this.#cluster, { topic: this.#topic.name, partition })
-    if (found.topicId !== this.#topic.topicId) await this.#topic.checkUnchanged()
-    return findSnapshots(this.#cluster, found, [partition])
+  /** Returns how many events no snapshot covers. It saves none for fewer than `eventsMin`: another instance was faster. */
+  async #save(state: TablePartition, eventsMin: number): Promise<number> {
+    const { partition, offset, writers } = state
+    const { id } = this.#series
+    const [doubt] = state.doubts.values()
+    if (doubt !== undefined) throw new Error(`its events are kept, because ${doubt.why}`)
+    const entries = [...state.entries.values()]
+    const header = { version: id.version, initial: this.#model.initialText, digest: state.digests?.current }
+    const listing = await this.#heldListing(state)
+    const writerVersion = listing.hasNames ? writers.sharingVersion : writers.highestVersion
+    if (writerVersion > id.version)
+      throw new Error(
+        `version ${writerVersion} has written events, and this table has only version ${id.version}`,
+      )
+    const standing = await this.#standingOf(state, listing)
+    if (standing === 'suspect') throw new Error('its state may stem from a discarded snapshot')
+    if (standing === 'disputed' || (listing.own?.disputedFrom ?? -1) >= 0)
+      throw new Error(
+        `its events are kept, because instances disagree about the snapshots ${seriesLabel(id)}: see lograft topic retention`,
+      )
+    const predecessor = listing.own?.snapshots.at(-1)
+    const last = predecessor === undefined ? header : await this.#series.headerOf(predecessor)
+    const objection = this.#series.objectionTo(last)
+    if (objection !== null) throw new Error(objection)
+    const uncovered = Math.max(0, offset - (predecessor?.offset ?? 0))
+    if (last?.version === id.version && uncovered < eventsMin) return uncovered
+    if (uncovered === 0)
+      throw new Error(
+        `one of version ${last?.version} has its offset, and replaces the events unless you discard it`,
+      )
+    const target = { topic: this.#topic.name, partition, offset, topicId: this.#topic.topicId }
+    const chunks = readChunks(encodeSnapshot(header, entries, this.#slice))
+    const saved = await upload(this.#cluster, target, chunks, {
+      series: listing.hasNames ? id : null,
+      predecessor,
+    })
+    state.advanceOrigin({ ...saved, savedAtMs: this.#cluster.brokerTimeMs() })
+    return 0
+  }
+
+  /** Lists the series once this table holds the log, and so does an unnamed one whose events it has read. */
+  async #heldListing({ partition, writers }: TablePartition): Promise<SeriesListing> {
+    const series = this.#series
+    const listing = await series.list(partition)
+    const isHeld =
+      (await series.hold(listing, 'renew')) && (!writers.hasUnnamed || (await series.holdDefault(listing)))
+    if (!isHeld) throw new Error(`this table does not hold the name ${seriesLabel(series.id)}`)
+    writers.hasUnnamed = false
+    const isListed = !listing.hasNames || (listing.own !== undefined && isSameSeries(listing.own, series.id))
+    return isListed ? listing : await series.list(partition)
   }
 }

@@ -1,9 +1,11 @@
 /** A table's topic: creates it, and checks that it keeps the state and is still the same topic. */
+
+import { stateConditionLevel } from '../../src/protocol/apis/conditional-produce.ts'
 import { describeConfigs, plainConfigs } from '../admin/admin-configs.ts'
 import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
 import { createTopics } from '../admin/admin-topics.ts'
 import { asKafkaError } from '../base/errors.ts'
-import type { Isolation } from '../base/offsets.ts'
+import type { Isolation, PartitionOffset } from '../base/offsets.ts'
 import { type Cluster, isMissingTopic } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
@@ -16,12 +18,14 @@ const dayMs = 86_400_000
 /** The feature level from which brokers accept `lograft.snapshot.undo.ms`. */
 const undoSinceLevel = 7
 const undoConfig = 'lograft.snapshot.undo.ms'
+const initialPartitionsConfig = 'lograft.initial.partitions'
 const checkedConfigs = [
   'cleanup.policy',
   'retention.ms',
   'retention.bytes',
   'delete.retention.ms',
   undoConfig,
+  initialPartitionsConfig,
 ]
 
 export class TableTopic {
@@ -31,6 +35,9 @@ export class TableTopic {
   /** Why the present configs would lose the state; null if they are safe or unknown. */
   hazard: TableFailed | null = null
   tombstoneRetentionMs = dayMs
+  undoMs = dayMs
+  /** The number of partitions before the first were added; undefined if none are known to have been. */
+  initialPartitions: number | undefined
   readonly #cluster: Cluster
   readonly #settings: TableSettings
   #mayDescribeConfigs = true
@@ -52,7 +59,7 @@ export class TableTopic {
     const topic = new TableTopic(cluster, settings, await cluster.topic(name))
     await cluster.retryUntilTopicExists(`configs of topic ${name}`, () => topic.readConfigs())
     if (topic.hazard !== null) throw topic.hazard
-    if (topic.#lacksUndo && settings.snapshot?.every !== undefined)
+    if (topic.#lacksUndo && settings.snapshot?.every !== undefined && settings.snapshot.keepHistory !== true)
       topic.warn(
         `a wrong snapshot cannot be undone: set ${undoConfig} on the topic, which needs feature level ${undoSinceLevel}`,
       )
@@ -66,6 +73,8 @@ export class TableTopic {
       const found = await describeConfigs(this.#cluster, { type: 'topic', name }, checkedConfigs)
       const configs: Configs = Object.fromEntries(found.map(({ name, value }) => [name, value ?? '']))
       this.hazard = hazardOf(this.#settings, configs)
+      this.undoMs = Number(configs[undoConfig] ?? 0)
+      this.initialPartitions = Number(configs[initialPartitionsConfig]) || undefined
       this.#lacksUndo = !found.some((config) => config.name === undoConfig && config.source === 'topic')
       this.tombstoneRetentionMs = configs['cleanup.policy']?.includes('compact')
         ? Number(configs['delete.retention.ms'])
@@ -95,6 +104,15 @@ export class TableTopic {
       )
   }
 
+  /** Whether the partition's leader refuses an append after partitions were added. */
+  leaderCountsPartitions(partition: number): Promise<boolean> {
+    const cluster = this.#cluster
+    const ask = async () =>
+      (await cluster.levelMax((await cluster.metadata.leader(this.name, partition)).leader)) >=
+      stateConditionLevel
+    return ask().catch(() => false)
+  }
+
   #fail(why: string, advice: string): never {
     const error = new TableFailed(this.name, why, advice)
     this.#cluster.scope.cancel(error)
@@ -106,10 +124,10 @@ export class TableTopic {
     at: 'beginning' | 'end',
     partitions: readonly number[],
     isolation: Isolation = 'read_uncommitted',
-  ): Promise<Map<number, number>> {
+  ): Promise<Map<number, PartitionOffset>> {
     const positions = partitions.map((partition) => ({ topic: this.name, partition, at }))
     const found = await listOffsets(this.#cluster, positions, { isolation })
-    return new Map(found.map(({ partition, offset }) => [partition, offset]))
+    return new Map(found.map((one) => [one.partition, one]))
   }
 
   warn(message: string): void {
@@ -123,7 +141,7 @@ async function create(cluster: Cluster, settings: TableSettings): Promise<void> 
   const configs = {
     'retention.ms': '-1',
     'retention.bytes': '-1',
-    ...(fold === null ? { 'cleanup.policy': 'compact' } : await eventConfigs(cluster)),
+    ...(fold === null ? valueConfigs(settings) : await eventConfigs(cluster)),
     ...plainConfigs(settings.configs ?? {}),
   }
   const hazard = hazardOf(settings, configs)
@@ -133,6 +151,15 @@ async function create(cluster: Cluster, settings: TableSettings): Promise<void> 
       if (asKafkaError(error).code !== 'TOPIC_ALREADY_EXISTS') throw error
     },
   )
+}
+
+/** Without a maximum lag, a quiet partition would never be compacted, and keep its deleted values. */
+function valueConfigs({ configs = {} }: TableSettings): Configs {
+  const lagMs = Math.max(7 * dayMs, Number(plainConfigs(configs)['min.compaction.lag.ms']) || 0)
+  return {
+    'cleanup.policy': 'compact',
+    ...(Number.isSafeInteger(lagMs) && { 'max.compaction.lag.ms': `${lagMs}` }),
+  }
 }
 
 async function eventConfigs(cluster: Cluster): Promise<Configs> {

@@ -7,13 +7,15 @@ import { CancellationScope } from '../base/cancellation-scope.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { asKafkaError, ClientClosed, InvalidArgument, KafkaError } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
+import { mapConcurrently } from '../base/map-concurrently.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Producer } from '../producer/producer.ts'
 import { PartitionWriter, type WriterContext } from './partition-writer.ts'
 import { PendingWrite, type Write } from './pending-write.ts'
-import { NotWritten } from './table-errors.ts'
+import { KeyFailed, NotWritten } from './table-errors.ts'
 import { type Awaitable, type EncodedKey, type StateText, synchronous, TableModel } from './table-model.ts'
 import { TableReader } from './table-reader.ts'
+import { TableSeries } from './table-series.ts'
 import {
   checkCallOptions,
   checkFunction,
@@ -21,6 +23,7 @@ import {
   type TableSettings,
 } from './table-settings.ts'
 import { TableSnapshots } from './table-snapshots.ts'
+import { TableStart } from './table-start.ts'
 import { TableTopic } from './table-topic.ts'
 
 /** The mean pauses of the background tasks. */
@@ -54,7 +57,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
 
   /** Use `client.table()`. */
   constructor(client: Cluster, settings: TableSettings) {
-    this.model = new TableModel(settings)
+    this.model = new TableModel(settings, (message) => this.#opened?.topic.warn(message))
     const scope = new CancellationScope(client.clock)
     this.#cluster = client.within(scope)
     this.#currentAt = client.clock.monotonic()
@@ -72,8 +75,9 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     const { scope, settings } = cluster
     try {
       const topic = await TableTopic.open(cluster, model.settings)
-      const snapshots = new TableSnapshots(cluster, model, topic)
-      const reader = new TableReader(cluster, model, topic, snapshots)
+      const series = new TableSeries(cluster, model, topic)
+      const snapshots = new TableSnapshots(cluster, model, topic, series)
+      const reader = new TableReader(cluster, model, topic, new TableStart(cluster, model, topic, series))
       reader.run().catch((error: unknown) => scope.cancel(error))
       await reader.loaded()
       const producer = new Producer(cluster, {
@@ -124,9 +128,22 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     return this.#cluster.clock.monotonic() - this.#currentAt
   }
 
+  /**
+   * The keys that reject updates, each with its error. After a bad record, a key has no state either, and `size` and
+   * iteration leave it out. After an event of a later version that `evolve` has ignored, it can still be read.
+   */
+  get failedKeys(): [K, KeyFailed][] {
+    const { reader, model, topic } = this.#parts
+    return reader.states
+      .flatMap(({ doubts }) => [...doubts])
+      .flatMap(([id, { why, advice }]): [K, KeyFailed][] =>
+        id === null ? [] : [[model.keyOf(id) as K, new KeyFailed(topic.name, why, advice)]],
+      )
+  }
+
   /** Whether the key has records, and is not deleted. */
   has(key: K): boolean {
-    return this.#parts.reader.find(this.model.idOf(key)) !== undefined
+    return this.#textOf(key) !== undefined
   }
 
   /** Iterates over `[key, state]`, in no particular order. Changes that arrive while the loop awaits may be included. */
@@ -192,7 +209,14 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
 
   /** @internal */
   protected read(key: K): unknown {
-    return this.model.stateOf(this.#parts.reader.find(this.model.idOf(key))?.text)
+    return this.model.stateOf(this.#textOf(key))
+  }
+
+  #textOf(key: K): StateText {
+    const [{ reader }, id] = [this.#parts, this.model.idOf(key)]
+    const doubt = reader.doubtOf(id)
+    if (doubt?.kind === 'failed') throw new KeyFailed(this.model.settings.topic, doubt.why, doubt.advice)
+    return reader.find(id)?.text
   }
 
   /** @internal Resolves with the key's state after the write. */
@@ -267,10 +291,15 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     const { topic, reader, snapshots } = this.#parts
     await topic.readConfigs()
     if (topic.hazard !== null) topic.warn(`writes are rejected until you ${topic.hazard.advice}`)
-    for (const state of reader.states) {
-      if ((await snapshots.isDiscarded(state)) && state === reader.liveState(state.partition))
-        reader.invalidate(state.partition, 'its snapshot was discarded, or replaced by one that may differ')
-    }
+    if (this.model.settings.snapshot === undefined) return
+    await mapConcurrently(topic.partitions, async (partition) => {
+      const state = reader.liveState(partition)
+      // One partition without a leader must not keep the holds of the others from being renewed.
+      const isSuspect =
+        state && (await snapshots.inspect(state).catch((error: unknown) => topic.warn(messageOf(error))))
+      if (isSuspect === true && state === reader.liveState(partition))
+        reader.invalidate(partition, 'its snapshot was discarded, or replaced by one that may differ')
+    })
   }
 
   #saveSnapshots(): Promise<void> {
@@ -278,7 +307,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     this.#saving = this.#saving.then(async () => {
       for (const partition of topic.partitions) {
         const state = reader.liveState(partition)
-        if (state !== undefined && snapshots.isDue(state)) await snapshots.save(state)
+        if (state !== undefined) await snapshots.maybeSave(state, this.#closing !== null)
       }
     })
     return this.#saving

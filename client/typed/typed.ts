@@ -53,7 +53,8 @@ interface UntypedClient {
 /** The keys of a table are strings unless its topic declares a serde for them. */
 type TableKey<D extends TopicType> = D extends { readonly key: object } ? NonNullable<KeyOf<D>> : string
 
-export interface TypedSnapshots<T extends TopicTypes> extends Pick<Snapshots, 'save' | 'list' | 'restore'> {
+export interface TypedSnapshots<T extends TopicTypes>
+  extends Pick<Snapshots, 'save' | 'list' | 'series' | 'restore'> {
   /** Like `Snapshots.consumer`. The records after the snapshot have types. */
   consumer<N extends TopicName<T>>(
     options: Omit<SnapshotConsumerOptions, Subscribing> & TypedSubscription<N>,
@@ -81,6 +82,7 @@ export class TypedClient<T extends TopicTypes> {
     this.snapshots = {
       save: (snapshot, options) => snapshots.save(snapshot, options),
       list: (topic, options) => snapshots.list(topic, options),
+      series: (topic, options) => snapshots.series(topic, options),
       restore: (from) => snapshots.restore(from),
       consumer: async ({ undecodable, onDeserializationError = undecodable, ...options }) => {
         this.#checkDeclared(options)

@@ -159,6 +159,8 @@ export const eventCatalog = {
     'log.compaction.malformed': ['warn', 'A log has batches with malformed records, at which consumers may fail. Compaction keeps them, and all later tombstones.', 'List them with `lograft log verify`, and copy the other records to a new topic.'],
     'snapshot.pin.uncommitted': ['warn', 'A group in `lograft.snapshot.pin.groups` has no committed offset, so no records are deleted.', "Check the group's name."],
     'snapshot.discarded': ['info', 'The newest snapshot of a partition was discarded. Fields: `partition`, `offset`.', 'Restart the applications that have restored it.'],
+    'snapshot.disputed': ['warn', 'Instances with one name and version of snapshots have computed different states, so their records are kept. Fields: `partition`, `series`.', 'Give each service its own name, and discard the wrong snapshots.'],
+    'snapshot.retired': ['info', 'A version of a name has lost its snapshots and no longer holds the log, by a command or after `lograft.snapshot.rollback.ms`. Fields: `partition`, `series`.'],
     'snapshot.offsets.skipped': ['warn', 'A partition has lost records that a snapshot contains, and continues above that snapshot.', 'Produce again what was written between the restore of its disk and this event.'],
     'snapshot.restore.missing': ['warn', '`topic restore` has not found a snapshot in the object store.', 'Save one from a copy, or restore a backup.'],
     'snapshot.trim.failed': ['warn', 'Records below the oldest snapshot could not be deleted. The broker retries.'],

@@ -84,7 +84,10 @@ export interface Broker {
   readonly forwarding: Forwarding | null
   readonly lostOffsets: Pick<LostOffsets, 'mustCompare' | 'compare'>
   readonly tieredSnapshots: Pick<TieredSnapshots, 'restore'>
-  readonly snapshots: Pick<Snapshots, 'publish' | 'discard'>
+  readonly snapshots: Pick<
+    Snapshots,
+    'publish' | 'discard' | 'describe' | 'hold' | 'save' | 'retire' | 'uploads'
+  >
   readonly directWrites: DirectWrites
   readonly retention: Pick<Retention, 'decide' | 'timeOf' | 'untilSweepMs'>
   readonly logCleaner: Pick<LogCleaner, 'totals'>

@@ -60,6 +60,8 @@ export interface TopicSettings {
   readonly snapshotsKept: number
   /** How long a new snapshot deletes nothing. */
   readonly snapshotUndoMs: number
+  /** How long an unused version of a snapshot's name holds the log. */
+  readonly snapshotRollbackMs: number
   readonly validatesCompressed: boolean
   readonly validatesValueSchemas: boolean
   /** Groups whose committed offsets keep the log start offset from advancing. */
@@ -199,6 +201,7 @@ export function topicSettings(
     isSegmentBytesSet: isSet('log.segment.bytes'),
     segmentMs: Math.min(limit(value('log.roll.ms')), isCompacted ? maxCompactionLagMs : Infinity),
     snapshotsKept: value('lograft.snapshot.keep'),
+    snapshotRollbackMs: limit(value('lograft.snapshot.rollback.ms')),
     snapshotUndoMs: limit(value('lograft.snapshot.undo.ms')),
     validatesCompressed: value('lograft.validate.compressed'),
     validatesValueSchemas: value('lograft.value.schema.validation'),

@@ -203,6 +203,15 @@ export const topicTable = {
       { refusedByBroker: { true: 'is for single topics' }, since: 6 },
     ),
   ),
+  'lograft.initial.partitions': topicOnly(
+    'lograft.initial.partitions',
+    int(
+      0,
+      'The number of partitions before any were added; 0 if unknown. The controller sets it for cleanup.policy=snapshot, so that a table can ' +
+        'tell its earlier keys from stray records.',
+      { min: 0, since: 8 },
+    ),
+  ),
   'lograft.snapshot.keep': topicOnly(
     'lograft.snapshot.keep',
     int(1, 'How many snapshots of each partition are kept with cleanup.policy=snapshot.', { min: 1 }),
@@ -214,6 +223,15 @@ export const topicTable = {
       'With cleanup.policy=snapshot: the minimum time, in ms, for which the records that a snapshot covers and the snapshots that it replaces ' +
         'are kept. Meanwhile `lograft snapshot discard` can undo it.',
       { min: 0, since: 7 },
+    ),
+  ),
+  'lograft.snapshot.rollback.ms': topicOnly(
+    'lograft.snapshot.rollback.ms',
+    long(
+      604_800_000,
+      'With cleanup.policy=snapshot: for how long, in ms, an unused version keeps its snapshots and holds the log while another version of ' +
+        'the same name is in use. Meanwhile its code can be deployed again.',
+      { min: 60_000, since: 8 },
     ),
   ),
   'lograft.snapshot.pin.groups': topicOnly(

@@ -30,6 +30,7 @@ const writes: { readonly [api: string]: Write } = {
   CreateAcls: 'settings',
   DeleteRecords: 'other',
   DiscardSnapshot: 'other',
+  AlterSnapshots: 'other',
   AddPartitionsToTxn: 'other',
   TxnOffsetCommit: 'other',
   ShareGroupHeartbeat: 'other',

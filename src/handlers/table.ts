@@ -48,6 +48,7 @@ import { importRecordsHandler } from './records/import-records.ts'
 import { listOffsetsHandler } from './records/list-offsets.ts'
 import { offsetForLeaderEpochHandler } from './records/offset-for-leader-epoch.ts'
 import { produceHandler } from './records/produce.ts'
+import { alterSnapshotsHandler, describeSnapshotsHandler } from './records/snapshot-series.ts'
 import { discardHistoriesHandler } from './remote/discard-histories.ts'
 import { listRemoteTopicsHandler } from './remote/list-remote-topics.ts'
 import { restorePartitionsHandler } from './remote/restore-partitions.ts'
@@ -82,6 +83,8 @@ export const apiHandlers: readonly ApiHandler[] = [
   produceHandler,
   conditionalProduceHandler,
   discardSnapshotHandler,
+  describeSnapshotsHandler,
+  alterSnapshotsHandler,
   importRecordsHandler,
   fetchHandler,
   listOffsetsHandler,

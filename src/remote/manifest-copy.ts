@@ -61,6 +61,8 @@ export interface StoredCopy extends StoredObject, PartitionName, CopyVersion {
 }
 
 const format = 1
+/** A release that knows no series would restore the snapshots of all names as one, so it must refuse such a copy. */
+const seriesFormat = 2
 /** Far above the size of any manifest, whose entries and epochs are bounded. */
 const copyBytesMax = 16 * 1024 * 1024
 /** Far above any real value. Readers allocate memory by the first two, and a restore has to exceed the epochs. */
@@ -113,7 +115,18 @@ export function encodeCopy(copy: ManifestCopy): Buffer {
     epochs: copy.manifest.epochs.map(({ epoch, offset }) => ({ epoch, offset })),
     snapshots: copy.manifest.snapshots,
   }
-  const fields = { format, clusterId, topicId, index, topicName, partitions, configs, manifest, writer }
+  const written = manifest.snapshots?.some(({ series }) => series) ? seriesFormat : format
+  const fields = {
+    format: written,
+    clusterId,
+    topicId,
+    index,
+    topicName,
+    partitions,
+    configs,
+    manifest,
+    writer,
+  }
   return Buffer.from(`${JSON.stringify(fields)}\n`)
 }
 
@@ -128,7 +141,7 @@ export async function readCopy(store: Pick<ObjectStore, 'get'>, stored: StoredCo
     throw new StoreFaulted('damaged', `the object ${stored.key} is damaged: it fails its checksum`)
   try {
     const { format: written, ...copy } = JSON.parse(content.toString()) as ManifestCopy & { format: number }
-    if (written > format) throw new UpgradeRequired(`the object ${stored.key}`)
+    if (written > seriesFormat) throw new UpgradeRequired(`the object ${stored.key}`)
     if (isWellFormed(copy)) return copy
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof TypeError)) throw error
@@ -163,8 +176,10 @@ function isWriter({ history, id, atMs, expiries }: CopyWriter): boolean {
   )
 }
 
-function isSnapshot({ key, offset, sizeBytes, checksum, savedAtMs }: RemoteSnapshot): boolean {
+function isSnapshot({ key, offset, sizeBytes, checksum, savedAtMs, series = '' }: RemoteSnapshot): boolean {
   return (
+    typeof series === 'string' &&
+    series.length < 128 &&
     isKey(key) &&
     [offset, sizeBytes, savedAtMs].every((value) => isCount(value)) &&
     isCount(checksum, 0xffffffff)

@@ -200,8 +200,12 @@ export class RemoteTier {
   }
 
   /** See `Uploads.awaitSnapshot`. */
-  async awaitSnapshot(partition: TieredPartition, offset: number): Promise<number> {
-    return (await this.#uploads?.awaitSnapshot(partition, offset)) ?? 0
+  async awaitSnapshot(
+    partition: TieredPartition,
+    offset: number,
+    labels: readonly string[],
+  ): Promise<number> {
+    return (await this.#uploads?.awaitSnapshot(partition, offset, labels)) ?? 0
   }
 
   /** See `Uploads.queue`. */

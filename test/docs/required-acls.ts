@@ -14,6 +14,8 @@ export const requiredAcls: Readonly<Record<string, string>> = {
   AlterUserScramCredentials: 'Alter on the cluster',
   ApiVersions: 'nothing',
   DiscardSnapshot: 'Delete on the topic',
+  DescribeSnapshots: 'Read on the topic',
+  AlterSnapshots: 'Write on the topic; Delete to replace or retire',
   ConditionalProduce: 'Write on the topic',
   ConsumerGroupDescribe: 'Describe on each group and on all topics that are assigned in it',
   ConsumerGroupHeartbeat: 'Read on the group, Describe on each subscribed topic; a regular expression matches only topics with Describe',

@@ -5,9 +5,10 @@ import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { Clock } from '../../io/world.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
+import { catalogKey, readInventory } from './catalog-record.ts'
 import { keepOnly, type SnapshotCopying, yieldOrStop } from './keep-only.ts'
 import { SettledLog } from './settled-log.ts'
-import { committedRecords, type StoredSnapshot, storedSnapshots } from './stored-snapshots.ts'
+import { committedRecords, type StoredSnapshot } from './stored-snapshots.ts'
 
 export interface AbandonedUploadsOptions {
   readonly clock: Clock
@@ -30,6 +31,8 @@ interface Observation {
 const fullDiskTimeoutMs = 10_000
 /** Snapshots are not copied to free less than this share of their size. */
 const freedShareMin = 0.1
+/** Outdated catalogs count as abandoned too. They are left up to this size, because every removal writes another. */
+const catalogBytesMin = 256 * 1024
 /** The most active uploads whose ids are tracked in memory. With more, the removal is postponed. */
 const activeUploadsMax = 1000
 
@@ -65,13 +68,15 @@ export class AbandonedUploads {
   async #removeBelow(log: SettledLog, horizon: number): Promise<void> {
     const { onEvent } = this.#options
     const { partition } = log
-    const snapshots = await storedSnapshots(log)
+    const { indexed: snapshots, series, at: catalogAt } = await readInventory(log)
     // Postpone if a snapshot lies beyond the horizon: it would stay in place and hide the copies of older ones.
     if (snapshots.some(({ at }) => at >= horizon)) return
     log.checkLeads()
-    const bytes = bytesOutside(log, snapshots, horizon)
-    const copiedBytes = snapshots.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+    const copied = series.flatMap((one) => one.snapshots).filter(({ firstChunk }) => firstChunk < horizon)
+    const bytes = bytesOutside(log, copied, horizon)
+    const copiedBytes = copied.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     if (bytes === 0 || bytes < copiedBytes * freedShareMin) return
+    if (catalogAt !== Infinity && bytes < catalogBytesMin) return
     if (await this.#hasActiveUploadBelow(log, horizon)) return
     await keepOnly(this.#copying, log, snapshots, horizon)
     onEvent({
@@ -91,6 +96,7 @@ export class AbandonedUploads {
       if (active.add(String(key)).size > activeUploadsMax) return true
       await yieldOrStop(this.#copying)
     }
+    active.delete(catalogKey)
     if (active.size === 0) return false
     for await (const { key } of committedRecords(partition, log.start, horizon)) {
       if (active.has(String(key))) return true

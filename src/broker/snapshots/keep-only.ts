@@ -11,9 +11,11 @@
 import { Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
+import { encodeDescription } from '../../protocol/snapshot-format.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
+import { readCatalog, writeCatalog } from './catalog-record.ts'
 import type { SettledLog } from './settled-log.ts'
-import { appendSnapshot, checkedChunks, type StoredSnapshot } from './stored-snapshots.ts'
+import { appendChunks, checkedChunks, type StoredSnapshot } from './stored-snapshots.ts'
 
 export interface SnapshotCopying {
   readonly loopBudget: LoopBudget
@@ -22,7 +24,8 @@ export interface SnapshotCopying {
 }
 
 /**
- * Removes all records below `horizon`, except for these snapshots. No description may lie beyond it.
+ * Removes all records below `horizon`, except for these indexed snapshots, the catalog, and the snapshots that it lists.
+ * If an indexed snapshot is copied, no description may lie beyond the horizon.
  * @throws Refused, Faulted
  */
 export async function keepOnly(
@@ -31,12 +34,27 @@ export async function keepOnly(
   snapshots: readonly StoredSnapshot[],
   horizon = log.partition.highWatermark,
 ): Promise<void> {
-  const bytes = snapshots.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  const { catalog, at } = await readCatalog(log)
+  const listed = catalog.series
+    .flatMap((one) => one.snapshots)
+    .filter(({ firstChunk }) => firstChunk < horizon)
+  const bytes = [...snapshots, ...listed].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   if (bytes > context.space.allowance('snapshot'))
     throw new Refused('KAFKA_STORAGE_ERROR', `a copy of the snapshots needs ${bytes} bytes of disk space`)
-  for (const snapshot of snapshots) {
+  const copy = (snapshot: StoredSnapshot): Promise<StoredSnapshot> => {
     const chunks = checkedChunks(log.partition, snapshot, snapshot.at, context.loopBudget)
-    await appendSnapshot(log, snapshot, chunks, () => yieldOrStop(context))
+    return appendChunks(log, snapshot, chunks, () => yieldOrStop(context))
+  }
+  const copies = new Map<StoredSnapshot, StoredSnapshot>()
+  for (const snapshot of listed) copies.set(snapshot, await copy(snapshot))
+  for (const snapshot of snapshots)
+    await log.append(snapshot.uploadId, encodeDescription(await copy(snapshot)), snapshot.offset)
+  if (copies.size > 0 || at < horizon) {
+    const series = catalog.series.map((one) => ({
+      ...one,
+      snapshots: one.snapshots.map((old) => copies.get(old) ?? old),
+    }))
+    await writeCatalog(log, { ...catalog, series })
   }
   await log.trim(horizon)
 }

@@ -8,11 +8,12 @@ import type { BrokerEvent } from '../../base/event.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
-import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { recoveryGapOffsets, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { skipOffsets } from '../../replica/restore-manifest.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { askForSeries } from './saved-series.ts'
+import { newestOffsetOf } from './series.ts'
 
 export interface LostOffsetsOptions {
   readonly clock: Clock
@@ -64,14 +65,14 @@ export class LostOffsets {
   }
 
   async #compare(partition: Partition): Promise<void> {
-    const { clock, calls } = this.#options
+    const { clock } = this.#options
     const id = this.#separateCompanionOf(partition)
     const endMs = clock.monotonic() + waitMsMax
     while (id !== null && !partition.isClosed && clock.monotonic() < endMs) {
       try {
-        const { snapshots } = await calls.callLeader(id, peerCalls.savedSnapshots, id, callTimeoutMs)
+        const { series } = await askForSeries(this.#options, id, callTimeoutMs)
         await partition.replica.confirmLeadership()
-        return this.maybeSkip(partition, snapshots.at(-1)?.offset ?? 0)
+        return this.maybeSkip(partition, newestOffsetOf(series))
       } catch (error) {
         if (error instanceof UnsupportedCall) return
         if (!(error instanceof Refused)) throw error

@@ -56,10 +56,15 @@ export class SettledLog {
    * @throws Refused if this broker is not the leader, or if the record cannot be committed
    */
   async append(key: string, value: Buffer, timestamp: number): Promise<void> {
+    await this.whenCommitted(this.propose(key, value, timestamp))
+  }
+
+  /** Like `append`, without the wait. */
+  propose(key: string, value: Buffer, timestamp: number): Proposed {
     const builder = new BatchBuilder({ codec: 'none' })
     builder.append({ key: Buffer.from(key), value, timestamp })
     this.checkLeads()
-    await this.whenCommitted(this.partition.replica.propose(builder.build()))
+    return this.partition.replica.propose(builder.build())
   }
 
   /** Removes the records below `offset`. @throws Refused */

@@ -5,6 +5,7 @@ import * as batch from '../../records/batch.ts'
 import { BatchBuilder } from '../../records/records.ts'
 import type { AgreedClock } from '../clocks/agreed-clock.ts'
 import type { Partition } from '../partitions/partition.ts'
+import type { Series } from './series.ts'
 import type { AgedSnapshot } from './snapshot-log-start.ts'
 import type { StoredSnapshot, Upload } from './stored-snapshots.ts'
 
@@ -25,13 +26,13 @@ export class SnapshotAges {
     this.#options = options
   }
 
-  /** @param snapshots all snapshots of the partition, because the others are forgotten */
-  of(partition: Partition, snapshots: readonly StoredSnapshot[]): (StoredSnapshot & AgedSnapshot)[] {
+  /** @param all every series of the partition, because other snapshots are forgotten */
+  of(partition: Partition, all: readonly Series[]): Series<StoredSnapshot & AgedSnapshot>[] {
     const { earliestMs } = this.#options.agreedClock.rangeOf(partition.replica.membership.voters)
     const monotonicMs = this.#options.clock.monotonic()
     const [before, seen] = [this.#firstSeen.get(partition), new Map<string, number>()]
     this.#firstSeen.set(partition, seen)
-    return snapshots.map((snapshot) => {
+    const aged = (snapshot: StoredSnapshot) => {
       const key = `${snapshot.offset} ${snapshot.savedAtMs}`
       const seenMs = before?.get(key) ?? monotonicMs
       seen.set(key, seenMs)
@@ -39,13 +40,20 @@ export class SnapshotAges {
         ...snapshot,
         ageMs: Math.max(monotonicMs - seenMs, earliestMs - snapshot.savedAtMs - toleranceMs),
       }
-    })
+    }
+    return all.map((series) => ({ ...series, snapshots: series.snapshots.map(aged) }))
+  }
+
+  /** The time of a new snapshot: the application's, unless that is behind the brokers'. */
+  timeOf(partition: Partition, savedAtMs: number): number {
+    const { latestMs } = this.#options.agreedClock.rangeOf(partition.replica.membership.voters)
+    return savedAtMs >= latestMs - toleranceMs ? savedAtMs : Math.ceil(latestMs)
   }
 
   /** Returns the batch of a new description with the brokers' time; null unless the application's time is behind it. */
   restamped(partition: Partition, records: Buffer, { uploadId, ...description }: Upload): Buffer | null {
-    const { latestMs } = this.#options.agreedClock.rangeOf(partition.replica.membership.voters)
-    if (description.savedAtMs >= latestMs - toleranceMs) return null
+    const savedAtMs = this.timeOf(partition, description.savedAtMs)
+    if (savedAtMs === description.savedAtMs) return null
     const builder = new BatchBuilder({
       codec: 'none',
       producerId: batch.producerId(records, 0),
@@ -53,7 +61,7 @@ export class SnapshotAges {
       baseSequence: batch.baseSequence(records, 0),
       isTransactional: batch.isTransactional(records, 0),
     })
-    const value = encodeDescription({ ...description, savedAtMs: Math.ceil(latestMs) })
+    const value = encodeDescription({ ...description, savedAtMs })
     builder.append({ key: Buffer.from(uploadId), value, timestamp: description.offset })
     return builder.build()
   }

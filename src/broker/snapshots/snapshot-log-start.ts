@@ -60,3 +60,32 @@ export function thinnedSnapshots<S extends AgedSnapshot>(
   // The remaining ones have to be copied, so this rule keeps the copies fewer than the saves.
   return 2 * remaining.length <= kept.length ? remaining : null
 }
+
+/** What retention needs to know of a series (protocol/snapshot-series.ts). */
+export interface RetainedSeries<S extends AgedSnapshot = AgedSnapshot> {
+  readonly keepsHistory: boolean
+  readonly disputedFrom: number
+  readonly snapshots: readonly S[]
+}
+
+function undisputed<S extends AgedSnapshot>({ snapshots, disputedFrom }: RetainedSeries<S>): S[] {
+  return snapshots.filter(({ offset }) => disputedFrom < 0 || offset < disputedFrom)
+}
+
+/** Like `keptSnapshots`. A disputed snapshot replaces only other disputed ones. */
+export function keptOfSeries<S extends AgedSnapshot>(series: RetainedSeries<S>, policy: SnapshotPolicy): S[] {
+  const agreed = undisputed(series)
+  return [...keptSnapshots(agreed, policy), ...keptSnapshots(series.snapshots.slice(agreed.length), policy)]
+}
+
+/** The log starts where the slowest series needs it. @param pins as for `snapshotLogStart` */
+export function logStartOfSeries(
+  all: readonly RetainedSeries[],
+  policy: SnapshotPolicy,
+  pins: readonly number[],
+): number {
+  const needs = all.map((series) =>
+    series.keepsHistory ? 0 : snapshotLogStart(undisputed(series), policy, pins),
+  )
+  return needs.length === 0 ? 0 : Math.min(...needs)
+}

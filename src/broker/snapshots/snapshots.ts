@@ -11,19 +11,46 @@ import { Semaphore } from '../../io/waiting.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import { decodeDescription, isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
+import { type SeriesId, seriesLabel } from '../../protocol/snapshot-series.ts'
 import * as batch from '../../records/batch.ts'
 import { readRecords } from '../../records/records.ts'
 import type { PartitionId } from '../cluster/peer-calls.ts'
 import { sharedTopicSettings } from '../partitions/component-settings.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { AppendOptions, Partition } from '../partitions/partition.ts'
+import { diskFull } from '../storage/space-plan.ts'
 import { AbandonedUploads, type AbandonedUploadsOptions } from './abandoned-uploads.ts'
+import { ActiveUploads } from './active-uploads.ts'
+import { type Inventory, peekInventory, readCatalog, readInventory, writeCatalog } from './catalog-record.ts'
+import { maybeCompact } from './garbage.ts'
 import { keepOnly, type SnapshotCopying } from './keep-only.ts'
 import type { PeerOffsets, TrimFence } from './peer-offsets.ts'
+import {
+  findSeries,
+  indexedId,
+  isIndexed,
+  lapsedVersions,
+  newestOffsetOf,
+  newSeries,
+  type Series,
+  type SeriesCatalog,
+  type SeriesHold,
+  type Use,
+  type UseTerms,
+  withHold,
+  withSeries,
+} from './series.ts'
+import {
+  addToSeries,
+  dropDescriptions,
+  removeSeries,
+  replaceNewest,
+  settleInventory,
+} from './series-changes.ts'
 import { SettledLog } from './settled-log.ts'
 import { SnapshotAges, type SnapshotAgesOptions } from './snapshot-ages.ts'
-import { keptSnapshots, snapshotLogStart, thinnedSnapshots } from './snapshot-log-start.ts'
-import { checkedChunks, type StoredSnapshot, storedSnapshots, type Upload } from './stored-snapshots.ts'
+import { keptOfSeries, logStartOfSeries, thinnedSnapshots } from './snapshot-log-start.ts'
+import { checkedChunks, type Upload } from './stored-snapshots.ts'
 
 export interface SnapshotsOptions extends AbandonedUploadsOptions, SnapshotAgesOptions {
   readonly image: Readonly<ClusterState>
@@ -35,10 +62,20 @@ export interface SnapshotsOptions extends AbandonedUploadsOptions, SnapshotAgesO
 interface Trim {
   readonly epoch: number
   readonly settings: TopicSettings
-  readonly kept: readonly StoredSnapshot[]
+  readonly series: readonly Series[]
   readonly logStart: number
 }
 
+/** A client's request to publish an upload in a series. */
+export interface Save extends SeriesId {
+  readonly upload: Upload
+  /** The upload id of a snapshot that must still exist; empty for none. */
+  readonly predecessor: string
+  readonly replaces: boolean
+}
+
+/** Caps lograft.snapshot.keep for the series that the catalog lists, which has to fit into one record. */
+const listedKeptMax = 16
 const descriptionBytesMax = 65_536
 /** With prompt retention, an incomplete trim is repeated this often: nothing announces the commits of pinned groups. */
 const retrimMs = 2000
@@ -49,6 +86,7 @@ export function describesSnapshot(records: Buffer): boolean {
 }
 
 export class Snapshots extends BackgroundLoop {
+  readonly uploads: ActiveUploads
   readonly #options: SnapshotsOptions
   readonly #abandoned: AbandonedUploads
   readonly #ages: SnapshotAges
@@ -61,6 +99,7 @@ export class Snapshots extends BackgroundLoop {
   constructor(options: SnapshotsOptions) {
     super(options.clock)
     this.#options = options
+    this.uploads = new ActiveUploads(options.clock)
     this.#copying = { loopBudget: options.loopBudget, space: options.space, scope: this.scope }
     this.#abandoned = new AbandonedUploads(options, this.#copying)
     this.#ages = new SnapshotAges(options)
@@ -84,45 +123,150 @@ export class Snapshots extends BackgroundLoop {
    *   KAFKA_STORAGE_ERROR
    */
   publish(partition: Partition, records: Buffer, options: AppendOptions): Promise<number> {
-    return this.#change(partition, (log) => this.#publish(log, records, options))
+    return this.#change(partition, (log, inventory) => this.#publish(log, inventory, records, options))
   }
 
   /**
-   * Removes the newest snapshot, and the uploads in progress. It succeeds without a change if that snapshot is gone.
+   * Removes the newest snapshot of a series. It succeeds without a change if that snapshot is gone.
    * @throws Refused POLICY_VIOLATION if a newer snapshot exists, if the log cannot rebuild the state, or for a different
    *   cleanup.policy; KAFKA_STORAGE_ERROR without disk space for a copy of the other snapshots; NOT_ENOUGH_REPLICAS
    *   while a replica that may have deleted the records is offline
    */
   discard(partition: Partition, target: Pick<Upload, 'offset' | 'uploadId'>): Promise<void> {
-    return this.#change(partition, (log) => this.#discard(log, target))
+    return this.#change(partition, (log, inventory) => this.#discard(log, inventory, target))
+  }
+
+  /** It does not wait for the turn, which the check of a large snapshot holds for long. @throws Refused */
+  async describe(partition: Partition): Promise<Pick<SeriesCatalog, 'indexedVersion' | 'series'>> {
+    const { catalog, series } = await this.#asLeader(partition, peekInventory)
+    return { indexedVersion: catalog.indexedVersion, series }
+  }
+
+  /** Makes a series hold the log. Most calls change nothing, and need no turn. @throws Refused as `withHold` */
+  async hold(partition: Partition, hold: SeriesHold, use: Use): Promise<void> {
+    const { catalog } = await this.#asLeader(partition, readCatalog)
+    if (withHold(catalog, hold, this.#useTerms(partition, use)) === catalog) return
+    await this.#change(partition, (log, inventory) => this.#hold(log, inventory, hold, use))
+  }
+
+  /** Like `publish`, for any series. @throws Refused as `publish`, and POLICY_VIOLATION during a dispute */
+  save(partition: Partition, save: Save): Promise<void> {
+    return this.#change(partition, (log, inventory) => this.#save(log, inventory, save))
+  }
+
+  /** Removes one version of a name, or all with version -1. @throws Refused */
+  retire(partition: Partition, { name, version }: SeriesId): Promise<void> {
+    return this.#change(partition, async (log, { series }) => {
+      const retired = series.filter((one) => one.name === name && (version === -1 || one.version === version))
+      await this.#retire(log, retired, 'by a client')
+    })
   }
 
   /** Carries out a client's change of the snapshots, and then trims. */
-  async #change<T>(partition: Partition, act: (log: SettledLog) => Promise<T>): Promise<T> {
-    try {
-      return await this.inTurn(partition, async () => {
-        await partition.replica.confirmLeadership()
+  #change<T>(partition: Partition, act: (log: SettledLog, inventory: Inventory) => Promise<T>): Promise<T> {
+    return this.inTurn(partition, () =>
+      this.#asLeader(partition, async (log) => {
         this.#trims.set(partition, null)
-        const result = await act(await SettledLog.of(partition, this.#options.clock))
+        const result = await act(log, await settleInventory(this.#copying, log))
         await this.#maybeTrim(partition)
         return result
-      })
+      }),
+    )
+  }
+
+  async #asLeader<T>(partition: Partition, act: (log: SettledLog) => Promise<T>): Promise<T> {
+    try {
+      await partition.replica.confirmLeadership()
+      return await act(await SettledLog.of(partition, this.#options.clock))
     } catch (error) {
       throw error instanceof Faulted ? new Refused('KAFKA_STORAGE_ERROR', error.message) : error
     }
   }
 
-  async #discard(log: SettledLog, { offset, uploadId }: Pick<Upload, 'offset' | 'uploadId'>): Promise<void> {
+  #useTerms(partition: Partition, use: Use): UseTerms {
+    return {
+      use,
+      nowMs: this.#nowMs(partition),
+      rollbackMs: this.#snapshotted(partition).settings.snapshotRollbackMs,
+    }
+  }
+
+  #nowMs({ replica }: Partition): number {
+    return this.#options.agreedClock.rangeOf(replica.membership.voters).earliestMs
+  }
+
+  async #hold(
+    log: SettledLog,
+    { catalog, indexed, series }: Inventory,
+    hold: SeriesHold,
+    use: Use,
+  ): Promise<void> {
+    const terms = this.#useTerms(log.partition, use)
+    const before = findSeries(series, hold) ?? newSeries(hold)
+    // A dispute may arrive after its snapshots were discarded.
+    const disputedFrom = before.snapshots.some(({ offset }) => offset >= hold.disputedFrom)
+      ? hold.disputedFrom
+      : -1
+    // Snapshots that were saved without a hold need an entry, in which their unused time is counted.
+    const lacksEntry = indexed.length > 0 && !findSeries(catalog.series, indexedId(catalog))
+    const held = withHold(
+      lacksEntry ? withSeries(catalog, indexedId(catalog), {}) : catalog,
+      { ...hold, disputedFrom },
+      terms,
+    )
+    if (held === catalog) return
+    if (!this.#canWriteCatalog) throw diskFull('upload')
+    await writeCatalog(log, held)
+    if (disputedFrom >= 0 && before.disputedFrom < 0) {
+      const [partition, label] = [ownerNameOf(log.partition), seriesLabel(hold)]
+      const message = `instances disagree about the snapshots ${label} of ${partition} from offset ${disputedFrom} on, so its records are kept: give each service its own name, and discard those snapshots`
+      this.#options.onEvent({ level: 'warn', event: 'snapshot.disputed', message, partition, series: label })
+    }
+    // The time that this use has added does not count yet, so that a version which is running can renew its hold first.
+    if (use !== 'none')
+      await this.#retire(
+        log,
+        lapsedVersions(series, hold, terms.rollbackMs),
+        'after lograft.snapshot.rollback.ms',
+      )
+  }
+
+  get #canWriteCatalog(): boolean {
+    return this.#options.space.allowance('snapshot') > 0
+  }
+
+  async #retire(log: SettledLog, retired: readonly Series[], why: string): Promise<void> {
+    if (retired.length === 0) return
+    await removeSeries(this.#copying, log, retired)
+    const partition = ownerNameOf(log.partition)
+    for (const series of retired.map(seriesLabel)) {
+      const message = `the snapshots ${series} of ${partition} were retired ${why}, and no longer hold its records`
+      this.#options.onEvent({ level: 'info', event: 'snapshot.retired', message, partition, series })
+    }
+  }
+
+  async #discard(
+    log: SettledLog,
+    inventory: Inventory,
+    { offset, uploadId }: Pick<Upload, 'offset' | 'uploadId'>,
+  ): Promise<void> {
     const { index } = log.partition
     const { topic } = this.#snapshotted(log.partition)
-    const remaining = await storedSnapshots(log)
+    const indexed = findSeries(inventory.series, indexedId(inventory.catalog))
+    const series = inventory.series.find(({ snapshots }) =>
+      snapshots.some((one) => one.uploadId === uploadId && one.offset === offset),
+    )
+    // Among several series, a snapshot that is gone cannot be attributed to any.
+    const remaining = [
+      ...((series ?? (inventory.series.length === 1 ? indexed : undefined))?.snapshots ?? []),
+    ]
     const newest = remaining.pop()
     log.checkLeads()
     if (newest !== undefined && newest.offset > offset) {
       const advice = 'stop the applications that save snapshots, and discard that one first'
       throw new Refused('POLICY_VIOLATION', `a newer snapshot exists at offset ${newest.offset}: ${advice}`)
     }
-    if (newest?.offset !== offset || newest.uploadId !== uploadId) return
+    if (series === undefined || newest === undefined) return
     const { logStart, unreached } = await this.#options.offsets.fenceReplicas(
       { topicId: topic.id, index },
       offset,
@@ -136,15 +280,17 @@ export class Snapshots extends BackgroundLoop {
       )
     }
     const name = `${topic.name}-${index}`
-    // Any trim to the newest snapshot would first have removed one that begins before it.
-    if (unreached.length > 0 && !remaining.some(({ firstChunk }) => firstChunk < newest.firstChunk)) {
+    // Any trim to the newest snapshot would first have removed one that begins before it, unless another series hinders that.
+    const isUntrimmed =
+      inventory.series.length === 1 && remaining.some(({ firstChunk }) => firstChunk < newest.firstChunk)
+    if (unreached.length > 0 && !isUntrimmed) {
       throw new Refused(
         'NOT_ENOUGH_REPLICAS',
         `every replica of ${name} must confirm that it has the records, and broker ${unreached.join(' and ')} has not: ` +
           'start it or move the partition, and raise lograft.snapshot.undo.ms meanwhile',
       )
     }
-    await keepOnly(this.#copying, log, remaining)
+    await replaceNewest(this.#copying, log, series, null)
     this.#options.onEvent({
       level: 'info',
       event: 'snapshot.discarded',
@@ -154,10 +300,16 @@ export class Snapshots extends BackgroundLoop {
     })
   }
 
-  async #publish(log: SettledLog, records: Buffer, options: AppendOptions): Promise<number> {
+  async #publish(
+    log: SettledLog,
+    inventory: Inventory,
+    records: Buffer,
+    options: AppendOptions,
+  ): Promise<number> {
     const { partition } = log
     const upload = readDescription(records)
-    const stored = await storedSnapshots(log)
+    const stored = inventory.indexed
+    this.uploads.end(partition, upload.uploadId)
     // Detect a retry: the client sends the description again if the first response was lost.
     const same = stored.find(
       ({ uploadId, offset }) => uploadId === upload.uploadId && offset === upload.offset,
@@ -170,28 +322,90 @@ export class Snapshots extends BackgroundLoop {
         `topic '${topic.name}' was deleted and created again since the state was read`,
       )
     }
+    await this.#checkUpload(log, inventory, indexedId(inventory.catalog), upload)
+    const restamped = settings.snapshotUndoMs > 0 ? this.#ages.restamped(partition, records, upload) : null
+    const { verdict: _, ...unvalidated } = options
+    const appended = restamped ? partition.append(restamped, unvalidated) : partition.append(records, options)
+    await log.whenCommitted(appended)
+    // A client that knows no names shows only by its saves that it is running.
+    if (inventory.at !== Infinity)
+      await failureOf(
+        this.#hold(log, await readInventory(log), newSeries(indexedId(inventory.catalog)), 'begun'),
+      )
+    return appended.baseOffset
+  }
+
+  async #save(log: SettledLog, inventory: Inventory, save: Save): Promise<void> {
+    const { partition } = log
+    const { uploadId, offset, firstChunk, savedAtMs } = save.upload
+    const { topic } = this.#snapshotted(partition)
+    const series = findSeries(inventory.series, save)
+    const what = `the snapshots ${seriesLabel(save)}`
+    this.uploads.end(partition, uploadId)
+    if (series === undefined) throw new Refused('POLICY_VIOLATION', `${what} do not exist, or were retired`)
+    const has = (id: string): boolean => series.snapshots.some((one) => one.uploadId === id)
+    if (has(uploadId)) return
+    const snapshot = {
+      ...save.upload,
+      topicId: topic.id,
+      // The saves of other series may have trimmed up to the first chunk. The checksum reveals a trim beyond it.
+      firstChunk: Math.min(Math.max(firstChunk, log.start), partition.highWatermark),
+      savedAtMs: this.#ages.timeOf(partition, savedAtMs),
+    }
+    const at = partition.highWatermark
+    if (save.replaces) {
+      if (series.snapshots.at(-1)?.offset !== offset)
+        throw new Refused(
+          'POLICY_VIOLATION',
+          `only the newest of ${what} can be replaced, and none at offset ${offset} is`,
+        )
+      await this.#checkChunks(log, snapshot, at)
+      return await replaceNewest(this.#copying, log, series, { ...snapshot, at })
+    }
+    if (series.disputedFrom >= 0)
+      throw new Refused(
+        'POLICY_VIOLATION',
+        `instances disagree about ${what}: discard those from offset ${series.disputedFrom} on`,
+      )
+    if (save.predecessor !== '' && !has(save.predecessor))
+      throw new Refused(
+        'DUPLICATE_RESOURCE',
+        'the snapshot that this one continues was replaced or discarded',
+      )
+    await this.#checkUpload(log, inventory, series, snapshot)
+    await addToSeries(log, series, { ...snapshot, at: partition.highWatermark })
+  }
+
+  /** Checks that an upload is whole, and can be the next snapshot of its series. */
+  async #checkUpload(
+    log: SettledLog,
+    { catalog, series }: Inventory,
+    id: SeriesId,
+    upload: Upload,
+  ): Promise<void> {
+    const { partition } = log
+    const { topic } = this.#snapshotted(partition)
+    const last = findSeries(series, id)?.snapshots.at(-1)
     // Look for a description at this offset or later, which a lookup by time would find instead of the new one.
-    const hiding = await partition.offsetForTime(upload.offset)
-    if (hiding !== null && stored.length > 0) {
-      const newest = Math.max(hiding.timestamp, stored.at(-1)?.offset ?? 0)
+    const hiding = isIndexed(catalog, id) ? await partition.offsetForTime(upload.offset) : null
+    const newest = last === undefined ? -Infinity : Math.max(last.offset, hiding?.timestamp ?? 0)
+    if (newest >= upload.offset) {
       throw new Refused(
         'DUPLICATE_RESOURCE',
         `a snapshot at offset ${newest} exists, and one at ${upload.offset} is not newer`,
       )
     }
     await this.#checkOffset(topic, partition.index, upload.offset)
-    if (hiding !== null) await dropDescriptions(log, upload.offset)
+    if (hiding !== null) await dropDescriptions(this.#copying, log, upload.offset)
+    await this.#checkChunks(log, upload, partition.highWatermark)
+  }
+
+  async #checkChunks(log: SettledLog, upload: Upload, boundOffset: number): Promise<void> {
     checkUntrimmed(log, upload)
-    const { loopBudget } = this.#options
-    for await (const _ of checkedChunks(partition, upload, partition.highWatermark, loopBudget))
+    for await (const _ of checkedChunks(log.partition, upload, boundOffset, this.#options.loopBudget))
       log.checkLeads()
     checkUntrimmed(log, upload)
     log.checkLeads()
-    const restamped = settings.snapshotUndoMs > 0 ? this.#ages.restamped(partition, records, upload) : null
-    const { verdict: _, ...unvalidated } = options
-    const appended = restamped ? partition.append(restamped, unvalidated) : partition.append(records, options)
-    await log.whenCommitted(appended)
-    return appended.baseOffset
   }
 
   /** Checks that no record from `offset` on is deleted, and that no transaction below it is open. */
@@ -257,7 +471,7 @@ export class Snapshots extends BackgroundLoop {
   #isTrimmed(partition: Partition, settings: TopicSettings): boolean {
     const last = this.#trims.get(partition)
     if (last?.epoch !== partition.replica.epoch || last.settings !== settings) return false
-    return snapshotLogStart(this.#ages.of(partition, last.kept), settings, []) <= last.logStart
+    return logStartOfSeries(this.#ages.of(partition, last.series), settings, []) <= last.logStart
   }
 
   /** Runs `act` when no other change of the partition's snapshots is in progress. */
@@ -299,19 +513,57 @@ export class Snapshots extends BackgroundLoop {
     const { epoch } = replica
     this.#trims.set(partition, null)
     const log = await SettledLog.of(partition, this.#options.clock)
-    const kept = keptSnapshots(this.#ages.of(partition, await storedSnapshots(log)), settings)
+    const inventory = await settleInventory(this.#copying, log)
+    const series = this.#kept(partition, inventory, settings)
+    const kept = series.flatMap(({ snapshots }) => snapshots)
     // Replaced snapshots are trimmed before the records, because a discard assumes that a stored snapshot still has its tail.
-    if (kept.length > 0) await log.trim(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
+    await this.#trimSnapshots(log, inventory, series)
     let logStart = 0
     // A log that was trimmed may have had its only snapshot discarded, of which the object store has to learn.
     if (kept.length > 0 || log.start > 0) {
       const id = { topicId: topic.id, index }
-      const start = snapshotLogStart(kept, settings, await this.#pins(topic, index, settings, onEvent))
-      const fence = await this.#fence(log, id, kept.at(-1)?.offset ?? 0)
+      const start = logStartOfSeries(series, settings, await this.#pins(topic, index, settings, onEvent))
+      const fence = await this.#fence(log, id, newestOffsetOf(series))
       log.checkLeads()
       logStart = await this.#options.offsets.advanceLogStart(id, start, fence)
     }
-    this.#trims.set(partition, { epoch, settings, kept, logStart })
+    this.#trims.set(partition, { epoch, settings, series, logStart })
+  }
+
+  /** Each series with the snapshots that it keeps. The indexed one is thinned out later, because that needs a copy. */
+  #kept(partition: Partition, { catalog, series }: Inventory, settings: TopicSettings) {
+    const { snapshotsKept, snapshotUndoMs } = settings
+    const listing = { snapshotsKept: Math.min(snapshotsKept, listedKeptMax), snapshotUndoMs }
+    return this.#ages.of(partition, series).map((one) => {
+      if (isIndexed(catalog, one)) return { ...one, snapshots: keptOfSeries(one, settings) }
+      const kept = keptOfSeries(one, listing)
+      return { ...one, snapshots: thinnedSnapshots(kept, listing) ?? kept }
+    })
+  }
+
+  /** Drops the replaced snapshots from the catalog, and trims all before the first one that is kept. */
+  async #trimSnapshots(
+    log: SettledLog,
+    { catalog, at }: Inventory,
+    series: readonly Series[],
+  ): Promise<void> {
+    const kept = series.flatMap(({ snapshots }) => snapshots)
+    if (kept.length === 0 && catalog.garbageEnd <= log.start) return
+    const firstKept = Math.min(...kept.map(({ firstChunk }) => firstChunk))
+    const horizon = Math.min(firstKept, this.#trimLimit(log.partition, series))
+    // A trim needs no disk space, and the catalog ignores the snapshots that it has removed.
+    if (!this.#canWriteCatalog) return await log.trim(Math.min(horizon, at))
+    const listed = catalog.series.map((one) =>
+      isIndexed(catalog, one) ? one : (findSeries(series, one) ?? one),
+    )
+    const hasDropped = listed.some((one, i) => one.snapshots.length !== catalog.series[i]?.snapshots.length)
+    if (hasDropped || at < horizon) await writeCatalog(log, { ...catalog, series: listed })
+    await log.trim(horizon)
+  }
+
+  /** Within one series, an upload that a later one has overtaken is superfluous, so it need not be spared. */
+  #trimLimit(partition: Partition, series: readonly Series[]): number {
+    return series.length > 1 ? this.uploads.startIn(partition) : partition.highWatermark
   }
 
   async #fence(log: SettledLog, id: PartitionId, newestSnapshot: number): Promise<TrimFence | null> {
@@ -322,14 +574,20 @@ export class Snapshots extends BackgroundLoop {
     return fence
   }
 
-  /** Bounds the number of snapshots that the undo period keeps. */
+  /** Bounds the number of snapshots that the undo period keeps, and the garbage between those of several series. */
   async #thin(partition: Partition): Promise<void> {
     const { settings } = this.#snapshotted(partition)
-    if (settings.snapshotUndoMs === 0) return
     const log = await SettledLog.of(partition, this.#options.clock)
-    const kept = keptSnapshots(this.#ages.of(partition, await storedSnapshots(log)), settings)
+    if (settings.snapshotUndoMs === 0 && (await readCatalog(log)).at === Infinity) return
+    const inventory = await settleInventory(this.#copying, log)
+    const series = this.#kept(partition, inventory, settings)
+    const indexed = findSeries(series, indexedId(inventory.catalog))
+    const kept = indexed?.snapshots ?? []
     const remaining = thinnedSnapshots(kept, settings)
-    if (remaining !== null) await keepOnly(this.#copying, log, remaining)
+    if (remaining !== null && series.length === 1) return await keepOnly(this.#copying, log, remaining)
+    if (inventory.at === Infinity) return
+    const [limit, nowMs] = [this.uploads.startIn(partition), this.#nowMs(partition)]
+    await maybeCompact(this.#copying, log, { inventory, keptIndexed: remaining ?? kept, limit, nowMs })
   }
 
   /** The committed offsets of the groups in `lograft.snapshot.pin.groups`; -1 for none. */
@@ -396,13 +654,9 @@ async function failureOf(work: Promise<void>): Promise<string | null> {
   }
 }
 
-/** Trims away all descriptions of snapshots at `offset` or later. Only for a log without a complete snapshot. */
-async function dropDescriptions(log: SettledLog, offset: number): Promise<void> {
-  for (;;) {
-    const place = await log.partition.offsetForTime(offset)
-    if (place === null) return
-    await log.trim(place.offset + 1)
-  }
+/** The name of the application's partition. */
+function ownerNameOf({ topic, index }: Partition): string {
+  return `${topicOfSnapshots(topic.name)}-${index}`
 }
 
 /** @throws Refused INVALID_RECORD */

@@ -3,12 +3,7 @@ import { releaseAll } from '../../base/buffer-pool.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import {
-  chunkBytesMax,
-  decodeDescription,
-  encodeDescription,
-  type SnapshotDescription,
-} from '../../protocol/snapshot-format.ts'
+import { chunkBytesMax, decodeDescription, type SnapshotDescription } from '../../protocol/snapshot-format.ts'
 import type { RecordView } from '../../records/record.ts'
 import { readRecords } from '../../records/records.ts'
 import { batchPositions } from '../../records/scan.ts'
@@ -21,16 +16,16 @@ export interface Upload extends SnapshotDescription {
 }
 
 export interface StoredSnapshot extends Upload {
-  /** The offset of the description. */
+  /** The offset of the description. Without one, an offset above all chunks. */
   readonly at: number
 }
 
 /** The smallest limit, so that each read returns one batch, which is one chunk. */
 const readBytes = 1
 /** A generous limit: chunks and descriptions are far smaller, and usually not compressed. */
-const recordLimits = { maxExpandedBytes: 16 * 1024 * 1024 }
+export const recordLimits = { maxExpandedBytes: 16 * 1024 * 1024 }
 
-/** All snapshots that are committed and whole, the oldest first. @throws Faulted */
+/** The indexed snapshots that are committed and whole, the oldest first. @throws Faulted */
 export async function storedSnapshots(log: SettledLog): Promise<StoredSnapshot[]> {
   const found: StoredSnapshot[] = []
   for (let from = 0; ; ) {
@@ -110,15 +105,15 @@ export async function* committedRecords(
 }
 
 /**
- * Appends a snapshot that needs no validation. If `content` throws, what was appended is an abandoned upload.
+ * Appends the chunks of a snapshot that needs no validation. Until it is published, they are an abandoned upload.
  * @param beforeChunk may throw to stop it
  */
-export async function appendSnapshot(
+export async function appendChunks(
   log: SettledLog,
   { uploadId, ...description }: Omit<Upload, 'firstChunk'>,
   content: AsyncIterable<Buffer>,
   beforeChunk: () => void | Promise<void>,
-): Promise<void> {
+): Promise<StoredSnapshot> {
   const firstChunk = log.partition.replica.log.end
   for await (const piece of content) {
     for (let from = 0; from < piece.length; from += chunkBytesMax) {
@@ -126,5 +121,5 @@ export async function appendSnapshot(
       await log.append(uploadId, piece.subarray(from, from + chunkBytesMax), -1)
     }
   }
-  await log.append(uploadId, encodeDescription({ ...description, firstChunk }), description.offset)
+  return { ...description, uploadId, firstChunk, at: log.partition.replica.log.end }
 }

@@ -8,21 +8,38 @@ import type { BrokerEvent } from '../../base/event.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import type { Clock } from '../../io/world.ts'
-import { type Manifest, type RemoteSnapshot, snapshotsMax, uploadedEnd } from '../../log/state/manifest.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
+import {
+  catalogLabel,
+  type Manifest,
+  type RemoteSnapshot,
+  snapshotsMax,
+  uploadedEnd,
+} from '../../log/state/manifest.ts'
+import { checkEnabled, isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { chunkBytesMax, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
+import { parseSeriesLabel, type SeriesId } from '../../protocol/snapshot-series.ts'
 import type { RemoteTier } from '../../remote/remote-tier.ts'
-import type { SavedSnapshot, SavedSnapshots, TieredPartition } from '../../remote/upload/tiered-partition.ts'
+import type {
+  SavedSnapshot,
+  SavedSnapshots,
+  SnapshotsToUpload,
+  TieredPartition,
+} from '../../remote/upload/tiered-partition.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { diskFull } from '../storage/space-plan.ts'
+import { decodeCatalog, peekInventory, readInventory, writeCatalog } from './catalog-record.ts'
+import { catalogUpload, remoteLabel, restorable } from './remote-series.ts'
+import { askForSeries } from './saved-series.ts'
+import { emptyCatalog, findSeries, indexedId, newestOffsetOf } from './series.ts'
+import { addToSeries } from './series-changes.ts'
 import { SettledLog } from './settled-log.ts'
-import { appendSnapshot, checkedChunks, storedSnapshots } from './stored-snapshots.ts'
+import { appendChunks, checkedChunks } from './stored-snapshots.ts'
 
 export interface TieredSnapshotsOptions {
   readonly clock: Clock
@@ -47,13 +64,28 @@ export class TieredSnapshots implements SavedSnapshots {
     const { calls } = options
     calls.serve(peerCalls.savedSnapshots, (id) =>
       this.#asLeader(id, async (log) => {
-        const logStart = log.partition.start
-        const snapshots = (await storedSnapshots(log)).slice(-snapshotsMax)
-        // The caller takes a missing snapshot for a discarded one, and a search may miss those that are being moved.
-        if (log.start !== logStart)
-          throw new Refused('OFFSET_NOT_AVAILABLE', 'the snapshots are being trimmed')
-        return { snapshots, logStart }
+        const { indexed, at } = await peekInventory(log)
+        // The caller would let the log start pass the snapshots of other series before they are uploaded.
+        if (at !== Infinity)
+          throw new Refused('OFFSET_NOT_AVAILABLE', 'the caller has not seen the feature level yet')
+        return { snapshots: indexed.slice(-snapshotsMax), logStart: log.start }
       }),
+    )
+    calls.serve(peerCalls.savedSeries, (id) =>
+      this.#asLeader(id, async (log) => {
+        const { series, catalog, at } = await peekInventory(log)
+        return {
+          series,
+          indexedVersion: catalog.indexedVersion,
+          hasCatalog: at !== Infinity,
+          logStart: log.start,
+        }
+      }),
+    )
+    calls.serve(peerCalls.restoreSeries, ({ snapshots, logStart, logEnd, ...id }) =>
+      this.#asLeader(id, async (log) => ({
+        offset: await this.#restoreHere(log, snapshots, logStart, logEnd),
+      })),
     )
     calls.serve(peerCalls.snapshotRecords, ({ offset, boundOffset, ...id }) =>
       this.#asLeader(id, async ({ partition }) => {
@@ -77,7 +109,7 @@ export class TieredSnapshots implements SavedSnapshots {
     return isTiered && isEnabled(this.#options.image, 'tieredSnapshots')
   }
 
-  async of(partition: TieredPartition): Promise<SavedSnapshot[] | null> {
+  async of(partition: TieredPartition): Promise<SnapshotsToUpload> {
     const { calls, loopBudget } = this.#options
     const id = this.#companionOf(partition)
     const read: Partition['read'] = async (offset, { boundOffset }) => {
@@ -88,21 +120,28 @@ export class TieredSnapshots implements SavedSnapshots {
       })
       return { batches: [Buffer.from(records)], bytes: records.length, nextOffset }
     }
-    const { snapshots, logStart } = await calls.callLeader(id, peerCalls.savedSnapshots, id)
-    if (snapshots.length === 0 && logStart === 0) return null
-    return snapshots.map((stored) => {
-      const { offset, sizeBytes, checksum, savedAtMs, at } = stored
-      return {
-        offset,
-        sizeBytes,
-        checksum,
-        savedAtMs,
-        content: () => checkedChunks({ read }, stored, at, loopBudget),
-      }
-    })
+    const saved = await askForSeries(this.#options, id)
+    const { snapshotsKept, snapshotUndoMs } = partition.settings
+    const count = snapshotUndoMs > 0 ? snapshotsMax : Math.min(snapshotsKept, snapshotsMax)
+    const bySeries = new Map<string, SavedSnapshot[]>(
+      saved.hasCatalog ? [[catalogLabel, [catalogUpload(saved)]]] : [],
+    )
+    for (const one of saved.series) {
+      const series = remoteLabel(one)
+      const uploads = one.snapshots.slice(one.disputedFrom < 0 ? -count : -snapshotsMax).map((stored) => {
+        const { offset, sizeBytes, checksum, savedAtMs, at } = stored
+        const content = () => checkedChunks({ read }, stored, at, loopBudget)
+        return { offset, sizeBytes, checksum, savedAtMs, ...(series !== '' && { series }), content }
+      })
+      bySeries.set(series, uploads)
+    }
+    return {
+      bySeries,
+      hasEverSaved: saved.logStart > 0 || saved.series.some(({ snapshots }) => snapshots.length > 0),
+    }
   }
 
-  /** Limits a new log start to the newest snapshot that would survive the loss of all disks. */
+  /** Limits a new log start so that every series would survive the loss of all disks. */
   async limitLogStart(partition: Partition, offset: number): Promise<number> {
     if (partition.isBeingRestored) return 0
     if (!this.areUploaded(partition)) return offset
@@ -111,13 +150,21 @@ export class TieredSnapshots implements SavedSnapshots {
       this.#options.remoteTier?.maintain(partition)
       return offset
     }
-    return Math.min(offset, (await this.#options.remoteTier?.awaitSnapshot(partition, offset)) ?? 0)
+    const { series } = await askForSeries(this.#options, this.#companionOf(partition))
+    const labels = series.length === 0 ? [''] : series.map(remoteLabel)
+    return Math.min(offset, (await this.#options.remoteTier?.awaitSnapshot(partition, offset, labels)) ?? 0)
   }
 
   async restore(partition: TieredPartition, manifest: Manifest): Promise<number> {
     if (!this.mayExist(partition)) return 0
     const id = this.#companionOf(partition)
     const { snapshots: all = [], start: logStart } = manifest
+    if (all.some(({ series }) => series)) {
+      checkEnabled(this.#options.image, 'snapshotNames', 'restoring snapshots with names')
+      const labelled = all.map((one) => ({ series: '', ...one }))
+      const request = { ...id, snapshots: labelled, logStart, logEnd: uploadedEnd(manifest) }
+      return (await this.#options.calls.callLeader(id, peerCalls.restoreSeries, request)).offset
+    }
     // If records before the newest snapshot were never uploaded, no older one can be continued.
     const snapshots = all.some(({ offset }) => offset > uploadedEnd(manifest)) ? all.slice(-1) : all
     try {
@@ -156,8 +203,9 @@ export class TieredSnapshots implements SavedSnapshots {
 
   async #restoreHere(
     log: SettledLog,
-    snapshots: readonly RemoteSnapshot[],
+    entries: readonly RemoteSnapshot[],
     logStart: number,
+    logEnd = Infinity,
   ): Promise<number> {
     const { partition } = log
     if (this.#restoring.has(partition))
@@ -165,38 +213,68 @@ export class TieredSnapshots implements SavedSnapshots {
     this.#restoring.add(partition)
     const restore = async (): Promise<number> => {
       await partition.replica.confirmLeadership()
-      let newest = (await storedSnapshots(log)).at(-1)?.offset ?? -1
-      for (const snapshot of snapshots)
-        if (snapshot.offset > newest && (await this.#download(log, snapshot))) newest = snapshot.offset
-      const isLost = newest < 0 && (logStart > 0 || snapshots.length > 0)
+      const catalog = entries.find(({ series }) => series === catalogLabel)
+      const snapshots = entries.filter((one) => one !== catalog)
+      if (catalog !== undefined) await this.#download(log, catalog, (content) => restoreHolds(log, content))
+      const present = (await readInventory(log)).series
+      for (const snapshot of restorable(present, snapshots, { logStart, logEnd })) {
+        const id = { ...indexedId(emptyCatalog), ...parseSeriesLabel(snapshot.series ?? '') }
+        if (snapshot.offset > (findSeries(present, id)?.snapshots.at(-1)?.offset ?? -1))
+          await this.#download(log, snapshot, (content) => this.#append(log, id, snapshot, content))
+      }
+      const { series } = await readInventory(log)
+      const isLost =
+        series.every((one) => one.snapshots.length === 0) && (logStart > 0 || snapshots.length > 0)
       if (isLost && log.start === 0) await this.#markLost(log, logStart)
-      return Math.max(newest, 0)
+      return newestOffsetOf(series)
     }
     return await this.#options.inTurn(partition, restore).finally(() => this.#restoring.delete(partition))
   }
 
-  /** Returns false if the snapshot is missing or damaged, which must not keep the records from being restored. */
-  async #download(log: SettledLog, snapshot: RemoteSnapshot): Promise<boolean> {
-    const { remoteTier, space } = this.#options
+  async #append(
+    log: SettledLog,
+    id: SeriesId,
+    snapshot: RemoteSnapshot,
+    content: AsyncIterable<Buffer>,
+  ): Promise<void> {
+    const { key: uploadId, offset, sizeBytes, checksum, savedAtMs } = snapshot
+    const stored = await appendChunks(
+      log,
+      { uploadId, offset, sizeBytes, checksum, savedAtMs },
+      content,
+      () => {
+        if (this.#options.space.allowance('records') === 0) throw diskFull('records')
+      },
+    )
+    await addToSeries(log, id, stored)
+  }
+
+  /** Only reports a snapshot that is missing or damaged, which must not keep the records from being restored. */
+  async #download(
+    log: SettledLog,
+    snapshot: RemoteSnapshot,
+    store: (content: AsyncIterable<Buffer>) => Promise<void>,
+  ): Promise<void> {
+    const { remoteTier } = this.#options
     if (remoteTier === null) throw new Refused('INVALID_CONFIG', 'a broker has no object store')
-    const { key: uploadId, ...description } = snapshot
     try {
-      await appendSnapshot(log, { ...description, uploadId }, remoteTier.downloadSnapshot(snapshot), () => {
-        if (space.allowance('records') === 0) throw diskFull('records')
-      })
-      return true
+      await store(remoteTier.downloadSnapshot(snapshot))
     } catch (error) {
       if (!(error instanceof StoreFaulted && (error.failure === 'missing' || error.failure === 'damaged')))
         throw error
-      this.#reportMissing(log, `the one at offset ${snapshot.offset} is lost (${error.description})`)
-      return false
+      const what =
+        snapshot.series === catalogLabel ? 'the list of names' : `the one at offset ${snapshot.offset}`
+      this.#reportMissing(log, `${what} is lost (${error.description})`)
     }
   }
 
   /** Clients take a log start above 0 without a snapshot as a loss, and refuse to build a state from the rest. */
   async #markLost(log: SettledLog, logStart: number): Promise<void> {
     await log.append('lost', Buffer.alloc(0), -1)
+    const { catalog, at } = await readInventory(log)
+    if (at === 0) await writeCatalog(log, catalog)
     await log.trim(1)
+    if (logStart === 0 && at !== Infinity) return
     this.#reportMissing(
       log,
       `none replaces the records below offset ${logStart}, and snapshot consumers get an error if any is gone`,
@@ -207,4 +285,16 @@ export class TieredSnapshots implements SavedSnapshots {
     const message = `${name} was restored without a snapshot: in the object store, ${detail}. Save one from a copy with \`lograft snapshot save\`, or restore a backup`
     this.#options.onEvent({ level: 'warn', event: 'snapshot.restore.missing', message, partition: name })
   }
+}
+
+/** Adds the series of an uploaded catalog that the partition lacks. They hold the log until their snapshots follow. */
+async function restoreHolds(log: SettledLog, content: AsyncIterable<Buffer>): Promise<void> {
+  const parts: Buffer[] = []
+  for await (const part of content) parts.push(part)
+  const uploaded = decodeCatalog(Buffer.concat(parts))
+  if (uploaded === null) throw new StoreFaulted('damaged', 'it cannot be decoded')
+  const { catalog, series } = await readInventory(log)
+  const missing = uploaded.series.filter((one) => !findSeries(catalog.series, one))
+  const { indexedVersion } = series.length === 0 ? uploaded : catalog
+  await writeCatalog(log, { ...catalog, indexedVersion, series: [...missing, ...catalog.series] })
 }

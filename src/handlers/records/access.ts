@@ -2,10 +2,12 @@
 
 import { errorCode } from '../../base/error-codes.ts'
 import { onCluster, onTopic, onTransactionalId } from '../../protocol/acl.ts'
+import { AlterSnapshots, snapshotActions } from '../../protocol/apis/alter-snapshots.ts'
 import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import { DeleteRecords } from '../../protocol/apis/delete-records.ts'
 import { DescribeProducers } from '../../protocol/apis/describe-producers.ts'
 import { DescribeRetention } from '../../protocol/apis/describe-retention.ts'
+import { DescribeSnapshots } from '../../protocol/apis/describe-snapshots.ts'
 import { DiscardSnapshot } from '../../protocol/apis/discard-snapshot.ts'
 import { Fetch } from '../../protocol/apis/fetch.ts'
 import { ImportRecords } from '../../protocol/apis/import-records.ts'
@@ -66,6 +68,19 @@ export const conditionalProduceAccess = accessTo(ConditionalProduce).whole(
 
 export const discardSnapshotAccess = accessTo(DiscardSnapshot).whole(
   ({ topicId }, context) => onRequestedTopic('Delete', { name: '', topicId }, context, 0),
+  (error) => error,
+)
+
+export const describeSnapshotsAccess = accessTo(DescribeSnapshots).whole(
+  ({ topicId }, context) => onRequestedTopic('Read', { name: '', topicId }, context, 0),
+  (error) => ({ ...error, indexedVersion: -1, series: [] }),
+)
+
+export const alterSnapshotsAccess = accessTo(AlterSnapshots).whole(
+  ({ topicId, action }, context) => {
+    const removes = action === snapshotActions.replace || action === snapshotActions.retire
+    return onRequestedTopic(removes ? 'Delete' : 'Write', { name: '', topicId }, context, 0)
+  },
   (error) => error,
 )
 

@@ -2,7 +2,7 @@
  * All that stands between a validated batch and its partition's log: transactions, schemas, snapshots, back-pressure and
  * conditional appends. Most batches need none of it, and are appended in the turn in which they arrive.
  */
-import { Refused } from '../../base/errors.ts'
+import type { Refused } from '../../base/errors.ts'
 import { isBrokerPrincipal } from '../../base/request-origin.ts'
 import type { AppendResult, Partition } from '../../broker/partitions/partition.ts'
 import type { TransactionVerification } from '../../broker/partitions/transactions.ts'
@@ -11,6 +11,7 @@ import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import type { ValidBatch, Verdict } from '../../records/produce-rules.ts'
 import type { RequestContext } from '../handler.ts'
 import { joinTransaction } from '../transactions/join-transaction.ts'
+import type { AppendCondition } from './append-condition.ts'
 
 /** What the batches of one request share. */
 export interface ProduceTerms {
@@ -18,8 +19,7 @@ export interface ProduceTerms {
   readonly acks: number
   readonly timeoutMs: number
   readonly transactionalId: string | null
-  /** The log end offset that the partition must have for the append (conditional-produce.ts). */
-  readonly expectedEnd: number | undefined
+  readonly condition: AppendCondition | undefined
 }
 
 /** What a waiting batch has to do next. It must act in the same task, before the partition can change. */
@@ -115,15 +115,12 @@ export class BatchAdmission {
    */
   append(records: Buffer, overtaking: Refused | null): AppendResult {
     const { partition, verdict } = this
-    const { context, acks, expectedEnd } = this.#terms
-    const { end } = partition.replica.log
+    const { context, acks, condition } = this.#terms
     // On a broker that does not lead the partition, the append fails with a more precise error.
-    if (expectedEnd !== undefined && expectedEnd !== end && partition.refusal(-1) === null)
-      throw new Refused(
-        'OFFSET_OUT_OF_RANGE',
-        `${partition.name} ends at offset ${end}, not at ${expectedEnd}`,
-      )
-    return partition.append(records, {
+    if (condition !== undefined && partition.refusal(-1) === null) condition.check(partition)
+    if (partition.holdsSnapshots && !('code' in verdict))
+      context.broker.snapshots.uploads.admit(partition, verdict.records)
+    const appended = partition.append(records, {
       version: context.version,
       nowMs: context.arrivedMs,
       isForAll: acks === -1,
@@ -132,6 +129,8 @@ export class BatchAdmission {
       overtaking,
       verdict,
     })
+    condition?.noteAppended(partition, appended)
+    return appended
   }
 
   /** Decided again after every wait, during which the leader or the transaction may have changed. */

@@ -1,6 +1,8 @@
 /** DiscardSnapshot: undoes the newest snapshot of a partition. */
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
+import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
+import type { Partition } from '../../broker/partitions/partition.ts'
 import { checkEnabled } from '../../machines/cluster/features.ts'
 import { DiscardSnapshot } from '../../protocol/apis/discard-snapshot.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
@@ -19,10 +21,15 @@ export const discardSnapshotHandler = handler(DiscardSnapshot, discardSnapshotAc
 
 async function discard(request: RequestOf<typeof DiscardSnapshot>, broker: Broker) {
   checkEnabled(broker.image, 'snapshotUndo', 'discarding a snapshot')
+  await broker.snapshots.discard(findCompanion(broker, request), request)
+  return noError
+}
+
+/** Finds the partition that holds the snapshots of an application's partition. @throws Refused */
+export function findCompanion(broker: Broker, request: PartitionId): Partition {
   const topic = broker.image.topics.byId(request.topicId)
   if (topic === undefined) throw new Refused('UNKNOWN_TOPIC_ID')
   const partition = findPartition(broker, snapshotsTopicOf(topic.name), request.index)
   if (typeof partition === 'string') throw new Refused(partition)
-  await broker.snapshots.discard(partition, request)
-  return noError
+  return partition
 }

@@ -36,7 +36,7 @@ export const produceHandler = handler(Produce, produceAccess, produce, {
 function produce(request: Request, context: RequestContext) {
   const { acks, timeoutMs, transactionalId } = request
   const { broker, version } = context
-  const terms = { context, acks, timeoutMs, transactionalId, expectedEnd: undefined }
+  const terms = { context, acks, timeoutMs, transactionalId, condition: undefined }
   const areAcksValid = acks === 0 || acks === 1 || acks === -1
   const batches: ProducedBatch[] = []
   for (const requested of request.topicData) {

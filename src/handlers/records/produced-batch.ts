@@ -80,9 +80,9 @@ export class ProducedBatch implements OrderedBatch {
 
   /** With acks=0 there is no retry, and conditional appends are ordered by their conditions. */
   get #retryOrder(): RetryOrder | null {
-    const { context, acks, expectedEnd } = this.#terms
+    const { context, acks, condition } = this.#terms
     if (this.sequence !== null) return context.broker.refusedSequences
-    return acks === 0 || expectedEnd !== undefined ? null : context.produceOrder
+    return acks === 0 || condition !== undefined ? null : context.produceOrder
   }
 
   /**

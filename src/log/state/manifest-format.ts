@@ -3,7 +3,8 @@
  * format is used both on disk and between brokers.
  *
  *     state    int64 revision, manifest
- *     manifest int64 start, int64 local start, int32 owned epoch, ranges, epochs, and snapshots if there are any
+ *     manifest int64 start, int64 local start, int32 owned epoch, ranges, epochs, snapshots if there are any,
+ *              and a list of strings with the series of each snapshot if any has one
  *     change   int64 revision, int8 type, then for `uploaded` a range and epochs, for `indexed` ranges, for
  *              `localStart` an int64, and for `replaced` a manifest
  *     range    int8 depth (0: records), string key, int64 base offset, end offset, bytes and size of the object,
@@ -86,6 +87,8 @@ function writeManifest(writer: Writer, manifest: Omit<ManifestState, 'revision'>
   writeList(writer, manifest.entries, writeRange)
   writeList(writer, manifest.epochs, writeEpoch)
   if (manifest.snapshots?.length) writeList(writer, manifest.snapshots, writeSnapshot)
+  if (manifest.snapshots?.some(({ series }) => series))
+    writeList(writer, manifest.snapshots, (_, { series = '' }) => writer.string(series))
 }
 
 function readManifest(reader: Reader): Omit<ManifestState, 'revision'> {
@@ -95,7 +98,7 @@ function readManifest(reader: Reader): Omit<ManifestState, 'revision'> {
     ownedEpoch: reader.int32('owned epoch'),
     entries: readList(reader, readRange),
     epochs: readList(reader, readEpoch),
-    ...(reader.remaining > 0 && { snapshots: readList(reader, readSnapshot) }),
+    ...(reader.remaining > 0 && { snapshots: readSnapshots(reader) }),
   }
 }
 
@@ -139,6 +142,12 @@ function writeSnapshot(writer: Writer, snapshot: RemoteSnapshot): void {
   writer.int64(snapshot.sizeBytes)
   writer.uint32(snapshot.checksum)
   writer.int64(snapshot.savedAtMs)
+}
+
+function readSnapshots(reader: Reader): RemoteSnapshot[] {
+  const snapshots = readList(reader, readSnapshot)
+  const labels = reader.remaining > 0 ? readList(reader, () => reader.string('series of a snapshot')) : []
+  return snapshots.map((snapshot, i) => (labels[i] ? { ...snapshot, series: labels[i] } : snapshot))
 }
 
 function readSnapshot(reader: Reader): RemoteSnapshot {

@@ -20,12 +20,14 @@ export interface Manifest {
   readonly entries: readonly RemoteRange[]
   /** The leader epochs of the uploaded records, ascending. Only the newest `epochsMax` are kept. */
   readonly epochs: readonly EpochOffset[]
-  /** The application's newest snapshots, up to `snapshotsMax`, oldest first. Only from feature level 5 on. */
+  /** The application's newest snapshots, up to `snapshotsMax` of each series, oldest first. Only from feature level 5 on. */
   readonly snapshots?: readonly RemoteSnapshot[]
 }
 
 /** A snapshot in the store. The other fields are those of its `SnapshotDescription`. */
 export interface RemoteSnapshot {
+  /** NAME/VERSION or `catalogLabel`, from feature level 8 on. Absent or empty for version 1 of the default name. */
+  readonly series?: string
   /** The beginning of the keys of its parts. */
   readonly key: string
   readonly offset: number
@@ -94,6 +96,8 @@ export const emptyManifest: ManifestState = {
 
 export const epochsMax = 1000
 export const snapshotsMax = 16
+/** Marks the entry among the snapshots whose content lists the series. */
+export const catalogLabel = '/'
 
 /** The offset at which the next upload begins. */
 export function uploadedEnd({ start, entries }: Manifest): number {

@@ -83,6 +83,10 @@ export const featureLevels = {
   snapshotUndo: 7,
   /** The controller records which topics are copies of another cluster, and which have been promoted. */
   copies: 7,
+  /** Snapshots have names and versions, which a catalog in their partition lists. */
+  snapshotNames: 8,
+  /** A conditional append may pass records of other keys. Every later leader must tell a retry how far to search. */
+  keyConflicts: 8,
 } as const
 
 export type Feature = keyof typeof featureLevels

@@ -165,6 +165,13 @@ export function createPartitions(
       unreachable: command.unreachable,
     })
   const changes = topics.map(({ id }): ClusterChange => ({ type: 'partitionsAdded', id, placements }))
+  const initial = 'lograft.initial.partitions'
+  if (keepsSnapshots(topic.configs) && isEnabled(state, 'snapshotNames') && !topic.configs.has(initial))
+    changes.unshift({
+      type: 'topicConfigsChanged',
+      id: topic.id,
+      configs: new Map(topic.configs).set(initial, `${existing}`),
+    })
   return { changes: command.validateOnly ? [] : changes, reply: { count: command.count } }
 }
 

@@ -1,4 +1,4 @@
-import { api, bytes, int16, int32, int64, string, uuid } from '../notation.ts'
+import { api, array, bool, bytes, int16, int32, int64, string, uuid } from '../notation.ts'
 
 /** Asks to take turns with the other writers that ask for it. */
 export interface TurnRequest {
@@ -9,6 +9,18 @@ export interface TurnRequest {
   /** How long the writer needs after a conflict to read the new records and append again. */
   readonly turnMs: number
 }
+
+/** What a table adds to the condition. Only brokers that support feature level 8 check it. */
+export interface StateCondition {
+  /** A leader epoch whose log had the records that the writer has read. The error is POSITION_OUT_OF_RANGE if some are lost. */
+  readonly lastEpoch: number
+  /** The error is INVALID_PARTITIONS if the topic has more. */
+  readonly partitionCount: number
+  /** The hashes of all keys that the writer has read or writes. The leader may then let it pass records of other keys. */
+  readonly keyHashes: readonly number[]
+}
+
+export const stateConditionLevel = 8
 
 /**
  * Produce with acks=all of one batch, which is appended only if the partition ends at `expectedEnd`; otherwise the
@@ -33,11 +45,21 @@ export const ConditionalProduce = api({
     writerId: int32.tag(0),
     waitedMs: int32.tag(1),
     turnMs: int32.tag(2),
+    // The fields of a `StateCondition`.
+    lastEpoch: int32.or(-1).tag(3),
+    partitionCount: int32.tag(4),
+    keyHashes: array(int32).tag(5),
+    /** An earlier attempt may have been stored. A conflict is then reported only when `endOffset` is committed. */
+    isRetry: bool.tag(6),
   },
   response: {
     errorCode: int16,
     errorMessage: string.nullable,
     /** -1 unless the topic's timestamps are the broker's. */
     logAppendTimeMs: int64,
+    /** How many offsets after `expectedEnd` the batch begins. */
+    passedOffsets: int64.tag(0),
+    /** After a conflict: the log end offset. */
+    endOffset: int64.or(-1).tag(1),
   },
 })

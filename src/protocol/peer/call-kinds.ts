@@ -1,5 +1,6 @@
 /** The requests that brokers send each other. `PeerCalls` in src/broker/cluster sends and serves them. */
 import { array, bool, bytes, int8, int16, int32, int64, string, struct, uint32, uuid } from '../notation.ts'
+import { seriesFields } from '../snapshot-series.ts'
 import { peerCall } from './peer-call.ts'
 
 /**
@@ -351,6 +352,27 @@ export const peerCalls = {
     kind: 24,
     timeoutMs: 10_000,
     request: { ...partition, logStart: int64, snapshots: array(struct({ ...snapshot, key: string })) },
+    response: { offset: int64 },
+  }),
+
+  /** Like `savedSnapshots`, for all series. It needs feature level 8. */
+  savedSeries: peerCall({
+    kind: 210,
+    timeoutMs: 10_000,
+    request: partition,
+    response: { series: array(seriesFields), indexedVersion: int64, hasCatalog: bool, logStart: int64 },
+  }),
+
+  /** Like `restoreSnapshots`, for a manifest with series whose records end at `logEnd`. It needs feature level 8. */
+  restoreSeries: peerCall({
+    kind: 211,
+    timeoutMs: 10_000,
+    request: {
+      ...partition,
+      logStart: int64,
+      logEnd: int64,
+      snapshots: array({ ...snapshot, key: string, series: string }),
+    },
     response: { offset: int64 },
   }),
 

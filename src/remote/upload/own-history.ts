@@ -124,9 +124,12 @@ export class OwnHistory {
     return copy ? uploadedEnd(copy.manifest) : 0
   }
 
-  /** The offset of the newest snapshot that could be restored from the store alone; 0 for none. */
-  get copiedSnapshotOffset(): number {
-    return this.#own.at(-1)?.copy?.manifest.snapshots?.at(-1)?.offset ?? 0
+  /** The highest offset from which all of these series could be restored from the store alone. */
+  copiedSnapshotOffset(labels: readonly string[]): number {
+    const copied = this.#own.at(-1)?.copy?.manifest.snapshots ?? []
+    return Math.min(
+      ...labels.map((label) => copied.findLast(({ series = '' }) => series === label)?.offset ?? 0),
+    )
   }
 
   /** The keys of the snapshots in the manifest, and in the copies of all histories. */

@@ -6,7 +6,7 @@ import { assert } from '../../base/assert.ts'
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
-import { type RemoteSnapshot, snapshotsMax } from '../../log/state/manifest.ts'
+import { catalogLabel, type RemoteSnapshot } from '../../log/state/manifest.ts'
 import { historyOfObject, objectId } from '../histories.ts'
 import { parseSnapshotKey, snapshotKey, snapshotParts, snapshotsPrefix } from '../snapshot-objects.ts'
 import type { Leadership } from './leadership.ts'
@@ -37,16 +37,15 @@ export class SnapshotUploader {
     const { snapshots } = this.#context
     const { partition } = this.#leadership
     if (!snapshots.areUploaded(partition)) return
-    const { snapshotsKept, snapshotUndoMs } = partition.settings
-    const count = snapshotUndoMs > 0 ? snapshotsMax : Math.min(snapshotsKept, snapshotsMax)
     try {
-      const saved = await snapshots.of(partition)
-      if (saved === null && this.#hasHadSnapshots)
+      const { bySeries: saved, hasEverSaved } = await snapshots.of(partition)
+      if (!hasEverSaved && this.#hasHadSnapshots) {
         await snapshots.restore(partition, this.#leadership.manifest)
-      if (saved === null) return
-      const kept = saved.slice(-count)
+        return
+      }
+      const kept = [...saved.values()].flat()
       for (const one of kept) if (this.#isDue(one)) await this.#upload(one, kept)
-      await this.#dropOthers(kept)
+      await this.#dropOthers(kept, saved)
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       if (damageCodes.includes(error.code))
@@ -62,13 +61,15 @@ export class SnapshotUploader {
       start,
     } = this.#leadership.manifest
     const isRestored = first !== undefined && !first.key.includes(this.#leadership.partition.topic.id)
-    return snapshots.length > 0 || (isRestored && start > 0)
+    return snapshots.some(({ series }) => series !== catalogLabel) || (isRestored && start > 0)
   }
 
   /** An operator may have deleted a snapshot and saved an earlier one. It counts unless records after it are gone. */
   #isDue(saved: SavedSnapshot): boolean {
     const { snapshots = [], start } = this.#leadership.manifest
-    return !isAmong(this.#uploaded, saved) && saved.offset >= Math.min(start, snapshots.at(-1)?.offset ?? 0)
+    return (
+      !isAmong(this.#uploaded, saved) && saved.offset >= Math.min(start, newestIn(snapshots, labelOf(saved)))
+    )
   }
 
   /** Those that this history has uploaded. It uploads inherited ones again, because their owner may delete them. */
@@ -96,18 +97,25 @@ export class SnapshotUploader {
       totals.uploadedBytes += part.content.length
       totals.uploadedObjects++
     }
-    const earlier = this.#uploaded.filter((one) => one.offset < described.offset && isAmong(kept, one))
-    await this.#name([...earlier, { ...described, key }])
+    const isOwn = (one: RemoteSnapshot): boolean => labelOf(one) === labelOf(described)
+    const earlier = this.#uploaded.filter(
+      (one) => isOwn(one) && one.offset < described.offset && isAmong(kept, one),
+    )
+    const others = leadership.manifest.snapshots?.filter((one) => !isOwn(one)) ?? []
+    await this.#name([...others, ...earlier, { ...described, key }].sort((a, b) => a.offset - b.offset))
   }
 
-  /** Follows a discard or a trim, unless the store would be left without a snapshot for deleted records. */
-  async #dropOthers(kept: readonly SavedSnapshot[]): Promise<void> {
+  /** Follows a discard, a trim or a retirement, unless a series would be left without a snapshot for deleted records. */
+  async #dropOthers(kept: readonly SavedSnapshot[], series: ReadonlyMap<string, unknown>): Promise<void> {
     const { snapshots = [] } = this.#leadership.manifest
-    const remaining = snapshots.filter((one) => isAmong(kept, one))
-    const isWhole = () => (remaining.at(-1)?.offset ?? 0) >= this.#leadership.manifest.start
-    if (remaining.length === snapshots.length || !isWhole()) return
+    const current = snapshots.filter((one) => isAmong(kept, one))
+    const isRetired = (label: string) => series.has(catalogLabel) && !series.has(label)
+    const mayDrop = (label: string) =>
+      isRetired(label) || newestIn(current, label) >= this.#leadership.manifest.start
+    const remaining = () => snapshots.filter((one) => current.includes(one) || !mayDrop(labelOf(one)))
+    if (remaining().length === snapshots.length) return
     await this.#history.verify()
-    if (this.#history.isClaimed && isWhole()) await this.#name(remaining)
+    if (this.#history.isClaimed) await this.#name(remaining())
   }
 
   async #name(snapshots: readonly RemoteSnapshot[]): Promise<void> {
@@ -148,8 +156,19 @@ export class SnapshotUploader {
   }
 }
 
-type SnapshotIdentity = Pick<RemoteSnapshot, 'offset' | 'checksum'>
+type SnapshotIdentity = Pick<RemoteSnapshot, 'series' | 'offset' | 'checksum'>
 
-function isAmong(snapshots: readonly SnapshotIdentity[], { offset, checksum }: SnapshotIdentity): boolean {
-  return snapshots.some((one) => one.offset === offset && one.checksum === checksum)
+function labelOf({ series = '' }: SnapshotIdentity): string {
+  return series
+}
+
+function newestIn(snapshots: readonly SnapshotIdentity[], label: string): number {
+  return snapshots.findLast((one) => labelOf(one) === label)?.offset ?? 0
+}
+
+function isAmong(snapshots: readonly SnapshotIdentity[], wanted: SnapshotIdentity): boolean {
+  const { offset, checksum } = wanted
+  return snapshots.some(
+    (one) => labelOf(one) === labelOf(wanted) && one.offset === offset && one.checksum === checksum,
+  )
 }

@@ -43,18 +43,21 @@ export interface SavedSnapshot extends Omit<RemoteSnapshot, 'key'> {
   readonly content: () => AsyncIterable<Buffer>
 }
 
+export interface SnapshotsToUpload {
+  /** The latest snapshots of each series in the order of their offsets, by the series' label in the manifest. */
+  readonly bySeries: ReadonlyMap<string, readonly SavedSnapshot[]>
+  /** False if the brokers know of no snapshot, not even a deleted one. */
+  readonly hasEverSaved: boolean
+}
+
 /** The snapshots that applications have saved in the cluster. */
 export interface SavedSnapshots {
   /** Whether the topic has ever had cleanup.policy=snapshot. */
   mayExist(partition: TieredPartition): boolean
   /** Whether the topic's configs and the feature level ask for its snapshots in the store. */
   areUploaded(partition: TieredPartition): boolean
-  /**
-   * Returns the partition's latest snapshots in the order of their offsets, or null if the brokers know of no
-   * snapshot, not even a deleted one.
-   * @throws Refused
-   */
-  of(partition: TieredPartition): Promise<SavedSnapshot[] | null>
+  /** @throws Refused */
+  of(partition: TieredPartition): Promise<SnapshotsToUpload>
   /**
    * Gives a partition the snapshots of a manifest, unless it has them. Without any, it records their loss if records are
    * gone. Resolves with the offset of the newest; 0 for none. @throws Refused

@@ -122,20 +122,28 @@ export class Uploads {
   }
 
   /**
-   * Resolves with the offset of the newest snapshot in the store. If that is below `offset`, the partition gets a turn
+   * Resolves with the offset that these series have reached in the store. If that is below `offset`, the partition gets a turn
    * first, unless that takes long.
    */
-  async awaitSnapshot(partition: TieredPartition, offset: number): Promise<number> {
+  async awaitSnapshot(
+    partition: TieredPartition,
+    offset: number,
+    labels: readonly string[],
+  ): Promise<number> {
     if (!partition.replica.isReady) return 0
     const task = this.#taskOf(partition)
     const { history } = task.uploader
     const timeout = this.#scope.sleep(snapshotWaitMs)
     // A turn that is running may have looked for snapshots before this one was saved.
-    for (let turns = 0; turns < 2 && history.copiedSnapshotOffset < offset && task.failures === 0; turns++) {
+    for (
+      let turns = 0;
+      turns < 2 && history.copiedSnapshotOffset(labels) < offset && task.failures === 0;
+      turns++
+    ) {
       if (task.state === 'idle') this.#enqueue(task)
       await Promise.race([timeout, new Promise<void>((resolve) => task.onTurnEnd.push(resolve))])
     }
-    return history.copiedSnapshotOffset
+    return history.copiedSnapshotOffset(labels)
   }
 
   #taskOf(partition: TieredPartition): Task {

@@ -22,6 +22,7 @@ import { groupRoutes } from './admin/groups.ts'
 import { queueRoutes } from './admin/queues.ts'
 import { quotaRoutes } from './admin/quotas.ts'
 import { retentionRoutes } from './admin/retention.ts'
+import { snapshotRoutes } from './admin/snapshots.ts'
 import { statsRoutes } from './admin/stats.ts'
 import { topicRoutes } from './admin/topics.ts'
 import { userRoutes } from './admin/users.ts'
@@ -105,6 +106,7 @@ export async function httpApplication(
   statsRoutes(app, context, brokerClient)
   topicRoutes(app, context)
   retentionRoutes(app, context, brokerClient)
+  snapshotRoutes(app)
   readRoutes(app, context, shutdown.scope)
   await produceRoute(app, context, gateway.topics)
   groupRoutes(app, context)

@@ -11,6 +11,7 @@ import { isCalendarDay, parseTime, parseTimeOrAge } from '../../base/times.ts'
 import { parseAmount, parseDuration, type Unit, unitAdvice } from '../../base/units.ts'
 import type { HostPort } from '../../config/listeners.ts'
 import { plainValues } from '../../config/plain-values.ts'
+import { nameRule, parseSeriesLabel } from '../../protocol/snapshot-series.ts'
 import { brokersPerHostMax } from '../supervisor/layout.ts'
 import { CommandError } from './errors.ts'
 
@@ -297,4 +298,12 @@ export function parseVoters(text: string): VoterAddress[] {
 export function parseUuid(text: string): string {
   if (/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(text)) return text.toLowerCase()
   throw new InvalidArgumentError('It must be a UUID, as uuidgen prints it.')
+}
+
+/** Parses the name of snapshots, with or without a version. */
+export function snapshotName(text: string): { name: string; version?: number } {
+  const parsed = parseSeriesLabel(text)
+  if (parsed === null)
+    throw new InvalidArgumentError(`Expected NAME or NAME/VERSION, where a name has ${nameRule}.`)
+  return parsed
 }

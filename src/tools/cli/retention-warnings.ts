@@ -8,7 +8,7 @@ import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
 import {
   delayedJobsOf,
-  type ListedSnapshot,
+  type ListedSeries,
   pinnedGroups,
   previewOf,
   settingsRefusalOf,
@@ -23,7 +23,7 @@ export interface RetentionPreview {
   readonly present: TopicConfigs
   readonly proposed: TopicConfigs
   readonly partitions: readonly PartitionRetention[]
-  readonly snapshots: readonly ListedSnapshot[]
+  readonly snapshots: readonly ListedSeries[]
 }
 
 /** What the proposed retention settings would delete from each partition, keyed by partition index. */

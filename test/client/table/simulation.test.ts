@@ -9,8 +9,10 @@ import { PendingWrite } from '../../../client/table/pending-write.ts'
 import { NotWritten } from '../../../client/table/table-errors.ts'
 import { TableReader } from '../../../client/table/table-reader.ts'
 import { TableSnapshots } from '../../../client/table/table-snapshots.ts'
+import { Unsaved } from '../../../client/table/unsaved.ts'
 import { InstanceCrashed, type Simulation, simulate } from '../../../src/testkit/simulate/testing.ts'
 import { History } from './history.ts'
+import { plant } from './plant.ts'
 import { type Execute, openWarehouse } from './warehouse.ts'
 
 t.setTimeout(600_000)
@@ -58,21 +60,6 @@ t.test('the history is linearizable', async (t) => {
   t.ok(fired.includes('crash') && fired.includes('kill'), 'instances and brokers were killed')
 })
 
-/** Replaces a method until the test ends. `bug` gets the bound original and the arguments. */
-function plant<K extends string, P extends Record<K, (...args: never[]) => unknown>>(
-  t: Test,
-  prototype: P,
-  name: K,
-  bug: (original: P[K], ...args: Parameters<P[K]>) => ReturnType<P[K]>,
-): void {
-  const original = prototype[name]
-  function planted(this: P, ...args: Parameters<P[K]>) {
-    return bug(Function.prototype.bind.call(original, this), ...args)
-  }
-  Object.assign(prototype, { [name]: planted })
-  t.teardown(() => Object.assign(prototype, { [name]: original }))
-}
-
 const bugs: [name: string, finding: RegExp, plantIn: (t: Test) => void][] = [
   [
     'a refusal skips the barrier',
@@ -110,12 +97,13 @@ const bugs: [name: string, finding: RegExp, plantIn: (t: Test) => void][] = [
     'a snapshot names too low an offset',
     /duplicate write|wrong state/,
     (t) =>
-      plant(t, TableSnapshots.prototype, 'save', (save, state) =>
+      plant(t, TableSnapshots.prototype, 'save', (save, state, isOverdue) =>
         save(
           Object.create(state, {
             offset: { value: state.offset - 1 },
-            unsaved: { value: { events: 0 }, writable: true },
+            unsaved: { value: new Unsaved(), writable: true },
           }),
+          isOverdue,
         ),
       ),
   ],

@@ -16,7 +16,8 @@ const second = {
 }
 const migrating = { ...second, snapshot: { ...second.snapshot, migrate: (count: number) => 100 * count } }
 
-const newest = async (client: Client) => (await client.snapshots.list(topic)).at(-1)?.offset
+const newest = async (client: Client, version = 1) =>
+  (await client.snapshots.list(topic, { version })).at(-1)?.offset
 
 /** Adds a lamp. Closing saves the snapshot that is due. */
 async function addOne(client: Client, options: Parameters<typeof openStock>[1]): Promise<number> {
@@ -72,7 +73,7 @@ test('an instance that falls behind a trim rebuilds', async (t, { client, connec
   t.match(logged.join(), /is being rebuilt/)
 })
 
-test('after a trim, new code migrates, and old code runs on but neither saves nor starts', async (t, {
+test('after a trim, new code migrates, and old code runs on with its own snapshots', async (t, {
   client,
   sleep,
 }) => {
@@ -84,17 +85,15 @@ test('after a trim, new code migrates, and old code runs on but neither saves no
   t.equal(await addOne(client, migrating), 200)
   t.equal(await old.update('lamp', () => [1]), 3)
   await sleep('2s')
-  t.equal(await newest(client), 2)
-  await t.rejects(openStock(client, first), /has version 2/)
+  t.strictSame([await newest(client), await newest(client, 2)], [3, 2])
+  t.equal((await openStock(client, first)).get('lamp'), 3)
   t.equal(await addOne(client, second), 400)
 })
 
-test('old code saves no snapshot of newer events, even before the first newer snapshot', async (t, {
-  client,
-}) => {
-  await addOne(client, { ...second, snapshot: { version: 2 } })
+test('old code deletes no newer events, even before the first newer snapshot', async (t, { client }) => {
+  await addOne(client, { ...second, ...trimming, snapshot: { version: 2 } })
   await addOne(client, first)
-  t.equal(await newest(client), undefined)
+  t.equal(await addOne(client, second), 300)
 })
 
 test('while the events exist, both versions start, and the newer snapshot stays', async (t, { client }) => {
@@ -102,7 +101,7 @@ test('while the events exist, both versions start, and the newer snapshot stays'
   await addOne(client, {})
   await (await openStock(client, second)).close()
   t.equal(await addOne(client, first), 3)
-  t.equal(await newest(client), 2)
+  t.equal(await newest(client, 2), 2)
   t.equal(await addOne(client, second), 400)
 })
 

@@ -185,3 +185,16 @@ test('latest values of an unknown partitioner can be read, unless a key is in tw
     await t.rejects(client.table(topic), /have no order/)
   }
 })
+
+t.test('an update is not decided on a state from before a restore', async (t) => {
+  await using cluster = await startCluster()
+  await using client = new Client({ bootstrap: cluster.bootstrap, logger: warningLogger().logger })
+  const stock = await openStock(client)
+  const checkpoint = await cluster.checkpoint()
+  await stock.update('lamp', () => [9])
+  await checkpoint.restore()
+  cluster.faults.delayRequests({ api: 'OffsetForLeaderEpoch', ms: 300, times: 1 })
+  cluster.faults.delayRequests({ api: 'Fetch', ms: 1000, times: 1 })
+  await client.producer().send({ topic, key: 'lamp', value: '0' })
+  await t.rejects(stock.update('lamp', takeOne), /sold out/)
+})

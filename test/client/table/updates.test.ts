@@ -206,3 +206,34 @@ test('closing the client completes the writes in the order of their calls', asyn
   t.match(await opening, { code: 'CLIENT_CLOSED' })
   t.strictSame([...(await connect().table('prices'))], [['tea', 6]])
 })
+
+test('only the same key conflicts, also when the response to an append behind other keys is lost', async (t, {
+  client,
+  connect,
+  cluster,
+}) => {
+  const [near, far] = [await openStock(client), await openStock(connect('far'))]
+  cluster.faults.delayResponses({ api: 'Fetch', clientId: 'far', ms: 500 })
+  await near.update('warm-up', () => [1])
+  await far.refresh()
+  const decisionsAfter = async (write: Promise<unknown>): Promise<number> => {
+    let decisions = 0
+    await write
+    await far.update('lamp', () => [Math.sign(++decisions)])
+    return decisions
+  }
+  t.equal(await decisionsAfter(near.update('desk', () => [1])), 1)
+  t.equal(await decisionsAfter(near.update('lamp', () => [10])), 2)
+  const produced = client.producer().send({ topic, key: 'lamp', value: '100' })
+  t.equal(await decisionsAfter(produced.then(() => near.update('desk', () => [1]))), 2)
+  cluster.faults.dropResponses({ api: 'ConditionalProduce', clientId: 'far', times: 1 })
+  t.equal(await decisionsAfter(near.update('desk', () => [1])), 1)
+  t.equal(far.get('lamp'), 114)
+})
+
+test('neither a new key nor a conflict needs a further request', async (t, { client, connect, cluster }) => {
+  const tables = [await openStock(client), await openStock(connect())]
+  for (const api of ['Metadata', 'ListOffsets'] as const) cluster.faults.delayResponses({ api, ms: 5000 })
+  const counts = await Promise.all(tables.map((table) => table.update('lamp', () => [1], { timeoutMs: 900 })))
+  t.strictSame(new Set(counts), new Set([1, 2]))
+})

@@ -9,6 +9,7 @@ import { AlterConfigs } from '../../../src/protocol/apis/alter-configs.ts'
 import { AlterPartitionReassignments } from '../../../src/protocol/apis/alter-partition-reassignments.ts'
 import { AlterReplicaLogDirs } from '../../../src/protocol/apis/alter-replica-log-dirs.ts'
 import { AlterShareGroupOffsets } from '../../../src/protocol/apis/alter-share-group-offsets.ts'
+import { AlterSnapshots } from '../../../src/protocol/apis/alter-snapshots.ts'
 import { AlterUserScramCredentials } from '../../../src/protocol/apis/alter-user-scram-credentials.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
@@ -36,6 +37,7 @@ import { DescribeProducers } from '../../../src/protocol/apis/describe-producers
 import { DescribeQuorum } from '../../../src/protocol/apis/describe-quorum.ts'
 import { DescribeRetention } from '../../../src/protocol/apis/describe-retention.ts'
 import { DescribeShareGroupOffsets } from '../../../src/protocol/apis/describe-share-group-offsets.ts'
+import { DescribeSnapshots } from '../../../src/protocol/apis/describe-snapshots.ts'
 import { DescribeTopicPartitions } from '../../../src/protocol/apis/describe-topic-partitions.ts'
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { DescribeUserScramCredentials } from '../../../src/protocol/apis/describe-user-scram-credentials.ts'
@@ -188,6 +190,14 @@ export const accessCases: readonly AccessCase[] = [
     }),
     { variant: 'in a transaction' },
   ),
+  of(DescribeSnapshots, ({ topics: [{ topicId }] }) => ({ topicId, index: 0 })),
+  of(AlterSnapshots, ({ topics: [{ topicId }] }) => ({
+    topicId,
+    index: 0,
+    action: 0,
+    name: 'a',
+    version: 1,
+  })),
   of(DiscardSnapshot, ({ topics: [{ topicId }] }) => ({ topicId, index: 0, offset: 1, uploadId: 'a' })),
   of(ConditionalProduce, ({ topics: [{ topicId }] }) => ({
     topicId,

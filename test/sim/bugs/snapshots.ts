@@ -28,10 +28,10 @@ export const snapshotBugs: readonly Bug[] = [
     edits: [
       edit(
         'broker/snapshots/snapshots',
-        'const { loopBudget } = this.#options;',
+        'await this.#checkChunks(log, upload, partition.highWatermark);',
         'await this.#options.offsets.advanceLogStart({ topicId: topic.id, index: partition.index }, upload.offset);' +
           'await new Promise((resolve) => this.#options.clock.setTimer(150, resolve));' +
-          'const { loopBudget } = this.#options;',
+          'await this.#checkChunks(log, upload, partition.highWatermark);',
       ),
     ],
   },
@@ -57,7 +57,7 @@ export const snapshotBugs: readonly Bug[] = [
       edit(
         'broker/snapshots/snapshots',
         'Math.min(...kept.map(({ firstChunk }) => firstChunk))',
-        'partition.highWatermark',
+        'log.partition.highWatermark',
       ),
     ],
   },
@@ -108,6 +108,6 @@ export const snapshotBugs: readonly Bug[] = [
     caughtBy: /^discard: the snapshot at offset \d+ is still restored/,
     seed: 0,
     scenario: saving(clusterWith(1, []), 'undo'),
-    edits: [edit('broker/snapshots/snapshots', 'remaining.pop()', 'remaining.at(-1)')],
+    edits: [edit('broker/snapshots/series-changes', 'series.snapshots.slice(0, -1)', 'series.snapshots')],
   },
 ]

@@ -194,6 +194,21 @@ t.test('a table opens on a restored log with transactions', async (t) => {
   t.equal((await client.table('ledger', options)).get('ada'), 11)
 })
 
+t.test('names keep their snapshots, and hold the restored log', async (t) => {
+  const site = await Site.start(t, {
+    topics: [{ name: 'events', configs: { 'cleanup.policy': 'snapshot' } }],
+  })
+  const state = { topic: 'events', partition: 0, content: 'state' }
+  await send(site, 'events', values('e', 5))
+  await site.client.snapshots.save({ ...state, name: 'slow', offset: 1 })
+  await site.backup()
+  await site.client.snapshots.save({ ...state, name: 'slow', offset: 2 })
+  await site.backup()
+  const { client } = await site.restored()
+  await client.snapshots.save({ ...state, offset: 5 })
+  t.match(await client.snapshots.list('events', { name: 'slow' }), [{ offset: 2 }])
+})
+
 t.test('an incremental backup follows a discard, and the restored cluster can discard too', async (t) => {
   const configs = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '3600000' }
   const site = await Site.start(t, { topics: [{ name: 'events', configs }] })

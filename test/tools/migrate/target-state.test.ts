@@ -130,6 +130,26 @@ t.test("only its migration discards a standby's snapshots, and only until the pr
   t.match(await target.client.snapshots.list(topic), [{ offset: 1 }])
 })
 
+t.test('a standby follows names, replacements and retirements', async (t) => {
+  const sides = await twoTopics(t, { configs: { 'cleanup.policy': 'snapshot' } })
+  const { source, target } = sides
+  const [slow, fast] = [
+    { ...first, name: 'slow', offset: 1 },
+    { ...first, name: 'fast', version: 2, offset: 2 },
+  ]
+  await source.client.snapshots.save({ ...slow, content: 'state' })
+  await source.client.snapshots.save({ ...fast, content: 'state', keepHistory: true })
+  t.equal(await migrate(sides, { isReadOnly: true }), '')
+  t.match(await target.client.snapshots.list(topic, { name: 'slow' }), [slow])
+  await t.rejects(target.admin.retireSnapshots({ topic, name: 'slow' }), refusal)
+  await source.admin.retireSnapshots({ topic, name: 'slow' })
+  await source.client.snapshots.save({ ...fast, content: 'corrected', replace: true })
+  t.equal(await migrate(sides), '')
+  t.match(await target.client.snapshots.series(topic), [
+    { keepsHistory: true, snapshots: [{ ...fast, sizeBytes: 9 }] },
+  ])
+})
+
 t.test('teams move one after another', async (t) => {
   const sides = await twoTopics(t)
   await migrate(sides, { topics: new NameSelection([topic]) })

@@ -1,6 +1,8 @@
 // @slow starts a dozen clusters
 // @release
 /** A topic with cleanup.policy=snapshot has its snapshots after all disks are lost. */
+
+import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import { TieredSnapshots } from '../../../src/broker/snapshots/tiered-snapshots.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
@@ -106,6 +108,38 @@ t.test('the store follows a discard, and a restored topic can discard too', asyn
   t.equal((await stateOf(restored)).join(), 's7,r7,r8')
   await discard(restored, 7)
   t.equal((await stateOf(restored)).join(), 's6,r6,r7,r8')
+})
+
+t.test('names are restored with their snapshots and holds, and a retired one leaves the store', async (t) => {
+  const { store, site } = await start(t)
+  const place = { topic: 'state', partition: 0 }
+  await untilUploaded(site, store, 'state')
+  await site.client.snapshots.save({ ...place, name: 'slow', version: 2, offset: 3, content: 'slow' })
+  await site.client.snapshots.save({
+    ...place,
+    name: 'audit',
+    offset: 5,
+    content: 'audit',
+    keepHistory: true,
+  })
+  await save(site, 6)
+  // The last record is never uploaded, so this snapshot would cut the other names off from new records.
+  await site.client.admin().alterConfigs({ type: 'topic', name: 'state' }, { 'lograft.snapshot.keep': 2 })
+  await save(site, 10)
+  await untilNamed(store, site, 10)
+  const restored = await restoreAfterLoss(t, store, site)
+  const { snapshots } = restored.client
+  t.equal((await stateOf(restored)).join(), 's6,r6,r7,r8')
+  t.equal(await text((await snapshots.restore({ ...place, name: 'slow', version: 2 }))!.content), 'slow')
+  t.match(
+    (await snapshots.series('state')).find(({ name }) => name === 'audit'),
+    { keepsHistory: true, snapshots: [{ offset: 5 }] },
+  )
+  await untilNamed(store, restored, 5)
+  const ownParts = () => partsIn(store).filter((key) => key.startsWith(restored.cluster.clusterId))
+  await until('the catalog and three snapshots are uploaded again', () => ownParts().length === 4)
+  await restored.client.admin().retireSnapshots({ topic: 'state', name: 'audit' })
+  await until('the retired one is removed', () => ownParts().length === 3)
 })
 
 t.test('new records follow a snapshot whose own records were never uploaded', async (t) => {

@@ -14,7 +14,9 @@ import { groupBy } from '../../../base/maps.ts'
 import { sumOf } from '../../../base/sum.ts'
 import { table } from '../../../config/table.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../../protocol/snapshot-format.ts'
+import { seriesLabel } from '../../../protocol/snapshot-series.ts'
 import type { TopicConfigs } from './retention-preview.ts'
+import { hasNamedHolders } from './retention-preview.ts'
 import { adviseOnDisk, adviseOnSharedTopic, type SpaceAdvice, type TopicOnDisk } from './space-advice.ts'
 import { spaceNeedsOf } from './space-needs.ts'
 
@@ -123,12 +125,13 @@ async function inspect(
   ])
   const configs: TopicConfigs | null =
     entries && Object.fromEntries(entries.map((entry) => [entry.name, entry.value ?? '']))
-  const snapshots =
+  const series =
     !isInternal && configs?.['cleanup.policy'] === 'snapshot'
-      ? await nullIfRefused(client.snapshots.list(name, { partitions: [partition], timeoutMs }))
+      ? await nullIfRefused(client.snapshots.series(name, { partitions: [partition], timeoutMs }))
       : null
-  const snapshotOffset = snapshots?.at(-1)?.offset ?? null
-  return { name, isInternal, snapshotsOf, configs, largest: described?.[0] ?? null, snapshotOffset }
+  const snapshotOffset = series?.[0]?.snapshots.at(-1)?.offset ?? null
+  const holders = series !== null && hasNamedHolders(series) ? series.map(seriesLabel) : []
+  return { name, isInternal, snapshotsOf, configs, largest: described?.[0] ?? null, snapshotOffset, holders }
 }
 
 /** Resolves with null if a request is refused or gets no response. */

@@ -2,10 +2,18 @@
  * Predicts which records a topic will lose under given configs. Records are deleted when their retention ends, or when
  * a snapshot of the application's state replaces them. The HTTP API and the command line share this code.
  */
-import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../../client/client.ts'
+import {
+  type Client,
+  KafkaError,
+  type PartitionRetention,
+  type Snapshot,
+  type SnapshotSeries,
+} from '../../../../client/client.ts'
 import { forecastOf, type RetentionForecast } from '../../../../client/internal.ts'
-import { type AgedSnapshot, snapshotLogStart } from '../../../broker/snapshots/snapshot-log-start.ts'
+import { type AgedSnapshot, logStartOfSeries } from '../../../broker/snapshots/snapshot-log-start.ts'
 import { listItems } from '../../../config/values.ts'
+import { defaultName } from '../../../protocol/snapshot-series.ts'
+import type { LogHolder } from '../operations/retention-holds.ts'
 
 export type TopicConfigs = Readonly<Record<string, string>>
 
@@ -17,18 +25,21 @@ export const pinnedGroups = (configs: TopicConfigs): string[] =>
 /** 0 for a broker that lacks the config. */
 export const undoMsOf = (configs: TopicConfigs): number => Number(configs['lograft.snapshot.undo.ms'] ?? 0)
 
-export type ListedSnapshot = Snapshot & AgedSnapshot
+export interface ListedSeries extends SnapshotSeries {
+  readonly snapshots: readonly (Snapshot & AgedSnapshot)[]
+}
 
 export async function snapshotsOf(
   client: Client,
   topic: string,
   described: readonly PartitionRetention[],
   nowMs: number,
-): Promise<ListedSnapshot[]> {
+): Promise<ListedSeries[]> {
   const partitions = described.map(({ partition }) => partition)
   try {
-    const snapshots = await client.snapshots.list(topic, { partitions, timeoutMs: snapshotsTimeoutMs })
-    return snapshots.map((one) => ({ ...one, ageMs: Math.max(0, Math.round(nowMs) - one.savedAtMs) }))
+    const all = await client.snapshots.series(topic, { partitions, timeoutMs: snapshotsTimeoutMs })
+    const aged = (one: Snapshot) => ({ ...one, ageMs: Math.max(0, Math.round(nowMs) - one.savedAtMs) })
+    return all.map((series) => ({ ...series, snapshots: series.snapshots.map(aged) }))
   } catch (error) {
     // The topic keeps no snapshots.
     if (error instanceof KafkaError && error.code === 'POLICY_VIOLATION') return []
@@ -41,7 +52,7 @@ export async function snapshotsOf(
  * @param pins the committed offsets of the pinned groups; -1 for none
  */
 function logStartBySnapshots(
-  snapshots: readonly ListedSnapshot[],
+  snapshots: readonly ListedSeries[],
   configs: TopicConfigs,
   pins: readonly number[],
 ): number {
@@ -50,47 +61,89 @@ function logStartBySnapshots(
     snapshotsKept: Number(configs['lograft.snapshot.keep']),
     snapshotUndoMs: undoMsOf(configs),
   }
-  return snapshotLogStart(snapshots, policy, pins)
+  return logStartOfSeries(snapshots, policy, pins)
 }
 
 export interface RetentionWithSnapshots extends PartitionRetention {
-  readonly snapshots: { readonly offset: number; readonly bytes: number; readonly savedAtMs: number }[]
+  readonly snapshots: (Pick<Snapshot, 'offset' | 'savedAtMs' | 'name' | 'version'> & {
+    readonly bytes: number
+  })[]
+  /** Absent if the partition has only unnamed snapshots. */
+  readonly holders?: LogHolder[]
+}
+
+/** @param all the series of one partition */
+function holdersOf(all: readonly ListedSeries[], logStart: number, configs: TopicConfigs): LogHolder[] {
+  const rollbackMs = Math.min(Number(configs['lograft.snapshot.rollback.ms'] ?? 0), Number.MAX_SAFE_INTEGER)
+  return all.map((series) => {
+    const { name, version, keepsHistory, disputedFrom, usedAtMs, unusedMs, snapshots } = series
+    const bySnapshots = snapshots.length === 0 ? 'no snapshot' : 'snapshot'
+    return {
+      name,
+      version,
+      holdsFrom: Math.max(logStart, logStartBySnapshots([series], configs, [])),
+      reason: keepsHistory ? 'history' : bySnapshots,
+      disputedFrom: disputedFrom < 0 ? null : disputedFrom,
+      usedAtMs: usedAtMs === 0 ? null : usedAtMs,
+      retiredInMs:
+        series === all.findLast((one) => one.name === name) ? null : Math.max(0, rollbackMs - unusedMs),
+    }
+  })
+}
+
+/** Whether more than the unnamed snapshots of a partition decide where its log starts. */
+export function hasNamedHolders(all: readonly SnapshotSeries[]): boolean {
+  return (
+    all.length > 1 || all.some((one) => one.name !== defaultName || one.keepsHistory || one.disputedFrom >= 0)
+  )
 }
 
 /** Adds a partition's snapshots, and what holds it back under cleanup.policy=snapshot. Its leader knows neither. */
 export function describeSnapshots(
   retention: PartitionRetention,
-  all: readonly ListedSnapshot[],
+  all: readonly ListedSeries[],
   configs: TopicConfigs,
 ): RetentionWithSnapshots {
   const { outlook, logStart, highWatermark, tiers } = retention
   const own = all.filter(({ partition }) => partition === retention.partition)
-  const snapshots = own.map(({ offset, sizeBytes, savedAtMs }) => ({ offset, bytes: sizeBytes, savedAtMs }))
+  const aged = own.flatMap((series) => series.snapshots).sort((a, b) => a.offset - b.offset)
+  const snapshots = aged.map(({ offset, sizeBytes, savedAtMs, name, version = 1 }) => ({
+    offset,
+    bytes: sizeBytes,
+    savedAtMs,
+    ...(name !== undefined && { name, version }),
+  }))
+  const described = {
+    ...retention,
+    snapshots,
+    ...(hasNamedHolders(own) && { holders: holdersOf(own, logStart, configs) }),
+  }
   if (outlook === undefined || configs['cleanup.policy'] !== 'snapshot' || logStart === highWatermark)
-    return { ...retention, snapshots }
+    return described
   const holdOf = (): string | null => {
-    if (own.length === 0) return 'no snapshot'
-    if (logStart >= logStartBySnapshots(own, { ...configs, 'lograft.snapshot.undo.ms': '0' }, [])) return null
+    if (aged.length === 0) return 'no snapshot'
+    if (logStart >= logStartBySnapshots(own, { ...configs, 'lograft.snapshot.undo.ms': '0' }, []))
+      return hasNamedHolders(own) && aged.some(({ offset }) => offset > logStart) ? 'snapshot name' : null
     if (logStart >= logStartBySnapshots(own, configs, [])) return 'undo period'
     if (pinnedGroups(configs).length > 0) return 'pinned group'
     return tiers === undefined ? null : 'upload'
   }
   const heldBy = holdOf()
-  const next = heldBy === 'undo period' ? own.find(({ offset }) => offset > logStart) : undefined
+  const next = heldBy === 'undo period' ? aged.find(({ offset }) => offset > logStart) : undefined
   const inMs = next === undefined ? Infinity : Math.max(0, undoMsOf(configs) - next.ageMs)
   const nextDeletionInMs = Number.isSafeInteger(inMs) ? inMs : outlook.nextDeletionInMs
-  return { ...retention, snapshots, outlook: { ...outlook, heldBy, nextDeletionInMs } }
+  return { ...described, outlook: { ...outlook, heldBy, nextDeletionInMs } }
 }
 
 /**
  * Returns which records of a partition these configs would delete, by retention or because a snapshot replaces them.
- * @param snapshots the snapshots of this partition
+ * @param snapshots the series of this partition
  * @param pins the committed offsets of the groups whose unread records must be kept; -1 for a group without an offset
  */
 export function previewOf(
   retention: PartitionRetention,
   configs: TopicConfigs,
-  snapshots: readonly ListedSnapshot[],
+  snapshots: readonly ListedSeries[],
   pins: readonly number[],
 ): RetentionForecast {
   // Turning tiering off deletes the records that are only in the object store.

@@ -17,7 +17,7 @@ import { fromLeaders, partitionsWithLeaders, readerOf, topicMetadataOf } from '.
 import {
   delayedJobsOf,
   describeSnapshots,
-  type ListedSnapshot,
+  type ListedSeries,
   pinnedGroups,
   previewOf,
   settingsRefusalOf,
@@ -130,7 +130,7 @@ const withTimestamps = (retention: PartitionRetention) => ({
 
 function withSnapshots(
   retention: PartitionRetention,
-  snapshots: readonly ListedSnapshot[],
+  snapshots: readonly ListedSeries[],
   configs: TopicConfigs,
 ) {
   const described = describeSnapshots(retention, snapshots, configs)

@@ -37,6 +37,8 @@ export interface TopicOnDisk {
   readonly largest: PartitionRetention | null
   /** The offset of the newest snapshot of the `largest` partition; null if none is known. */
   readonly snapshotOffset: number | null
+  /** The names and versions that hold the log of that partition, unless it has only unnamed snapshots. */
+  readonly holders?: readonly string[]
 }
 
 export interface SpaceAdvice {
@@ -261,10 +263,15 @@ function forTiered(name: string, configs: TopicConfigs, largest: PartitionRetent
 }
 
 function forSnapshotted(
-  { name, snapshotOffset }: TopicOnDisk,
+  { name, snapshotOffset, holders = [] }: TopicOnDisk,
   configs: TopicConfigs,
   largest: PartitionRetention,
 ): Remedy {
+  // An unnamed snapshot would only add a holder, and only the operator knows which application is gone.
+  if (holders.length > 0)
+    return none(
+      `The snapshots ${holders.join(', ')} hold its log. \`lograft topic retention\` shows from where, and \`lograft snapshot retire\` removes one that is no longer needed. ${otherWays}`,
+    )
   const newestOnly = toKeepOneSnapshot(configs)
   const keepsSeveral = newestOnly !== null
   const isPinned = pinnedGroups(configs).length > 0

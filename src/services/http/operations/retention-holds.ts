@@ -9,6 +9,7 @@ const explanations: Readonly<Record<string, string>> = {
   'newer records': 'they share a segment with newer records, because of segment.ms or an earlier retention',
   'check interval': 'they wait for log.retention.check.interval.ms',
   'no snapshot': 'no snapshot covers them',
+  'snapshot name': 'a name or version of snapshots still needs them',
   'undo period': 'their snapshot is younger than lograft.snapshot.undo.ms, and can still be discarded',
   'pinned group': 'a group in lograft.snapshot.pin.groups has not read them',
   upload: 'the object store does not have the snapshot yet',
@@ -16,4 +17,29 @@ const explanations: Readonly<Record<string, string>> = {
 
 export function describeHold(heldBy: string): string {
   return Object.hasOwn(explanations, heldBy) ? `${heldBy} (${explanations[heldBy]})` : heldBy
+}
+
+/** One version of one name of snapshots, and the records of a partition that it needs. */
+export interface LogHolder {
+  readonly name: string
+  readonly version: number
+  readonly holdsFrom: number
+  readonly reason: string
+  readonly disputedFrom: number | null
+  readonly usedAtMs: number | null
+  /** For how much longer other versions must be in use until it is retired; null for the one that was used last. */
+  readonly retiredInMs: number | null
+}
+
+export function describeHolder({ holdsFrom, reason, disputedFrom, retiredInMs }: LogHolder): string {
+  const hours = Math.ceil((retiredInMs ?? 0) / 3_600_000)
+  return [
+    `from offset ${holdsFrom}`,
+    reason === 'history' && 'keeps its history',
+    reason === 'no snapshot' && 'has no snapshot',
+    disputedFrom !== null && `instances disagree about its snapshots from offset ${disputedFrom} on`,
+    retiredInMs !== null && `retired after ${hours} h more without use`,
+  ]
+    .filter(Boolean)
+    .join(', ')
 }

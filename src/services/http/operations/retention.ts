@@ -95,8 +95,41 @@ const Outlook = Type.Object(
 )
 
 const Snapshots = Type.Array(
-  Type.Object({ offset: Type.Integer(), bytes: Type.Integer(), savedAtMs: Type.Integer() }),
+  Type.Object({
+    offset: Type.Integer(),
+    bytes: Type.Integer(),
+    savedAtMs: Type.Integer(),
+    name: Type.Optional(
+      Type.String({ description: 'name and version are absent for version 1 of the default name' }),
+    ),
+    version: Type.Optional(Type.Integer()),
+  }),
   { description: 'with cleanup.policy=snapshot; oldest first' },
+)
+
+const Holders = Type.Array(
+  Type.Object({
+    name: Type.String(),
+    version: Type.Integer(),
+    holdsFrom: Type.Integer({ description: 'it needs the records from this offset on' }),
+    reason: Type.String({ description: "'snapshot', 'no snapshot' or 'history'" }),
+    disputedFrom: nullableInteger({
+      description: 'instances disagree about its snapshots from this offset on',
+    }),
+    usedAtMs: nullableInteger({ description: 'to the hour' }),
+    retiredInMs: nullableInteger({
+      description: 'if only other versions are in use; null for the one used last',
+    }),
+  }),
+  { description: 'the names and versions of snapshots; absent if there are only unnamed snapshots' },
+)
+
+const SnapshotName = Type.String({
+  pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$',
+  description: 'unnamed snapshots have `default`',
+})
+const SnapshotVersion = Type.Optional(
+  Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description: 'all versions without it' }),
 )
 
 const partitionRetention = {
@@ -106,6 +139,7 @@ const partitionRetention = {
   segments: Type.Array(Segment, { description: 'from oldest to newest; the last one is written to' }),
   outlook: Type.Optional(Outlook),
   snapshots: Type.Optional(Snapshots),
+  holders: Type.Optional(Holders),
   tombstones: Type.Optional(Tombstones),
   tiers: Type.Optional(Tiers),
   settingsRefusal: Type.Optional(
@@ -156,6 +190,35 @@ export const retentionApi = operations('topics', {
     query: RetentionQuery,
     responses: { 200: Type.Array(Type.Object(partitionRetention)) },
     errors: [404],
+  },
+  'GET /api/topics/:topic/snapshots/state': {
+    id: 'getSavedState',
+    summary: "Read a key's state from the newest snapshots of the topic's tables",
+    description: 'It lists each name and version that has the key. A topic that keeps no snapshots gets 409.',
+    params: TopicParams,
+    query: strict({ key: Type.String(), name: Type.Optional(SnapshotName), version: SnapshotVersion }),
+    responses: {
+      200: Type.Array(
+        Type.Object({
+          name: Type.String(),
+          version: Type.Integer(),
+          partition: Type.Integer(),
+          offset: Type.Integer({ description: 'of the snapshot; later events are not applied' }),
+          savedAtMs: Type.Integer(),
+          state: Type.Unknown({ description: 'a Map or a Set is a list, and a bigint is a string' }),
+        }),
+      ),
+    },
+    errors: [404, 409],
+  },
+  'DELETE /api/topics/:topic/snapshots': {
+    id: 'retireSnapshots',
+    summary: 'Retire a name of snapshots, or one of its versions',
+    description: 'The records that only it holds are deleted. It also needs Read on the topic.',
+    params: TopicParams,
+    query: strict({ name: SnapshotName, version: SnapshotVersion }),
+    responses: { 204: null },
+    errors: [404, 409],
   },
   'GET /api/topics/:topic/timeline': {
     id: 'getTopicTimeline',

@@ -116,6 +116,8 @@ export const topicApi = operations('topics', {
   'PATCH /api/topics/:topic': {
     id: 'addPartitions',
     summary: 'Add partitions to a topic',
+    description:
+      'Keys then belong to different partitions, which stops the tables of the topic until they pass `partitionOf`.',
     params: TopicParams,
     body: strict({ partitions: int32From(1, { description: 'the new total' }) }),
     bodyBytesMax: adminBodyBytesMax,

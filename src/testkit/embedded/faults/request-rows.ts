@@ -25,6 +25,8 @@ export const rowLists = {
   Produce: [topics('topicData', 'responses', partitions('partitionData', 'partitionResponses'))],
   ConditionalProduce: [],
   DiscardSnapshot: [],
+  DescribeSnapshots: [],
+  AlterSnapshots: [],
   Fetch: [topics('topics', 'responses', partitions('partitions', 'partitions'))],
   ListOffsets: [usual],
   OffsetForLeaderEpoch: [usual],

@@ -3,9 +3,17 @@
 import { createReadStream, createWriteStream, existsSync, renameSync, statSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { pipeline } from 'node:stream/promises'
-import { type Client, KafkaError, type RestoredSnapshot, type Snapshot } from '../../../../client/client.ts'
+import {
+  type Client,
+  KafkaError,
+  type RestoredSnapshot,
+  type Snapshot,
+  type SnapshotName,
+} from '../../../../client/client.ts'
+import { readSavedKey } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { removeFileSync } from '../../../io/node-remove.ts'
+import { defaultName, seriesLabel } from '../../../protocol/snapshot-series.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
 import { visibleBytes } from '../format.ts'
@@ -21,32 +29,42 @@ import {
 } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
-interface SaveFlags extends ClientFlags {
+interface NameFlags extends ClientFlags {
+  readonly name?: { readonly name: string; readonly version?: number }
+}
+
+interface SaveFlags extends NameFlags {
   readonly partition: number
   readonly offset: number
   readonly file: string
   readonly allowEmpty?: boolean
+  readonly replace?: boolean
+  readonly keepHistory?: boolean
 }
 
-interface RestoreFlags extends ClientFlags {
+interface RestoreFlags extends NameFlags {
   readonly partition: number
   readonly offset?: number
   readonly file: string
 }
 
-interface DiscardFlags extends ClientFlags, ConfirmFlags {
+interface DiscardFlags extends NameFlags, ConfirmFlags {
   readonly partition: number
   readonly offset?: number
   readonly allowGaps?: boolean
 }
 
 export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<void> {
-  const { partition, offset, file } = flags
+  const { partition, offset, file, replace = false, keepHistory = false } = flags
   const signal = interruptSignal()
   try {
     await withClient(flags, async (client) => {
+      const name = await resolveName(client, topic, flags)
       const content = readState(flags)
-      const saved = await client.snapshots.save({ topic, partition, offset, content }, { signal })
+      const saved = await client.snapshots.save(
+        { topic, partition, offset, content, replace, keepHistory, ...name },
+        { signal },
+      )
       if (flags.json === true) await printJson(toJson(saved))
       else await print(`${describe(saved)} saved`)
     })
@@ -76,17 +94,84 @@ async function* readState({ file, allowEmpty = false }: SaveFlags): AsyncGenerat
   )
 }
 
-export function runSnapshotList(topic: string, flags: ClientFlags): Promise<void> {
+export function runSnapshotList(topic: string, flags: NameFlags): Promise<void> {
   return withClient(flags, async (client) => {
-    const snapshots = await client.snapshots.list(topic)
+    const snapshots =
+      flags.name === undefined
+        ? (await client.snapshots.series(topic)).flatMap((series) => series.snapshots)
+        : await client.snapshots.list(topic, flags.name)
+    snapshots.sort((a, b) => a.partition - b.partition || a.offset - b.offset)
     if (flags.json === true) {
       for (const snapshot of snapshots) await printJson(toJson(snapshot))
       return
     }
     if (snapshots.length === 0) return print('no snapshots')
-    const rows = snapshots.map(toJson).map((row) => [row.partition, row.offset, row.sizeBytes, row.savedAt])
-    return printTable(['PARTITION', 'OFFSET', 'BYTES', 'SAVED'], rows)
+    // Scripts read four columns from the topics that have only unnamed snapshots.
+    const showsNames =
+      process.stdout.isTTY ||
+      flags.name !== undefined ||
+      snapshots.some(({ name = defaultName }) => name !== defaultName)
+    const rows = snapshots
+      .map(toJson)
+      .map(({ name = defaultName, version = 1, ...row }) => [
+        ...[row.partition, row.offset, row.sizeBytes, row.savedAt],
+        ...(showsNames ? [name, version] : []),
+      ])
+    return printTable(
+      ['PARTITION', 'OFFSET', 'BYTES', 'SAVED', ...(showsNames ? ['NAME', 'VERSION'] : [])],
+      rows,
+    )
   })
+}
+
+export function runSnapshotGet(topic: string, key: string, flags: NameFlags): Promise<void> {
+  return withClient(flags, async (client) => {
+    const found = await readSavedKey(client.snapshots, topic, Buffer.from(key), flags.name)
+    if (found.length === 0)
+      throw new CommandError(
+        `the newest snapshots of ${topic} lack the key '${key}'; later events may have created it`,
+      )
+    const rows = found.map(({ savedAtMs, ...saved }) => ({
+      ...saved,
+      savedAt: new Date(savedAtMs).toISOString(),
+    }))
+    if (flags.json === true) for (const row of rows) await printJson({ topic, key, ...row })
+    else
+      for (const row of rows)
+        await print([
+          `${seriesLabel(row)}, partition ${row.partition}, offset ${row.offset}, saved ${row.savedAt}`,
+          `  ${JSON.stringify(row.state)}`,
+        ])
+  })
+}
+
+export function runSnapshotRetire(
+  topic: string,
+  flags: ClientFlags & Required<Pick<NameFlags, 'name'>> & ConfirmFlags,
+): Promise<void> {
+  return withClient(flags, async (client) => {
+    const { name, version } = flags.name
+    const what = `snapshots ${version === undefined ? name : seriesLabel({ name, version })} of ${topic}`
+    await confirmOnCluster(`delete the ${what}, and the records that only they hold?`, flags)
+    await client.admin().retireSnapshots({ topic, ...flags.name })
+    if (flags.json === true) await printJson({ topic, name, version: version ?? null })
+    else await print(`${what} retired`)
+  })
+}
+
+/** Completes a name with its only version, so that no command picks one of several by itself. */
+async function resolveName(
+  client: Client,
+  topic: string,
+  { name: given, partition }: NameFlags & { readonly partition: number },
+): Promise<SnapshotName> {
+  if (given === undefined || given.version !== undefined) return given ?? {}
+  const versions = (await client.snapshots.series(topic, { partitions: [partition] })).filter(
+    ({ name }) => name === given.name,
+  )
+  if (versions.length > 1)
+    throw new CommandError(`--name: choose one of ${versions.map(seriesLabel).join(', ')}`)
+  return { name: given.name, version: versions[0]?.version ?? 1 }
 }
 
 export async function runSnapshotRestore(topic: string, flags: RestoreFlags): Promise<void> {
@@ -110,12 +195,12 @@ export async function runSnapshotRestore(topic: string, flags: RestoreFlags): Pr
 export function runSnapshotDiscard(topic: string, flags: DiscardFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const snapshot = await findSnapshot(client, topic, flags)
-    const { partition, offset } = snapshot
+    const { partition, offset, name = defaultName, version = 1 } = snapshot
     await confirmOnCluster(`discard the ${describe(snapshot)} saved at ${toJson(snapshot).savedAt}?`, flags)
     try {
       await client
         .admin()
-        .discardSnapshot({ topic, partition, offset }, { allowGaps: flags.allowGaps === true })
+        .discardSnapshot({ topic, partition, offset, name, version }, { allowGaps: flags.allowGaps === true })
     } catch (error) {
       if (error instanceof KafkaError && error.retriable)
         printWarning(`repeat the command with --offset ${offset}, which cannot discard a second snapshot`)
@@ -130,11 +215,13 @@ export function runSnapshotDiscard(topic: string, flags: DiscardFlags): Promise<
 async function findSnapshot(
   client: Client,
   topic: string,
-  { partition, offset }: RestoreFlags | DiscardFlags,
+  flags: RestoreFlags | DiscardFlags,
 ): Promise<RestoredSnapshot> {
+  const { partition, offset } = flags
   const snapshot = await client.snapshots.restore({
     topic,
     partition,
+    ...(await resolveName(client, topic, flags)),
     ...(offset !== undefined && { offset }),
   })
   if (snapshot !== null) return snapshot
@@ -166,10 +253,18 @@ function toFileError(file: string, what: 'read' | 'written', error: unknown): un
   return isOfFile ? new CommandError(`--file: ${file} cannot be ${what}: ${messageOf(error)}`) : error
 }
 
-function toJson({ topic, partition, offset, sizeBytes, savedAtMs }: Snapshot) {
-  return { topic, partition, offset, sizeBytes, savedAt: new Date(savedAtMs).toISOString() }
+function toJson({ topic, partition, offset, sizeBytes, savedAtMs, name, version }: Snapshot) {
+  return { topic, partition, offset, sizeBytes, savedAt: new Date(savedAtMs).toISOString(), name, version }
 }
 
-function describe({ topic, partition, offset, sizeBytes }: Snapshot): string {
-  return `snapshot of ${topic}-${partition} at offset ${offset}, ${sizeBytes} bytes,`
+function describe({
+  topic,
+  partition,
+  offset,
+  sizeBytes,
+  name = defaultName,
+  version = 1,
+}: Snapshot): string {
+  const label = name === defaultName ? '' : `${seriesLabel({ name, version })} `
+  return `snapshot ${label}of ${topic}-${partition} at offset ${offset}, ${sizeBytes} bytes,`
 }

@@ -2,15 +2,16 @@
 import type { Client, PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { describeHolders } from '../../../protocol/compaction-holders.ts'
+import { seriesLabel } from '../../../protocol/snapshot-series.ts'
 import {
   describeSnapshots,
-  type ListedSnapshot,
+  type ListedSeries,
   type RetentionWithSnapshots,
   snapshotsOf,
   type TopicConfigs,
   undoMsOf,
 } from '../../../services/http/admin/retention-preview.ts'
-import { describeHold } from '../../../services/http/operations/retention-holds.ts'
+import { describeHold, describeHolder } from '../../../services/http/operations/retention-holds.ts'
 import { byteSize, count, duration, named } from '../format.ts'
 import { previewWarnings } from '../retention-warnings.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
@@ -58,7 +59,7 @@ async function readableSnapshots(
   client: Client,
   topic: string,
   partitions: readonly PartitionRetention[],
-): Promise<ListedSnapshot[] | null> {
+): Promise<ListedSeries[] | null> {
   try {
     return await snapshotsOf(client, topic, partitions, Date.now())
   } catch (error) {
@@ -105,6 +106,10 @@ async function printRetention(
   for (const partition of found) {
     if (process.stdout.isTTY || addsToTable(partition))
       await print(`  partition ${partition.partition}: ${summaryOf(partition)}`)
+    for (const holder of partition.holders ?? [])
+      await print(
+        `  partition ${partition.partition}: ${seriesLabel(holder)} holds the log ${describeHolder(holder)}`,
+      )
     await printTiers(partition)
     await printTombstones(partition)
   }

@@ -18,7 +18,7 @@ import { deleteEach } from '../delete-each.ts'
 import { UsageError } from '../errors.ts'
 import { byteSize, count, named, nullIfUnknown } from '../format.ts'
 import { warnOfQueues } from '../queue-warnings.ts'
-import { print, printJson, printTable } from '../terminal.ts'
+import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
 interface CreateFlags extends ClientFlags {
@@ -175,7 +175,7 @@ async function printDescription({ topic, topicId, configs, details }: Descriptio
   )
 }
 
-interface AlterFlags extends ClientFlags {
+interface AlterFlags extends ClientFlags, ConfirmFlags {
   readonly partitions?: number
   readonly config?: Readonly<Record<string, string>>
   readonly deleteConfig?: readonly string[]
@@ -190,6 +190,7 @@ export function runTopicAlter(name: string, flags: AlterFlags): Promise<void> {
   }
   return withClient(flags, async (client) => {
     const admin = client.admin()
+    if (flags.partitions !== undefined) await warnOfTables(admin, name, flags)
     // Change the configs first: the broker may reject them, and added partitions could not be removed again.
     if (flags.deleteConfig !== undefined) await checkConfigNames(admin, name, flags.deleteConfig)
     if (hasChanges) await admin.alterConfigs({ type: 'topic', name }, changes)
@@ -198,6 +199,17 @@ export function runTopicAlter(name: string, flags: AlterFlags): Promise<void> {
       return printJson({ topic: name, partitions: flags.partitions ?? null, configs: changes })
     return print(`topic ${name} altered`)
   })
+}
+
+/** Tables use these two policies. The warning is skipped for a user who may alter the topic but not read its configs. */
+async function warnOfTables(admin: Admin, name: string, flags: AlterFlags): Promise<void> {
+  const [config] = await admin.describeConfigs({ type: 'topic', name }, ['cleanup.policy']).catch(() => [])
+  const policy = config?.value ?? ''
+  if (!/snapshot|compact/.test(policy)) return
+  printWarning(
+    `${name} has cleanup.policy=${policy}. Added partitions change the partition of its keys, and stop every table on it until the code passes partitionOf`,
+  )
+  await confirmOnCluster(`add partitions to ${name}? They cannot be removed.`, flags)
 }
 
 /**

@@ -6,17 +6,22 @@ import { addClientFlags, yesOption } from './client-flags.ts'
 export function addSnapshot(root: Command): void {
   const snapshot = root
     .command('snapshot')
-    .description("Save, list, restore and discard snapshots of an application's state.")
+    .description("Save, read, discard and retire snapshots of an application's state.")
   const partition = new Option('-p, --partition <N>', 'the partition that the state was built from')
     .argParser(values.integer('A partition', 0))
     .makeOptionMandatory()
   const offset = values.integer('An offset', 0)
+  const name = (description: string) =>
+    new Option('--name <NAME[/VERSION]>', description).argParser(values.snapshotName)
   addClientFlags(snapshot.command('save <TOPIC>'), 'changes')
     .description('Save the state after all records below an offset, and remove the records that it replaces.')
     .addOption(partition)
+    .addOption(name('the name of the snapshot, and its version if it has several'))
     .requiredOption('--offset <N>', 'the offset of the first record that the state does not contain', offset)
     .requiredOption('--file <FILE>', 'read the state from this file, - for stdin', values.notEmpty)
     .option('--allow-empty', 'save the state even if it has no bytes')
+    .option('--replace', 'replace the newest snapshot, which must be at that offset; this cannot be undone')
+    .option('--keep-history', 'make this name and version keep all records')
     .addHelpText(
       'after',
       `
@@ -29,12 +34,14 @@ records are kept as well. For lograft.snapshot.undo.ms, a new snapshot removes n
     )
   addClientFlags(snapshot.command('list <TOPIC>'), 'reads')
     .description('List the snapshots of all partitions.')
+    .addOption(name('only those of this name'))
     .action(async (topic, options) =>
       (await import('../commands/snapshot.ts')).runSnapshotList(topic, options),
     )
   addClientFlags(snapshot.command('restore <TOPIC>'), 'reads')
     .description('Write a snapshot to a file.')
     .addOption(partition)
+    .addOption(name('the name of the snapshot, and its version if it has several'))
     .option('--offset <N>', 'the offset of the snapshot (default: the newest)', offset)
     .requiredOption('--file <FILE>', 'write the state to this file, - for stdout', values.notEmpty)
     .addHelpText(
@@ -49,6 +56,7 @@ to stderr; if the exit code is not 0, discard the output.`,
   addClientFlags(snapshot.command('discard <TOPIC>'), 'changes')
     .description('Undo the newest snapshot of a partition, while the records that it covers exist.')
     .addOption(partition)
+    .addOption(name('the name of the snapshot, and its version if it has several'))
     .option(
       '--offset <N>',
       'only if the newest snapshot has this offset, so that a script can repeat it',
@@ -64,5 +72,28 @@ the wrong state, or they save it again.`,
     )
     .action(async (topic, options) =>
       (await import('../commands/snapshot.ts')).runSnapshotDiscard(topic, options),
+    )
+  addClientFlags(snapshot.command('get <TOPIC> <KEY>'), 'reads')
+    .description("Show a key's state in the newest snapshots of the topic's tables.")
+    .addOption(name('only in those of this name'))
+    .action(async (topic, key, options) =>
+      (await import('../commands/snapshot.ts')).runSnapshotGet(topic, key, options),
+    )
+  addClientFlags(snapshot.command('retire <TOPIC>'), 'changes')
+    .description('Remove a name or a version with its snapshots, and the records that only it holds.')
+    .addOption(
+      name(
+        'all versions of this name, or one; unnamed snapshots have the name default',
+      ).makeOptionMandatory(),
+    )
+    .addOption(yesOption())
+    .addHelpText(
+      'after',
+      `
+lograft topic retention shows who holds the log. First stop the application, or it holds the log
+again.`,
+    )
+    .action(async (topic, options) =>
+      (await import('../commands/snapshot.ts')).runSnapshotRetire(topic, options),
     )
 }

@@ -43,6 +43,7 @@ export function addTopic(root: Command): void {
       values.collectConfig,
     )
     .option('--delete-config <NAME>', 'restore the default of a config; may be repeated', values.collect)
+    .addOption(yesOption())
     .action(async (name, options) => (await import('../commands/topic.ts')).runTopicAlter(name, options))
   addClientFlags(topic.command('retention <NAME>'), 'reads')
     .description('Show for each segment what removes it, when, and what holds it back.')

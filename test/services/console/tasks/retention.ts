@@ -88,6 +88,32 @@ export function retentionTasks(t: Test, context: TaskContext): void {
     },
   )
 
+  t.test("a table's names are listed, a saved key is read, and a name is retired", async (t) => {
+    await using cluster = await startCluster({ http: true })
+    await using client = new Client({ bootstrap: cluster.bootstrap })
+    const snapshot = { name: 'owners', every: 1, keepHistory: true }
+    const table = await client.table('seats', {
+      initial: () => '',
+      evolve: (_, owner: string) => owner,
+      snapshot,
+    })
+    await table.update('12A', () => ['<b>zoë</b>'])
+    await table.close()
+    await t.test('in a tab', async (t) => {
+      const tab = await openTab(t, { ...context, url: cluster.brokers[0]?.http ?? '' })
+      await tab.go('topics/seats?tab=retention')
+      await tab.sees('from offset 0, keeps its history')
+      await tab.fill({ Key: '12A' })
+      await tab.button('Look up').click()
+      await tab.sees('"<b>zoë</b>"')
+      await tab.button('Retire owners').click()
+      await tab.fill({ 'Type its name to confirm': 'owners' })
+      await tab.button('Retire').click()
+      await tab.sees('owners was retired')
+      t.strictSame(await client.snapshots.series('seats'), [])
+    })
+  })
+
   t.test('a policy is applied only after a confirmation', async (t) => {
     const tab = await openTab(t, context)
     await tab.go('topics/tenant-0003.events?tab=retention')

@@ -20,7 +20,12 @@ subscribe('fastify.initialization', (message) => {
 /** A route that is not named here must respond with 401 without credentials, and with 403 without rights. */
 const probes = ['/health/live', '/health/ready']
 const withoutCredentials = [...probes, '/', '/console', '/console/*', '/api/session/methods']
-const successOf = (route: string): number => (urlOf(route) === '/console' ? 302 : 200)
+/** The topic of these requests keeps no snapshots. */
+const otherStatuses: Readonly<Record<string, number>> = {
+  '/console': 302,
+  '/api/topics/:topic/snapshots/state': 409,
+}
+const successOf = (route: string): number => otherStatuses[urlOf(route)] ?? 200
 const withoutRights: Readonly<Record<string, unknown>> = {
   'GET /api/topics': { items: [], next: null },
   'GET /api/cluster/partitions': { items: [], total: 0 },
@@ -95,7 +100,12 @@ function requestOf(route: string, names: Readonly<Record<string, string>>): [str
     [/^PUT \/mode/, { mode: 'READONLY' }],
     [/^POST .*\/subjects\//, { schema: '"string"' }],
   ]
-  const query = route === 'DELETE /api/acls' ? `?${new URLSearchParams(acl)}` : ''
+  const queries: [RegExp, string][] = [
+    [/^DELETE \/api\/acls$/, `?${new URLSearchParams(acl)}`],
+    [/\/snapshots$/, '?name=x'],
+    [/\/snapshots\/state$/, '?key=x'],
+  ]
+  const query = queries.find(([pattern]) => pattern.test(route))?.[1] ?? ''
   return [method, path + query, bodies.find(([pattern]) => pattern.test(route))?.[1]]
 }
 

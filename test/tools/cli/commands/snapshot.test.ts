@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { Client } from '../../../../client/client.ts'
 import { startBroker } from '../../../support/process-cluster.ts'
 import { commandsFor, jsonLines, lograft } from '../executable.ts'
 
@@ -133,4 +134,40 @@ t.test('an empty state needs a flag, and can be discarded within the undo period
   )
   await fails(t, 1, /has no snapshot at offset 2/, 'snapshot', 'discard', ...place, '--offset', '2')
   await fails(t, 1, /records below offset 3 are deleted/, 'snapshot', 'discard', 'carts', '--partition', '0')
+})
+
+t.test("a table's names and keys can be read, and a name can be retired", async (t) => {
+  await using client = new Client({ bootstrap })
+  for (const version of [1, 2]) {
+    await using table = await client.table('seats', {
+      initial: () => 0,
+      evolve: (count) => count + version,
+      snapshot: { name: 'counts', version, every: 1 },
+    })
+    await table.update('zoë', () => ['booked'])
+  }
+  t.match((await run('snapshot', 'list', 'seats')).stdout, /NAME +VERSION\n.* counts +1\n.* counts +2\n/)
+  t.match(await json('snapshot', 'get', 'seats', 'zoë'), [
+    { version: 1, state: 1 },
+    { version: 2, state: 4 },
+  ])
+  t.match(
+    (await run('topic', 'retention', 'seats')).stdout,
+    /counts\/1 holds the log from offset 0, retired after 168 h/,
+  )
+  await fails(
+    t,
+    1,
+    /choose one of counts\/1, counts\/2/,
+    'snapshot',
+    'discard',
+    'seats',
+    '-p',
+    '0',
+    '--name',
+    'counts',
+  )
+  await run('snapshot', 'retire', 'seats', '--name', 'counts/2')
+  t.match(await client.snapshots.series('seats'), [{ version: 1 }])
+  t.match((await run('topic', 'alter', 'seats', '--partitions', '2')).stderr, /stop every table/)
 })

@@ -74,6 +74,7 @@ function endOfHold({ outlook, segments, snapshots, highWatermark }: PartitionTim
     case 'pinned group':
     case 'upload':
       return snapshots[0]?.offset ?? 0
+    case 'snapshot name':
     case 'undo period':
       return snapshots.at(-1)?.offset ?? 0
     case 'no snapshot':

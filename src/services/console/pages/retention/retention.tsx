@@ -11,6 +11,7 @@ import { showToast } from '../../ui/toast.tsx'
 import { Consequences } from './consequences.tsx'
 import { type PolicyConfig, policyConfigs } from './policy.ts'
 import { type Policy, PolicyForm } from './policy-form.tsx'
+import { SnapshotNames } from './snapshot-names.tsx'
 import { Timelines } from './timeline.tsx'
 
 type Timeline = ResponseFrom<'GET /api/topics/:topic/timeline'>
@@ -101,6 +102,7 @@ function Retention({ topic, current }: { topic: string; current: Policy }) {
                 </Notice>
               )}
             <Timelines partitions={partitions} isPreview={changes.length > 0} />
+            <SnapshotNames topic={topic} partitions={partitions} />
           </>
         )}
       </Loaded>

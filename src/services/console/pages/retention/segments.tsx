@@ -26,9 +26,9 @@ export function PartitionDialog({ timeline }: { timeline: PartitionTimeline }) {
           { offset: tiers.localStart, what: 'Start on disk' },
           { offset: tiers.uploadedEnd, what: 'End in the object store' },
         ]),
-    ...snapshots.map(({ offset, bytes, savedAtMs }) => ({
+    ...snapshots.map(({ offset, bytes, savedAtMs, name, version }) => ({
       offset,
-      what: `Snapshot of ${formatSize(bytes)}, saved ${formatTime(savedAtMs)}`,
+      what: `Snapshot ${name === undefined ? '' : `${name}/${version} `}of ${formatSize(bytes)}, saved ${formatTime(savedAtMs)}`,
     })),
     ...groups.map(({ offset, groupId }) => ({
       offset,

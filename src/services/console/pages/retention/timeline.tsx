@@ -130,12 +130,12 @@ function TimelineRow({ timeline, ticks }: { timeline: PartitionTimeline; ticks: 
               title={titleOf(block)}
             />
           ))}
-          {snapshots.map(({ offset }) => (
+          {snapshots.map(({ offset, name, version }) => (
             <span
-              key={offset}
+              key={`${name}/${version}/${offset}`}
               class="snapshot"
               style={{ left: percent(fraction(offset)) }}
-              title={`Snapshot at ${formatCount(offset)}`}
+              title={`Snapshot ${name === undefined ? '' : `${name}/${version} `}at ${formatCount(offset)}`}
             />
           ))}
         </div>

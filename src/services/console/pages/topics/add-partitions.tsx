@@ -44,7 +44,8 @@ function PartitionsDialog({ topic, count, onClose }: AddPartitionsProps & { onCl
       />
       <Notice tone="warning">
         Partitions cannot be removed. New records of a key may go to a different partition than its earlier
-        ones, which breaks their order and their compaction.
+        ones, which breaks their order and their compaction. Every table on this topic stops until its code
+        passes <code>partitionOf</code>.
       </Notice>
     </FormDialog>
   )

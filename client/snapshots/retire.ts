@@ -1,0 +1,51 @@
+/** Retires a name of snapshots, or one of its versions, in all partitions. */
+import { seriesLabel } from '../../src/protocol/snapshot-series.ts'
+import { BrokerRefused, InvalidArgument, KafkaError } from '../base/errors.ts'
+import { mapConcurrently } from '../base/map-concurrently.ts'
+import { checkOptions } from '../base/options.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import {
+  alterSeries,
+  describeAllSeries,
+  type PartitionSeries,
+  type StoredSeries,
+  seriesIdOf,
+} from './series.ts'
+import { findSnapshottedTopic } from './snapshotted-topic.ts'
+
+export interface RetiredSnapshots {
+  readonly topic: string
+  readonly name: string
+  /** Defaults to all versions. */
+  readonly version?: number
+}
+
+/** @throws as `Admin.retireSnapshots` */
+export async function retireSnapshots(cluster: Cluster, target: RetiredSnapshots): Promise<void> {
+  checkOptions('retireSnapshots', target, ['topic', 'name', 'version'])
+  const { topic, name, version = -1 } = target
+  if (name === undefined)
+    throw new InvalidArgument("retireSnapshots needs a name; unnamed snapshots have 'default'")
+  seriesIdOf(target)
+  const label = version === -1 ? name : seriesLabel({ name, version })
+  const isRetired = (one: StoredSeries) => one.name === name && (version === -1 || one.version === version)
+  const found = await findSnapshottedTopic(cluster, { topic, partition: 0 })
+  const affected = (await describeAllSeries(cluster, found)).filter(({ series }) => series.some(isRetired))
+  if (affected.length === 0)
+    throw new KafkaError('SNAPSHOT_NOT_FOUND', `topic ${topic} has no snapshots named ${label}`)
+  const losesState = ({ logStart, series }: PartitionSeries): boolean => {
+    const saved = series.filter((one) => one.name === name && one.snapshots.length > 0)
+    return logStart > 0 && saved.length > 0 && saved.every(isRetired)
+  }
+  const lost = version === -1 ? undefined : affected.find(losesState)
+  if (lost !== undefined)
+    throw new BrokerRefused(
+      'POLICY_VIOLATION',
+      `retiring ${label}`,
+      `no other version has a snapshot of ${topic}-${lost.partition}, whose first records are deleted`,
+      'to give up the state, retire the name without a version',
+    )
+  await mapConcurrently(affected, ({ partition }) =>
+    alterSeries(cluster, { topic, partition, topicId: found.topicId }, 'retire', { name, version }),
+  )
+}

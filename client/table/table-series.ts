@@ -1,0 +1,146 @@
+/** A table's series of snapshots in each partition: finds it, checks that it belongs to this code, and holds the log. */
+import { crc32c } from '../../src/base/crc32c.ts'
+import { messageOf } from '../../src/base/errors.ts'
+import { defaultName, isSameSeries, type SeriesId, seriesLabel } from '../../src/protocol/snapshot-series.ts'
+import { asKafkaError } from '../base/errors.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import {
+  alterSeries,
+  describeSeries,
+  isHoldDenied,
+  namesUnsupported,
+  type PartitionSeries,
+  type SeriesChange,
+  type StoredSeries,
+} from '../snapshots/series.ts'
+import { findSnapshottedTopic, type SnapshottedTopic } from '../snapshots/snapshotted-topic.ts'
+import { readContent, type StoredSnapshot } from '../snapshots/stored-snapshots.ts'
+import { decodeHeader, type SnapshotHeader } from './snapshot-content.ts'
+import { fromText, toCanonicalText } from './state-text.ts'
+import type { StateText, TableModel } from './table-model.ts'
+import type { TableTopic } from './table-topic.ts'
+
+export interface SeriesListing extends PartitionSeries {
+  /** Without a series of its own, an unnamed table shares the indexed one with all other versions. */
+  readonly own: StoredSeries | undefined
+  /** All series of the table's name, the most recently used last. */
+  readonly versions: readonly StoredSeries[]
+}
+
+export class TableSeries {
+  readonly id: SeriesId
+  readonly #cluster: Cluster
+  readonly #model: TableModel
+  readonly #topic: TableTopic
+  readonly #fingerprint: string
+  /** By partition: the header that was read last. */
+  readonly #headers = new Map<number, { readonly uploadId: string; readonly header: SnapshotHeader | null }>()
+  #found: SnapshottedTopic | null = null
+  /** False after a denial, because every further attempt would add one to the broker's audit log. */
+  #mayHold = true
+
+  constructor(cluster: Cluster, model: TableModel, topic: TableTopic) {
+    this.#cluster = cluster
+    this.#model = model
+    this.#topic = topic
+    this.id = { name: model.settings.name, version: model.settings.version }
+    this.#fingerprint = fingerprintOf(model.initialText)
+  }
+
+  async list(partition: number): Promise<SeriesListing> {
+    const { topic, name, snapshot } = this.#model.settings
+    this.#found ??= await findSnapshottedTopic(this.#cluster, { topic, partition })
+    if (this.#found.topicId !== this.#topic.topicId) await this.#topic.checkUnchanged()
+    const listed = await describeSeries(this.#cluster, this.#found, partition)
+    if (!listed.hasNames && (name !== defaultName || snapshot?.keepHistory === true))
+      throw namesUnsupported(`table ${topic}`)
+    const versions = listed.series.filter((one) => one.name === name)
+    const own =
+      versions.find((one) => isSameSeries(one, this.id)) ?? versions.find(({ isIndexed }) => isIndexed)
+    return { ...listed, own, versions }
+  }
+
+  /** Returns null for a snapshot that no table has saved. */
+  async headerOf(snapshot: StoredSnapshot): Promise<SnapshotHeader | null> {
+    const { partition, uploadId } = snapshot
+    const known = this.#headers.get(partition)
+    if (known?.uploadId === uploadId) return known.header
+    const header = await decodeHeader(readContent(this.#cluster, snapshot))
+    this.#headers.set(partition, { uploadId, header })
+    return header
+  }
+
+  /** Why this code cannot continue a snapshot; null if this version of the table, or an earlier one, has saved it. */
+  objectionTo(header: SnapshotHeader | null): string | null {
+    const { version } = this.id
+    if (header === null) return 'the stored snapshot was not saved by a table'
+    if (header.version > version)
+      return `the stored snapshot has version ${header.version}, and this table has only version ${version}`
+    const isOther = header.version === version && fingerprintOf(header.initial) !== this.#fingerprint
+    return isOther ? 'the stored snapshot has the same version, but a different initial state' : null
+  }
+
+  /** Holds the log, and returns whether the table may save. It warns if not. */
+  async hold(listing: SeriesListing, action: 'open' | 'renew'): Promise<boolean> {
+    const { partition, own, hasNames } = listing
+    const { every, keepHistory = false } = this.#model.settings.snapshot ?? {}
+    if (!hasNames) return true
+    const exact = own !== undefined && isSameSeries(own, this.id) ? own : undefined
+    const label = seriesLabel(this.id)
+    if (exact?.fingerprint && exact.fingerprint !== this.#fingerprint) {
+      this.#topic.warn(
+        `the snapshots ${label} belong to code with a different initial state, so this table saves none and does not hold the log: ` +
+          'give it its own snapshot.name, or raise snapshot.version',
+      )
+      return false
+    }
+    const keeper = listing.versions.findLast(({ keepsHistory }) => keepsHistory)
+    if (keeper !== undefined && !keepHistory && every !== undefined && action === 'open')
+      this.#topic.warn(
+        `it lacks snapshot.keepHistory, so the history is kept only until ${seriesLabel(keeper)} is retired, as it is some days after a new version`,
+      )
+    // Only the content tells who has saved a snapshot without a fingerprint.
+    const unclaimed = own?.fingerprint === '' ? own.snapshots.at(-1) : undefined
+    const header = unclaimed === undefined ? null : await this.headerOf(unclaimed)
+    const isAuthor = header?.version === this.id.version && this.objectionTo(header) === null
+    const claims = every !== undefined && (isAuthor || unclaimed === undefined || exact === undefined)
+    const terms = {
+      fingerprint: claims ? this.#fingerprint : '',
+      keepsHistory: keepHistory,
+      adoptsIndexed: isAuthor,
+    }
+    return await this.#alter(partition, action, { ...this.id, ...terms })
+  }
+
+  /** Holds the log for a table that cannot do so under a name, unless the default name exists. */
+  async holdDefault({ partition, series, hasNames }: PartitionSeries): Promise<boolean> {
+    if (!hasNames || series.some(({ name }) => name === defaultName)) return true
+    return await this.#alter(partition, 'hold', { name: defaultName, version: 1 })
+  }
+
+  async dispute(partition: number, disputedFrom: number): Promise<void> {
+    await this.#alter(partition, 'hold', { ...this.id, disputedFrom })
+  }
+
+  async #alter(partition: number, action: 'hold' | 'open' | 'renew', change: SeriesChange): Promise<boolean> {
+    const { name: topic, topicId } = this.#topic
+    const { every, name, keepHistory } = this.#model.settings.snapshot ?? {}
+    if (!this.#mayHold) return false
+    try {
+      await alterSeries(this.#cluster, { topic, topicId, partition }, action, change)
+      return true
+    } catch (error) {
+      if (!isHoldDenied(error)) throw error
+      this.#mayHold = every !== undefined || asKafkaError(error).code !== 'TOPIC_AUTHORIZATION_FAILED'
+      if ((every ?? name ?? keepHistory) !== undefined)
+        this.#topic.warn(`it does not hold the log: ${messageOf(error)}`)
+      return false
+    }
+  }
+}
+
+/** Ignores the order of properties, and the times of Dates, which `new Date()` changes at every start. */
+function fingerprintOf(initial: StateText): string {
+  const canonical = toCanonicalText(initial === undefined ? undefined : fromText(initial))
+  return crc32c(Buffer.from(canonical.replace(/\["Date","-?\w+"\]/g, 'Date'))).toString(16)
+}

@@ -1,0 +1,58 @@
+/** Notes where the uploads in progress begin, so that a series which saves often does not trim those of a slower one. */
+import { Refused } from '../../base/errors.ts'
+import type { Clock } from '../../io/world.ts'
+import { readRecords } from '../../records/records.ts'
+import type { Partition } from '../partitions/partition.ts'
+import { catalogKey } from './catalog-record.ts'
+import { recordLimits } from './stored-snapshots.ts'
+
+interface ActiveUpload {
+  readonly firstChunk: number
+  /** The monotonic time of its last chunk. */
+  readonly seenMs: number
+}
+
+/** An upload is spared for this long after each chunk. Meanwhile no later garbage can be removed. */
+const sparedMs = 30_000
+const uploadsMax = 1000
+const idBytesMax = 256
+
+export class ActiveUploads {
+  readonly #clock: Clock
+  readonly #uploads = new WeakMap<Partition, Map<string, ActiveUpload>>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Call it before a client's valid batch is appended. @throws Refused INVALID_RECORD if it imitates a catalog */
+  admit(partition: Partition, records: Buffer): void {
+    const uploads = this.#of(partition)
+    for (const { key } of readRecords(records, 0, recordLimits)) {
+      const uploadId = key?.toString('utf8', 0, idBytesMax) ?? 'null'
+      if (uploadId === catalogKey)
+        throw new Refused('INVALID_RECORD', `only brokers write the key ${catalogKey}`)
+      const firstChunk = uploads.get(uploadId)?.firstChunk ?? partition.replica.log.end
+      if (uploads.has(uploadId) || uploads.size < uploadsMax)
+        uploads.set(uploadId, { firstChunk, seenMs: this.#clock.monotonic() })
+    }
+  }
+
+  end(partition: Partition, uploadId: string): void {
+    this.#of(partition).delete(uploadId)
+  }
+
+  /** The offset below which no upload in progress has a chunk. */
+  startIn(partition: Partition): number {
+    const starts = Array.from(this.#of(partition).values(), ({ firstChunk }) => firstChunk)
+    return Math.min(partition.highWatermark, ...starts)
+  }
+
+  #of(partition: Partition): Map<string, ActiveUpload> {
+    const uploads = this.#uploads.get(partition) ?? new Map<string, ActiveUpload>()
+    this.#uploads.set(partition, uploads)
+    const nowMs = this.#clock.monotonic()
+    for (const [uploadId, { seenMs }] of uploads) if (nowMs - seenMs > sparedMs) uploads.delete(uploadId)
+    return uploads
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * Stores a partition's catalog as a record among the chunks. The last such record counts. It has no timestamp, so a
+ * client that knows no names takes it for a chunk of some other upload.
+ */
+import { Malformed, Reader } from '../../base/bytes.ts'
+import { Refused } from '../../base/errors.ts'
+import { Writer } from '../../base/writer.ts'
+import { array, int64, layout } from '../../protocol/notation.ts'
+import { seriesFields } from '../../protocol/snapshot-series.ts'
+import type { Partition } from '../partitions/partition.ts'
+import { allSeries, emptyCatalog, type Series, type SeriesCatalog } from './series.ts'
+import type { SettledLog } from './settled-log.ts'
+import { committedRecords, type StoredSnapshot, storedSnapshots } from './stored-snapshots.ts'
+
+export const catalogKey = 'lograft.catalog'
+
+const catalogLayout = layout(
+  { indexedVersion: int64, series: array(seriesFields), garbageEnd: int64, compactedAtMs: int64 },
+  { name: 'catalog of snapshots', versions: [0, 0], flexible: 0 },
+)
+
+interface CatalogRecord {
+  readonly catalog: SeriesCatalog
+  /** Infinity if the log has no catalog. */
+  readonly at: number
+}
+
+/** All that a partition of snapshots holds. */
+export interface Inventory extends CatalogRecord {
+  readonly indexed: readonly StoredSnapshot[]
+  /** The catalog's series, with the indexed snapshots. */
+  readonly series: readonly Series[]
+}
+
+const noRecord: CatalogRecord = { catalog: emptyCatalog, at: Infinity }
+
+/** Only the leader appends catalogs, so it searches the log once in each epoch. */
+const lastRecords = new WeakMap<
+  Partition,
+  { readonly epoch: number; readonly record: Promise<CatalogRecord> }
+>()
+
+export function encodeCatalog(catalog: SeriesCatalog): Buffer {
+  const writer = new Writer()
+  catalogLayout.encode(writer, catalog, 0)
+  return writer.toBuffer()
+}
+
+/** Returns null when `value` is not a catalog. */
+export function decodeCatalog(value: Buffer): SeriesCatalog | null {
+  try {
+    return catalogLayout.decode(new Reader(value), 0)
+  } catch (error) {
+    if (error instanceof Malformed) return null
+    throw error
+  }
+}
+
+/** Returns the committed catalog, without what an operator's DeleteRecords has removed. @throws Refused, Faulted */
+export async function readCatalog(log: SettledLog): Promise<CatalogRecord> {
+  const { catalog, at } = await lastRecord(log)
+  if (at === Infinity) return noRecord
+  const { highWatermark, replica } = log.partition
+  log.checkLeads()
+  if (at >= highWatermark) await log.whenCommitted({ endOffset: at + 1, epoch: replica.epoch })
+  const { start } = log
+  const isWhole = ({ firstChunk }: StoredSnapshot) => firstChunk >= start
+  const series = catalog.series.map((one) => ({ ...one, snapshots: one.snapshots.filter(isWhole) }))
+  return at < start ? noRecord : { catalog: { ...catalog, series }, at }
+}
+
+/** @throws Refused, Faulted */
+export async function readInventory(log: SettledLog): Promise<Inventory> {
+  const { catalog, at } = await readCatalog(log)
+  const indexed = await storedSnapshots(log)
+  return { catalog, at, indexed, series: allSeries(catalog, indexed) }
+}
+
+/** Like `readInventory`, while the snapshots may change: a search can miss those that are being moved. */
+export async function peekInventory(log: SettledLog): Promise<Inventory> {
+  const { start } = log.partition
+  const checkUntrimmed = (): void => {
+    if (log.start !== start) throw new Refused('OFFSET_NOT_AVAILABLE', 'the snapshots are being trimmed')
+  }
+  return await readInventory(log).finally(checkUntrimmed)
+}
+
+/** Appends a catalog, and notes the snapshots that it drops as garbage. @throws Refused, Faulted */
+export async function writeCatalog(log: SettledLog, changed: SeriesCatalog): Promise<void> {
+  const endsIn = ({ series }: SeriesCatalog) =>
+    series.flatMap(({ snapshots }) => snapshots.map(({ at }) => at))
+  const before = (await readCatalog(log)).catalog
+  const remaining = new Set(endsIn(changed))
+  const garbageEnd = Math.max(before.garbageEnd, ...endsIn(before).filter((end) => !remaining.has(end)))
+  const catalog = { ...changed, garbageEnd }
+  const proposed = log.propose(catalogKey, encodeCatalog(catalog), -1)
+  // The record is noted before its commit, which may still follow a timeout.
+  const record = Promise.resolve({ catalog, at: proposed.endOffset - 1 })
+  lastRecords.set(log.partition, { epoch: proposed.epoch, record })
+  await log.whenCommitted(proposed)
+}
+
+function lastRecord(log: SettledLog): Promise<CatalogRecord> {
+  log.checkLeads()
+  const { partition } = log
+  const { epoch } = partition.replica
+  const known = lastRecords.get(partition)
+  if (known?.epoch === epoch) return known.record
+  const record = search(log)
+  lastRecords.set(partition, { epoch, record })
+  record.catch(() => lastRecords.get(partition)?.record === record && lastRecords.delete(partition))
+  return record
+}
+
+/** Reads ever larger ranges backwards from the end, near which the catalog usually is. */
+async function search(log: SettledLog): Promise<CatalogRecord> {
+  let found = noRecord
+  for (let end = log.partition.highWatermark, count = 1; found === noRecord && end > log.start; count *= 2) {
+    const from = Math.max(log.start, end - count)
+    for await (const { key, value, offset } of committedRecords(log.partition, from, end)) {
+      const catalog = value !== null && String(key) === catalogKey ? decodeCatalog(value) : null
+      if (catalog !== null) found = { catalog, at: offset }
+    }
+    end = from
+  }
+  return found
+}

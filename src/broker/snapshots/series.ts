@@ -1,0 +1,166 @@
+/** The pure rules of a partition's series: how they begin, are used, and lapse (docs/internals/snapshots.md). */
+import { Refused } from '../../base/errors.ts'
+import type { Decoded } from '../../protocol/notation.ts'
+import {
+  defaultName,
+  isSameSeries,
+  type SeriesId,
+  type seriesFields,
+  seriesLabel,
+} from '../../protocol/snapshot-series.ts'
+import type { StoredSnapshot } from './stored-snapshots.ts'
+
+export interface Series<S = StoredSnapshot>
+  extends Readonly<Omit<Decoded<typeof seriesFields>, 'snapshots'>> {
+  readonly snapshots: readonly S[]
+}
+
+export interface SeriesCatalog {
+  /** The version of the default name whose snapshots have descriptions in the log. The catalog does not list those. */
+  readonly indexedVersion: number
+  /** The most recently used last. */
+  readonly series: readonly Series[]
+  /** No chunk of a snapshot that the catalog has dropped lies at or above this offset. */
+  readonly garbageEnd: number
+  readonly compactedAtMs: number
+}
+
+export interface SeriesHold
+  extends Pick<Series, 'name' | 'version' | 'fingerprint' | 'keepsHistory' | 'disputedFrom'> {
+  readonly adoptsIndexed?: boolean
+}
+
+/** Whether an application uses the series, and whether it has done so since its last request. */
+export type Use = 'none' | 'begun' | 'continued'
+
+export interface UseTerms {
+  readonly use: Use
+  /** -Infinity while the brokers' clocks disagree. */
+  readonly nowMs: number
+  readonly rollbackMs: number
+}
+
+export const emptyCatalog: SeriesCatalog = { indexedVersion: 1, series: [], garbageEnd: 0, compactedAtMs: 0 }
+
+const seriesMax = 64
+const useIntervalMsMax = 3_600_000
+/** An instance that is running renews its series within this time, for example after an outage of the brokers. */
+const renewalMs = 30_000
+/** The share of the rollback period that the time before an application's start may count, as all may have been down. */
+const downtimeShare = 1 / 7
+
+export function newSeries({ name, version }: SeriesId): Series {
+  return {
+    name,
+    version,
+    fingerprint: '',
+    keepsHistory: false,
+    disputedFrom: -1,
+    usedAtMs: 0,
+    unusedMs: 0,
+    snapshots: [],
+  }
+}
+
+export function indexedId({ indexedVersion }: SeriesCatalog): SeriesId {
+  return { name: defaultName, version: indexedVersion }
+}
+
+export function isIndexed(catalog: SeriesCatalog, id: SeriesId): boolean {
+  return isSameSeries(id, indexedId(catalog))
+}
+
+export function findSeries<S extends SeriesId>(all: readonly S[], id: SeriesId): S | undefined {
+  return all.find((one) => isSameSeries(one, id))
+}
+
+/** The highest offset of any snapshot; 0 without one. */
+export function newestOffsetOf(all: readonly Series[]): number {
+  return Math.max(0, ...all.map(({ snapshots }) => snapshots.at(-1)?.offset ?? 0))
+}
+
+/** Changes a series, and creates it if necessary. */
+export function withSeries(catalog: SeriesCatalog, id: SeriesId, change: Partial<Series>): SeriesCatalog {
+  const all = findSeries(catalog.series, id) ? catalog.series : [newSeries(id), ...catalog.series]
+  return { ...catalog, series: all.map((one) => (isSameSeries(one, id) ? { ...one, ...change } : one)) }
+}
+
+/** Combines the catalog with the snapshots that have descriptions. A promotion may have described only some so far. */
+export function allSeries(catalog: SeriesCatalog, indexed: readonly StoredSnapshot[]): readonly Series[] {
+  const newest = indexed.at(-1)
+  if (newest === undefined) return catalog.series
+  const id = indexedId(catalog)
+  const undescribed =
+    findSeries(catalog.series, id)?.snapshots.filter(({ offset }) => offset > newest.offset) ?? []
+  return withSeries(catalog, id, { snapshots: [...indexed, ...undescribed] }).series
+}
+
+/**
+ * Returns the catalog with the hold, or the same object if nothing is worth a write. A hold only adds to the terms of a
+ * series, so that an instance with other options cannot release records.
+ * @throws Refused POLICY_VIOLATION
+ */
+export function withHold(stored: SeriesCatalog, hold: SeriesHold, terms: UseTerms): SeriesCatalog {
+  const catalog = hold.adoptsIndexed === true ? withIndexedAs(stored, hold) : stored
+  const present = findSeries(catalog.series, hold)
+  if (present === undefined && catalog.series.length >= seriesMax)
+    throw new Refused(
+      'POLICY_VIOLATION',
+      `a partition may have ${seriesMax} names and versions of snapshots: retire one`,
+    )
+  const before = present ?? newSeries(hold)
+  const fingerprint = before.fingerprint || hold.fingerprint
+  if (hold.fingerprint !== '' && hold.fingerprint !== fingerprint)
+    throw new Refused('POLICY_VIOLATION', `the snapshots ${seriesLabel(hold)} belong to other code`)
+  const keepsHistory = before.keepsHistory || hold.keepsHistory
+  const disputes = [before.disputedFrom, hold.disputedFrom].filter((offset) => offset >= 0)
+  const disputedFrom = disputes.length === 0 ? -1 : Math.min(...disputes)
+  const isSame =
+    fingerprint === present?.fingerprint &&
+    keepsHistory === present.keepsHistory &&
+    disputedFrom === present.disputedFrom
+  return withUse(
+    isSame ? catalog : withSeries(catalog, hold, { fingerprint, keepsHistory, disputedFrom }),
+    hold,
+    terms,
+  )
+}
+
+/** Corrects the version of the indexed series, which clients without names do not state. */
+function withIndexedAs(catalog: SeriesCatalog, id: SeriesId): SeriesCatalog {
+  const isClaimed = Boolean(findSeries(catalog.series, indexedId(catalog))?.fingerprint)
+  if (id.name !== defaultName || isClaimed || findSeries(catalog.series, id)) return catalog
+  return { ...withSeries(catalog, indexedId(catalog), { version: id.version }), indexedVersion: id.version }
+}
+
+/** Counts the time since the name's last use against its other versions. */
+function withUse(catalog: SeriesCatalog, id: SeriesId, { use, nowMs, rollbackMs }: UseTerms): SeriesCatalog {
+  const versions = catalog.series.filter(({ name }) => name === id.name)
+  const [own, last] = [findSeries(versions, id), versions.at(-1)]
+  if (use === 'none' || own === undefined || last === undefined || !Number.isFinite(nowMs)) return catalog
+  const elapsedMs = nowMs - last.usedAtMs
+  const isOverdue = versions.some(({ unusedMs }) => unusedMs >= rollbackMs)
+  const intervalMs = isOverdue ? renewalMs : Math.min(useIntervalMsMax, rollbackMs * downtimeShare)
+  if (own === last && Math.abs(elapsedMs) < intervalMs) return catalog
+  const countedMsMax = use === 'continued' ? Infinity : rollbackMs * downtimeShare
+  const countedMs = last.usedAtMs === 0 ? 0 : Math.floor(Math.max(0, Math.min(elapsedMs, countedMsMax)))
+  const others = catalog.series
+    .filter((one) => one !== own)
+    .map((one) => (one.name === id.name ? { ...one, unusedMs: one.unusedMs + countedMs } : one))
+  return { ...catalog, series: [...others, { ...own, usedAtMs: Math.floor(nowMs), unusedMs: 0 }] }
+}
+
+/** The versions that a use of `id` retires. A state is never given up for a version that has saved none. */
+export function lapsedVersions(all: readonly Series[], id: SeriesId, rollbackMs: number): Series[] {
+  const own = findSeries(all, id)
+  if (own === undefined || own.disputedFrom >= 0) return []
+  return all
+    .filter((one) => one !== own && one.name === id.name && one.unusedMs >= rollbackMs)
+    .filter(({ snapshots }) => snapshots.length === 0 || own.snapshots.length > 0)
+}
+
+/** The version of the default name that is to be indexed: the present one while it exists, else the last one used. */
+export function versionToIndex(catalog: SeriesCatalog, all: readonly Series[]): number {
+  const successor = findSeries(all, indexedId(catalog)) ?? all.findLast(({ name }) => name === defaultName)
+  return (successor ?? indexedId(emptyCatalog)).version
+}

@@ -1,0 +1,99 @@
+/** The condition of one ConditionalProduce, which is checked in the same task as the append. */
+import { Refused } from '../../base/errors.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { AppendResult, Partition } from '../../broker/partitions/partition.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
+import type { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
+import type { RequestOf } from '../../protocol/notation.ts'
+import { type Turn, takeTurn } from './append-turns.ts'
+import { RecentKeys } from './recent-keys.ts'
+
+type Request = RequestOf<typeof ConditionalProduce>
+
+/** What a leader remembers of a partition's writers during one epoch. */
+interface Contest {
+  readonly epoch: number
+  readonly recent: RecentKeys
+  turn: Turn | null
+  /** The keys that the turn reserves; empty for all. */
+  reserved: ReadonlySet<number>
+}
+
+/** The end of the log that an append has conflicted with. */
+export interface AppendConflict {
+  readonly partition: Partition
+  readonly endOffset: number
+  readonly epoch: number
+}
+
+const contests = new WeakMap<Partition, Contest>()
+const noKeys: ReadonlySet<number> = new Set()
+/** An append with more keys conflicts with every record, so that a turn's memory is bounded. */
+const keysMax = 1024
+/** A writer that has waited this long may be too far behind for the recent keys, so its turn stops all others. */
+const starvedMs = 200
+
+export class AppendCondition {
+  conflict: AppendConflict | null = null
+  readonly #request: Request
+  readonly #broker: Broker
+  readonly #keys: ReadonlySet<number>
+
+  constructor(request: Request, broker: Broker) {
+    const { keyHashes } = request
+    this.#request = request
+    this.#broker = broker
+    this.#keys =
+      isEnabled(broker.image, 'keyConflicts') && keyHashes.length <= keysMax ? new Set(keyHashes) : noKeys
+  }
+
+  /** Call it on the leader. @throws Refused with the errors of `ConditionalProduce` */
+  check(partition: Partition): void {
+    const { topicId, expectedEnd, lastEpoch, partitionCount } = this.#request
+    const { name, replica } = partition
+    const { end } = replica.log
+    const count = this.#broker.image.topics.byId(topicId)?.placements.length ?? 0
+    if (partitionCount > 0 && count > partitionCount)
+      throw new Refused('INVALID_PARTITIONS', `the topic has ${count} partitions, not ${partitionCount}`)
+    if (lastEpoch >= 0 && partition.epochEnd(lastEpoch).endOffset < expectedEnd)
+      throw new Refused(
+        'POSITION_OUT_OF_RANGE',
+        `${name} lacks records of epoch ${lastEpoch} below offset ${expectedEnd}`,
+      )
+    const contest = contestOf(partition)
+    const isMet = expectedEnd === end || contest.recent.areUntouched(this.#keys, expectedEnd, end)
+    if (!this.#mustYield(contest, isMet) && isMet) return
+    this.conflict = { partition, endOffset: end, epoch: replica.epoch }
+    const why = isMet
+      ? `a different writer has the turn in ${name}`
+      : `${name} ends at offset ${end}, not at ${expectedEnd}`
+    throw new Refused('OFFSET_OUT_OF_RANGE', why)
+  }
+
+  noteAppended(partition: Partition, { baseOffset, endOffset }: AppendResult): void {
+    contestOf(partition).recent.add(this.#keys, baseOffset, endOffset)
+  }
+
+  /** A retry never yields, because its refusal has to prove that no earlier attempt can still succeed. */
+  #mustYield(contest: Contest, isMet: boolean): boolean {
+    const { writerId, waitedMs, isRetry } = this.#request
+    if (writerId === 0 || isRetry) return false
+    const { turn: held, reserved } = contest
+    const isApart =
+      reserved.size > 0 && this.#keys.size > 0 && ![...this.#keys].some((key) => reserved.has(key))
+    if (isMet && isApart && held?.writerId !== writerId) return false
+    const { mustYield, turn } = takeTurn(held, this.#request, isMet, this.#broker.world.clock.monotonic())
+    if (turn !== held) contest.reserved = turn !== null && waitedMs < starvedMs ? this.#keys : noKeys
+    contest.turn = turn
+    return mustYield
+  }
+}
+
+function contestOf(partition: Partition): Contest {
+  const { epoch } = partition.replica
+  const known = contests.get(partition)
+  if (known?.epoch === epoch) return known
+  const contest = { epoch, recent: new RecentKeys(), turn: null, reserved: noKeys }
+  contests.set(partition, contest)
+  return contest
+}

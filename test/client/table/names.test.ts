@@ -1,0 +1,172 @@
+// @slow runs simulations
+/** Several services and versions on one topic, and the mistakes that they make. */
+import t from 'tap'
+import { type Client, json, partitionOfKey } from '../../../client/client.ts'
+import { openStock, simulatedTests, topic } from './fixture.ts'
+
+const test = simulatedTests(t)
+const log = { topic, partition: 0 }
+const trimming = { configs: { 'lograft.snapshot.undo.ms': 0 } }
+const sums = { name: 'sums', every: 1 }
+
+async function add(
+  client: Client,
+  options: Parameters<typeof openStock>[1],
+  ...changes: number[]
+): Promise<number> {
+  await using stock = await openStock(client, options)
+  return await stock.update('lamp', () => changes)
+}
+
+test('a table holds the log from its start, also without snapshots or with its history', async (t, {
+  client,
+  cluster,
+}) => {
+  await add(client, trimming)
+  await add(client, { snapshot: { name: 'idle', every: 100 } })
+  await add(client, { snapshot: { name: 'audit', every: 1, keepHistory: true } }, 1)
+  await add(client, { snapshot: { name: 'audit', every: 1 } }, 1)
+  await add(client, { snapshot: sums })
+  t.match(
+    await client.snapshots.series(topic),
+    ['default', 'idle', 'audit', 'sums'].map((name) => ({ name })),
+  )
+  for (const name of ['idle', 'default', 'audit']) {
+    t.equal((await cluster.records(topic)).length, 2)
+    await client.admin().retireSnapshots({ topic, name })
+  }
+  t.strictSame(await cluster.records(topic), [])
+  await t.rejects(
+    openStock(client, { snapshot: { name: 'late' } }),
+    /only the snapshots sums\/1 contain them/,
+  )
+  t.match(await client.snapshots.series(topic), [{ name: 'sums' }], 'a failed start leaves no hold')
+})
+
+test('a different evolve under the same name deletes nothing until its snapshot is discarded', async (t, stage) => {
+  const { client, cluster, sleep } = stage
+  const options = { snapshot: { ...sums, every: 100 } }
+  const owner = await openStock(client, options)
+  await owner.update('lamp', () => [50, 50])
+  await add(client, { snapshot: sums, evolve: (count) => count + 1 })
+  await sleep('16s')
+  await client.admin().alterConfigs({ type: 'topic', name: topic }, trimming.configs)
+  await sleep('3s')
+  t.equal(await add(client, options), 100)
+  await client.admin().discardSnapshot({ ...log, name: 'sums', offset: 2 })
+  t.equal(await add(client, { snapshot: sums }), 100)
+  t.strictSame(await cluster.records(topic), [])
+})
+
+test('the order of properties and the time of a Date do not make an initial state different', async (t, {
+  client,
+}) => {
+  const open = (initial: () => { count: number; at: Date }) =>
+    client.table(topic, {
+      initial,
+      evolve: (state: ReturnType<typeof initial>) => ({ ...state, count: state.count + 1 }),
+      snapshot: sums,
+      ...trimming,
+    })
+  const first = await open(() => ({ count: 0, at: new Date(1) }))
+  await first.update('lamp', () => [1])
+  await first.close()
+  t.equal((await open(() => ({ at: new Date(2), count: 0 }))).get('lamp').count, 1)
+})
+
+test('old code rejects only the keys whose events it has wrongly ignored, and keeps those events', async (t, {
+  client,
+}) => {
+  const old = await openStock(client, {
+    snapshot: sums,
+    evolve: (count, change) => count + Math.max(0, change),
+  })
+  const next = await openStock(client, { snapshot: { name: 'sums', version: 2 } })
+  await Promise.all([next.update('lamp', () => [5, -5]), next.update('desk', () => [5, 0])])
+  await t.rejects(
+    old.update('lamp', () => [1]),
+    { code: 'KEY_FAILED', mayHaveSucceeded: false, message: /version 1 ignores it/ },
+  )
+  t.strictSame([old.get('lamp'), await old.update('desk', () => [1])], [5, 6])
+  await old.close()
+  t.strictSame(await client.snapshots.list(topic, sums), [])
+})
+
+test('a deleted key leaves a quiet partition', async (t, { client, cluster }) => {
+  const options = {
+    ...trimming,
+    evolve: (_: number, value: number) => value || null,
+    snapshot: { ...sums, every: 2 },
+  }
+  await add(client, options, 1, 4711)
+  await add(client, options, 0)
+  const stored = [...(await cluster.records(topic)), ...(await cluster.records(`__snapshots.${topic}`))]
+  t.notMatch(stored.map(({ value }) => String(value)).join(), /lamp/)
+})
+
+test('on a full disk, a table opens and saves, and a retirement frees the log', async (t, {
+  client,
+  cluster,
+  sleep,
+}) => {
+  await add(client, { ...trimming, snapshot: { name: 'gone', every: 100 } }, 1, 2)
+  cluster.faults.fillDisk()
+  await sleep('3s')
+  t.equal(await add(client, { snapshot: sums }), 3)
+  await client.admin().retireSnapshots({ topic, name: 'gone' })
+  t.strictSame([await cluster.records(topic), await add(client, { snapshot: sums })], [[], 3])
+})
+
+test('a bad value fails only its key, and a correct one heals it', async (t, { client, logged }) => {
+  const flags = await client.table(topic, { isolateKeys: true })
+  await Promise.all([flags.put('dark', true), flags.put('beta', true)])
+  await client.producer().send({ topic, key: 'dark', value: 'off' })
+  await flags.refresh()
+  t.throws(() => flags.get('dark'), { code: 'KEY_FAILED' })
+  t.strictSame([[...flags], flags.failedKeys.map(([key]) => key)], [[['beta', true]], ['dark']])
+  t.match(logged.join(), /a key has failed because the record at offset 2/)
+  await t.rejects(client.table(topic), { code: 'TABLE_FAILED' })
+  await flags.put('dark', false)
+  t.strictSame(
+    [flags.failedKeys, flags.get('dark'), (await client.table(topic)).get('dark')],
+    [[], false, false],
+  )
+})
+
+test('a bad event fails only its key, and no snapshot replaces it', async (t, { client }) => {
+  const stock = await openStock(client, { isolateKeys: true, snapshot: sums, ...trimming })
+  await client
+    .producer()
+    .sendAll([{ topic, value: '' }, ...['2', '{', '3'].map((value) => ({ topic, key: 'lamp', value }))])
+  await t.rejects(
+    stock.update('lamp', () => [1]),
+    { code: 'KEY_FAILED' },
+  )
+  t.equal(await stock.update('desk', () => [1]), 1)
+  await stock.close()
+  t.equal(await add(client, { snapshot: sums, skip: () => true }), 5)
+})
+
+test('no option hides the keys that were produced before partitions were added', async (t, { client }) => {
+  await add(client, {})
+  await client.producer().sendAll([...'abcd'].map((key) => ({ topic, key, value: '1' })))
+  await client.admin().createPartitions(topic, 4)
+  for (const options of [{ skip: () => true }, { isolateKeys: true }])
+    await t.rejects(openStock(client, options), /belongs in partition/)
+  t.equal((await openStock(client, { partitionOf: (key) => partitionOfKey(key, 1) })).size, 4)
+})
+
+test('what JSON would empty is refused, and a Date is reported once', async (t, {
+  client,
+  logged,
+  sleep,
+}) => {
+  const table = await client.typed({ stock: { value: json() } }).table(topic)
+  for (const value of [new Set([1]), [new Map()], /a/, Number.NaN])
+    await t.rejects(table.put('a', { value }), /JSON would lose/)
+  await table.put('a', new Date(0))
+  await sleep('61s')
+  await table.put('a', new Date(0))
+  t.equal(table.get('a'), '1970-01-01T00:00:00.000Z')
+  t.match(logged, [/a Date .* as a string/])
+})
