@@ -45,6 +45,7 @@ import { TypedClient } from './typed/typed.ts'
 
 export type { Acl, AclFilter, AclOperation, AclResourceType } from '../src/protocol/acl.ts'
 export type { JobCounts, JobState, TopicJobs } from '../src/protocol/apis/describe-jobs.ts'
+export type { BrokerStorage, DiskPlan, UnrepairedDamage } from '../src/protocol/apis/describe-storage.ts'
 export type { Admin, AdminOptions, ClusterDescription, LogDir } from './admin/admin.ts'
 export type { NewAcl } from './admin/admin-acls.ts'
 export type { BalancedBroker, BalancerDescription, BalancerMove } from './admin/admin-balancer.ts'

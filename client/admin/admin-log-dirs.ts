@@ -1,5 +1,6 @@
 /** The brokers' disks, and the sizes of the replicas on them. */
 import { DescribeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts'
+import { type BrokerStorage, DescribeStorage } from '../../src/protocol/apis/describe-storage.ts'
 import { expectNoError } from '../base/errors.ts'
 import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -44,4 +45,13 @@ async function requestLogDirs(cluster: Cluster, nodeId: number): Promise<LogDir[
 export async function availableLogDirs(cluster: Cluster, nodeIds: Iterable<number>): Promise<LogDir[]> {
   const calls = [...new Set(nodeIds)].map((id) => cluster.bestEffort((brief) => logDirsOf(brief, id)))
   return (await Promise.all(calls)).flatMap((dirs) => dirs ?? [])
+}
+
+export function describeStorage(cluster: Cluster): Promise<BrokerStorage[]> {
+  const what = "the brokers' storage"
+  return cluster.retry(what, async () => {
+    const { errorCode, errorMessage, brokers } = await cluster.request('any', DescribeStorage, {})
+    expectNoError(errorCode, what, errorMessage)
+    return brokers.sort((a, b) => a.nodeId - b.nodeId)
+  })
 }

@@ -6,6 +6,7 @@
 
 import type { Acl, AclFilter } from '../../src/protocol/acl.ts'
 import type { JobCounts } from '../../src/protocol/apis/describe-jobs.ts'
+import type { BrokerStorage } from '../../src/protocol/apis/describe-storage.ts'
 import type { CommittedOffset, PartitionOffset, Position } from '../base/offsets.ts'
 import { checkOptions } from '../base/options.ts'
 import type { TopicPartition } from '../base/partition.ts'
@@ -34,7 +35,7 @@ import {
 import * as features from './admin-features.ts'
 import * as groups from './admin-groups.ts'
 import { type ElectionType, electLeaders, transferLeadership } from './admin-leaders.ts'
-import { allLogDirs, type LogDir, logDirsOf } from './admin-log-dirs.ts'
+import { allLogDirs, describeStorage, type LogDir, logDirsOf } from './admin-log-dirs.ts'
 import { type CreatedQueue, createQueue, type QueueOptions } from './admin-queues.ts'
 import {
   describeQuorum,
@@ -431,6 +432,14 @@ export class Admin {
    */
   describeBalancer(): Promise<BalancerDescription> {
     return this.#run('describeBalancer', describeBalancer)
+  }
+
+  /**
+   * Describes each broker's unrepaired damage, disk plan and kept copies. Brokers that do not report are left out.
+   * @throws UnsupportedVersion at other brokers than those of lograft 0.9 or later
+   */
+  describeStorage(): Promise<BrokerStorage[]> {
+    return this.#run('describeStorage', describeStorage)
   }
 
   /** Has the controller move all replicas off a broker and keep new ones away. `describeBalancer` shows the progress. */

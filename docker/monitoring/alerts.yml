@@ -51,6 +51,20 @@ groups:
         annotations:
           summary: '{{ $value }} replicas on {{ $labels.instance }} are offline'
           description: They are damaged or cannot be opened. The event partition.offline in the log says why, and what to do.
+      - alert: LograftDamageUnrepaired
+        expr: lograft_replicas_damaged > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} replicas on {{ $labels.instance }} stay damaged'
+          description: Consumers may stop at the damage. Start all other replicas, and check the disk and its space. `lograft cluster status` names the offsets.
+      - alert: LograftPartitionsWithoutMajority
+        expr: sum(lograft_partitions_without_majority) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} partitions wait for a majority of their replicas'
+          description: Producers with acks=all are rejected until a repair has ended. Start all replicas; `lograft cluster status` names the partitions.
       - alert: LograftDiskFull
         expr: >-
           lograft_disk_out_of_space > 0

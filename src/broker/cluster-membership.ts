@@ -32,6 +32,7 @@ import { serveControllerCalls } from './controller/controller-calls.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
 import { FullDisks } from './health/full-disks.ts'
+import { StorageHealth } from './health/storage-health.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { Checkpointer } from './partitions/checkpointer.ts'
@@ -97,6 +98,7 @@ export class ClusterMembership {
   readonly reconciler: Reconciler
   readonly keptCopies: KeptCopySweeper
   readonly scrubber: Scrubber
+  readonly storageHealth: StorageHealth
   readonly #options: ClusterMembershipOptions
   readonly #registration: Registration
   readonly #quorum: ClusterQuorum
@@ -176,9 +178,14 @@ export class ClusterMembership {
       world, files: options.files, space, settings, image, dataDirectory, clusterLog: replica.log, partitions, calls,
       onEvent,
     })
+    const fileScrubber = new FileScrubber(world.disk, onEvent)
+    this.storageHealth = new StorageHealth({
+      nodeId, dataDir: dataDirectory.path, image, partitions, clusterLog: replica, files: fileScrubber, space,
+      keptCopies: this.keptCopies, calls,
+    })
     this.scrubber = new Scrubber({
       clock, loopBudget, settings, partitions, clusterLog: replica, dataDirectory,
-      files: new FileScrubber(world.disk, onEvent), progress: new ScrubFile(world.disk, dataDirectory.path),
+      files: fileScrubber, progress: new ScrubFile(world.disk, dataDirectory.path),
     })
 
     this.peers = peers

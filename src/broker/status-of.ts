@@ -32,6 +32,8 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
     wal: () => broker.replicas.walMetrics,
     copies: () =>
       broker.image.copies.summarize(broker.world.clock.now()).filter(({ state }) => !isLive(state)),
+    damage: () => broker.membership.storageHealth.damage(),
+    withoutMajority: () => broker.membership.storageHealth.withoutMajority(),
     scrubAgeMs: () => broker.membership.scrubber.ageMs,
     keptCopies: () => broker.membership.keptCopies.totals(),
   }

@@ -4,6 +4,7 @@ import type { WalMetrics } from '../log/wal/wal-metrics.ts'
 import type { DenialCount } from '../machines/security/authorizer.ts'
 import type { ShareProgress } from '../machines/share-state/state.ts'
 import type { TopicJobs } from '../protocol/apis/describe-jobs.ts'
+import type { BrokerStorage } from '../protocol/apis/describe-storage.ts'
 import type { CopySummary } from '../protocol/migrations.ts'
 import type { PartitionProblem } from './health/partition-problems.ts'
 import type { CompactionTotals } from './partitions/compaction-totals.ts'
@@ -181,6 +182,7 @@ export interface ClusterReports {
   localJobs(): Promise<readonly GroupJobs[]>
   /** Asks the coordinator of a share group. @throws Refused */
   nextJobs(groupId: string, topicIds: readonly string[]): Promise<JobList>
+  storage(): Promise<Gathered<BrokerStorage>>
   loads(): Promise<Gathered<LoadReport>>
   deliveries(groupId: string, topicIds: readonly string[]): Promise<Gathered<DeliveryReport>>
   readonly history: ClusterHistory
@@ -220,6 +222,8 @@ export interface BrokerStatus {
   clockSkews(): readonly { readonly nodeId: number; readonly skewMs: number }[]
   compaction(): CompactionTotals
   wal(): WalMetrics
+  damage(): BrokerStorage['damage']
+  withoutMajority(): BrokerStorage['withoutMajority']
   /** See `Scrubber.ageMs`. */
   scrubAgeMs(): number
   /** The topics that are copies of other clusters. */

@@ -14,6 +14,7 @@ import { describeBalancerHandler } from './cluster/describe-balancer.ts'
 import { describeClusterHandler } from './cluster/describe-cluster.ts'
 import { describeLogDirsHandler } from './cluster/describe-log-dirs.ts'
 import { describeQuorumHandler } from './cluster/describe-quorum.ts'
+import { describeStorageHandler } from './cluster/describe-storage.ts'
 import { drainBrokerHandler } from './cluster/drain-broker.ts'
 import { electLeadersHandler } from './cluster/elect-leaders.ts'
 import { listPartitionReassignmentsHandler } from './cluster/list-partition-reassignments.ts'
@@ -111,6 +112,7 @@ export const apiHandlers: readonly ApiHandler[] = [
   electLeadersHandler,
   describeQuorumHandler,
   describeBalancerHandler,
+  describeStorageHandler,
   drainBrokerHandler,
   unregisterBrokerHandler,
   updateFeaturesHandler,

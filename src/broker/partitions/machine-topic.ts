@@ -118,6 +118,7 @@ export abstract class MachineTopic<
           if (executor !== undefined) this.serves(executor, partition)
         },
         onFailed: (cause) => {
+          if (cause instanceof Faulted) partition.machineFault = cause
           if (cause instanceof Faulted && cause.source === 'bytes') partition.damaged(cause, 'replica')
         },
       })

@@ -125,6 +125,8 @@ export class Partition {
   publishedEpoch = -1
   /** Where the unfinished jobs of a declared queue begin; see share/queue-holds.ts. */
   queueStart: QueueStart | null = null
+  /** The fault that has stopped the coordinator on this partition; see machine-topic.ts. */
+  machineFault: Faulted | null = null
   readonly #onDamaged: (fault: Faulted, extent: DamageExtent) => void
   readonly #remoteReader: RemoteLogs | undefined
   #remote: RemoteLog | undefined

@@ -112,6 +112,16 @@ export class KeptCopySweeper {
     }
   }
 
+  /** The copies with their sizes; none if the directories cannot be read. */
+  largestFirst(): (KeptCopy & { readonly bytes: number })[] {
+    try {
+      return this.#list().sort((a, b) => b.bytes - a.bytes)
+    } catch (error) {
+      if (error instanceof Faulted) return []
+      throw error
+    }
+  }
+
   /** @throws Faulted */
   #list(): (KeptCopy & { readonly bytes: number })[] {
     const { world, dataDirectory } = this.#options

@@ -6,6 +6,7 @@ import { lazyModule } from '../../io/lazy-module.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import { checkEnabled, isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import type { BrokerStorage } from '../../protocol/apis/describe-storage.ts'
 import { jobCalls } from '../../protocol/peer/job-calls.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
@@ -26,7 +27,7 @@ import type {
   PartitionReport,
   TopicReport,
 } from '../status.ts'
-import { gather } from './gather.ts'
+import { gather, gatherStorage } from './gather.ts'
 import type { LagReport } from './group-lags.ts'
 import { groupReports } from './group-report.ts'
 import type { HistorySampler } from './history-sampler.ts'
@@ -128,6 +129,10 @@ export class BrokerReports implements ClusterReports {
 
   groups(topicIds: TopicIds, groupId: string | null = null): Promise<Gathered<GroupReport>> {
     return gather(this.#broker, reportCalls.groups, { topicIds, groupId }, ({ groups }) => groups)
+  }
+
+  storage(): Promise<Gathered<BrokerStorage>> {
+    return gatherStorage(this.#broker)
   }
 
   loads(): Promise<Gathered<LoadReport>> {

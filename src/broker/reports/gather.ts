@@ -1,5 +1,7 @@
 import { Refused } from '../../base/errors.ts'
+import type { BrokerStorage } from '../../protocol/apis/describe-storage.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
+import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
 import type { Gathered } from '../status.ts'
 
@@ -23,4 +25,8 @@ export async function gather<Request, Response, Item>(
     return []
   })
   return { items: (await Promise.all(lists)).flat(), unreported: unreported.sort((a, b) => a - b) }
+}
+
+export function gatherStorage(broker: Broker): Promise<Gathered<BrokerStorage>> {
+  return gather(broker, reportCalls.storage, {}, (report) => [report])
 }

@@ -88,6 +88,10 @@ export interface SpacePlan {
   /** The minimum in force. */
   readonly freeBytesMin: number
   readonly reserveTarget: number
+  /** How much has to be freed before records are accepted again; 0 if they are. Under a quota it is a lower bound. */
+  readonly missingBytes: number
+  /** The allowance of 'rewrite' on a full disk, less the part of the reserve that accepted records may take first. */
+  readonly copyBytesMax: number
   /** By how many bytes the reserve is to grow now, or to shrink if negative. */
   readonly reserveChange: number
   /** The size at which a new segment begins, unless `segment.bytes` is set. */
@@ -145,6 +149,11 @@ export function planSpace(facts: SpaceFacts): SpacePlan {
     allowance,
     freeBytesMin,
     reserveTarget,
+    missingBytes: acceptsRecords(state) ? 0 : missingBytesOf(facts, sizes),
+    copyBytesMax: Math.max(
+      0,
+      allowance.rewrite - Math.max(0, reserveBytes - keptBytes('progress', reserveTarget)),
+    ),
     reserveChange: reserveChangeOf(facts, sizes, state),
     segmentBytesMax: freeBytesMin === 0 ? Infinity : segmentBytesMaxOf(diskBytes, shareBytes),
     validBytes: acceptsRecords(state) ? Math.min(headroomBytes, growthBytes) : Infinity,
@@ -168,6 +177,13 @@ function stateOf(facts: SpaceFacts, { freeBytesMin, reserveTarget, unclaimedByte
   if (unclaimedBytes < (acceptsRecords(facts.previous) ? freeBytesMin : resumeBytes(freeBytesMin)))
     return 'low'
   return facts.logs?.isStalled === true ? 'stalled' : 'available'
+}
+
+function missingBytesOf(
+  { probeBytes, reserveBytes }: SpaceFacts,
+  { freeBytesMin, unclaimedBytes }: Sizes,
+): number {
+  return Math.ceil(Math.max(0, resumeBytes(freeBytesMin) - unclaimedBytes, (probeBytes ?? 0) - reserveBytes))
 }
 
 function allowanceOf(facts: SpaceFacts, sizes: Sizes, state: DiskState): SpacePlan['allowance'] {

@@ -45,7 +45,7 @@ class SegmentScrub {
   async step(offset: number, bytesMax: number): Promise<ScrubStep> {
     const segment = this.#segment
     const { flushedEnd } = segment
-    // After damage, the pass continues at the next batch that the index knows, or else with the next segment.
+    // After new damage, the pass continues at the next batch that the index knows, or else with the next segment.
     let next = flushedEnd
     try {
       const from = segment.floorOfOffset(offset)
@@ -58,7 +58,7 @@ class SegmentScrub {
     } catch (error) {
       if (!(error instanceof Faulted || error instanceof StaleRead)) throw error
       if (this.#isStale || !(error instanceof Faulted)) return { nextOffset: offset, bytes: bytesMax }
-      return { nextOffset: next.offset, bytes: bytesMax, fault: error }
+      return { nextOffset: segment.holeAt(offset)?.to.offset ?? next.offset, bytes: bytesMax, fault: error }
     }
   }
 

@@ -87,6 +87,8 @@ export const featureLevels = {
   snapshotNames: 8,
   /** A conditional append may pass records of other keys. Every later leader must tell a retry how far to search. */
   keyConflicts: 8,
+  /** Every broker reports its damage and its disk plan, so `cluster status` says when a report is missing. */
+  storageReports: 8,
 } as const
 
 export type Feature = keyof typeof featureLevels

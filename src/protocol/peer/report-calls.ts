@@ -1,4 +1,6 @@
 /** The calls by which a broker gathers statistics of the whole cluster for its HTTP port. They change nothing. */
+
+import { brokerStorage } from '../apis/describe-storage.ts'
 import { array, bool, float64, int32, int64, string, uuid } from '../notation.ts'
 import { peerCall } from './peer-call.ts'
 
@@ -55,6 +57,9 @@ const groupLags = array({ groupId: string, topics: array({ name: string, lag: fl
 export const reportCalls = {
   /** The release that the receiver runs. */
   version: peerCall({ kind: 115, timeoutMs, request: {}, response: { version: string } }),
+
+  /** The receiver's damage and disk plan. A release before 0.9 refuses the call, and so counts as unreported. */
+  storage: peerCall({ kind: 107, timeoutMs, request: {}, response: brokerStorage }),
 
   /** The partitions that the receiver leads, and what producers write through it. */
   topics: peerCall({

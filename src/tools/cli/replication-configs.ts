@@ -48,9 +48,14 @@ export function throttledTopicsOf(configs: ReadonlyMap<string, ReplicationConfig
   return [...configs].flatMap(([name, { isThrottled }]) => (isThrottled ? name : [])).sort()
 }
 
-export async function printThrottledTopics(topics: readonly string[]): Promise<void> {
+export async function printThrottledTopics(
+  topics: readonly string[],
+  withoutMajority: readonly { readonly topic: string | null }[] = [],
+): Promise<void> {
   if (topics.length === 0) return
   const more = topics.length > topicsNamedMax ? ` and ${topics.length - topicsNamedMax} more` : ''
   const named = `${topics.slice(0, topicsNamedMax).join(', ')}${more}`
-  await print(['', `topics with a replication throttle, which also slows repairs: ${named}`])
+  const isLifted = withoutMajority.some(({ topic }) => topic !== null && topics.includes(topic))
+  const effect = isLifted ? 'is lifted for the partitions that lack their majority' : 'also slows repairs'
+  await print(['', `topics with a replication throttle, which ${effect}: ${named}`])
 }

@@ -113,6 +113,11 @@ for (const { factor, replaced, stopped, returned, holders } of [
       for (const id of stopped) await cluster.stop(id)
       await cluster.pass(1000)
       t.equal(await send(cluster, '<refused>'), 'pending')
+      const reports = await cluster.withClient((client) => client.admin().describeStorage(), [1])
+      t.strictSame(
+        reports.flatMap(({ withoutMajority }) => withoutMajority),
+        [{ topic: 'orders', partition: 0 }],
+      )
       t.equal((await cluster.consume('orders')).length, 20, 'consumers are served, and nothing is appended')
       t.match(
         cluster.eventsOf(2, 'partition.majority.missing').at(-1)?.message,

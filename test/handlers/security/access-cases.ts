@@ -38,6 +38,7 @@ import { DescribeQuorum } from '../../../src/protocol/apis/describe-quorum.ts'
 import { DescribeRetention } from '../../../src/protocol/apis/describe-retention.ts'
 import { DescribeShareGroupOffsets } from '../../../src/protocol/apis/describe-share-group-offsets.ts'
 import { DescribeSnapshots } from '../../../src/protocol/apis/describe-snapshots.ts'
+import { DescribeStorage } from '../../../src/protocol/apis/describe-storage.ts'
 import { DescribeTopicPartitions } from '../../../src/protocol/apis/describe-topic-partitions.ts'
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { DescribeUserScramCredentials } from '../../../src/protocol/apis/describe-user-scram-credentials.ts'
@@ -295,6 +296,7 @@ export const accessCases: readonly AccessCase[] = [
     ageMs: -1,
   })),
   of(PromoteTopics, () => ({ topics: [], isEverything: false, isUndo: false })),
+  of(DescribeStorage, () => ({})),
   of(DescribeCopies, () => ({})),
   of(DescribeBalancer, () => ({})),
   of(DrainBroker, () => ({ brokerId: 77, isDraining: true })),

@@ -67,6 +67,7 @@ export function ClusterPage() {
                           {isReachable ? 'Up' : 'Unreachable'}
                         </Badge>
                         {nodeId === controllerId && <Badge tone="info">Controller</Badge>}
+                        {(statsOf(nodeId)?.damagedReplicas ?? 0) > 0 && <Badge tone="bad">Damaged</Badge>}
                         {registered(nodeId)?.isDraining === true && (
                           <Badge tone="warning">
                             {registered(nodeId)?.replicas === 0 ? 'Drained' : 'Draining'}

@@ -65,9 +65,18 @@ function ClusterOverview() {
   )
 }
 
-function healthOf({ brokers, controllerId, leaderlessPartitions, underReplicatedPartitions }: ClusterStats) {
+function healthOf({
+  brokers,
+  controllerId,
+  leaderlessPartitions,
+  underReplicatedPartitions,
+  partitionsWithoutMajority,
+}: ClusterStats) {
   const unreachable = brokers.filter(({ isReachable }) => !isReachable)
   const full = brokers.filter(({ isOutOfSpace }) => isOutOfSpace)
+  const damaged = brokers.flatMap(({ nodeId, damagedReplicas }) =>
+    damagedReplicas ? `${plural(damagedReplicas, 'replica')} on broker ${nodeId}` : [],
+  )
   const problems = [
     controllerId < 0 && {
       text: 'There is no controller, so topics and configs cannot be changed.',
@@ -76,6 +85,14 @@ function healthOf({ brokers, controllerId, leaderlessPartitions, underReplicated
     leaderlessPartitions > 0 && {
       text: `${plural(leaderlessPartitions, 'partition')} without a leader cannot be read or written.`,
       link: linkTo('topics', null, { sort: '-leaderless', internal: 'true' }),
+    },
+    partitionsWithoutMajority > 0 && {
+      text: `${plural(partitionsWithoutMajority, 'partition')} cannot accept acks=all until a majority of the replicas is repaired.`,
+      link: linkTo('topics', null, { sort: '-under-replicated', internal: 'true' }),
+    },
+    damaged.length > 0 && {
+      text: `Unrepaired damage: ${damaged.join(', ')}. “lograft cluster status” has the details.`,
+      link: linkTo('cluster'),
     },
     unreachable.length > 0 && {
       text: `${plural(unreachable.length, 'broker')} cannot be reached: ${unreachable.map(({ nodeId }) => nodeId).join(', ')}.`,
@@ -90,7 +107,7 @@ function healthOf({ brokers, controllerId, leaderlessPartitions, underReplicated
       link: linkTo('topics', null, { sort: '-under-replicated', internal: 'true' }),
     },
   ].filter((problem) => problem !== false)
-  if (controllerId < 0 || leaderlessPartitions > 0)
+  if (controllerId < 0 || leaderlessPartitions > 0 || partitionsWithoutMajority > 0)
     return { tone: 'bad', title: 'Unhealthy', problems } as const
   if (problems.length > 0) return { tone: 'warning', title: 'Degraded', problems } as const
   return { tone: 'good', title: 'Healthy', problems } as const

@@ -18,7 +18,7 @@ import { seriesLabel } from '../../../protocol/snapshot-series.ts'
 import type { TopicConfigs } from './retention-preview.ts'
 import { hasNamedHolders } from './retention-preview.ts'
 import { adviseOnDisk, adviseOnSharedTopic, type SpaceAdvice, type TopicOnDisk } from './space-advice.ts'
-import { spaceNeedsOf } from './space-needs.ts'
+import { reportedNeedsOf, spaceNeedsOf } from './space-needs.ts'
 
 export interface FullBroker {
   readonly nodeId: number
@@ -78,21 +78,27 @@ export async function describeFullBrokers(
 
 /** Returns what a broker's disk holds and needs; null if the broker does not say. */
 export async function inspectDisk(admin: Admin, nodeId: number) {
-  const minimumName = 'lograft.disk.free.bytes.min'
-  const [logDirs, configs] = await Promise.all([
+  const [logDirs, reports] = await Promise.all([
     nullIfRefused(admin.describeLogDirs([nodeId])),
-    nullIfRefused(admin.describeConfigs({ type: 'broker', name: `${nodeId}` }, [minimumName])),
+    nullIfRefused(admin.describeStorage()),
   ])
   const logDir = logDirs?.[0]
   if (logDir === undefined) return null
   const { totalBytes, usableBytes: freeBytes } = logDir
   const logBytes = sumOf(logDir.partitions, ({ bytes }) => bytes)
+  const report = reports?.find((one) => one.nodeId === nodeId)
   const contents = {
+    report,
     totalBytes,
     freeBytes,
     logBytes,
     otherBytes: Math.max(0, totalBytes - freeBytes - logBytes),
   }
+  if (report !== undefined) return { logDir, contents, needs: reportedNeedsOf(contents, report.plan) }
+  const minimumName = 'lograft.disk.free.bytes.min'
+  const configs = await nullIfRefused(
+    admin.describeConfigs({ type: 'broker', name: `${nodeId}` }, [minimumName]),
+  )
   const minimum = Number(configs?.[0]?.value ?? table[minimumName].default)
   return { logDir, contents, needs: spaceNeedsOf(contents, minimum) }
 }

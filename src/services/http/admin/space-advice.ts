@@ -68,16 +68,43 @@ export const withheldCopyWarning =
 const restoreLater = 'Restore the old configs afterwards.'
 
 /**
- * Returns advice for a disk that is full for a reason other than Kafka records, such as a quota or other programs'
- * files. Returns null if the records are the main cause.
+ * Returns advice for a disk that is full for a reason other than Kafka records, such as kept copies, a quota or other
+ * programs' files. Returns null if the records are the main cause.
  */
 export function adviseOnDisk(disk: DiskContents): string | null {
+  const steps = [adviseOnKeptCopies(disk), adviseOnOtherFiles(disk)].filter((step) => step !== null)
+  return steps.length === 0 ? null : steps.join(' ')
+}
+
+function adviseOnKeptCopies({ report }: DiskContents): string | null {
+  if (report === undefined || report.keptBytes === 0) return null
+  const { keptBytes, keptCopies, plan } = report
+  const need = plan.missingBytes > 0 ? `, and the broker needs ${plan.missingBytes}` : ''
+  const steps = [
+    `Kept copies of logs take ${keptBytes} bytes${need}. Free those before you delete any records.`,
+  ]
+  const pathsOf = (copies: typeof keptCopies) => copies.map(({ path }) => shellWord(path)).join(' ')
+  const unique = keptCopies.filter(({ reason }) => reason === 'loss' || reason === 'orphan')
+  const spare = keptCopies.filter((copy) => !unique.includes(copy))
+  if (spare.length > 0)
+    steps.push(
+      `If their partitions have a leader and no damage, run \`lograft log discard ${pathsOf(spare)}\` on the broker's machine.`,
+    )
+  if (unique.length > 0)
+    steps.push(
+      `No partition has the records in ${pathsOf(unique)}: move them to another disk, or give them up with \`lograft log discard\`.`,
+    )
+  return steps.join(' ')
+}
+
+function adviseOnOtherFiles(disk: DiskContents): string | null {
   if (hasAmpleSpace(disk))
     return 'The file system refuses writes although it has free space. Check its quota and its inodes first.'
   // A broker stops at its minimum, so a disk without a free byte was filled by something else.
   if (disk.freeBytes === 0)
     return 'Other files have taken the last free space. Remove those of other programs or enlarge the disk first: if root has used its reserved blocks (5% of ext4 by default), deletions refill those before the broker gains any space, and only whole segments can be deleted.'
-  if (disk.otherBytes <= disk.logBytes) return null
+  const keptBytes = disk.report?.keptBytes ?? 0
+  if (disk.otherBytes - keptBytes <= disk.logBytes + keptBytes) return null
   return 'Other files take more space than the topics. Remove those of other programs or enlarge the disk first: the commands below act on all brokers, and may not free enough.'
 }
 

@@ -1,5 +1,10 @@
-/** Estimates from outside a broker how much a deletion has to free on its full disk, and which deletions can. */
-import type { PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
+/** Says how much a deletion has to free on a broker's full disk, and which deletions can. */
+import type {
+  BrokerStorage,
+  DiskPlan,
+  PartitionRetention,
+  SegmentRetention,
+} from '../../../../client/client.ts'
 import { sumOf } from '../../../base/sum.ts'
 import { keptShares, minimumOf, reserveFor, resumeBytes } from '../../../broker/storage/space-plan.ts'
 
@@ -8,6 +13,8 @@ export interface DiskContents {
   readonly freeBytes: number
   readonly logBytes: number
   readonly otherBytes: number
+  /** Absent if the broker has not reported, which releases before 0.9 never do. */
+  readonly report?: Pick<BrokerStorage, 'plan' | 'keptBytes' | 'keptCopies'> | undefined
 }
 
 export interface ReplicaSize {
@@ -27,19 +34,39 @@ export interface SpaceNeeds {
 }
 
 /** Whether the cause of a full disk must be a quota or a lack of inodes. */
-export function hasAmpleSpace({ totalBytes, freeBytes }: DiskContents): boolean {
-  return freeBytes > totalBytes / 8
+export function hasAmpleSpace({ totalBytes, freeBytes, report }: DiskContents): boolean {
+  if (report === undefined) return freeBytes > totalBytes / 8
+  const { state, freeBytesMin } = report.plan
+  return state !== 'available' && state !== 'low' && freeBytes > resumeBytes(freeBytesMin)
 }
 
-/** @param configuredMin the broker's `lograft.disk.free.bytes.min` */
+export function reportedNeedsOf(disk: DiskContents, plan: DiskPlan): SpaceNeeds {
+  const { state, freeBytesMin, missingBytes } = plan
+  const isLimited = hasAmpleSpace(disk) || freeBytesMin === 0
+  return {
+    missingBytes,
+    wantedBytes: isLimited ? wantedUnderLimit(disk, freeBytesMin) : 4 * freeBytesMin - disk.freeBytes,
+    copyBytesMax: plan.copyBytesMax,
+    isExhausted: state === 'withheld' || disk.freeBytes === 0,
+  }
+}
+
+/** The bytes to free if the broker has reached an unknown limit, which may be far smaller than the disk. */
+function wantedUnderLimit({ logBytes }: DiskContents, minimum: number): number {
+  return Math.min(logBytes / 4, 4 * minimum || Infinity)
+}
+
+/**
+ * Estimates the needs of a broker that does not report its plan.
+ * @param configuredMin the broker's `lograft.disk.free.bytes.min`
+ */
 export function spaceNeedsOf(disk: DiskContents, configuredMin: number): SpaceNeeds {
   const { totalBytes, freeBytes, logBytes } = disk
   const minimum = minimumOf(configuredMin, totalBytes)
   const reserveBytes = Math.min(minimum, reserveFor({ count: 0, bytes: logBytes }))
   const rewriteBytes = reserveBytes * (keptShares.progress - keptShares.rewrite)
   if (hasAmpleSpace(disk) || freeBytes >= resumeBytes(minimum)) {
-    // The broker has reached an unknown limit, which may be far smaller than the disk.
-    const wantedBytes = Math.min(logBytes / 4, 4 * minimum || Infinity)
+    const wantedBytes = wantedUnderLimit(disk, minimum)
     return { missingBytes: reserveBytes / 8, wantedBytes, copyBytesMax: rewriteBytes }
   }
   return {

@@ -36,7 +36,7 @@ export function statsRoutes(
     ])
     const offsets = await offsetsOf(consumedBy(groups.items, topics), reports, brokerClient)
     const lag = sumOf(groups.items, (group) => sumOf(lagsOf(group, offsets), (one) => one ?? 0))
-    const loads = await reports.loads()
+    const [loads, storage] = await Promise.all([reports.loads(), reports.storage()])
     const partitions = topics.flatMap((topic) => topic.partitions)
     const nodeIds = [...loads.items.map(({ nodeId }) => nodeId), ...loads.unreported].sort((a, b) => a - b)
     return {
@@ -47,6 +47,7 @@ export function statsRoutes(
           nodeId,
           isReachable: status.isAlive(nodeId),
           isOutOfSpace: status.isOutOfSpace(nodeId),
+          damagedReplicas: storage.items.find((one) => one.nodeId === nodeId)?.damage.length ?? null,
           replicas: partitions.filter(({ replicas }) => replicas.includes(nodeId)).length,
           leaders: partitions.filter(({ leader }) => leader === nodeId).length,
           bytes: load?.logBytes ?? null,
@@ -56,6 +57,7 @@ export function statsRoutes(
       topics: topics.length,
       partitions: partitions.length,
       ...healthOf(partitions),
+      partitionsWithoutMajority: sumOf(storage.items, ({ withoutMajority }) => withoutMajority.length),
       groups: groups.items.length,
       bytes: sumOf(loads.items, ({ logBytes }) => logBytes),
       lag,

@@ -51,6 +51,21 @@ const outOfSpaceMetric: Metric<HttpContext> = gauge(
   ({ status }) => Number(status.isOutOfSpace(status.nodeId)),
 )
 
+const repairMetrics: readonly Metric<HttpContext>[] = [
+  gauge(
+    'lograft_replicas_damaged',
+    [],
+    "Replicas on this broker with damage that is not repaired yet, including those that are offline because of it. The broker's own files count as one.",
+    ({ status }) => status.damage().length,
+  ),
+  gauge(
+    'lograft_partitions_without_majority',
+    [],
+    'Partitions that this broker leads, and that reject `acks=all` until a majority of their replicas is repaired and in sync.',
+    ({ status }) => status.withoutMajority().length,
+  ),
+]
+
 type Scrape = HttpContext &
   GroupTotals &
   ClusterHealth & {
@@ -61,7 +76,7 @@ type Scrape = HttpContext &
 
 /** All metrics, grouped by the heading under which docs/reference/metrics.md lists them. */
 export const metricSections: Readonly<Record<string, readonly Metric<Scrape>[]>> = {
-  Health: [...healthMetrics, outOfSpaceMetric],
+  Health: [...healthMetrics, outOfSpaceMetric, ...repairMetrics],
   Requests: requestMetrics,
   Topics: topicMetrics,
   Groups: groupMetrics,

@@ -42,6 +42,9 @@ const ClusterStats = Type.Object({
       nodeId: Type.Integer(),
       isReachable: Type.Boolean({ description: 'from the broker that responds' }),
       isOutOfSpace: Type.Boolean(),
+      damagedReplicas: nullableInteger({
+        description: 'that are not repaired yet; null when it has not reported',
+      }),
       replicas: Type.Integer(),
       leaders: Type.Integer(),
       bytes: nullableInteger({ description: 'of its replicas; null when it has not reported' }),
@@ -51,6 +54,7 @@ const ClusterStats = Type.Object({
   topics: Type.Integer({ description: 'internal ones included' }),
   partitions: Type.Integer(),
   ...partitionHealth,
+  partitionsWithoutMajority: Type.Integer({ description: 'that reject acks=all until a repair has ended' }),
   groups: Type.Integer(),
   bytes: Type.Integer({ description: 'of all replicas' }),
   lag: Type.Integer({ description: 'records, over all groups' }),

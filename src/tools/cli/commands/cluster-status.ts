@@ -2,6 +2,7 @@
 
 import {
   type BalancerDescription,
+  type BrokerStorage,
   type ClientOptions,
   type ClusterDescription,
   type FeatureDescription,
@@ -25,6 +26,8 @@ import { sharingHost } from '../../../base/hosts.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { countSpace, hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
+import { featureLevels } from '../../../machines/cluster/features.ts'
+import { nullIfRefused } from '../../../services/http/admin/full-brokers.ts'
 import { copyLines, describeCopies } from '../copies.ts'
 import { CommandError } from '../errors.ts'
 import { findFailingUploads, printFailingUploads } from '../failing-uploads.ts'
@@ -37,6 +40,7 @@ import {
   replicationConfigsOf,
   throttledTopicsOf,
 } from '../replication-configs.ts'
+import { printStorageProblems, storageProblemsOf } from '../storage-problems.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { findUnconfirmedLeaders } from '../unconfirmed-leaders.ts'
 import { type ClientFlags, withClientOptions } from '../with-client.ts'
@@ -69,12 +73,13 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
   const controller = new Admin(connections, { timeoutMs: controllerTimeoutMs })
   // Reach a broker first, or the short waits for the controller would end while the cluster is still starting.
   const cluster = await admin.describeCluster()
-  const [topics, quorum, reassignments, features, balancer] = await Promise.all([
+  const [topics, quorum, reassignments, features, balancer, storage] = await Promise.all([
     admin.listTopics({ internal: true }),
     nullIfUnavailable(controller.describeQuorum()),
     nullIfUnavailable(controller.listPartitionReassignments()),
     nullIfUnavailable(controller.describeFeatures()),
     nullIfUnavailable(controller.describeBalancer()),
+    nullIfRefused(new Admin(connections, { timeoutMs: storageTimeoutMs }).describeStorage()),
   ])
   const feature = findFeatureLevel(features ?? [])
   const configs = await replicationConfigsOf(
@@ -94,6 +99,7 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
     feature,
     configs,
     balancer,
+    storage: storage ?? [],
   })
   const problems = problemsOf(status)
   const tiered = topics.filter(({ name }) => configs.get(name)?.isTiered)
@@ -118,6 +124,8 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
 
 /** The wait for the controller: longer than an election, but short, so that a lost majority is reported quickly. */
 const controllerTimeoutMs = 1_500
+/** Longer than a broker waits for the reports of the others. */
+const storageTimeoutMs = 5_000
 
 /** Resolves with null when the controller is unavailable or lacks the API, as Kafka before 3.3 does DescribeQuorum. */
 async function nullIfUnavailable<T>(response: Promise<T>): Promise<T | null> {
@@ -141,6 +149,7 @@ interface Observed {
   readonly configs: ReadonlyMap<string, ReplicationConfigs>
   /** null for Apache Kafka and for earlier releases. */
   readonly balancer: BalancerDescription | null
+  readonly storage: readonly BrokerStorage[]
 }
 
 type Status = ReturnType<typeof toStatus>
@@ -154,6 +163,7 @@ function toStatus({
   feature,
   configs,
   balancer,
+  storage,
 }: Observed) {
   const partitions = partitionsOf(topics).map(({ topic, partition, leader, replicas, inSync }) => ({
     topic,
@@ -222,6 +232,10 @@ function toStatus({
     underReplicated: having('underReplicated'),
     underMinInSync: having('underMinInSync'),
     withoutSpace: having('withoutSpace'),
+    ...storageProblemsOf(
+      storage,
+      (feature?.level ?? 0) >= featureLevels.storageReports ? [...known.keys()] : [],
+    ),
     sharingHost: partitions.filter((one) => {
       const staying = one.replicas.filter((id) => removing.get(partitionName(one))?.includes(id) !== true)
       return sharingHost(registered, staying).length > 0
@@ -245,6 +259,8 @@ function problemsOf({
   underReplicated,
   underMinInSync,
   withoutSpace,
+  withoutMajority,
+  damage,
   sharingHost,
   controllersSharingHost,
   controllersWithoutVote,
@@ -262,6 +278,10 @@ function problemsOf({
     ...some(underReplicated, 'under-replicated'),
     ...some(underMinInSync, 'below min.insync.replicas'),
     ...some(withoutSpace, 'without a majority that has disk space'),
+    ...some(withoutMajority, 'without a majority for acks=all'),
+    ...(damage.length === 0
+      ? []
+      : [`unrepaired damage on ${brokerNames([...new Set(damage.map(({ nodeId }) => nodeId))])}`]),
     ...some(sharingHost, 'with two replicas on one host'),
     ...(controllersSharingHost.length === 0
       ? []
@@ -333,6 +353,7 @@ async function printStatus(status: Status): Promise<void> {
   )
   if (status.quorum !== null) await printQuorum(status.quorum)
   await printHosts(status)
+  await printStorageProblems(status, rowsMax)
   await printPartitions('without a leader', leaderless)
   await printPartitions(
     'that reject records until a majority of their replicas is in sync and has disk space',
@@ -345,7 +366,7 @@ async function printStatus(status: Status): Promise<void> {
     status.sharingHost,
   )
   if (status.reassignments.length > 0) await printReassignments(status.reassignments)
-  await printThrottledTopics(status.throttledTopics)
+  await printThrottledTopics(status.throttledTopics, status.withoutMajority)
 }
 
 /** Prints nothing for a cluster without hosts, full disks, drains and balancer. */

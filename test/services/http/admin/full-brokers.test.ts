@@ -6,6 +6,7 @@
 
 import t from 'tap'
 import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
+import { describeFullBrokers } from '../../../../src/services/http/admin/full-brokers.ts'
 import {
   adviseOnDisk,
   adviseOnSharedTopic,
@@ -44,6 +45,24 @@ t.test('a user sees only the topics and configs that they may describe', async (
   ])
   t.notMatch(text, 'secret')
   t.equal((await secured.as('bob')('GET', '/api/cluster/full-brokers')).status, 403)
+})
+
+t.test('kept copies come first, and no command discards lost records', async (t) => {
+  const { client, brokers } = await SecuredBrokers.start(t)
+  const [logDir] = await client.admin().describeLogDirs([1])
+  const disk = brokers.diskOf(1).mount()
+  const [spare, lost] = [`${logDir?.path}/damaged/a-0.${Date.now()}.damaged`, `${logDir?.path}/damaged/b-0.1`]
+  for (const path of [spare, lost]) {
+    disk.mkdir(path)
+    disk.open(`${path}/0.log`, 'create').write([Buffer.alloc(1000)], 0)
+  }
+  brokers.diskOf(1).fill(1_000_000)
+  const plan = async () => (await client.admin().describeStorage())[0]?.plan
+  await until('the broker is full', async () => (await plan())?.state === 'low')
+  const [{ firstStep } = { firstStep: null }] = await describeFullBrokers(client, [1], [])
+  t.match(firstStep, /^Kept copies of logs take 2000 bytes, and the broker needs \d+/)
+  t.match(firstStep, `\`lograft log discard ${spare}\``)
+  t.match(firstStep, `No partition has the records in ${lost}`)
 })
 
 const segment = {

@@ -1,4 +1,6 @@
 // @slow starts the command line many times
+
+import { readFileSync, writeFileSync } from 'node:fs'
 import t from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
@@ -104,3 +106,40 @@ t.test('cluster status and a metric name a partition without a majority that has
   t.match(stdout, /partitions that reject records until .*\n.*\norders/)
   t.match(stderr, /1 partition without a majority that has disk space/)
 })
+
+t.test(
+  'damage fails cluster status --check, and shows in a gauge and the statistics, until it is trimmed',
+  async (t) => {
+    const dataDir = t.testdir()
+    const topics = [{ name: 'ledger', configs: { 'segment.bytes': '1MiB' } }]
+    await using cluster = await startCluster({
+      nodes: 1,
+      dataDir,
+      http: true,
+      topics,
+      settings: { 'lograft.scrub.interval.ms': 1000 },
+    })
+    const { bootstrap, http } = cluster.brokers[0]!
+    await using client = new Client({ bootstrap })
+    const run = (...words: string[]) => lograft([...words, '--bootstrap', bootstrap])
+    const untilGauge = (value: number) =>
+      until(`the gauge is ${value}`, async () =>
+        (await (await fetch(`${http}/metrics`)).text()).includes(`\nlograft_replicas_damaged ${value}`),
+      )
+    for (const fill of 'ab') await client.producer().send({ topic: 'ledger', value: fill.repeat(600_000) })
+    const [topic] = await client.admin().describeTopics(['ledger'])
+    const [logDir] = await client.admin().describeLogDirs([1])
+    const path = `${logDir?.path}/partitions/${topic?.topicId}-0/${'0'.repeat(20)}.log`
+    writeFileSync(path, readFileSync(path).fill(0, 100, 101), { flag: 'r+' })
+    await untilGauge(1)
+    t.match(await run('cluster', 'status', '--check'), {
+      code: 1,
+      stdout: /UNREPAIRED DAMAGE.*\n.*\nledger +0 +1 +offsets 0 to 0/,
+      stderr: /unrepaired damage on broker 1/,
+    })
+    t.match(await (await fetch(`${http}/api/stats/cluster`)).json(), { brokers: [{ damagedReplicas: 1 }] })
+    await run('topic', 'empty', 'ledger', '--yes')
+    await untilGauge(0)
+    t.match(await run('cluster', 'status', '--check'), { code: 0 })
+  },
+)

@@ -36,7 +36,7 @@ async function start(t: Test) {
     return sumOf(disk?.partitions ?? [], ({ topic, bytes }) => (topic === name ? bytes : 0))
   }
   return {
-    ...{ cluster, client, cwd, run },
+    ...{ cluster, client, cwd, run, bytesOf },
     /** Creates a topic with eight records of one key, by default in eight segments. */
     async fill(name: string, configs: Record<string, string | number> = {}, bytes = 3000): Promise<void> {
       await client.admin().createTopics([{ name, configs: { 'segment.bytes': 4096, ...configs } }])
@@ -130,7 +130,7 @@ t.test('queues and topics with snapshots', async (t) => {
 })
 
 t.test('a trim says when it frees no disk space', async (t) => {
-  const { cluster, fill, run } = await start(t)
+  const { cluster, fill, run, bytesOf } = await start(t)
   await fill('large', { 'segment.bytes': '1GiB' }, 50_000)
   await t.rejects(run('topic', 'trim', 'large', '--before', '101%'), /between 0% and 100%/)
   t.equal((await run('topic', 'trim', 'large', '--before', '25%', '--dry-run')).stderr, '')
@@ -140,4 +140,6 @@ t.test('a trim says when it frees no disk space', async (t) => {
     stdout: /\n0 +0 +2 +8\n/,
     stderr: /may free no disk space.*about offset 7 frees it\n.*broker 1 is still out of disk space/,
   })
+  await run('topic', 'trim', 'large', '--before', '7')
+  await until('the advised trim has freed the segment', async () => (await bytesOf('large')) < 150_000)
 })

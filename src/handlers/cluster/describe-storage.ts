@@ -1,0 +1,33 @@
+/** DescribeStorage: the unrepaired damage and the disk plans of all brokers. */
+import { gatherStorage } from '../../broker/reports/gather.ts'
+import { onCluster, onTopic } from '../../protocol/acl.ts'
+import { DescribeStorage } from '../../protocol/apis/describe-storage.ts'
+import { accessTo } from '../access.ts'
+import { handler } from '../handler.ts'
+
+export const describeStorageHandler = handler(
+  DescribeStorage,
+  accessTo(DescribeStorage)
+    .whole(
+      () => onCluster('Describe'),
+      (error) => ({ ...error, brokers: [] }),
+    )
+    .redact((response, { permissions }) => {
+      // The rows of hidden topics stay, without their names, so that a health check fails for every user.
+      const isHidden = (topic: string | null) =>
+        topic !== null && !permissions.has(onTopic('Describe', topic))
+      const brokers = response.brokers.map((broker) => ({
+        ...broker,
+        damage: broker.damage.map((row) =>
+          isHidden(row.topic)
+            ? { ...row, topic: null, description: 'a topic that you may not describe' }
+            : row,
+        ),
+        withoutMajority: broker.withoutMajority.map((row) =>
+          isHidden(row.topic) ? { ...row, topic: null } : row,
+        ),
+      }))
+      return { ...response, brokers }
+    }),
+  async (_request, { broker }) => ({ brokers: (await gatherStorage(broker)).items }),
+)
