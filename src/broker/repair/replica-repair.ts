@@ -120,7 +120,7 @@ export class ReplicaRepair {
       peers,
       isLeader: replica.role === 'leader',
       canBeSpared: this.#owner.canBeSpared(),
-      hasSpaceForCopy: space.allowance('records') >= replica.log.sizeBytes,
+      hasSpaceForCopy: space.allowance('optional') >= replica.log.sizeBytes,
     })
     if (step.type === 'copy') return this.#owner.replace(damageOf(replica.log))
     if (this.#failedRounds === roundsOfPatience) this.#reportWaiting(isUnavailable, obstacle)

@@ -166,7 +166,8 @@ export class KeptCopySweeper {
   /** While the disk has no space for damaged replicas and their successors, each gives up what its successor has copied. */
   async #makeRoomForCopies(): Promise<void> {
     const damaged = this.#list().filter(({ reason }) => reason === 'damaged')
-    if (this.#options.space.allowance('records') >= damaged.reduce((sum, { bytes }) => sum + bytes, 0)) return
+    if (this.#options.space.allowance('optional') >= damaged.reduce((sum, { bytes }) => sum + bytes, 0))
+      return
     for (const copy of damaged) await this.#removeBelow(copy, await this.#copiedOffset(copy))
   }
 

@@ -2,7 +2,7 @@ import { type Faulted, isBadSector } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 
 /** The system reads files in pages, so one bad sector costs this much. */
-export const pageBytes = 4096
+export const badSectorBytes = 4096
 
 export type OnBadSector = (fault: Faulted) => void
 
@@ -23,7 +23,7 @@ export function readAroundBadSectors(
   }
   const length = Math.max(0, Math.min(into.length, file.size() - position))
   for (let at = 0; at < length; ) {
-    const page = into.subarray(at, Math.min(length, at + pageBytes - ((position + at) % pageBytes)))
+    const page = into.subarray(at, Math.min(length, at + badSectorBytes - ((position + at) % badSectorBytes)))
     try {
       page.fill(0, file.read(page, position + at))
     } catch (error) {
@@ -47,10 +47,10 @@ export async function readAroundBadSectorsAsync(
   } catch (error) {
     if (!isBadSector(error)) throw error
   }
-  const firstBytes = pageBytes - (position % pageBytes)
+  const firstBytes = badSectorBytes - (position % badSectorBytes)
   if (into.length <= firstBytes) return into.fill(0).length
   // The range is halved at a page boundary, so that its readable parts take few reads.
-  const half = firstBytes + Math.floor((into.length - firstBytes) / pageBytes / 2) * pageBytes
+  const half = firstBytes + Math.floor((into.length - firstBytes) / badSectorBytes / 2) * badSectorBytes
   const got = await readAroundBadSectorsAsync(file, into.subarray(0, half), position)
   return got < half
     ? got

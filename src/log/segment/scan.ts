@@ -7,7 +7,7 @@ import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { type BatchCheck, checkBatch } from '../../records/scan.ts'
 import type { Allocate } from '../../records/scratch.ts'
-import { pageBytes } from '../files/bad-sectors.ts'
+import { badSectorBytes } from '../files/bad-sectors.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 
 /** A file, or a segment with its unflushed batches. */
@@ -92,7 +92,7 @@ export class Scan {
 
   get #wanted(): number {
     if (this.position >= this.#failedEnd) return Math.max(chunkSize, this.#needed)
-    return Math.ceil((this.position + this.#needed) / pageBytes) * pageBytes - this.position
+    return Math.ceil((this.position + this.#needed) / badSectorBytes) * badSectorBytes - this.position
   }
 
   /** Memory for the next read: a chunk, or all of a batch that is larger. */

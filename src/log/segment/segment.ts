@@ -55,7 +55,7 @@ export interface Hole {
 }
 
 /** The batches between two holes, or between a hole and an end of the segment. There may be none. */
-export interface IntactRun {
+export interface RunBeforeHole {
   readonly from: OffsetPosition
   readonly to: OffsetPosition
   /** The hole that begins at `to`. */
@@ -195,7 +195,7 @@ export class Segment implements SegmentSummary {
     this.distrust()
   }
 
-  intactRuns(): IntactRun[] {
+  intactRuns(): RunBeforeHole[] {
     const starts = [{ offset: this.baseOffset, position: 0 }, ...this.#holes.map(({ to }) => to)]
     return starts.map((from, at) => ({ from, to: this.#holes[at]?.from ?? this.#end, hole: this.#holes[at] }))
   }

@@ -69,7 +69,7 @@ t.test('a damaged replica is set aside and copied again', (t) =>
     await cluster.produce('t', values('v', 5))
     await cluster.untilInSync()
     await cluster.stop(1)
-    cluster.write(1, segmentsOf(cluster, directory)[0] ?? '', 'x'.repeat(100))
+    cluster.write(1, `${directory}/journal`, 'x'.repeat(100))
     await cluster.start(1)
     await cluster.until(() => cluster.eventsOf(1, 'partition.repaired').length > 0)
     t.ok([...cluster.files(1).keys()].some((path) => path.startsWith('damaged/')))
