@@ -61,9 +61,12 @@ export class LogCleaner extends BackgroundLoop {
   /**
    * The partitions whose compaction has failed, each with the monotonic time of the next attempt. If the disk fills up
    * before that time, compaction is retried at once. The retry may succeed because, on a full disk, compaction may use
-   * the space that the broker has set aside for emergencies.
+   * the space that the broker has set aside for emergencies. The repair of a damaged log ends the wait too.
    */
-  readonly #failed = new Map<Partition, { readonly retryAtMs: number; readonly space: SpaceState }>()
+  readonly #failed = new Map<
+    Partition,
+    { readonly retryAtMs: number; readonly space: SpaceState; readonly needsRepair: boolean }
+  >()
   /** The partitions that keep expired tombstones or markers, and whether that has been reported. */
   readonly #held = new Map<Partition, boolean>()
   /** The offset of the malformed batch that was reported last, so that later rounds do not report it again. */
@@ -145,7 +148,10 @@ export class LogCleaner extends BackgroundLoop {
     if (isInternalTopic(topic.name)) return null
     if (!settings.isCompacted || partition.isClosed || replica.fault !== null) return null
     const failed = this.#failed.get(partition)
-    const isWaiting = failed?.space === replica.space.state && clock.monotonic() < failed.retryAtMs
+    const isWaiting =
+      failed?.space === replica.space.state &&
+      (!failed.needsRepair || replica.maintenance.needsRepair) &&
+      clock.monotonic() < failed.retryAtMs
     if (replica.log.fault !== null || isWaiting) return null
     try {
       // When disk space is short, roll the active segment so that its records can be compacted too.
@@ -279,7 +285,9 @@ export class LogCleaner extends BackgroundLoop {
     // Retry sooner after a shortage, because compaction itself frees disk space.
     const shortageMs = Math.min(retryMs, shortageBackoffs * settings.get('log.cleaner.backoff.ms'))
     const delayMs = fault instanceof OutOfResources ? Math.max(1000, shortageMs) : retryMs
+    if (fault.source === 'bytes') partition.damaged(fault)
     this.#failed.set(partition, {
+      needsRepair: partition.replica.maintenance.needsRepair,
       retryAtMs: clock.monotonic() + delayMs,
       space: partition.replica.space.state,
     })
@@ -291,7 +299,6 @@ export class LogCleaner extends BackgroundLoop {
         `the broker tries again in ${Math.round(delayMs / 1000)} s: ${fault.description}`,
       partition: partition.name,
     })
-    if (fault.source === 'bytes') partition.damaged(fault)
   }
 
   async #throttle(bytes: number): Promise<void> {

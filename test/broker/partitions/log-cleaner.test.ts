@@ -46,6 +46,7 @@ class DirtyPartition {
   #log() {
     return {
       fault: null,
+      needsRepair: false,
       maybeRoll: () => false,
       segmentSummaries: [],
       compactionBacklog: () => ({
@@ -127,6 +128,19 @@ t.test('the dirtiest log comes first, and only those above their ratio or lag', 
   t.equal(compacted().length, 4, 'it looks again after the pause')
   await clock.advance(200)
   t.strictSame(compacted().slice(4), ['below'])
+})
+
+t.test('compaction continues as soon as the damage that it has met is repaired', async (t) => {
+  const partition = new DirtyPartition('p', 0.9)
+  partition.fault = new Faulted('bytes', 'read a batch')
+  partition.replica.maintenance.needsRepair = true
+  const { clock, compacted } = startCleaner(t, [partition])
+  await clock.advance(5000)
+  t.equal(partition.compactions.length, 1)
+  partition.fault = null
+  partition.replica.maintenance.needsRepair = false
+  await clock.advance(2000)
+  t.strictSame(compacted(), ['p'])
 })
 
 t.test('a failure is reported, does not stop the others, and is tried again', async (t) => {
