@@ -1,6 +1,7 @@
 /**
- * The offset up to which a log is clean, in the file `compacted-offset`. It is not synced: without it, or
- * with an older one, the log is cleaned again. The file `removal-offset` has the same format.
+ * The offset up to which a log is clean, in the file `compacted-offset`. Without it, the log is cleaned again. It is
+ * synced, because a damaged log cannot be cleaned, and needs the offset to show that its peers' patches are safe.
+ * The file `removal-offset` has the same format.
  *
  *     uint32 crc32c of the rest, int64 offset
  */
@@ -18,7 +19,7 @@ export function readCleanerOffset(context: LogFiles, name = cleanerOffsetName): 
   return bytes.length === size && bytes.readUInt32BE(0) === crc32c(bytes.subarray(4)) ? int64At(bytes, 4) : 0
 }
 
-/** Stores the clean offset. The cleaned segments must already be durable. @throws Faulted */
+/** Stores an offset without a sync. @throws Faulted */
 export function writeCleanerOffset(context: LogFiles, offset: number, name = cleanerOffsetName): void {
   overwriteFile(context, `${context.directory}/${name}`, [encode(offset)])
 }

@@ -90,8 +90,8 @@ export class LogCompaction {
     this.#round?.stop()
   }
 
-  /** Durably marks the log as dirty from `offset` on. Call it inside `inTurn`. @throws Faulted */
-  async lowerCleanOffset(offset: number): Promise<void> {
+  /** Durably marks the log as clean below `offset`, and dirty from there on. Call it inside `inTurn`. @throws Faulted */
+  async storeCleanOffset(offset: number): Promise<void> {
     await replaceCleanerOffset(this.#context, offset)
     await this.#log.swap.sync()
     this.#cleanEnd = offset
@@ -118,9 +118,8 @@ export class LogCompaction {
       // Sync the swaps before the clean offset is stored; otherwise a crash could bring back an old segment that counts
       // as clean.
       await this.#log.swap.sync()
-      this.#cleanEnd = cleanEnd
+      await this.storeCleanOffset(cleanEnd)
       this.#heldOffset = round.heldOffset
-      writeCleanerOffset(this.#context, cleanEnd)
       const result = { ...round.totals, cleanOffset: cleanEnd, isComplete: cleanEnd >= range.end }
       return round.malformed === null ? result : { ...result, malformed: round.malformed }
     } catch (error) {

@@ -158,9 +158,10 @@ export class LogRepair implements Repair {
     let needsCopy = false
     for (const hole of segment.holes) {
       if (await this.#closeIfIntact(segment, hole)) continue
-      if (await this.#writeInPlace(segment, hole, await fetcher.exactFit(hole)))
+      const fitting = await fetcher.exactFit(segment, hole)
+      if (await this.#writeInPlace(segment, hole, fitting))
         outcome.bytes += hole.to.position - hole.from.position
-      else if ((await fetcher.firstPiece(offsetsOf(hole))).length > 0) needsCopy = true
+      else if (fitting.length > 0 || (await fetcher.firstPiece(offsetsOf(hole))).length > 0) needsCopy = true
       else outcome.isUnavailable = true
     }
     if (needsCopy) outcome.bytes += await this.#copy(segment, fetcher, committedOffset)

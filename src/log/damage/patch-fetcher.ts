@@ -5,11 +5,13 @@ import * as batch from '../../records/batch.ts'
 import { emptyBatch, emptyBatchOffsetsMax } from '../../records/empty-batch.ts'
 import type { CompactedLog } from '../compaction/cleaning-round.ts'
 import type { LogCompaction } from '../compaction/compaction.ts'
+import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import type { DamagedRange, Patch, PatchRequest, PatchSource } from '../log.ts'
-import type { Hole } from '../segment/segment.ts'
+import type { Hole, Segment } from '../segment/segment.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import {
   agreeOnRemovals,
+  hadTransactionalFlags,
   isCompacted,
   type KnownTransactions,
   matchingBatches,
@@ -21,7 +23,7 @@ import {
 
 export interface PatchFetcherOptions {
   readonly log: CompactedLog
-  readonly compaction: Pick<LogCompaction, 'cleanOffset' | 'removalOffset' | 'lowerCleanOffset'>
+  readonly compaction: Pick<LogCompaction, 'cleanOffset' | 'removalOffset' | 'storeCleanOffset'>
   readonly snapshots: Pick<ProducerSnapshots, 'unknownFrom'>
   readonly sources: readonly PatchSource[]
 }
@@ -38,18 +40,20 @@ export class PatchFetcher {
   }
 
   /** Returns batches with exactly the offsets and the size of `hole`; none if no peer has them. */
-  async exactFit({ from, to }: Hole): Promise<Buffer[]> {
+  async exactFit(segment: Segment, { from, to }: Hole): Promise<Buffer[]> {
     const { log, compaction, sources } = this.#options
     const request = { offset: from.offset, endOffset: to.offset, bytesMax: to.position - from.position }
     if (request.bytesMax > patchBytesMax || from.offset < log.controlEntries.base.offset) return []
     for (const source of sources) {
-      const fitting = await this.#fetch(source, request, (batches, patch) => {
+      const fitting = await this.#fetch(source, request, async (batches, patch) => {
         const { offset, endOffset } = rangeOf(batches)
         const fits = offset === from.offset && endOffset === to.offset && sizeOf(batches) === request.bytesMax
+        if (!fits) return []
         // Equal sizes mean equal records. But compaction also clears the transactional flag, which changes no size.
-        return fits && (!batches.some(needsMarker) || agreeOnRemovals(compaction, patch, offset))
-          ? batches
-          : []
+        if (!batches.some(needsMarker) || agreeOnRemovals(compaction, patch, offset)) return batches
+        const remains = Buffer.alloc(request.bytesMax)
+        await readAroundBadSectorsAsync(segment, remains, from.position)
+        return hadTransactionalFlags(remains, batches) ? batches : []
       })
       if (fitting.length > 0) return fitting
     }
@@ -98,9 +102,15 @@ export class PatchFetcher {
     for (let attempt = 0; attempt < 2; attempt++) {
       const patch = await source(request)
       const batches = await select(matchingBatches(patch, request, log.controlEntries), patch)
-      const cleanOffset = Math.max(patch.cleanOffset, request.offset, compaction.removalOffset, log.start)
+      const cleanOffset = Math.max(
+        patch.cleanOffset,
+        patch.removalOffset,
+        request.offset,
+        compaction.removalOffset,
+        log.start,
+      )
       if (batches.length === 0 || compaction.cleanOffset <= cleanOffset) return batches
-      await compaction.lowerCleanOffset(cleanOffset)
+      await compaction.storeCleanOffset(cleanOffset)
     }
     return []
   }

@@ -76,6 +76,23 @@ export function needsMarker(bytes: Buffer): boolean {
   return batch.isTransactional(bytes, 0) && !batch.isControl(bytes, 0) && batch.recordCount(bytes, 0) > 0
 }
 
+/** The positions of the checksum and the attributes in a batch's header. */
+const flagEvidenceAt = [17, 18, 19, 20, 21, 22]
+
+/**
+ * Whether the damaged bytes of a hole show that compaction had not cleared the transactional flags of the batches that fit
+ * it. That changes both the attributes and the checksum, so a difference in a single byte is the damage itself.
+ */
+export function hadTransactionalFlags(remains: Buffer, batches: readonly Buffer[]): boolean {
+  let position = 0
+  for (const bytes of batches) {
+    const before = remains.subarray(position)
+    if (needsMarker(bytes) && flagEvidenceAt.filter((at) => before[at] !== bytes[at]).length > 1) return false
+    position += bytes.length
+  }
+  return true
+}
+
 /** What the damaged log knows about the transactions in a hole. */
 export interface KnownTransactions {
   readonly aborted: readonly AbortedTransaction[]

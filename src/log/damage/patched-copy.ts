@@ -17,7 +17,7 @@ export interface PatchedCopyOptions {
   readonly context: LogContext
   /** The damaged segment, which must be closed, committed and synced. */
   readonly source: Segment
-  readonly fetcher: Pick<PatchFetcher, 'firstPiece'>
+  readonly fetcher: Pick<PatchFetcher, 'exactFit' | 'firstPiece'>
   /** Called after each chunk. It throws to cancel the copy. */
   readonly checkOpen: () => void
 }
@@ -73,8 +73,9 @@ export class PatchedCopy {
   async #fill(hole: Hole): Promise<void> {
     const { source, fetcher } = this.#options
     const endOffset = hole.to.offset
+    const fitting = await fetcher.exactFit(source, hole)
     for (let { offset } = hole.from; offset < endOffset; ) {
-      const batches = await fetcher.firstPiece({ offset, endOffset })
+      const batches = fitting.length > 0 ? fitting : await fetcher.firstPiece({ offset, endOffset })
       const piece = rangeOf(batches)
       if (piece.offset > offset)
         await this.#keepHole(hole, { offset, endOffset: Math.min(piece.offset, endOffset) })

@@ -327,7 +327,9 @@ export class SegmentChecker {
     const next = await nextIntactBatch(file, from, search)
     if (next !== null) return next
     if (endOffset <= durableEnd.offset) return { offset: endOffset, position: fileSize }
-    const end = await placeAfter(file, from)
+    let end = await placeAfter(file, from)
+    while (end !== null && end.offset < durableEnd.offset && end.position < fileSize)
+      end = await placeAfter(file, end)
     if (end === null || end.offset !== durableEnd.offset || end.position > fileSize) return null
     return (await isZeros(file, end.position, fileSize)) ? end : null
   }

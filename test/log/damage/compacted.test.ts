@@ -1,5 +1,7 @@
 /** Patches between replicas that have compacted differently bring back no deleted key and no aborted record. */
 import t from 'tap'
+import { readPatch } from '../../../src/log/damage/patch-reader.ts'
+import type { PatchSource } from '../../../src/log/log.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { committedRecordsOf, compactionOptions, KeyedLog, tableOf } from '../compaction/keyed-log.ts'
 import { Bench, flush } from '../fixture.ts'
@@ -143,5 +145,50 @@ t.test('replicas that compact, crash and patch each other at random hold the sam
       }
       t.strictSame(await tableIn(victim), await tableIn(origin), `seed ${seed}, step ${step}`)
     }
+  }
+})
+
+t.test('a power loss does not make a replica look as if it had missed a removal', async (t) => {
+  for (let seed = 0; seed < 4; seed++) {
+    const origin = await withDeletedKey()
+    const [copy, peer] = [await copyOf(origin.log, { seed }), await copyOf(origin.log)]
+    await compactFully(origin, peer)
+    await replicate(origin.log, copy.log)
+    await compact(copy, 0)
+    copy.bench.losePower()
+    copy.log = await copy.bench.open()
+    flip(copy, 2)
+    t.match(await patch(copy.log, peer.log), { isUnavailable: false }, `seed ${seed}`)
+  }
+})
+
+t.test('an unchanged batch that cannot be written in place goes into a copy of the segment', async (t) => {
+  const origin = await withDeletedKey()
+  let isBad = false
+  const restored = await copyOf(origin.log, {
+    onOperation: ({ kind, path }) =>
+      isBad && kind === 'write' && path.endsWith('.log') ? { code: 'EIO' } : undefined,
+  })
+  const current = await copyOf(origin.log)
+  await compactFully(origin, current)
+  flip(restored, 1)
+  isBad = true
+  await patch(restored.log, current.log)
+  t.strictSame(restored.log.damage, [])
+})
+
+t.test('a transactional batch counts as unchanged only if the damaged bytes show its checksum', async (t) => {
+  const origin = await KeyedLog.open(new Bench())
+  transact(origin, 0, 'committed', false)
+  const [uncompacted, compacted] = [await copyOf(origin.log), await copyOf(origin.log)]
+  await compactFully(origin, compacted)
+  const keptCopy: PatchSource = async (request) => ({
+    ...(await readPatch(origin.log, request)),
+    removalOffset: Number.MAX_SAFE_INTEGER,
+  })
+  for (const copy of [uncompacted, compacted]) {
+    flip(copy, 0, 18)
+    await patch(copy.log)
+    t.match(await copy.log.repair.patch([keptCopy], copy.log.end), { isUnavailable: copy === compacted })
   }
 })

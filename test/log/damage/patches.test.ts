@@ -233,3 +233,10 @@ t.test('a power loss at any step of a patch loses no other record', async (t) =>
   }
   t.ok(step > 15)
 })
+
+t.test('a log opens if the lengths of its damaged last batches lead to the recovery point', async (t) => {
+  const copy = await copyOf(await leaderWith(5), oneSegment)
+  for (const offset of [4, 3]) flip(copy, offset)
+  await restart(copy, 'kill')
+  t.strictSame(copy.log.damage, [range(3, 5)])
+})
