@@ -55,6 +55,7 @@ export class Cluster extends Machines<VirtualClock> {
         ...plan.settings,
         ...settingsFor(plan),
         ...rackSettings(plan, nodeId),
+        ...(plan.damageWaves?.lateCleaners.includes(nodeId) && { 'log.cleaner.backoff.ms': 2500 }),
         'lograft.host': plan.accident?.hasHosts
           ? `host-${firstIdOf(nodeId)}`
           : (plan.balancer?.hosts[nodeId - 1] ?? ''),

@@ -6,7 +6,7 @@ import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import type { PathShape } from '../../src/testkit/world/sim-path.ts'
 import type { SettingValues } from '../support/settings.ts'
 import type { AccidentPlan } from './accidents/plan.ts'
-import type { DamagePlan } from './damage/configs.ts'
+import type { DamagePlan, DamageWavesPlan } from './damage/configs.ts'
 import { type DisasterPlan, disasterOf } from './disaster/plan.ts'
 import { type Fault, faultsOf, shuffled } from './faults.ts'
 import { featureFaultsOf } from './feature-faults.ts'
@@ -82,6 +82,8 @@ export interface Plan extends Features {
   readonly fullMajority?: FullMajorityPlan
   /** If set, the log of a running leader is damaged while the clients are still working. */
   readonly damage?: DamagePlan
+  /** If set, all replicas are damaged while the clients are still working. */
+  readonly damageWaves?: DamageWavesPlan
   /** Follows the convergence. */
   readonly fullMinority?: FullMinorityPlan | null
   /** The brokers that are healthy in the liveness phase. The others are dead or isolated until its end. */

@@ -7,7 +7,7 @@
  *     4  final checks  everything is read, from every replica; the history is checked; the disks are compared
  *
  * Some runs add a step. After phase 1 comes a disaster (disaster/disaster.ts), an accident (accidents/accident.ts), the
- * restore of a queue (jobs/restore.ts), damage to a leader's log (damage/damage.ts), or full disks on a majority
+ * restore of a queue (jobs/restore.ts), damage to logs (damage/), or full disks on a majority
  * (full-disks/full-majority.ts). Before phase 2 a simulated operator may act (life-cycle/on-call.ts).
  * After phase 3 a minority's disks may fill (full-minority.ts).
  *
@@ -26,6 +26,7 @@ import { check } from './checker/check.ts'
 import type { Anomaly } from './checker/history.ts'
 import { Cluster } from './cluster.ts'
 import { sleep } from './context.ts'
+import { DamageWaves } from './damage/all-replicas.ts'
 import { damageLeader } from './damage/damage.ts'
 import { refusePatches } from './damage/old-peers.ts'
 import { Disaster } from './disaster/disaster.ts'
@@ -118,7 +119,8 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
       isDone = true
     })
     // The clients of an accident run until the cluster serves, so a cluster that never does would be costly.
-    const endsAt = options.endsAt ?? (plan.accident && /./)
+    // Unrepaired damage would make every later phase wait for its timeout.
+    const endsAt = options.endsAt ?? ((plan.accident ?? plan.damageWaves) && /./)
     const isDecided = (): boolean => recorder.violations.some((one) => endsAt?.test(one))
     // An exception in a timer would have ended the process of a broker, so it ends the run.
     while (!isDone && !isDecided() && clock.monotonic() < simulatedMsMax) await clock.advance(50)
@@ -234,6 +236,10 @@ class Simulation {
       this.#enter('damage')
       await damageLeader(parts, this.#plan.damage)
     }
+    if (this.#plan.damageWaves !== undefined) {
+      this.#enter('damage')
+      await new DamageWaves(parts, this.#plan.damageWaves).run()
+    }
     // The workloads end here, because producers that do not wait for answers can write more than a slow disk
     // takes.
     context.isStopping = true
@@ -337,9 +343,9 @@ function workloadsOf(context: GroupContext, cluster: Cluster): Map<string, Workl
   return workloads
 }
 
-function losesReplicas({ faults, disaster, accident, damage, queue }: Plan): boolean {
+function losesReplicas({ faults, disaster, accident, damage, damageWaves, queue }: Plan): boolean {
   const kinds = ['wipeDisk', 'removeFiles', 'loseReplica', 'failSync']
-  const step = disaster ?? accident ?? damage ?? queue?.jobs?.restore
+  const step = disaster ?? accident ?? damage ?? damageWaves ?? queue?.jobs?.restore
   return step !== undefined || faults.some(({ kind }) => kinds.includes(kind))
 }
 

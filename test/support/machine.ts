@@ -86,6 +86,8 @@ export class Machine {
   resumedMs = -Infinity
   /** Replaces operations of the disk by faults while it is set. */
   onDisk: ((operation: DiskOperation) => DiskFault | undefined) | null = null
+  /** As `onDisk`, for defects of the medium, which last while other faults come and go. */
+  onMedium: Machine['onDisk'] = null
   readonly #options: MachineOptions & Required<Pick<MachineOptions, 'onStateChange'>>
   readonly #wall = { offsetMs: 0 }
   readonly #deviceRandom: SeededRandom
@@ -397,7 +399,7 @@ export class Machine {
     const isNewName =
       (kind === 'create' || kind === 'mkdir' || kind === 'rename') && path.startsWith(`${this.dataDir}/`)
     if (isNewName && !isDeclared(path.slice(this.dataDir.length + 1))) this.#options.onUndeclaredFile?.(path)
-    const fault = this.onDisk?.(operation)
+    const fault = this.onDisk?.(operation) ?? this.onMedium?.(operation)
     // Without power the machine sends nothing more, even if the process continues to the end of its turn.
     if (fault === 'powerOff' && !this.#options.keepsLeaks) this.#end('poweredOff')
     return fault

@@ -1,10 +1,35 @@
-/** Bugs that leave damage under a running leader unrepaired, or whose repair costs the majority. */
-import { withDamage } from '../damage/configs.ts'
+/** Bugs that leave damage unrepaired, or whose repair costs the majority or brings back deleted keys. */
+import { type DamageWavesPlan, withDamage, withDamageWaves } from '../damage/configs.ts'
+import { type Features, noFeatures } from '../features.ts'
+import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 
 const unrepaired = /^the repair of the damage/
 const onMinority = /is acknowledged on the disks/
 const scrubbed = { foundBy: 'scrubber', part: 'records', hasOldPeers: true } as const
+
+const compaction = {
+  writers: 2,
+  transactionalWriters: 0,
+  segmentBytes: 1024,
+  deleteRetentionMs: 0,
+  replicas: 3,
+}
+
+const allKilled = [1, 2, 3].map((node) => ({ kind: 'kill', atMs: 100, node, downMs: 200 }) as const)
+
+const oneWave =
+  (changes: Partial<DamageWavesPlan>, features: Partial<Features> = {}) =>
+  (plan: Plan): Plan =>
+    withDamageWaves({ ...plan, ...noFeatures, ...features }, 3, {
+      wavesAtMs: [200],
+      places: 12,
+      kinds: ['records'],
+      faults: [],
+      powerLossChance: 0,
+      lateCleaners: [],
+      ...changes,
+    })
 
 export const damageBugs: readonly Bug[] = [
   {
@@ -43,5 +68,45 @@ export const damageBugs: readonly Bug[] = [
     edits: [
       edit('broker/controller/quorum-step', 'needed = majorityToKeep(facts, target, voting)', 'needed = 1'),
     ],
+  },
+  {
+    name: 'a damaged replica serves no patches',
+    caughtBy: unrepaired,
+    seed: 0,
+    scenario: oneWave({ kinds: ['zeros'], faults: allKilled }),
+    edits: [
+      edit(
+        'log/damage/patch-reader',
+        'if (offset >= Math.min(',
+        'if (log.needsRepair || offset >= Math.min(',
+      ),
+    ],
+  },
+  {
+    name: 'a start sets a replica with a hole aside',
+    caughtBy: /^the repair/,
+    seed: 0,
+    scenario: oneWave({ faults: allKilled }),
+    edits: [edit('log/recovery/recovery', 'context.allowsHoles === true', 'false')],
+  },
+  {
+    name: 'a patch in place is not read again',
+    caughtBy: unrepaired,
+    seed: 0,
+    scenario: oneWave({ kinds: ['deadSector'] }),
+    edits: [
+      edit(
+        'log/damage/log-repair',
+        'return await this.#closeIfIntact(segment, hole);',
+        'segment.setHoles(segment.holes.filter((other) => other !== hole)); return true;',
+      ),
+    ],
+  },
+  {
+    name: 'a patch from a peer that has compacted less leaves the clean offset as it is',
+    caughtBy: /^replicas-differ: table/,
+    seed: 0,
+    scenario: oneWave({ kinds: ['zeros'], lateCleaners: [1, 2] }, { compaction }),
+    edits: [edit('log/damage/patch-fetcher', 'compaction.cleanOffset <= cleanOffset', 'true')],
   },
 ]

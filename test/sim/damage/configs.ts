@@ -1,6 +1,7 @@
-/** Changes a plan so that a running leader's log is damaged. Planted bugs import this file, so it must not import the broker. */
+/** Changes a plan so that logs are damaged. Planted bugs import this file, so it must not import the broker. */
 import { accidentClients } from '../accidents/clients.ts'
 import { withBrokers, withElectionTimeout, withSettings } from '../bugs/scenarios.ts'
+import type { Fault } from '../faults.ts'
 import type { Plan } from '../plan.ts'
 
 /** The log that a broker with an empty disk has begun to copy when it fails. */
@@ -35,5 +36,38 @@ export function withDamage(drawn: Plan, damage: DamagePlan): Plan {
     syncMaxMs: Math.min(drawn.syncMaxMs, 4),
     // No consumer runs until the final checks, because a fetch may return the batch before the damage is found.
     clients: accidentClients,
+  }
+}
+
+/** The first two flip a bit. Reads of a bad sector fail with EIO until it is written, and those of a dead one for good. */
+export const damageKinds = ['header', 'records', 'zeros', 'badSector', 'deadSector'] as const
+export type DamageKind = (typeof damageKinds)[number]
+
+/** Its times count from the end of the safety phase. */
+export interface DamageWavesPlan {
+  readonly wavesAtMs: readonly number[]
+  /** How many places of each replica a wave tries to damage. */
+  readonly places: number
+  readonly kinds: readonly DamageKind[]
+  readonly faults: readonly Fault[]
+  /** The probability that the broker loses its power while it repairs a closed segment. */
+  readonly powerLossChance: number
+  /** The brokers that compact rarely, so that their patches have records that the others have removed. */
+  readonly lateCleaners: readonly number[]
+}
+
+/** Every topic has three replicas, so a fourth broker allows moves. */
+export function withDamageWaves(drawn: Plan, brokers: number, damageWaves: DamageWavesPlan): Plan {
+  const { damage: _, ...plan } = withDamage(drawn, {
+    foundBy: 'scrubber',
+    part: 'records',
+    replicas: brokers,
+  })
+  return {
+    ...plan,
+    damageWaves,
+    durationMs: 1500,
+    topics: [{ name: 't0', partitions: 1, replicas: 3, configs: { 'segment.bytes': '10000' } }],
+    clients: { ...plan.clients, slowdown: 2 },
   }
 }
