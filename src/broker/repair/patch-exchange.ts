@@ -5,6 +5,7 @@ import { Semaphore } from '../../io/waiting.ts'
 import type { Disk } from '../../io/world.ts'
 import { noPatch } from '../../log/damage/patch.ts'
 import { readKeptBatches, readPatch } from '../../log/damage/patch-reader.ts'
+import { cleanerOffsetName } from '../../log/files/names.ts'
 import type { Patch, PatchRequest } from '../../log/log.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
@@ -71,14 +72,17 @@ export class PatchExchange {
     const { disk, dataDir, settings, image } = this.#options
     const topic = image.topics.byId(request.topicId)
     if (topic === undefined) return noPatch
-    // A kept copy takes no part in the removal of tombstones. The highest removal offset allows only an exact fit.
     const isCompacted = sharedTopicSettings(settings, topic).cleanupPolicy.includes('compact')
-    const removalOffset = isCompacted ? Number.MAX_SAFE_INTEGER : 0
     for (const { name, path, reason } of keptCopiesIn(disk, dataDir).toReversed()) {
       const { topicId, index } = parseDirectory(name) ?? {}
       if (reason !== 'damaged' || topicId !== request.topicId || index !== request.index) continue
       const batches = await readKeptBatches(disk, path, request)
-      if (batches.length > 0) return { ...noPatch, batches, removalOffset }
+      if (batches.length === 0) continue
+      // A kept copy takes no part in the removal of tombstones. The highest removal offset allows only an exact fit.
+      if (isCompacted || disk.stat(`${path}/${cleanerOffsetName}`) !== null)
+        return { ...noPatch, batches, removalOffset: Number.MAX_SAFE_INTEGER }
+      // Without compaction, the damaged log has seen every transaction itself, and needs no list of the aborted ones.
+      return { ...noPatch, batches, stableOffset: request.endOffset }
     }
     return noPatch
   }

@@ -85,6 +85,26 @@ t.test('the last intact copy of a batch may be in a replica that was set aside',
   }),
 )
 
+t.test('a replica that was set aside supplies a part of a hole inside a transaction', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    const directory = await createOrders(cluster)
+    await cluster.withClient((client) =>
+      client.producer({ transactionalId: 'shop' }).transaction(async (transaction) => {
+        for (const value of ['first', 'second', 'third']) await transaction.send({ topic: 'orders', value })
+      }),
+    )
+    await cluster.pass(500)
+    await cluster.stop()
+    await cluster.remove(3, `${directory}/journal`)
+    const damage = { first: [1, 3], second: [1, 2], third: [2, 3] }
+    for (const [value, ids] of Object.entries(damage))
+      for (const id of ids) flipBit(cluster, id, directory, value)
+    await cluster.start()
+    await untilEvent(cluster, 'partition.repaired', [1, 2, 3])
+    t.strictSame(await cluster.consume('orders'), [...written, '20 first', '21 second', '22 third'])
+  }),
+)
+
 t.test('a batch that is damaged everywhere costs no replica, and the manual removes only that batch', (t) =>
   SimulatedCluster.run(three, async (cluster) => {
     const directory = await createOrders(cluster)
