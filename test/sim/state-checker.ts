@@ -61,6 +61,11 @@ export class StateChecker {
   isRolledBack = false
   /** Whether the cluster has been recovered. */
   hasStartedOver = false
+  /**
+   * The batches that the simulation has damaged, as '<directory> <base offset>'. Above the recovery point, a start takes
+   * one for a torn write. The log may then end there, but no leader may lack a committed record.
+   */
+  readonly damagedBatches = new Set<string>()
   readonly manifests: ManifestChecker
   readonly disks: AcknowledgedDisks
   readonly #recorder: Recorder
@@ -338,7 +343,11 @@ export class StateChecker {
       this.#noteMembership(quorum, raft)
       return
     }
-    if (hasRestarted) for (const violation of lostAtRestart(quorum, before, now)) violate(violation)
+    for (const violation of hasRestarted ? lostAtRestart(quorum, before, now) : []) {
+      if (this.damagedBatches.has(`${log.directory} ${log.end}`))
+        this.#recorder.count('damage: truncated as a torn tail')
+      else violate(violation)
+    }
     quorum.highWatermark = Math.max(quorum.highWatermark, now.highWatermark)
     for (const violation of misorderedBounds(quorum, now)) violate(violation)
     if (!quorum.isUnsynced && raft.durablePosition > log.durablePosition)

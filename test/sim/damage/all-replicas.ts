@@ -95,6 +95,8 @@ export class DamageWaves {
     if (segment === last.segment && damage.to >= last.to + Number(!damage.kind.endsWith('Sector'))) return []
     if (!hit.every((one) => isCovered(one, elsewhere))) return []
     this.#media.damage(machine.disk, segment, damage, random)
+    for (const { offset } of hit)
+      this.#parts.cluster.stateChecker.damagedBatches.add(`${segment.directory} ${offset}`)
     if (!isActive && random.chance(this.#plan.powerLossChance)) this.#traps.add(stemOf(segment.path))
     recorder.count(`damage: ${damage.kind}`)
     recorder.count(
