@@ -8,6 +8,7 @@ import type { VirtualClock } from '../../src/testkit/world/virtual-clock.ts'
 import { firstIdOf } from '../../src/tools/supervisor/layout.ts'
 import { hostOf, type Machine, type MachineOptions } from '../support/machine.ts'
 import { Machines } from '../support/simulated-cluster.ts'
+import { lateCleanerBackoffMs } from './damage/configs.ts'
 import type { Link } from './faults.ts'
 import { settingsFor } from './features.ts'
 import type { Plan } from './plan.ts'
@@ -55,7 +56,9 @@ export class Cluster extends Machines<VirtualClock> {
         ...plan.settings,
         ...settingsFor(plan),
         ...rackSettings(plan, nodeId),
-        ...(plan.damageWaves?.lateCleaners.includes(nodeId) && { 'log.cleaner.backoff.ms': 2500 }),
+        ...(plan.damageWaves?.lateCleaners.includes(nodeId) && {
+          'log.cleaner.backoff.ms': lateCleanerBackoffMs,
+        }),
         'lograft.host': plan.accident?.hasHosts
           ? `host-${firstIdOf(nodeId)}`
           : (plan.balancer?.hosts[nodeId - 1] ?? ''),

@@ -9,7 +9,7 @@ const onMinority = /is acknowledged on the disks/
 const scrubbed = { foundBy: 'scrubber', part: 'records', hasOldPeers: true } as const
 
 const compaction = {
-  writers: 2,
+  writers: 1,
   transactionalWriters: 0,
   segmentBytes: 1024,
   deleteRetentionMs: 0,

@@ -11,7 +11,7 @@ import { ClusterClient } from '../cluster-client.ts'
 import { pick, sleep } from '../context.ts'
 import { boundsOf, type Placement, placements } from '../workloads/probes.ts'
 import { readBelow } from '../workloads/readers.ts'
-import type { DamageWavesPlan } from './configs.ts'
+import { type DamageWavesPlan, lateCleanerBackoffMs } from './configs.ts'
 import { damageAt, Media, overlap, type StoredBatch } from './media.ts'
 import type { DamageParts } from './unfinished-replacements.ts'
 
@@ -64,6 +64,8 @@ export class DamageWaves {
       })
     }
     client.close()
+    // A value that has returned shows only when its tombstone is removed, which waits for every replica's compaction.
+    if (this.#plan.lateCleaners.length > 0) await sleep(context, 2 * lateCleanerBackoffMs)
   }
 
   #damagePartition(placement: Placement, atMs: number): void {

@@ -43,6 +43,8 @@ export function withDamage(drawn: Plan, damage: DamagePlan): Plan {
 export const damageKinds = ['header', 'records', 'zeros', 'badSector', 'deadSector'] as const
 export type DamageKind = (typeof damageKinds)[number]
 
+export const lateCleanerBackoffMs = 2500
+
 /** Its times count from the end of the safety phase. */
 export interface DamageWavesPlan {
   readonly wavesAtMs: readonly number[]
