@@ -380,6 +380,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   async advanceLogStart(offset: number): Promise<void> {
     if (this.swap.isUnderWay) await this.swap.ended()
     await this.writer.advanceLogStart(offset)
+    if (this.#parts.context.allowsHoles === true) await this.shortenRecovery(false)
   }
 
   async reset(start: face.NewStart): Promise<void> {

@@ -7,6 +7,7 @@
  */
 import { assert } from '../base/assert.ts'
 import { Refused } from '../base/errors.ts'
+import { SegmentDamaged } from '../log/segment/segment.ts'
 import { isAheadOfManifest, localStartOf, logStartOf, type ManifestChange } from '../log/state/manifest.ts'
 import { isSingleVoter } from '../raft/membership.ts'
 import type { MemberContext, TurnWatcher } from './member-context.ts'
@@ -33,6 +34,10 @@ type Driver = Pick<RaftDriver, 'highWatermark' | 'proposeControlEntry' | 'storeH
  * request. After the timeout, the caller can go on to free space in other logs.
  */
 const spaceTimeoutMs = 3000
+/** The pause after a deletion has met a damaged batch. Each attempt reads the disk on the event loop. */
+const damageRetryMs = 1000
+/** How long a request waits for the repair of that batch. */
+const damageTimeoutMs = 10_000
 
 /** The position below which entries are both committed and durable on this replica. */
 export function deletablePosition({ raft, log }: MemberContext): number {
@@ -49,6 +54,7 @@ export class LogTrimmer implements TurnWatcher {
   /** The position of the newest committed log entry that is not a record. */
   #committed = -1
   #isTrimming = false
+  #postponedUntilMs = -Infinity
   /** The first offset that this replica must keep, because its state machine's newest snapshot ends there. */
   #retainedFrom: number
   /**
@@ -167,7 +173,9 @@ export class LogTrimmer implements TurnWatcher {
     const context = this.#context
     const { log, raft } = context
     this.applyCommitted()
-    const start = this.#isTrimming ? 0 : this.#nextStart()
+    const pauseMs = this.#postponedUntilMs - context.host.nowMs()
+    if (pauseMs > 0) context.scheduleReady(pauseMs)
+    const start = this.#isTrimming || pauseMs > 0 ? 0 : this.#nextStart()
     this.#earlyStart = 0
     if (start > log.start) context.background.spawn(() => this.#trim(start))
     if (this.#waiters.length > 0 && this.#space.lacksMajority) {
@@ -208,6 +216,8 @@ export class LogTrimmer implements TurnWatcher {
   /** The highest offset to which the log start may advance now. */
   #nextStart(): number {
     const { log, raft } = this.#context
+    // The producer states are rebuilt from the damaged batches, and no patch is accepted below the start of the log.
+    if (log.lacksProducerStates) return 0
     const boundPosition = deletablePosition(this.#context)
     const earlyStart = this.#space.leaderEarlyStart ?? (raft.isInstalling ? 0 : this.#earlyStart)
     let offset = Math.min(earlyStart, log.offsetAt(boundPosition))
@@ -227,7 +237,8 @@ export class LogTrimmer implements TurnWatcher {
       this.#driver.storeHighWatermark()
       await log.advanceLogStart(offset)
     } catch (error) {
-      context.fail(error)
+      if (error instanceof SegmentDamaged && log.fault === null) this.#postpone(error)
+      else context.fail(error)
       return
     }
     if (!context.raft.isInstalling) context.step({ type: 'trimmed', position: log.base.position })
@@ -235,6 +246,22 @@ export class LogTrimmer implements TurnWatcher {
     this.#advances = this.#advances.filter((advance) => advance.offset > log.start)
     this.#settleDone()
     context.watchTurns(this)
+  }
+
+  /** Damage hides where the first remaining batch begins. The log is unchanged, so the deletion waits for its repair. */
+  #postpone(damage: SegmentDamaged): void {
+    const context = this.#context
+    const nowMs = context.host.nowMs()
+    context.log.onCorruption(damage)
+    const reason = 'the deletion ends at a damaged batch, and takes effect when that batch is repaired'
+    this.#settleDone()
+    this.#settle(
+      ({ sinceMs }) => nowMs - sinceMs >= damageTimeoutMs,
+      new Refused('REQUEST_TIMED_OUT', reason),
+    )
+    this.#isTrimming = false
+    this.#postponedUntilMs = nowMs + damageRetryMs
+    this.#wake()
   }
 
   #settleDone(): void {

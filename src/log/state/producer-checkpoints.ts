@@ -51,9 +51,16 @@ export class ProducerCheckpoints {
     const states = producers.size + producers.transactions.aborted.list.length
     const interval = (settings().recoveryPointBytes ?? Infinity) * Math.max(1, states / statesPerInterval)
     return (
-      Math.min(this.bytes, segments.active?.bytes ?? 0) >= interval * shares[kind] &&
+      (this.#dependsOnDeleted ||
+        Math.min(this.bytes, segments.active?.bytes ?? 0) >= interval * shares[kind]) &&
       (space?.allowance('optional') ?? Infinity) >= interval
     )
+  }
+
+  /** Whether recovery would read deleted batches. If one of them were damaged, no peer could supply it. */
+  get #dependsOnDeleted(): boolean {
+    const { segments, snapshots, controlLog } = this.#parts
+    return segments.active !== null && snapshots.lastOffset < controlLog.controlEntries.base.offset
   }
 
   /** The producer states at the end of the log. */

@@ -1,6 +1,7 @@
 // @slow starts three brokers for each case
 /** Damaged replicas keep their votes, and repair each other. */
 import t from 'tap'
+import { segmentPath } from '../../../src/log/files/names.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 import { flipBit } from './flip-bit.ts'
 
@@ -119,6 +120,43 @@ t.test('a batch that is damaged everywhere costs no replica, and the manual remo
     await cluster.start(1)
     await cluster.reassign('orders', [2, 3])
     t.strictSame(await cluster.consume('orders'), [...written.toSpliced(10, 1), '20 b'])
+  }),
+)
+
+const deleteBefore = (cluster: SimulatedCluster, before: number) =>
+  cluster.withClient((client) => client.admin().deleteRecords([{ topic: 'orders', partition: 0, before }]))
+
+for (const damagedOn of [
+  [1, 2],
+  [1, 2, 3],
+]) {
+  t.test(`a deletion that ends in a hole of ${damagedOn.length} replicas costs none of them`, (t) =>
+    SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+      const directory = await createOrders(cluster)
+      for (const { disk, dataDir } of damagedOn.map((id) => cluster.machine(id)))
+        disk.damage(segmentPath(`${dataDir}/${directory}`, 0), (bytes) =>
+          bytes.fill(0, bytes.indexOf('a-4.'), bytes.indexOf('a-8.')),
+        )
+      const deletion = deleteBefore(cluster, 6)
+      await cluster.pass(3000)
+      const start = damagedOn.length === 3 ? 9 : 6
+      await Promise.all([deletion, deleteBefore(cluster, start)])
+      t.strictSame(await cluster.consume('orders'), written.slice(start))
+      cluster.assertNoAlarm(t)
+    }),
+  )
+}
+
+t.test('damage in deleted records keeps no replica from leading after a crash', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    const directory = await createOrders(cluster)
+    await deleteBefore(cluster, 6)
+    await cluster.pass(300)
+    killAll(cluster)
+    for (const id of cluster.ids) flipBit(cluster, id, directory, `a-${id}.`)
+    await cluster.start()
+    t.equal(await cluster.produce('orders', ['b']), 20)
+    cluster.assertNoAlarm(t)
   }),
 )
 
