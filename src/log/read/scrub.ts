@@ -125,7 +125,7 @@ class SegmentScrub {
       if (this.#isStale) throw new StaleRead()
       diskQueue.throwIfFaulted()
       file.write([bytes], position)
-      await file.sync()
+      await diskQueue.guard(() => file.sync())
     })
     reportRewritten(context.onEvent, file.path)
   }
