@@ -26,7 +26,7 @@ import { PageCache } from './read/page-cache.ts'
 import { scrubBatches } from './read/scrub.ts'
 import { type Recovered, recover } from './recovery/recovery.ts'
 import type { IndexCache } from './segment/index-cache.ts'
-import type { Segment } from './segment/segment.ts'
+import { damaged, type Segment } from './segment/segment.ts'
 import type { Segments } from './segment/segments.ts'
 import type { SharedSpace } from './shared-space.ts'
 import { AbortedIndex } from './state/aborted-index.ts'
@@ -373,6 +373,9 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   }
 
   truncate(position: number): void {
+    // Only such a log replaces uncommitted batches. Its owner opens it again, and the leader repeats the truncation.
+    if (this.swap.isUnderWay && this.lacksProducerStates)
+      throw damaged(this.directory, position, 'a damaged segment is being replaced')
     this.writer.truncate(position)
     this.#aborted.truncated()
   }

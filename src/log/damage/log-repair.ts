@@ -13,7 +13,9 @@ import { readDamagedSegments, writeDamagedSegments } from './damage-file.ts'
 import { PatchFetcher } from './patch-fetcher.ts'
 import { PatchedCopy } from './patched-copy.ts'
 
-interface RepairedLog extends CompactedLog, Pick<Log, 'maybeRoll' | 'sync' | 'onWritten'> {
+interface RepairedLog
+  extends CompactedLog,
+    Pick<Log, 'maybeRoll' | 'sync' | 'onWritten' | 'lacksProducerStates'> {
   /** See `ReadableLog.truncations`. */
   readonly truncations: number
 }
@@ -155,16 +157,26 @@ export class LogRepair implements Repair {
     committedOffset: number,
     outcome: Outcome,
   ): Promise<void> {
-    let needsCopy = false
+    const deletedEnd = this.#log.controlEntries.base.offset
+    let [dropsDeleted, gainsRecords, keepsHole] = [false, false, false]
     for (const hole of segment.holes) {
       if (await this.#closeIfIntact(segment, hole)) continue
       const fitting = await fetcher.exactFit(segment, hole)
-      if (await this.#writeInPlace(segment, hole, fitting))
+      if (await this.#writeInPlace(segment, hole, fitting)) {
         outcome.bytes += hole.to.position - hole.from.position
-      else if (fitting.length > 0 || (await fetcher.firstPiece(offsetsOf(hole))).length > 0) needsCopy = true
-      else outcome.isUnavailable = true
+        continue
+      }
+      const { offset, endOffset } = offsetsOf(hole)
+      const isDeleted = endOffset <= deletedEnd
+      const range = { offset: isDeleted ? offset : Math.max(offset, deletedEnd), endOffset }
+      if (fitting.length === 0 && (await fetcher.firstPiece(range)).length === 0) keepsHole = true
+      else if (isDeleted) dropsDeleted = true
+      else gainsRecords = true
     }
-    if (needsCopy) outcome.bytes += await this.#copy(segment, fetcher, committedOffset)
+    outcome.isUnavailable ||= keepsHole
+    // A copy gives up the bytes that cannot be read now. The error may pass, so deleted records are no reason for that.
+    if (gainsRecords || (dropsDeleted && !keepsHole))
+      outcome.bytes += await this.#copy(segment, fetcher, committedOffset)
   }
 
   /** Returns whether the hole is gone. A torn write harms nothing, because it covers only the hole's bytes. */
@@ -197,6 +209,8 @@ export class LogRepair implements Repair {
       },
     })
     if (!segment.holes.includes(hole)) throw new LogChanged()
+    // A hole whose first batches are intact again has shrunk.
+    if (problem !== null && nextOffset > hole.from.offset) this.#suspects.add(segment)
     if (problem !== null || nextOffset !== hole.to.offset) return false
     segment.setHoles(segment.holes.filter((other) => other !== hole))
     // An index that was built around the hole lacks its timestamps, so lookups by time would miss its records.
@@ -212,8 +226,10 @@ export class LogRepair implements Repair {
     const log = this.#log
     const { context, segments } = this.#parts
     if (source === segments.active && !log.maybeRoll(Infinity)) return 0
-    // An election may truncate uncommitted batches, which must not happen during the swap.
-    if (source.endOffset > committedOffset) return 0
+    // An election may truncate uncommitted batches, which must not happen during the swap. But a log that lacks
+    // producer states cannot wait for a commit, because its partition may have no leader until it is repaired.
+    if (source.endOffset > committedOffset && !log.lacksProducerStates) return 0
+    const { truncations } = log
     const bytesMax = rewriteBytesMax(context)
     if (source.bytes > bytesMax) throw rewriteShortage(context, source.baseOffset, source.bytes, bytesMax)
     await log.sync()
@@ -222,7 +238,10 @@ export class LogRepair implements Repair {
       context,
       source,
       fetcher,
-      checkOpen: this.#checkOpen,
+      checkOpen: () => {
+        this.#checkOpen()
+        if (truncations !== log.truncations) throw new LogChanged()
+      },
     }).replaceSource()
   }
 }

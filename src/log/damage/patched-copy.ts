@@ -52,6 +52,7 @@ export class PatchedCopy {
         if (hole !== undefined) await this.#fill(hole)
       }
       await this.#copy.finish(source)
+      this.#options.checkOpen()
       const markers = { aborted: null, removedMarkers: this.#removedMarkers() }
       if (!(await log.swap.replace([source], this.#copy, markers))) throw new LogChanged()
       return this.#patchedBytes
@@ -84,6 +85,8 @@ export class PatchedCopy {
         if (batch.isControl(bytes, 0)) this.#markers.add(batch.baseOffset(bytes, 0))
       }
       await this.#copy.write(source)
+      // On a disk that fails every read, a copy would count as progress, and a leader would never hand over.
+      await this.#copy.segment.file.readAsync(Buffer.alloc(1), 0)
       if (batches.length > 0) this.#patched.push(piece)
       this.#patchedBytes += sizeOf(batches)
       offset = piece.endOffset

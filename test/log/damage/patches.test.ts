@@ -70,7 +70,10 @@ t.test('a fetch never relays a wrong offset, length or epoch, which no checksum 
     flip(copy, 21, at)
     const limits = { boundOffset: 200, maxBytes: 1 << 20, minOne: true, isRelayed: true }
     t.ok((await copy.log.read(0, limits)).nextOffset <= 21)
-    await t.rejects(async () => await copy.log.read(21, limits), SegmentDamaged)
+    t.ok(
+      (await Promise.resolve(copy.log.read(21, limits)).catch((error: unknown) => error)) instanceof
+        SegmentDamaged,
+    )
   }
 })
 

@@ -140,15 +140,18 @@ t.test('a batch that is intact only in the page cache is written again', async (
   await log.close()
 })
 
-t.test('a failed sync of such a batch stops the log, because the next sync would report success', async (t) => {
-  const { bench, log } = await running()
-  bench.mount.readDirect = async (_path, into) => into.fill(0).length
-  const fault = new Faulted('disk', 'sync')
-  const { file } = log.closedSegments[0] as Segment
-  file.sync = () => Promise.reject(fault)
-  await log.scrub(0, 400)
-  t.equal(log.fault, fault)
-})
+t.test(
+  'a failed sync of such a batch stops the log, because the next sync would report success',
+  async (t) => {
+    const { bench, log } = await running()
+    bench.mount.readDirect = async (_path, into) => into.fill(0).length
+    const fault = new Faulted('disk', 'sync')
+    const { file } = log.closedSegments[0] as Segment
+    file.sync = () => Promise.reject(fault)
+    await log.scrub(0, 400)
+    t.equal(log.fault, fault)
+  },
+)
 
 t.test('bytes that are wrong in only one read raise no alarm', async (t) => {
   const { log, reports, flip, read } = await running()
