@@ -33,6 +33,7 @@ import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
 import { FullDisks } from './health/full-disks.ts'
 import { StorageHealth } from './health/storage-health.ts'
+import { BrokerConditions } from './leaders/broker-conditions.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { Checkpointer } from './partitions/checkpointer.ts'
@@ -92,6 +93,7 @@ export class ClusterMembership {
   readonly balancer: Balancer
   readonly finalization: Finalization
   readonly fullDisks: FullDisks
+  readonly conditions: BrokerConditions
   readonly leadership: LeadershipTransfers
   readonly readiness: ReadinessMonitor
   readonly hostReadiness: HostReadiness
@@ -144,8 +146,9 @@ export class ClusterMembership {
     // The replicas on this broker, and their leadership.
     const fullDisks = new FullDisks({ nodeId, clock, image, space, host, partitions, calls })
     this.#broadcast = new LeadershipBroadcast({ nodeId, clock, leaders, partitions, peers, calls, onEvent })
+    this.conditions = new BrokerConditions({ nodeId, clock, partitions, leaders, peers })
     this.leadership = new LeadershipTransfers({
-      nodeId, clock, settings, partitions, leaders, peers, fullDisks, calls, onEvent,
+      nodeId, clock, settings, partitions, clusterReplica: replica, leaders, host, calls, onEvent,
     })
     const reconciler = new Reconciler({
       nodeId, clock, disk: world.disk, loopBudget, settings, image, dataDirectory, replicas, partitions, space, schemas,
@@ -244,6 +247,7 @@ export class ClusterMembership {
   /** Called when this broker and broker `id` are connected in both directions. */
   peerConnected(id: number): void {
     this.peers.peerConnected(id)
+    this.conditions.peerConnected(id)
     this.#broadcast.peerConnected(id)
     this.reconciler.peerConnected(id)
     this.balancer.peerConnected(id)
@@ -312,7 +316,8 @@ export class ClusterMembership {
     this.readiness.close()
     this.balancer.close()
     await this.peers.announceStop()
-    await this.leadership.transferAllLeadership(this.#options.clusterLog.replica, timeoutMs)
+    this.conditions.beginStop()
+    await this.leadership.transferAllLeadership(timeoutMs)
   }
 
   /** Starts no more work. The connections stay open until `close`, because work in progress may need them. */

@@ -210,6 +210,7 @@ export class LocalBroker implements Broker {
       throttle: new ReplicationThrottle({ nodeId, clock, settings, image, leaders }),
       outbox: peerOutbox(() => network),
       isConnected: (id) => broker?.isAlive(id) === true,
+      conditionOf: (id) => broker?.membership.conditions.of(id),
       runOf: (id) => network?.latestRunOf(id),
       settings: hostSettings(settings),
       onEvent,
@@ -533,8 +534,6 @@ export class LocalBroker implements Broker {
       isOutOfSpace: (id) => this.isOutOfSpace(id),
       onFailed,
       metadata: clusterLog.executor,
-      leaders: this.leaders,
-      mayLead: (id) => this.membership.leadership.mayLead(id),
       onEvent: this.#options.onEvent,
     })
   }

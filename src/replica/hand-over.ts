@@ -1,105 +1,170 @@
 /**
- * Gives up the leadership of a replica whose disk holds back its quorum, because it is full (R-46) or very slow (R-47).
- * Such a leader still sends heartbeats, so no election would replace it.
+ * Gathers the facts from which leader-choice.ts decides whether this replica should keep leading, and carries out the
+ * decision. A leader with a full (R-46) or very slow (R-47) disk still sends heartbeats, so no election would replace it.
  */
-import { brokerOf } from '../base/member.ts'
-import type { LeaderView } from '../raft/leader.ts'
-import { majority } from '../raft/quorum.ts'
+import { brokerOf, memberOn } from '../base/member.ts'
+import { exponentialBackoff } from '../io/task-scope.ts'
+import { chooseLeader, isLeaving, type Offer, type Transfer } from './leader-choice.ts'
 import type { MemberContext, TurnWatcher } from './member-context.ts'
-import type { ReplicaSpace } from './replica-space.ts'
 import { SlowLeader, type SlowLeaderSettings } from './slow-leader.ts'
+import { type QueuedLeader, transferSlotMs } from './transfer-queue.ts'
 import type { VoterChanges } from './voter-changes.ts'
 
 /** The pause after a transfer that has timed out. Nothing can be proposed during one, not even a deletion. */
 const retryMs = 1000
+/** A degraded leader still serves, so transfers that keep failing would cost its clients more than it does. */
+const degradedRetryMs = exponentialBackoff(retryMs, 60_000)
 
-export class HandOver implements TurnWatcher {
+/** The transfers that a leader has started in one epoch. While it still leads, none of them has succeeded. */
+interface Attempts {
+  readonly byBroker: Map<number, number>
+  /** When the last one began, and until when it was under way. */
+  readonly sinceMs: number
+  untilMs: number
+}
+
+export class HandOver implements TurnWatcher, QueuedLeader {
   readonly #context: MemberContext
-  readonly #space: ReplicaSpace
   readonly #voterChanges: VoterChanges
   readonly #slowLeader: SlowLeader | null
-  /** The last transfer for lack of space: its epoch, and until when it was under way. */
-  #attempt = { epoch: -1, untilMs: 0 }
+  /** The epoch to which `#offer` and `#attempts` belong. */
+  #epoch = -1
+  #offer: Offer | null = null
+  #attempts: Attempts | null = null
+  #pinnedEpoch = -1
 
-  constructor(
-    context: MemberContext,
-    space: ReplicaSpace,
-    changes: VoterChanges,
-    slow: SlowLeaderSettings | null,
-  ) {
+  constructor(context: MemberContext, changes: VoterChanges, slow: SlowLeaderSettings | null) {
     this.#context = context
-    this.#space = space
     this.#voterChanges = changes
     this.#slowLeader = slow && new SlowLeader(slow, context)
   }
 
-  transferTo(to: number): void {
-    this.#context.step({ type: 'transferLeadership', to, nowMs: this.#context.host.nowMs() })
+  get isTransferring(): boolean {
+    return this.#context.raft.leader?.acceptsProposals === false
   }
 
-  /** Makes a leader check its disk at the end of each event-loop turn, until the disk has free space and is fast. */
-  checkDisk(): void {
+  /** Queues the transfer that is due, if any, and returns it. */
+  review(offer: Offer | null = null): Transfer | null {
+    const transfer = this.#choose(offer)
+    if (transfer === null) return null
+    // A stalled leader stores nothing while it waits, and the sender of a request sets its own pace.
+    if (transfer.reason === 'stalled' || transfer.reason === 'requested') this.#start(transfer)
+    else {
+      this.#offer = offer ?? this.#offer
+      this.#context.host.transfers.add(this)
+    }
+    return transfer
+  }
+
+  startTransfer(): boolean {
+    const transfer = this.#choose()
+    this.#offer = null
+    if (transfer === null) return false
+    const waitMs = this.#retryAtMs(transfer) - this.#context.host.nowMs()
+    if (waitMs <= 0) return this.#start(transfer)
+    this.#context.scheduleReady(waitMs)
+    return false
+  }
+
+  /** Lets this follower keep the leadership that it is about to get, although its broker is degraded. */
+  pin(): void {
+    this.#pinnedEpoch = this.#context.raft.epoch + 1
+  }
+
+  unpin(): void {
+    this.#pinnedEpoch = -1
+  }
+
+  /** Makes a leader check itself at the end of each event-loop turn, until it has no reason to leave. */
+  watch(): void {
     if (this.#context.raft.role === 'leader') this.#context.watchTurns(this)
   }
 
   endTurn(): boolean {
-    const { leader } = this.#context.raft
-    if (leader === null) return false
-    const { state } = this.#space
-    if (state === 'available') return this.#leaveSlowDisk()
-    if (state === 'low') this.#transfer(leader)
-    else this.#resign(leader)
+    const { raft, host, log } = this.#context
+    if (raft.leader === null || raft.membership.voters.length === 1) return false
+    if (this.#attempts !== null && this.isTransferring) this.#attempts.untilMs = host.nowMs()
+    if (log.writeStall === null && !isLeaving(host.conditionOf(brokerOf(raft.id))))
+      return this.#compareDisks()
+    this.review()
     return true
   }
 
-  /** Transfers leadership if another voter has a far faster disk. Returns whether to keep measuring the disks. */
-  #leaveSlowDisk(): boolean {
+  /** Offers leadership to a voter with a far faster disk. Returns whether to keep measuring the disks. */
+  #compareDisks(): boolean {
     const verdict = this.#slowLeader?.endTurn() ?? 'fast'
     if (typeof verdict === 'string') return verdict === 'undecided'
-    if (this.#space.hasSpace(verdict.voter)) {
-      const reason = `${verdict.times} on broker ${brokerOf(verdict.voter)}, to which leadership is transferred`
+    const to = brokerOf(verdict.voter)
+    if (this.review({ to, reason: 'fasterDisk' }) !== null) {
+      const reason = `${verdict.times} on broker ${to}, to which leadership is transferred`
       this.#context.report('warn', 'replica.leader.slow', reason)
-      this.transferTo(verdict.voter)
+      this.#context.host.hasSlowDisk = true
     }
     return true
   }
 
-  #transfer(leader: LeaderView): void {
-    const { epoch } = this.#context.raft
-    const nowMs = this.#context.host.nowMs()
-    if (!leader.acceptsProposals) this.#attempt = { epoch, untilMs: nowMs }
-    const waitMs = this.#attempt.epoch === epoch ? this.#attempt.untilMs + retryMs - nowMs : 0
-    if (waitMs > 0) {
-      this.#context.scheduleReady(waitMs)
-      return
+  #choose(offer: Offer | null = null): Transfer | null {
+    const { raft, host, log, hasMachine, isOpen } = this.#context
+    const { leader, epoch } = raft
+    if (leader === null || !isOpen) return null
+    if (epoch !== this.#epoch) {
+      this.#epoch = epoch
+      this.#offer = this.#attempts = null
     }
-    const successor = this.#successor(leader, false)
-    if (successor === undefined || leader.voterChange === 'joint') return
-    this.#attempt = { epoch, untilMs: nowMs }
-    // Do not wait for a new voter's copy, which may take hours. The next leader continues the change.
-    this.#voterChanges.cancel()
-    this.transferTo(successor)
-  }
-
-  /** A transfer would wait for the entries that this log cannot write, and therefore cannot send. None is acknowledged. */
-  #resign(leader: LeaderView): void {
-    const { log, host, hasMachine } = this.#context
-    const to = this.#successor(leader, hasMachine)
-    if (to === undefined || leader.durableOf(to) < log.readablePosition) return
-    this.#context.step({ type: 'resign', to, nowMs: host.nowMs() })
-  }
-
-  /**
-   * The most advanced voter with disk space, if the others can elect it and commit without this member. Otherwise this
-   * one keeps leading, because it can still serve consumers and delete records.
-   * @param mayUseReserve whether voters that are out of space can help to commit
-   */
-  #successor(leader: LeaderView, mayUseReserve: boolean): number | undefined {
-    const { raft, host } = this.#context
     const others = leader.inSyncVoters(host.nowMs()).filter((voter) => voter !== raft.id)
-    const withSpace = others.filter((voter) => this.#space.hasSpace(voter))
-    if ((mayUseReserve ? others : withSpace).length < majority(raft.membership.voters.length))
-      return undefined
-    return withSpace.sort((a, b) => leader.durableOf(b) - leader.durableOf(a))[0]
+    return chooseLeader({
+      condition: host.conditionOf(brokerOf(raft.id)),
+      isStalled: log.writeStall !== null,
+      hasSlowDisk: host.hasSlowDisk,
+      isPinned: epoch === this.#pinnedEpoch,
+      mayUseReserve: hasMachine,
+      voters: raft.membership.voters.length,
+      successors: others.map((voter) => {
+        const broker = brokerOf(voter)
+        return {
+          broker,
+          condition: host.conditionOf(broker),
+          hasWholeLog: leader.durableOf(voter) >= log.readablePosition,
+          failures: this.#attempts?.byBroker.get(broker) ?? 0,
+          received: host.transfers.receivedBy(broker),
+        }
+      }),
+      offer: offer ?? this.#offer,
+    })
+  }
+
+  #retryAtMs({ to, reason }: Transfer): number {
+    if (this.#attempts === null) return -Infinity
+    const { sinceMs, untilMs, byBroker } = this.#attempts
+    // A stopping broker has no time to wait for the timeout, so the next transfer replaces the current one.
+    if (reason === 'stopping') return sinceMs + transferSlotMs
+    return untilMs + (reason === 'degraded' ? degradedRetryMs((byBroker.get(to) ?? 0) + 1) : retryMs)
+  }
+
+  /** Returns false if a change of voters prevents the transfer (R-34). */
+  #start({ to: broker, reason }: Transfer): boolean {
+    const context = this.#context
+    const { raft, host } = context
+    const to = memberOn(raft.membership.voters, broker) ?? -1
+    const nowMs = host.nowMs()
+    // A transfer would wait for the entries that a stalled log cannot write, and so cannot send. None is acknowledged.
+    if (reason === 'stalled') context.step({ type: 'resign', to, nowMs })
+    else {
+      // Do not wait for a new voter's copy, which may take hours. The next leader continues the change.
+      if (raft.leader?.voterChange === 'waiting' && isLeaving(host.conditionOf(brokerOf(raft.id))))
+        this.#voterChanges.cancel()
+      if (raft.leader?.voterChange !== 'none') return false
+      context.step({ type: 'transferLeadership', to, nowMs })
+    }
+    const byBroker = this.#attempts?.byBroker ?? new Map<number, number>()
+    byBroker.set(broker, (byBroker.get(broker) ?? 0) + 1)
+    this.#attempts = { byBroker, sinceMs: nowMs, untilMs: nowMs }
+    host.transfers.countTransferTo(broker)
+    context.report(
+      'debug',
+      'replica.leader.transfer',
+      `leadership is transferred to broker ${broker}: ${reason}`,
+    )
+    return true
   }
 }

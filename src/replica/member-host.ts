@@ -2,9 +2,11 @@
 import type { Clock } from '../io/world.ts'
 import type { Message } from '../raft/message.ts'
 import type { BacklogWindow } from './backlog-window.ts'
+import type { BrokerCondition } from './leader-choice.ts'
 import type { LogEntries } from './log-entries.ts'
 import type { ReplicaEvent } from './replica-event.ts'
 import type { SyncQueue } from './sync-queue.ts'
+import type { TransferQueue } from './transfer-queue.ts'
 
 /**
  * Slows down replication to followers that are not in sync, so that a reassignment leaves the network to clients.
@@ -26,9 +28,13 @@ export interface FollowerThrottle {
 export interface MemberHost {
   readonly clock: Clock
   readonly syncs: SyncQueue
+  readonly transfers: TransferQueue
   readonly throttle: FollowerThrottle | null
   /** The brokers that are out of disk space, which may include this one. */
   readonly outOfSpace: ReadonlySet<number>
+  /** Whether this broker's disk was found far slower than another's, and has not been fast since. */
+  hasSlowDisk: boolean
+  conditionOf(broker: number): BrokerCondition
   nowMs(): number
   isConnected(broker: number): boolean
   backlogWindowOf(broker: number): BacklogWindow

@@ -4,7 +4,7 @@
  *
  *     raft-driver.ts     appends, sends and commits       log-trimmer.ts     advances the log start
  *     installer.ts       transfers Raft snapshots         voter-changes.ts   changes the voters
- *     restores.ts        handles restored disks           hand-over.ts       moves leadership off a full or slow disk
+ *     restores.ts        handles restored disks           hand-over.ts       transfers leadership
  */
 import { assert } from '../base/assert.ts'
 import { releaseAll } from '../base/buffer-pool.ts'
@@ -53,6 +53,7 @@ export class QuorumMember implements Replica, HostedMember {
   readonly maintenance: Log
   readonly member: number
   readonly space: ReplicaSpace
+  readonly handOver: HandOver
   due: DueWork = 'nothing'
   readonly #context: MemberContext
   readonly #raft: Raft<LogEntries>
@@ -62,7 +63,6 @@ export class QuorumMember implements Replica, HostedMember {
   readonly #installer: Installer
   readonly #restores: Restores
   readonly #voterChanges: VoterChanges
-  readonly #handOver: HandOver
   readonly #listeners = new Set<(replica: Replica) => void>()
   readonly #untilReady = new WaitList()
   readonly #untilVerified = new WaitList()
@@ -88,7 +88,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#installer = new Installer(context, this.space, options.chunkBytes)
     this.#restores = new Restores(context, this.#driver, options.keepTail)
     this.#voterChanges = new VoterChanges(context)
-    this.#handOver = new HandOver(context, this.space, this.#voterChanges, options.slowLeader)
+    this.handOver = new HandOver(context, this.#voterChanges, options.slowLeader)
     this.log.onWritten = () => context.markDirty()
     this.configure(options.settings)
   }
@@ -279,7 +279,8 @@ export class QuorumMember implements Replica, HostedMember {
 
   transferLeadership(broker: number): void {
     const to = memberOn(this.membership.voters, broker)
-    if (to !== undefined) this.#handOver.transferTo(to)
+    if (to !== undefined)
+      this.#context.step({ type: 'transferLeadership', to, nowMs: this.#context.host.nowMs() })
   }
 
   replicationStatus(): readonly ReplicaStatus[] {
@@ -357,7 +358,7 @@ export class QuorumMember implements Replica, HostedMember {
 
   tick(nowMs: number): void {
     this.#context.step({ type: 'tick', nowMs })
-    this.#handOver.checkDisk()
+    this.handOver.watch()
   }
 
   connectionLost(broker: number): void {
@@ -382,7 +383,7 @@ export class QuorumMember implements Replica, HostedMember {
   /** Called when a broker has run out of disk space, or has enough again. */
   spaceChanged(): void {
     if (this.role !== 'leader') return
-    this.#handOver.checkDisk()
+    this.handOver.watch()
     this.#context.markDirty()
   }
 
@@ -457,7 +458,7 @@ export class QuorumMember implements Replica, HostedMember {
         break
       case 'writeStalled':
         this.#context.watchTurns(this.#trimmer)
-        this.#handOver.checkDisk()
+        this.handOver.watch()
         break
       case 'failed':
         this.#onFailed(notice.fault)
@@ -484,7 +485,7 @@ export class QuorumMember implements Replica, HostedMember {
     if (isReady && !(isSameRole && before.isReady)) this.#onElected(epoch)
     else if (role === 'leader' && !isSameRole) watchUntilReady(context, this.space, () => this.#onReadOnly())
     if (status.isVerified) this.#untilVerified.resolveAll()
-    this.#handOver.checkDisk()
+    this.handOver.watch()
   }
 
   #onReadOnly(): void {

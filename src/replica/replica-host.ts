@@ -22,6 +22,7 @@ import { BrokerHeartbeats, type LivenessEvent } from './broker-heartbeats.ts'
 import { Deadlines } from './deadlines.ts'
 import { EarlyVotes } from './early-votes.ts'
 import { HardStateFile } from './hard-state-file.ts'
+import type { BrokerCondition } from './leader-choice.ts'
 import type { LogEntries } from './log-entries.ts'
 import {
   committedPositionOf,
@@ -40,6 +41,7 @@ import type { KeepTail } from './restores.ts'
 import type { SlowLeaderSettings } from './slow-leader.ts'
 import { SyncQueue } from './sync-queue.ts'
 import { Ticker } from './ticker.ts'
+import { TransferQueue } from './transfer-queue.ts'
 import { WatermarkFile } from './watermark-file.ts'
 
 /** The limits for the appends to one follower of one partition; see `RaftSettings`. */
@@ -65,6 +67,8 @@ export interface HostOptions {
   readonly throttle?: FollowerThrottle
   /** Whether this broker can reach another. Without it no election waits for more than a majority. */
   readonly isConnected?: (broker: number) => boolean
+  /** The condition of a broker, apart from its disk space. Default: 'healthy'. */
+  readonly conditionOf?: (broker: number) => BrokerCondition | undefined
   /** See `RestoreGuardOptions`. */
   readonly runOf?: (broker: number) => string | undefined
   readonly onEvent: (event: ReplicaEvent) => void
@@ -120,8 +124,10 @@ const flushesPerTurnMax = 8
 export class ReplicaHost implements MemberHost {
   readonly clock: Clock
   readonly syncs: SyncQueue
+  readonly transfers: TransferQueue
   readonly throttle: FollowerThrottle | null
   readonly outOfSpace = new Set<number>()
+  hasSlowDisk = false
   readonly #options: HostOptions
 
   readonly #raftSettings: RaftSettings
@@ -161,6 +167,7 @@ export class ReplicaHost implements MemberHost {
     this.throttle = options.throttle ?? null
     this.clock = world.clock
     this.syncs = new SyncQueue(settings.syncsInFlightMax, world.clock)
+    this.transfers = new TransferQueue(world.clock)
     this.#raftSettings = { ...defaultLimits, ...settings }
     this.#files = new FilePool({ disk: world.disk, openMax: hardStateFilesOpenMax })
     this.#earlyVotes = new EarlyVotes({ replicasMax: earlyVotesMax, keepMs: settings.electionTimeoutMs })
@@ -305,6 +312,11 @@ export class ReplicaHost implements MemberHost {
     for (const member of this.#members.values()) member.spaceChanged()
   }
 
+  conditionOf(broker: number): BrokerCondition {
+    const condition = this.#options.conditionOf?.(broker) ?? 'healthy'
+    return condition !== 'stopping' && this.outOfSpace.has(broker) ? 'outOfSpace' : condition
+  }
+
   isConnected(broker: number): boolean {
     return this.#options.isConnected?.(broker) === true
   }
@@ -343,6 +355,7 @@ export class ReplicaHost implements MemberHost {
   /** Closes every member that is still open, and stops the ticker. */
   async close(): Promise<void> {
     this.#isClosed = true
+    this.transfers.close()
     await Promise.all([...this.#members.values()].map((member) => member.close()))
     this.#ticker.cancel()
     this.#delayedSyncs.close()

@@ -9,6 +9,7 @@ import type { LogMaintenance, LogView } from '../log/log.ts'
 import type { ManifestChange } from '../log/state/manifest.ts'
 import type { FollowerSync } from '../raft/follower.ts'
 import type { Membership } from '../raft/membership.ts'
+import type { HandOver } from './hand-over.ts'
 import type { ReplicaSpace } from './replica-space.ts'
 
 /** Ids are those of brokers, except where they are said to be members (base/member.ts). */
@@ -73,6 +74,7 @@ export interface Replica {
     ReplicaSpace,
     'state' | 'isShort' | 'lacksMajority' | 'refusal' | 'deletionFor' | 'accept'
   >
+  readonly handOver: Pick<HandOver, 'review' | 'pin' | 'unpin'>
 
   /**
    * Appends one batch on the leader: writes its base offset and epoch into `batch` (both outside its CRC).
@@ -152,7 +154,7 @@ export interface Replica {
   stepDown(): void
   /**
    * Hands leadership over as soon as `to` has the whole log. Does nothing during a change of
-   * voters, and on other members.
+   * voters, and on other members. Unlike `handOver.review`, it ignores the conditions of brokers.
    */
   transferLeadership(to: number): void
   /** On the leader, the status of every member that receives the log, itself first; [] otherwise. */

@@ -161,6 +161,7 @@ export class FakeReplica implements Replica {
   }
   stepDown(): void {}
   campaign(): void {}
+  readonly handOver = { review: () => null, pin() {}, unpin() {} }
   transferLeadership(): void {}
   replicationStatus(): readonly ReplicaStatus[] {
     return []

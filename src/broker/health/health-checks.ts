@@ -3,13 +3,9 @@
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import { FailureDetector, type FailureDetectorOptions } from './failure-detector.ts'
-import { NewPreferredLeaders, type NewPreferredLeadersOptions } from './new-preferred-leaders.ts'
 import { PartitionHealth, type PartitionHealthOptions } from './partition-health.ts'
 
-export interface HealthChecksOptions
-  extends FailureDetectorOptions,
-    NewPreferredLeadersOptions,
-    PartitionHealthOptions {
+export interface HealthChecksOptions extends FailureDetectorOptions, PartitionHealthOptions {
   readonly clock: Pick<Clock, 'setTimer'>
   /** Called at most once, when this broker has to stop. */
   readonly onFailed: (reason: string) => void
@@ -23,7 +19,6 @@ export class HealthChecks {
   readonly partitions: PartitionHealth
   readonly #options: HealthChecksOptions
   readonly #failures: FailureDetector
-  readonly #leaders: NewPreferredLeaders
   readonly #scope: TaskScope
   #ticks = 0
 
@@ -31,8 +26,6 @@ export class HealthChecks {
     this.#options = options
     this.partitions = new PartitionHealth(options)
     this.#failures = new FailureDetector(options)
-    this.#leaders = new NewPreferredLeaders(options)
-    this.#leaders.handOver()
     this.#scope = new TaskScope(options.clock)
     this.#scope.every(tickMs, () => this.#tick())
   }
@@ -48,7 +41,6 @@ export class HealthChecks {
       this.#options.onFailed(failure)
       return
     }
-    this.#leaders.handOver()
     if (++this.#ticks % ticksPerReport === 0) this.partitions.report()
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Transfers leadership: regularly to the preferred leader of each partition, which is its first replica; on request to
- * a named replica; and to any other replica when this broker stops. Each broker does so for the partitions that it
- * leads.
+ * The occasions on which this broker reviews who should lead its partitions: a request, its own stop, a preferred leader
+ * that has joined, and the periodic check. replica/leader-choice.ts makes each decision.
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -9,12 +8,13 @@ import type { Settings } from '../../config/settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import { isLeaving, type Offer } from '../../replica/leader-choice.ts'
 import type { Replica } from '../../replica/replica.ts'
-import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
-import type { FullDisks } from '../health/full-disks.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
+import type { Partition } from '../partitions/partition.ts'
 
 export interface LeadershipTransfersOptions {
   readonly nodeId: number
@@ -22,18 +22,16 @@ export interface LeadershipTransfersOptions {
   readonly settings: Settings
   readonly partitions: Pick<HostedPartitions, 'get' | 'all'>
   readonly leaders: Pick<Leaders, 'leaderOf'>
-  readonly peers: Pick<ClusterPeers, 'isStaying'>
-  readonly fullDisks: Pick<FullDisks, 'has'>
+  /** The replica of the metadata log, whose leader is the active controller. */
+  readonly clusterReplica: Replica
+  readonly host: Pick<ReplicaHost, 'conditionOf'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-/** Bounds concurrent transfers, because each one interrupts the clients of its partition for a moment. */
-const inFlightMax = 16
+const reviewMs = 1000
 /** How often the outcome of a transfer is polled. */
 const pollMs = 10
-/** After this time a stopping broker tries the next successor. The replica abandons the earlier transfer by itself. */
-const attemptMs = 500
 /**
  * A requested transfer is repeated only after the previous one has surely timed out, because nothing can be produced
  * during a transfer.
@@ -43,39 +41,34 @@ const repeatMs = 3000
 export class LeadershipTransfers {
   readonly #options: LeadershipTransfersOptions
   readonly #scope: TaskScope
-  /** The scope of the periodic transfers to preferred leaders. It is cancelled when this broker begins to stop. */
-  readonly #balancing: TaskScope
+  /** The voters that each partition had when it last needed no transfer. A preferred leader outside them has joined. */
+  readonly #voters = new WeakMap<Partition, readonly number[]>()
 
   constructor(options: LeadershipTransfersOptions) {
     this.#options = options
     this.#scope = new TaskScope(options.clock)
-    this.#balancing = new TaskScope(options.clock)
     options.calls.serve(peerCalls.transferLeadership, ({ topicId, index, to }) =>
       this.transferLocalLeadership(topicId, index, to),
     )
   }
 
-  /** Starts transferring partitions to their preferred leaders, unless the settings switch that off. */
   start(): void {
-    const { settings } = this.#options
-    if (!settings.get('auto.leader.rebalance.enable')) return
-    const intervalMs = settings.get('leader.imbalance.check.interval.seconds') * 1000
-    this.#balancing.setTimer(intervalMs, () => {
-      this.#balance()
-      this.start()
-    })
+    const { nodeId, settings, host } = this.#options
+    const prefersLeaders = settings.get('auto.leader.rebalance.enable')
+    const review = (): void => {
+      // A quiescent leader does not notice by itself that a successor has become fit.
+      if (isLeaving(host.conditionOf(nodeId))) this.#reviewAll()
+      if (prefersLeaders) this.#offerToJoined()
+    }
+    review()
+    this.#scope.every(reviewMs, review)
+    if (prefersLeaders)
+      this.#scope.every(settings.get('leader.imbalance.check.interval.seconds') * 1000, () => this.#balance())
   }
 
   /** Ends all waits. */
   close(): void {
-    this.#balancing.cancel()
     this.#scope.cancel()
-  }
-
-  /** Whether a broker may be given leadership: it runs, is not about to stop, and has disk space. */
-  mayLead(id: number): boolean {
-    const { peers, fullDisks } = this.#options
-    return peers.isStaying(id) && !fullDisks.has(id)
   }
 
   /** See Controller.transferLeadership. */
@@ -104,7 +97,7 @@ export class LeadershipTransfers {
   /**
    * Starts the transfer of a partition that this broker leads. The new leader publishes itself when it is ready.
    * @throws Refused NOT_LEADER_OR_FOLLOWER when this broker does not lead; ELIGIBLE_LEADERS_NOT_AVAILABLE
-   *   when `to` is not in sync, or is out of disk space
+   *   when `to` is not in sync, is stopping, or is out of disk space
    */
   transferLocalLeadership(topicId: string, index: number, to: number): void {
     const partition = this.#options.partitions.get(topicId, index)
@@ -116,45 +109,23 @@ export class LeadershipTransfers {
     }
     const { replica, name } = partition
     if (to === this.#options.nodeId) return
-    if (this.#options.fullDisks.has(to))
-      throw new Refused('ELIGIBLE_LEADERS_NOT_AVAILABLE', `broker ${to} is out of disk space`)
-    if (!replica.inSync.includes(to)) {
-      throw new Refused(
-        'ELIGIBLE_LEADERS_NOT_AVAILABLE',
-        `replica ${to} of ${name} is not in sync with its leader`,
-      )
-    }
-    replica.transferLeadership(to)
+    if (replica.handOver.review({ to, reason: 'requested' }) !== null) return
+    const condition = this.#options.host.conditionOf(to)
+    let reason = `replica ${to} of ${name} is not in sync with its leader`
+    if (condition === 'outOfSpace') reason = `broker ${to} is out of disk space`
+    else if (condition === 'stopping' && replica.inSync.includes(to))
+      reason = `broker ${to} is stopping or down`
+    throw new Refused('ELIGIBLE_LEADERS_NOT_AVAILABLE', reason)
   }
 
-  /**
-   * Transfers the leadership of every partition, and of `clusterReplica`, that has an in-sync replica on a broker that
-   * stays. Resolves when that is done, or after `timeoutMs`.
-   */
-  async transferAllLeadership(clusterReplica: Replica, timeoutMs: number): Promise<void> {
-    this.#balancing.cancel()
+  /** Resolves when this broker, which is stopping, leads nothing that another can take, or after `timeoutMs`. */
+  async transferAllLeadership(timeoutMs: number): Promise<void> {
     const { clock } = this.#options
     const endMs = clock.monotonic() + timeoutMs
-    const attempted = new Map<Replica, { atMs: number; attempts: number }>()
-    const all = () => [...[...this.#options.partitions.all()].map(({ replica }) => replica), clusterReplica]
-    await this.#scope.retry(pollMs, () => {
-      const nowMs = clock.monotonic()
-      const led = all().filter((replica) => replica.isReady && this.#successors(replica).length > 0)
-      if (led.length === 0 || nowMs >= endMs) return true
-      let inFlight = 0
-      for (const replica of led) {
-        const { atMs, attempts } = attempted.get(replica) ?? { atMs: -Infinity, attempts: 0 }
-        if (nowMs - atMs < attemptMs) inFlight++
-        else if (inFlight < inFlightMax) {
-          const successors = this.#successors(replica)
-          inFlight++
-          attempted.set(replica, { atMs: nowMs, attempts: attempts + 1 })
-          replica.transferLeadership(successors[attempts % successors.length] ?? -1)
-        }
-      }
-      return false
-    })
-    const kept = all().filter((replica) => replica.isReady && replica.voters.length > 1).length
+    this.#reviewAll()
+    const isPending = ({ isReady, handOver }: Replica): boolean => isReady && handOver.review() !== null
+    await this.#scope.retry(pollMs, () => clock.monotonic() >= endMs || !this.#replicas().some(isPending))
+    const kept = this.#replicas().filter((replica) => replica.isReady && replica.voters.length > 1).length
     if (kept === 0) return
     this.#options.onEvent({
       level: 'info',
@@ -165,24 +136,33 @@ export class LeadershipTransfers {
     })
   }
 
-  /** A broker that is out of disk space is the last resort, because it can at least serve consumers. */
-  #successors({ inSync }: Replica): number[] {
-    const { nodeId, peers } = this.#options
-    const staying = inSync.filter((id) => id !== nodeId && peers.isStaying(id))
-    const withSpace = staying.filter((id) => this.mayLead(id))
-    return withSpace.length > 0 ? withSpace : staying
+  #replicas(): Replica[] {
+    const { partitions, clusterReplica } = this.#options
+    return [...[...partitions.all()].map(({ replica }) => replica), clusterReplica]
+  }
+
+  #reviewAll(): void {
+    for (const { handOver } of this.#replicas()) handOver.review()
+  }
+
+  /**
+   * After a restore or a recovery one broker leads everything, and would do so until the periodic check. A preferred
+   * leader that has only restarted is left to that check, as in Kafka.
+   */
+  #offerToJoined(): void {
+    for (const partition of this.#options.partitions.all()) {
+      const { leaderId, voters } = partition.replica
+      const preferred = preferredLeaderOf(partition)
+      if (leaderId !== preferred && this.#voters.get(partition)?.includes(preferred) === false)
+        offerToPreferred(partition, 'joined')
+      else this.#voters.set(partition, voters)
+    }
   }
 
   #balance(): void {
-    const { nodeId, partitions, onEvent } = this.#options
+    const { partitions, onEvent } = this.#options
     let transfers = 0
-    for (const { topic, index, replica } of partitions.all()) {
-      const preferred = topic.placements[index]?.[0]
-      if (preferred === undefined || preferred === nodeId || topic.reassignments.has(index)) continue
-      if (!replica.isReady || !replica.inSync.includes(preferred) || !this.mayLead(preferred)) continue
-      replica.transferLeadership(preferred)
-      transfers++
-    }
+    for (const partition of partitions.all()) if (offerToPreferred(partition, 'preferred')) transfers++
     if (transfers === 0) return
     onEvent({
       level: 'info',
@@ -190,4 +170,22 @@ export class LeadershipTransfers {
       message: `this broker transfers the leadership of ${transfers} partitions to their preferred leaders`,
     })
   }
+}
+
+function preferredLeaderOf({ topic, index, replica }: Partition): number {
+  return topic.placements[index]?.[0] ?? replica.leaderId
+}
+
+/** Whether this broker leads the partition in place of its preferred leader, and no reassignment is under way. */
+function isDisplaced(partition: Partition): boolean {
+  const { topic, index, replica } = partition
+  return (
+    replica.isReady && replica.leaderId !== preferredLeaderOf(partition) && !topic.reassignments.has(index)
+  )
+}
+
+/** Returns whether the offer was accepted. */
+function offerToPreferred(partition: Partition, reason: Offer['reason']): boolean {
+  const offer = { to: preferredLeaderOf(partition), reason }
+  return isDisplaced(partition) && partition.replica.handOver.review(offer)?.reason === reason
 }

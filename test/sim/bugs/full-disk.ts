@@ -58,14 +58,14 @@ export const fullDiskBugs: readonly Bug[] = [
     caughtBy: /^full disks on a minority stop /,
     seed: 0,
     scenario: fullMinority(200_000_000),
-    edits: [edit('replica/hand-over', 'this.transferTo(successor);', '')],
+    edits: [edit('replica/leader-choice', 'return toBest(withSpace, condition);', 'return null;')],
   },
   {
     name: 'a leader whose writes find no space keeps its partitions',
     caughtBy: /^full disks on a minority stop /,
     seed: 0,
     scenario: fullMinority('refusing'),
-    edits: [edit('replica/hand-over', 'this.#resign(leader);', 'void 0;')],
+    edits: [edit('replica/leader-choice', 'withSpace.filter(({ hasWholeLog }) => hasWholeLog)', '[]')],
   },
   {
     name: 'a full disk is taken for a broken one',
