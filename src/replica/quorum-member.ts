@@ -71,6 +71,7 @@ export class QuorumMember implements Replica, HostedMember {
   #readIndexId = 0
   /** The last epoch in which this replica led read-only, because too few voters had disk space to commit anything. */
   #readOnlyEpoch = -1
+  #failoverMs = -Infinity
   /** The result of the first `close` or `discard`, which later calls share. */
   #closed: Promise<void> | null = null
 
@@ -144,6 +145,9 @@ export class QuorumMember implements Replica, HostedMember {
   get isReady(): boolean {
     const { isReady, epoch } = this.#driver.status
     return isReady && epoch === this.#raft.epoch && this.role === 'leader'
+  }
+  get sinceFailoverMs(): number {
+    return this.#context.host.nowMs() - this.#failoverMs
   }
   get isReadOnly(): boolean {
     return this.#readOnlyEpoch === this.#raft.epoch && this.role === 'leader' && !this.isReady
@@ -495,6 +499,10 @@ export class QuorumMember implements Replica, HostedMember {
   }
 
   #onElected(epoch: number): void {
+    // The log of a partition's first leader holds only the start of its epoch, and a founding single voter has no rival.
+    const { voters, revision } = this.membership
+    if (this.#raft.endPosition > 1 && (voters.length > 1 || revision > 0))
+      this.#failoverMs = this.#context.host.nowMs()
     this.#untilReady.resolveAll()
     this.#trimmer.elected()
     // Notify listeners once per epoch, as soon as all voters are in sync.

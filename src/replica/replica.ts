@@ -47,6 +47,8 @@ export interface Replica {
    * Whether this replica leads and has committed the first entry of its epoch. Only then may it accept records (R-08).
    */
   readonly isReady: boolean
+  /** For how long this leader has been ready, if a different broker may have led before it; otherwise Infinity. */
+  readonly sinceFailoverMs: number
   /**
    * Whether this replica leads but cannot accept records, because too few voters have disk space to commit the first
    * entry of its epoch.

@@ -24,6 +24,7 @@ export class FakeReplica implements Replica {
   readonly batches: Buffer[] = []
   role: Replica['role'] = 'leader'
   epoch = 3
+  sinceFailoverMs = Infinity
   leaderId = 1
   readonly hasLeader = true
   voters = [1]

@@ -19,6 +19,7 @@
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { ProducerSequence } from '../../records/batch.ts'
+import type { Replica } from '../../replica/replica.ts'
 import { PartitionTable } from './partition-table.ts'
 import type { OrderedBatch, RetryOrder } from './retry-order.ts'
 
@@ -29,6 +30,8 @@ interface RefusedRun extends ProducerSequence, Pick<OrderedBatch, 'topicId' | 'i
 
 /** Bounds the runs of a broker, by dropping the oldest. One that still matters is lost only if so many are in flight. */
 const runsMax = 50_000
+/** How long a batch may still be in flight to a former leader: ten times the default `request.timeout.ms`. */
+const inFlightMsMax = 300_000
 
 export class RefusedSequences implements RetryOrder {
   /** By partition and producer id. A partition need not be open here. */
@@ -41,6 +44,28 @@ export class RefusedSequences implements RetryOrder {
     return new Refused(
       run.code,
       `the batch before sequence ${run.nextSequence} was rejected; send it again first`,
+    )
+  }
+
+  /**
+   * Refuses the first attempt of a batch that continues a sequence which a new leader's log does not know. Either the
+   * earlier batches are in flight to the former leader, or the log has forgotten them, and only the producer can tell.
+   * It retries its oldest unacknowledged batch first, so a batch that comes again has nothing to overtake.
+   */
+  checkAfterFailover(
+    { topicId, index, sequence }: OrderedBatch,
+    replica: Pick<Replica, 'log' | 'sinceFailoverMs'>,
+  ): Refused | null {
+    if (sequence === null || sequence.baseSequence === 0) return null
+    const { producerId, producerEpoch, baseSequence } = sequence
+    if (replica.log.producers.lastOffset(producerId) >= 0 || replica.sinceFailoverMs >= inFlightMsMax)
+      return null
+    const run = this.#runs.get(topicId, index)?.get(producerId)
+    if (run?.producerEpoch === producerEpoch && run.baseSequence === baseSequence) return null
+    // Every client retries this error, whereas OUT_OF_ORDER_SEQUENCE_NUMBER can be fatal in librdkafka.
+    return new Refused(
+      'NOT_ENOUGH_REPLICAS',
+      `the leader has changed, and has no batch of producer ${producerId} before sequence ${baseSequence}; send the unacknowledged batches again, in order`,
     )
   }
 

@@ -190,13 +190,20 @@ export class ProducedBatch implements OrderedBatch {
       'a batch is appended once, before its memory is released',
     )
     try {
-      const appended = admission.append(this.#records, this.#retryOrder?.check(this) ?? null)
+      const appended = admission.append(this.#records, this.#overtaking(admission.partition))
       this.#retryOrder?.placed(this)
       this.#acknowledge(admission.partition, appended)
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       this.#refusedByPartition(admission, error)
     }
+  }
+
+  /** The refusal for a batch that could overtake an earlier one of its producer. */
+  #overtaking({ replica }: Partition): Refused | null {
+    const { context, acks } = this.#terms
+    const refusal = this.#retryOrder?.check(this) ?? null
+    return refusal ?? (acks === 0 ? null : context.broker.refusedSequences.checkAfterFailover(this, replica))
   }
 
   #refusedByPartition({ partition, verdict, schemaRefusal }: BatchAdmission, error: Refused): void {

@@ -107,3 +107,30 @@ t.test('a producer that has sent the refused batch to another leader goes on her
   replica.commit()
   t.match(await again, { errorCode: 0 })
 })
+
+const sendAgain = { errorCode: errorCode('NOT_ENOUGH_REPLICAS') }
+
+function sendAndCommit(broker: HandlerFixture, baseSequence: number) {
+  const response = send(broker, baseSequence)
+  broker.replicas[0].commit()
+  return response
+}
+
+t.test('after a failover, later batches wait for a first one that went to the former leader', async (t) => {
+  const broker = startHandlers()
+  broker.replicas[0].sinceFailoverMs = 1000
+  for (const sequence of [1, 2]) t.match(await sendAndCommit(broker, sequence), sendAgain)
+  for (const sequence of [0, 1, 2])
+    t.match(await sendAndCommit(broker, sequence), { errorCode: 0, baseOffset: sequence })
+})
+
+t.test(
+  'a producer that the log has forgotten continues after one retry, or at once without a failover',
+  async (t) => {
+    const broker = startHandlers()
+    broker.replicas[0].sinceFailoverMs = 1000
+    for (const sequence of [40, 41]) t.match(await sendAndCommit(broker, sequence), sendAgain)
+    for (const sequence of [40, 41]) t.match(await sendAndCommit(broker, sequence), { errorCode: 0 })
+    t.match(await sendAndCommit(startHandlers(), 40), { errorCode: 0 })
+  },
+)
