@@ -315,6 +315,10 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     openFilesMax: files,
     memoryBytes,
     brokersOnHost,
+    meters: {
+      takeSyncMs: () => world.disk.takeSyncMs(),
+      cpuMs: () => (options.world === undefined ? cpuTime().usedMs : 0),
+    },
     logMemory: { ringBytes, pageCache, producers, indexes },
     schemas,
     recompressionThread:

@@ -80,6 +80,9 @@ export const eventCatalog = {
   },
   'Replication and leadership': {
     'partitions.led': ['info', 'The number of partitions that this broker leads has changed.'],
+    'broker.degraded': ['warn', 'The broker leads only what no other can. `cause` is `cpu`, `disk`, `link` or `operator`.', 'Check that resource. The broker returns by itself when it is well.'],
+    'broker.degraded.deferred': ['warn', '`lograft.broker.degraded=always` has no effect at this feature level.', 'Run `lograft cluster upgrade`.'],
+    'broker.degraded.ended': ['info', 'The broker is no longer degraded.'],
     'leadership.balanced': ['info', 'Leadership is being transferred to preferred leaders.'],
     'leadership.kept': ['info', 'The broker is stopping, and could not transfer some partitions because no other replica is in sync.'],
     'balancer.move': ['info', 'The [balancer](../operations.md#the-balancer) has started or withdrawn a move. The message gives the reason.'],

@@ -29,6 +29,7 @@ import type { ClusterLog } from './controller/cluster-log.ts'
 import { ClusterQuorum, type ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { Commands } from './controller/commands.ts'
 import { serveControllerCalls } from './controller/controller-calls.ts'
+import { DegradationMonitor, type Meters } from './degradation/degradation-monitor.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
 import { FullDisks } from './health/full-disks.ts'
@@ -58,6 +59,8 @@ export interface ClusterMembershipOptions
   readonly world: World
   readonly loopBudget: LoopBudget
   readonly settings: Settings
+  readonly meters: Meters
+  readonly dataDir: string
   readonly dataDirectory: DataDirectory
   /** null for a single broker. */
   readonly network: PeerNetwork | null
@@ -93,6 +96,7 @@ export class ClusterMembership {
   readonly balancer: Balancer
   readonly finalization: Finalization
   readonly fullDisks: FullDisks
+  readonly degradation: DegradationMonitor
   readonly conditions: BrokerConditions
   readonly leadership: LeadershipTransfers
   readonly readiness: ReadinessMonitor
@@ -146,9 +150,13 @@ export class ClusterMembership {
     // The replicas on this broker, and their leadership.
     const fullDisks = new FullDisks({ nodeId, clock, image, space, host, partitions, calls })
     this.#broadcast = new LeadershipBroadcast({ nodeId, clock, leaders, partitions, peers, calls, onEvent })
-    this.conditions = new BrokerConditions({ nodeId, clock, partitions, leaders, peers })
+    const degradation = new DegradationMonitor({
+      nodeId, world, dataDir: options.dataDir, meters: options.meters, settings, image, host, peers, calls, commands,
+      onEvent,
+    })
+    this.conditions = new BrokerConditions({ nodeId, clock, partitions, leaders, peers, degradation })
     this.leadership = new LeadershipTransfers({
-      nodeId, clock, settings, partitions, clusterReplica: replica, leaders, host, calls, onEvent,
+      nodeId, clock, settings, partitions, clusterReplica: replica, leaders, host, degradation, calls, onEvent,
     })
     const reconciler = new Reconciler({
       nodeId, clock, disk: world.disk, loopBudget, settings, image, dataDirectory, replicas, partitions, space, schemas,
@@ -196,6 +204,7 @@ export class ClusterMembership {
     this.admission = admission
     this.finalization = finalization
     this.fullDisks = fullDisks
+    this.degradation = degradation
     this.reconciler = reconciler
     this.#registration = registration
     this.#quorum = quorum
@@ -219,6 +228,7 @@ export class ClusterMembership {
   /** To be called when all partitions that are placed here are open. */
   start(): void {
     this.leadership.start()
+    if (!this.peers.isAlone) this.degradation.start()
     if (!this.peers.isAlone) this.#quorum.awaitVote()
     void this.#quorum.recordGrowth()
     this.readiness.start()
@@ -337,7 +347,7 @@ export class ClusterMembership {
     this.#options.leaders.close()
     this.commands.close()
     this.keptCopies.stop()
-    await this.scrubber.stop()
+    await Promise.all([this.degradation.stop(), this.scrubber.stop()])
     await this.#checkpointer.stop()
   }
 

@@ -37,6 +37,7 @@ import { ImageFollower } from './controller/image-follower.ts'
 import { MigrationFence } from './controller/migration-fence.ts'
 import { ProducerIds } from './controller/producer-ids.ts'
 import { DeadLetterWriter } from './dead-letters/dead-letter-writer.ts'
+import type { Meters } from './degradation/degradation-monitor.ts'
 import { endpointOf } from './endpoints.ts'
 import { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
@@ -99,6 +100,7 @@ export interface LocalBrokerOptions {
   /** How many brokers share the disk; 1 by default. */
   readonly brokersOnHost?: number
   readonly logMemory: BrokerLogMemory
+  readonly meters: Meters
   readonly schemas?: RegisteredSchemas
   /** Counts what producers write. Without it, nothing is counted. */
   readonly traffic?: Traffic
@@ -325,7 +327,7 @@ export class LocalBroker implements Broker {
     const calls = new PeerCalls({ nodeId, network, leaders })
     const known = dataDirectory.identity.voters
     const membership = new ClusterMembership({
-      nodeId, world, loopBudget, settings, dataDirectory, network,
+      nodeId, world, loopBudget, settings, dataDir, dataDirectory, network, meters: options.meters,
       // Prefer the configured addresses of the controllers, because those in the data directory may be outdated.
       voters: voters.length > 0 ? withDisks(voters, known) : known,
       join, image, features, clusterLog, partitions, replicas, leaders, calls, space, schemas, traffic,
@@ -520,10 +522,9 @@ export class LocalBroker implements Broker {
 
   /** Starts the periodic health checks, once the broker serves. The caller stops them. */
   checkHealth({ stateOf, onFailed }: Pick<HealthChecksOptions, 'stateOf' | 'onFailed'>): HealthChecks {
-    const { nodeId, world, dataDir, image, settings } = this
+    const { world, dataDir, image, settings } = this
     const { clusterLog, partitions } = this.#opened
     return new HealthChecks({
-      nodeId,
       clock: world.clock,
       disk: world.disk,
       dataDir,

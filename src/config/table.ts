@@ -385,6 +385,11 @@ export const table = {
       'leaders move too often on slow disks; 0 turns it off.',
     { min: 0 },
   ),
+  'lograft.broker.degraded': text(
+    'auto',
+    "When the broker is degraded, and so leads only what no other broker can: `auto` while its disk, CPU or link is far worse than its peers', `always`, or `never`.",
+    { scope: 'dynamic', since: 8, oneOf: ['auto', 'always', 'never'] },
+  ),
   'broker.session.timeout.ms': int(
     9000,
     'How long an unreachable broker stays in the metadata of producers and consumers, in ms. Leaders fail over independently of it.',

@@ -6,6 +6,11 @@ import type { Clock, Disk, File } from './world.ts'
 export class TimedDisk extends ForwardingDisk {
   readonly #clock: Clock
   readonly #syncs: DurationHistogram
+  #pending = 0
+  /** When a sync has last ended, or has begun on an idle disk. */
+  #progressMs = 0
+  /** The syncs that have succeeded since `takeSyncMs`. */
+  #recent = { count: 0, totalMs: 0 }
 
   constructor(disk: Disk, clock: Clock, syncs: DurationHistogram) {
     super(disk)
@@ -17,19 +22,35 @@ export class TimedDisk extends ForwardingDisk {
     const file = super.open(path, mode)
     if (mode === 'read') return file
     const sync = file.sync.bind(file)
-    file.sync = async () => {
-      const beganMs = this.#clock.monotonic()
-      await sync()
-      this.#syncs.add(this.#clock.monotonic() - beganMs)
-    }
+    file.sync = () => this.#time(sync)
     const writeThrough = file.writeThrough?.bind(file)
-    if (writeThrough === undefined) return file
-    file.writeThrough = async (bytes, position) => {
-      const beganMs = this.#clock.monotonic()
-      const isWritten = await writeThrough(bytes, position)
-      if (isWritten) this.#syncs.add(this.#clock.monotonic() - beganMs)
-      return isWritten
-    }
+    if (writeThrough !== undefined)
+      file.writeThrough = (bytes, position) => this.#time(() => writeThrough(bytes, position))
     return file
+  }
+
+  /** The mean time of the syncs since the last call. If none has ended, for how long the disk has hung; null if idle. */
+  takeSyncMs(): number | null {
+    const { count, totalMs } = this.#recent
+    this.#recent = { count: 0, totalMs: 0 }
+    if (count > 0) return totalMs / count
+    return this.#pending > 0 ? this.#clock.monotonic() - this.#progressMs : null
+  }
+
+  /** @param sync resolves with false if it has done nothing */
+  async #time<Result>(sync: () => Promise<Result>): Promise<Result> {
+    const beganMs = this.#clock.monotonic()
+    if (this.#pending++ === 0) this.#progressMs = beganMs
+    try {
+      const result = await sync()
+      if (result === false) return result
+      this.#progressMs = this.#clock.monotonic()
+      this.#syncs.add(this.#progressMs - beganMs)
+      this.#recent.count++
+      this.#recent.totalMs += this.#progressMs - beganMs
+      return result
+    } finally {
+      this.#pending--
+    }
   }
 }

@@ -4,7 +4,7 @@
  */
 import { brokerOf, memberOn } from '../base/member.ts'
 import { exponentialBackoff } from '../io/task-scope.ts'
-import { chooseLeader, isLeaving, type Offer, type Transfer } from './leader-choice.ts'
+import { chooseLeader, isLeaving, type LeadershipOffer, type Transfer } from './leader-choice.ts'
 import type { MemberContext, TurnWatcher } from './member-context.ts'
 import { SlowLeader, type SlowLeaderSettings } from './slow-leader.ts'
 import { type QueuedLeader, transferSlotMs } from './transfer-queue.ts'
@@ -29,7 +29,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
   readonly #slowLeader: SlowLeader | null
   /** The epoch to which `#offer` and `#attempts` belong. */
   #epoch = -1
-  #offer: Offer | null = null
+  #offer: LeadershipOffer | null = null
   #attempts: Attempts | null = null
   #pinnedEpoch = -1
 
@@ -44,7 +44,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
   }
 
   /** Queues the transfer that is due, if any, and returns it. */
-  review(offer: Offer | null = null): Transfer | null {
+  review(offer: LeadershipOffer | null = null): Transfer | null {
     const transfer = this.#choose(offer)
     if (transfer === null) return null
     // A stalled leader stores nothing while it waits, and the sender of a request sets its own pace.
@@ -66,9 +66,11 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     return false
   }
 
-  /** Lets this follower keep the leadership that it is about to get, although its broker is degraded. */
+  /** Lets this replica keep the leadership that it has or is about to get, although its broker is degraded. */
   pin(): void {
-    this.#pinnedEpoch = this.#context.raft.epoch + 1
+    const { raft, host } = this.#context
+    if (host.conditionOf(brokerOf(raft.id)) === 'degraded')
+      this.#pinnedEpoch = raft.epoch + (raft.role === 'follower' ? 1 : 0)
   }
 
   unpin(): void {
@@ -103,7 +105,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     return true
   }
 
-  #choose(offer: Offer | null = null): Transfer | null {
+  #choose(offer: LeadershipOffer | null = null): Transfer | null {
     const { raft, host, log, hasMachine, isOpen } = this.#context
     const { leader, epoch } = raft
     if (leader === null || !isOpen) return null

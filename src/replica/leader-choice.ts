@@ -45,18 +45,18 @@ const worstAccepted = {
 } as const satisfies Record<string, BrokerCondition>
 
 /** A proposal that broker `to` should lead. */
-export interface Offer {
+export interface LeadershipOffer {
   readonly to: number
   readonly reason: keyof typeof worstAccepted
 }
 
 export interface Transfer {
   readonly to: number
-  readonly reason: Offer['reason'] | 'stalled' | 'stopping' | 'outOfSpace' | 'degraded'
+  readonly reason: LeadershipOffer['reason'] | 'stalled' | 'stopping' | 'outOfSpace' | 'degraded'
 }
 
 /** An in-sync voter other than the leader. */
-export interface Successor {
+export interface InSyncVoter {
   readonly broker: number
   readonly condition: BrokerCondition
   /** Whether it durably holds all that the leader can send. */
@@ -79,8 +79,8 @@ export interface LeaderFacts {
   readonly mayUseReserve: boolean
   readonly voters: number
   /** In the order of the voters, which breaks ties. */
-  readonly successors: readonly Successor[]
-  readonly offer: Offer | null
+  readonly successors: readonly InSyncVoter[]
+  readonly offer: LeadershipOffer | null
 }
 
 /** Returns the transfer that is due, or null if the leader stays. */
@@ -88,7 +88,7 @@ export function chooseLeader(facts: LeaderFacts): Transfer | null {
   const { condition, successors, offer } = facts
   const betterThan = (limit: BrokerCondition) =>
     successors.filter((one) => ranks[one.condition] < ranks[limit])
-  const isMajority = ({ length }: readonly Successor[]) => length >= majority(facts.voters)
+  const isMajority = ({ length }: readonly InSyncVoter[]) => length >= majority(facts.voters)
   const staying = betterThan('stopping')
   const withSpace = betterThan('outOfSpace')
   const accepted = offer !== null && successors.some((one) => accepts(one, offer)) ? offer : null
@@ -113,13 +113,14 @@ export function isLeaving(condition: BrokerCondition): boolean {
   return ranks[condition] >= ranks.degraded
 }
 
-function accepts({ broker, condition }: Successor, { to, reason }: Offer): boolean {
+function accepts({ broker, condition }: InSyncVoter, { to, reason }: LeadershipOffer): boolean {
   return broker === to && ranks[condition] <= ranks[worstAccepted[reason]]
 }
 
 /** Tries each successor in turn, the fittest first, and spreads a broker's partitions among equally fit ones. */
-function toBest(successors: readonly Successor[], reason: Transfer['reason']): Transfer | null {
-  const load = ({ received, condition }: Successor) => (received + 1) * (condition === 'justStarted' ? 2 : 1)
+function toBest(successors: readonly InSyncVoter[], reason: Transfer['reason']): Transfer | null {
+  const load = ({ received, condition }: InSyncVoter) =>
+    (received + 1) * (condition === 'justStarted' ? 2 : 1)
   const [best] = successors.toSorted(
     (a, b) => a.failures - b.failures || ranks[a.condition] - ranks[b.condition] || load(a) - load(b),
   )

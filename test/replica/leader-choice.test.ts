@@ -4,18 +4,18 @@ import { majority } from '../../src/raft/quorum.ts'
 import {
   type BrokerCondition,
   chooseLeader,
+  type InSyncVoter,
   type LeaderFacts,
-  type Successor,
 } from '../../src/replica/leader-choice.ts'
 import fc from '../support/fast-check.ts'
 
 const fit: BrokerCondition[] = ['healthy', 'justStarted', 'catchingUp', 'suspect']
 
-function successor(broker: number, condition: BrokerCondition, more: Partial<Successor> = {}): Successor {
+function successor(broker: number, condition: BrokerCondition, more: Partial<InSyncVoter> = {}): InSyncVoter {
   return { broker, condition, hasWholeLog: true, failures: 0, received: 0, ...more }
 }
 
-function choose(condition: BrokerCondition, successors: Successor[], more: Partial<LeaderFacts> = {}) {
+function choose(condition: BrokerCondition, successors: InSyncVoter[], more: Partial<LeaderFacts> = {}) {
   const usual = {
     isStalled: false,
     hasSlowDisk: false,

@@ -38,7 +38,7 @@ export interface BalancerOptions extends UsageReportsOptions, Omit<PresenceTrack
   readonly clusterLog: ClusterLog
   readonly quorum: Pick<ClusterQuorum, 'target' | 'storeTarget'>
   readonly leaders: Pick<Leaders, 'of'>
-  readonly leadership: Pick<LeadershipTransfers, 'transferLeadership'>
+  readonly leadership: Pick<LeadershipTransfers, 'transferLeadership' | 'mayLead'>
   readonly fullDisks: Pick<FullDisks, 'has'>
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -321,7 +321,7 @@ export class Balancer {
       ))
     )
       return false
-    if (reason === 'leaders')
+    if (reason === 'leaders' && this.#options.leadership.mayLead(to[0] ?? -1))
       await this.#options.leadership
         .transferLeadership(topic.id, index, to[0] ?? -1, transferMs)
         .catch(ignoreRefusal)

@@ -4,6 +4,7 @@ import { moveOf } from '../../machines/cluster/state.ts'
 import type { BrokerCondition } from '../../replica/leader-choice.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { Leaders } from '../cluster/leaders.ts'
+import type { DegradationMonitor } from '../degradation/degradation-monitor.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 
 export interface BrokerConditionsOptions {
@@ -12,6 +13,7 @@ export interface BrokerConditionsOptions {
   readonly partitions: Pick<HostedPartitions, 'all'>
   readonly leaders: Pick<Leaders, 'of'>
   readonly peers: Pick<ClusterPeers, 'isStaying' | 'runOf'>
+  readonly degradation: Pick<DegradationMonitor, 'causeOf' | 'isSuspect'>
 }
 
 const warmUpMs = 30_000
@@ -32,10 +34,12 @@ export class BrokerConditions {
 
   /** Leaves out 'outOfSpace', which `ReplicaHost.conditionOf` adds. */
   of(id: number): BrokerCondition {
-    const { nodeId, clock, peers } = this.#options
+    const { nodeId, clock, peers, degradation } = this.#options
     if (id === nodeId ? this.#isStopping : !peers.isStaying(id)) return 'stopping'
+    if (degradation.causeOf(id) !== null) return 'degraded'
     // The remaining conditions matter only in a successor.
     if (id === nodeId) return 'healthy'
+    if (degradation.isSuspect(id)) return 'suspect'
     const nowMs = clock.monotonic()
     if (nowMs - this.#surveyedMs >= surveyMs) this.#survey(nowMs)
     if (this.#catchingUp.has(id)) return 'catchingUp'

@@ -8,11 +8,12 @@ import type { Settings } from '../../config/settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
-import { isLeaving, type Offer } from '../../replica/leader-choice.ts'
+import { isLeaving, type LeadershipOffer } from '../../replica/leader-choice.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { DegradationMonitor } from '../degradation/degradation-monitor.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 
@@ -25,6 +26,7 @@ export interface LeadershipTransfersOptions {
   /** The replica of the metadata log, whose leader is the active controller. */
   readonly clusterReplica: Replica
   readonly host: Pick<ReplicaHost, 'conditionOf'>
+  readonly degradation: Pick<DegradationMonitor, 'refresh'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -55,7 +57,11 @@ export class LeadershipTransfers {
   start(): void {
     const { nodeId, settings, host } = this.#options
     const prefersLeaders = settings.get('auto.leader.rebalance.enable')
+    let wasDegraded = false
     const review = (): void => {
+      const isDegraded = host.conditionOf(nodeId) === 'degraded'
+      if (wasDegraded && !isDegraded) for (const { handOver } of this.#replicas()) handOver.unpin()
+      wasDegraded = isDegraded
       // A quiescent leader does not notice by itself that a successor has become fit.
       if (isLeaving(host.conditionOf(nodeId))) this.#reviewAll()
       if (prefersLeaders) this.#offerToJoined()
@@ -63,7 +69,10 @@ export class LeadershipTransfers {
     review()
     this.#scope.every(reviewMs, review)
     if (prefersLeaders)
-      this.#scope.every(settings.get('leader.imbalance.check.interval.seconds') * 1000, () => this.#balance())
+      this.#scope.every(
+        settings.get('leader.imbalance.check.interval.seconds') * 1000,
+        () => void this.#balance(),
+      )
   }
 
   /** Ends all waits. */
@@ -71,9 +80,14 @@ export class LeadershipTransfers {
     this.#scope.cancel()
   }
 
+  /** Whether broker `id` would keep a partition without an operator's request. */
+  mayLead(id: number): boolean {
+    return !isLeaving(this.#options.host.conditionOf(id))
+  }
+
   /** See Controller.transferLeadership. */
   async transferLeadership(topicId: string, index: number, to: number, timeoutMs: number): Promise<void> {
-    const { clock, leaders, calls } = this.#options
+    const { clock, leaders, calls, host } = this.#options
     const endMs = clock.monotonic() + timeoutMs
     if (leaders.leaderOf(topicId, index) === undefined) {
       throw new Refused('LEADER_NOT_AVAILABLE', 'the partition has no leader now')
@@ -86,6 +100,8 @@ export class LeadershipTransfers {
       if (nowMs >= endMs) throw new Refused('REQUEST_TIMED_OUT', `broker ${to} does not lead yet`)
       if (leader !== undefined && nowMs - requestedMs >= repeatMs) {
         requestedMs = nowMs
+        if (host.conditionOf(to) === 'degraded')
+          await calls.call(to, peerCalls.transferLeadership, { topicId, index, to })
         await calls.call(leader, peerCalls.transferLeadership, { topicId, index, to })
       }
       return false
@@ -96,11 +112,16 @@ export class LeadershipTransfers {
 
   /**
    * Starts the transfer of a partition that this broker leads. The new leader publishes itself when it is ready.
+   * If `to` is this broker, it prepares to keep the partition although it is degraded.
    * @throws Refused NOT_LEADER_OR_FOLLOWER when this broker does not lead; ELIGIBLE_LEADERS_NOT_AVAILABLE
    *   when `to` is not in sync, is stopping, or is out of disk space
    */
   transferLocalLeadership(topicId: string, index: number, to: number): void {
     const partition = this.#options.partitions.get(topicId, index)
+    if (to === this.#options.nodeId && partition !== undefined) {
+      partition.replica.handOver.pin()
+      return
+    }
     if (partition?.isReady !== true) {
       throw new Refused(
         'NOT_LEADER_OR_FOLLOWER',
@@ -108,7 +129,6 @@ export class LeadershipTransfers {
       )
     }
     const { replica, name } = partition
-    if (to === this.#options.nodeId) return
     if (replica.handOver.review({ to, reason: 'requested' }) !== null) return
     const condition = this.#options.host.conditionOf(to)
     let reason = `replica ${to} of ${name} is not in sync with its leader`
@@ -159,8 +179,10 @@ export class LeadershipTransfers {
     }
   }
 
-  #balance(): void {
-    const { partitions, onEvent } = this.#options
+  async #balance(): Promise<void> {
+    const { partitions, degradation, onEvent } = this.#options
+    await degradation.refresh(new Set([...partitions.all()].filter(isDisplaced).map(preferredLeaderOf)))
+    if (this.#scope.isCancelled) return
     let transfers = 0
     for (const partition of partitions.all()) if (offerToPreferred(partition, 'preferred')) transfers++
     if (transfers === 0) return
@@ -185,7 +207,7 @@ function isDisplaced(partition: Partition): boolean {
 }
 
 /** Returns whether the offer was accepted. */
-function offerToPreferred(partition: Partition, reason: Offer['reason']): boolean {
+function offerToPreferred(partition: Partition, reason: LeadershipOffer['reason']): boolean {
   const offer = { to: preferredLeaderOf(partition), reason }
   return isDisplaced(partition) && partition.replica.handOver.review(offer)?.reason === reason
 }

@@ -68,6 +68,7 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
       ...broker,
       isReturning: false,
       isDraining: known?.isDraining ?? false,
+      degradedBy: known?.degradedBy ?? '',
       ...history,
     })
   return { changes, reply: { clusterId } }

@@ -98,6 +98,7 @@ export const registrationShape = {
   isDraining: bool.tag(7),
   formerDisks: array({ diskId: uuid, diskEpoch: int32 }).tag(10),
   disowned: replicaIdsShape.tag(11),
+  degradedBy: string.tag(12),
 } as const
 export const topicShape = {
   name: string,

@@ -18,6 +18,7 @@ import {
 import { type ClusterChange, clusterChanges } from './changes.ts'
 import type { ClusterCommand, ClusterReplies } from './commands.ts'
 import { setControllers } from './controllers.ts'
+import { degradeBroker } from './degraded-brokers.ts'
 import { drainBroker } from './drains.ts'
 import { clusterEventOf } from './events.ts'
 import { checkQuotasEnabled, finalizeLevel } from './features.ts'
@@ -117,6 +118,8 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return moveReplicas(state, command)
     case 'drainBroker':
       return drainBroker(state, command)
+    case 'degradeBroker':
+      return degradeBroker(state, command)
     case 'setControllers':
       return setControllers(state, command)
     case 'retireBroker':

@@ -178,6 +178,12 @@ const commands = changeCodec<ForwardedCommand>({
     toWire: same,
     fromWire: same,
   },
+  degradeBroker: {
+    kind: 41,
+    layout: layout({ id: int32, degradedBy: string, absent: array(int32) }, v0),
+    toWire: same,
+    fromWire: same,
+  },
   retireBroker: { kind: 10, layout: layout({ id: int32 }, v0), toWire: same, fromWire: same },
   replaceDisk: {
     kind: 21,
@@ -258,6 +264,7 @@ const replies = {
     v0,
   ),
   drainBroker: nothing,
+  degradeBroker: nothing,
   retireBroker: nothing,
   finalizeLevel: nothing,
   reportMigration: nothing,

@@ -158,6 +158,13 @@ export type ClusterCommand =
   /** Replaces the controllers' target, if it is still `from`. It is never forwarded. */
   | { readonly type: 'setControllers'; readonly from: readonly number[]; readonly to: readonly number[] }
   | { readonly type: 'drainBroker'; readonly id: number; readonly isDraining: boolean }
+  /** An empty `degradedBy` ends the state. The demotions of `absent` brokers give way to this one. */
+  | {
+      readonly type: 'degradeBroker'
+      readonly id: number
+      readonly degradedBy: string
+      readonly absent: readonly number[]
+    }
   | { readonly type: 'retireBroker'; readonly id: number }
   | {
       readonly type: 'finalizeLevel'
@@ -214,6 +221,7 @@ export type ClusterReplies = {
   }
   moveReplicas: { readonly isApplied: boolean }
   drainBroker: null
+  degradeBroker: null
   retireBroker: null
   setControllers: null
   finalizeLevel: null

@@ -89,6 +89,8 @@ export const featureLevels = {
   keyConflicts: 8,
   /** Every broker reports its damage and its disk plan, so `cluster status` says when a report is missing. */
   storageReports: 8,
+  /** Brokers compare their latencies, and the controller records which of them are degraded. */
+  degradedBrokers: 8,
 } as const
 
 export type Feature = keyof typeof featureLevels

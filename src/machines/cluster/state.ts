@@ -73,6 +73,8 @@ export interface RegisteredBroker {
   readonly isReturning?: boolean
   /** An operator has asked for its replicas to be moved away (drains.ts). */
   readonly isDraining?: boolean
+  /** Why it leads only what no other broker can (degraded-brokers.ts). Absent or empty: it is not degraded. */
+  readonly degradedBy?: string
   /** Its replaced disks that may return with their replicas, each with its last epoch (replaced-disks.ts). */
   readonly formerDisks?: readonly DiskVersion[]
   /** Its replicas that were given up, because it returned with an older state of them. Some may be replaced by now. */

@@ -1,5 +1,19 @@
 /** The requests that brokers send each other. `PeerCalls` in src/broker/cluster sends and serves them. */
-import { array, bool, bytes, int8, int16, int32, int64, string, struct, uint32, uuid } from '../notation.ts'
+
+import {
+  array,
+  bool,
+  bytes,
+  float64,
+  int8,
+  int16,
+  int32,
+  int64,
+  string,
+  struct,
+  uint32,
+  uuid,
+} from '../notation.ts'
 import { seriesFields } from '../snapshot-series.ts'
 import { peerCall } from './peer-call.ts'
 
@@ -47,7 +61,10 @@ export const peerCalls = {
     request: { partitions: array(struct({ ...partition, epoch: int32, isr: array(int32) })) },
   }),
 
-  /** To the leader of a partition: transfer leadership to replica `to`. Responds when the transfer has begun. */
+  /**
+   * To the leader of a partition: transfer leadership to replica `to`. Responds when the transfer has begun. A degraded
+   * `to` gets the call first, so that it keeps the leadership.
+   */
   transferLeadership: peerCall({ kind: 3, timeoutMs: 5000, request: { ...partition, to: int32 } }),
 
   /** To the controller: describe the cluster's own quorum. */
@@ -96,6 +113,14 @@ export const peerCalls = {
     timeoutMs: 2000,
     request: { isOutOfSpace: bool, replicas: array({ ...partition, start: int64 }) },
     response: { deletions: array({ ...partition, epoch: int32, start: int64, manifest: bytes }) },
+  }),
+
+  /** To a few neighbors, twice a second: their latencies (broker/degradation/vitals.ts). */
+  vitals: peerCall({
+    kind: 127,
+    timeoutMs: 2000,
+    request: {},
+    response: { vitals: struct({ cpu: float64, disk: float64, link: float64 }), hasSlowDisk: bool },
   }),
 
   /** To the other brokers of the sender's host: whether the receiver itself is ready. */

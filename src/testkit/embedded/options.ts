@@ -161,6 +161,8 @@ export function brokerSettings(options: ClusterOptions, knobs: Partial<Knobs> = 
   const isInMemory = options.dataDir === undefined && options.world?.disk === undefined
   const defaults = {
     'group.initial.rebalance.delay.ms': 0,
+    // The delays and pauses that a test injects must not move its leaders.
+    'lograft.broker.degraded': 'never',
     // The two depend on each other.
     ...(Object.keys(quickElections).some((name) => name in given) ? {} : quickElections),
     ...(isInMemory && { 'lograft.preallocate.bytes.max': 0 }),

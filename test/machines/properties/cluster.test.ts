@@ -172,6 +172,11 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
     command('allocateProducerIds', { count: numberOf(1000) }),
     command('replaceDisk', { id: numberOf(3, 4), freshDiskId: topicId }),
     command('drainBroker', { id: numberOf(2, 3), isDraining: fc.boolean() }),
+    command('degradeBroker', {
+      id: numberOf(2, 3),
+      degradedBy: fc.constantFrom('', 'disk', 'operator', 'weather'),
+      absent: listOf(numberOf(2)),
+    }),
     command('discardTieredTopic', { id: topicId }),
     command('forgetTieredTopic', { id: topicId }),
     command('retireBroker', { id: numberOf(3, 4) }),

@@ -189,7 +189,7 @@ export const multiStepBugs: readonly Bug[] = [
   {
     name: 'a batch behind a refused one is reported as out of order',
     caughtBy: /is missing batches that a producer has sent/,
-    seed: 1,
+    seed: 3,
     scenario: pipelinedBatches,
     edits: [edit('broker/partitions/refused-sequences', '!precedes(run, sequence)', 'true')],
   },

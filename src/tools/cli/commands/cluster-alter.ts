@@ -5,9 +5,13 @@ import { UsageError } from '../errors.ts'
 import { print, printJson } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
-const allBrokers = { type: 'broker', name: '' } as const
+interface ClusterAlterFlags extends ClientFlags, ConfigChangeFlags {
+  readonly broker?: number
+}
 
-export function runClusterAlter(flags: ClientFlags & ConfigChangeFlags): Promise<void> {
+export function runClusterAlter(flags: ClusterAlterFlags): Promise<void> {
+  const resource = { type: 'broker', name: String(flags.broker ?? '') } as const
+  const subject = flags.broker === undefined ? 'cluster' : `broker ${flags.broker}`
   const changes = configChangesOf(flags)
   if (Object.keys(changes).length === 0)
     throw new UsageError('nothing to change: pass --config or --delete-config')
@@ -15,10 +19,13 @@ export function runClusterAlter(flags: ClientFlags & ConfigChangeFlags): Promise
     const admin = client.admin()
     // A broker accepts the deletion of a misspelled name, and the intended config would keep its value.
     const foreign = (flags.deleteConfig ?? []).filter((name) => !isSettingName(name))
-    const stored = foreign.length === 0 ? [] : await admin.describeConfigs(allBrokers, foreign)
+    const stored = foreign.length === 0 ? [] : await admin.describeConfigs(resource, foreign)
     const unknown = foreign.find((name) => !stored.some((entry) => entry.name === name))
-    if (unknown !== undefined) throw new UsageError(`--delete-config: the cluster has no config '${unknown}'`)
-    await admin.alterConfigs(allBrokers, changes)
-    return flags.json === true ? printJson({ configs: changes }) : print('cluster altered')
+    if (unknown !== undefined)
+      throw new UsageError(
+        `--delete-config: ${flags.broker === undefined ? 'the cluster' : subject} has no config '${unknown}'`,
+      )
+    await admin.alterConfigs(resource, changes)
+    return flags.json === true ? printJson({ configs: changes }) : print(`${subject} altered`)
   })
 }

@@ -114,6 +114,9 @@ t.test('the configs of backoff and dead letters can be set', async (t) => {
     run('group', 'config', 'other', ...flags(errors, 'topic.name=dead.mails')),
     /start with 'dlq.'/,
   )
+  await run('cluster', 'alter', '--broker', '1', ...flags(errors, 'topic.name.prefix=own.'))
+  await run('cluster', 'alter', ...flags(errors, 'topic.name.prefix=shared.'))
+  t.match(JSON.stringify(await run('cluster', 'config', '1', `${errors}topic.name.prefix`)), /own\./)
 })
 
 t.test('consumer groups and share groups', async (t) => {

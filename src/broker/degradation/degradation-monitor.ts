@@ -1,0 +1,250 @@
+/** Samples this broker's vitals, lets degradation.ts judge them, and has the controller record the result. */
+import { Faulted, Refused } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import { hostOf } from '../../base/hosts.ts'
+import type { Settings } from '../../config/settings.ts'
+import { TaskScope } from '../../io/task-scope.ts'
+import type { World } from '../../io/world.ts'
+import {
+  type DegradationCause,
+  degradationOf,
+  demotedBrokers,
+  isAutomatic,
+} from '../../machines/cluster/degraded-brokers.ts'
+import { featureLevels, isEnabled, levelTooLow } from '../../machines/cluster/features.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { ReplicaHost } from '../../replica/replica-host.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { Commands } from '../controller/commands.ts'
+import {
+  afterRecovery,
+  nextTrend,
+  noTrend,
+  type Observation,
+  probationMsMin,
+  verdictOf,
+} from './degradation.ts'
+import { PeerProbes } from './peer-probes.ts'
+import { SampleWindow, sampleMs, type Vitals } from './vitals.ts'
+
+/** What the process measures beneath the broker. */
+export interface Meters {
+  /** See `TimedDisk.takeSyncMs`. */
+  takeSyncMs(): number | null
+  /** The CPU time that the event loop has used so far. */
+  cpuMs(): number
+}
+
+export interface DegradationMonitorOptions {
+  readonly nodeId: number
+  readonly world: Pick<World, 'clock' | 'disk'>
+  readonly dataDir: string
+  readonly meters: Meters
+  readonly settings: Settings
+  readonly image: Readonly<ClusterState>
+  readonly host: Pick<ReplicaHost, 'neighbors' | 'hasSlowDisk'>
+  readonly peers: Pick<ClusterPeers, 'isAlive' | 'absence'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
+  readonly commands: Pick<Commands, 'execute'>
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+const setting = 'lograft.broker.degraded'
+const peersMax = 3
+/** A demoted broker that is unreachable for this long no longer keeps another from being demoted. */
+const absenceMs = 60_000
+/** Its multiples vary the intervals evenly, so that sampling cannot fall into step with a periodic throttle. */
+const goldenRatio = (1 + Math.sqrt(5)) / 2
+
+export class DegradationMonitor {
+  readonly #options: DegradationMonitorOptions
+  readonly #scope: TaskScope
+  readonly #probes: PeerProbes
+  readonly #timerDelays = new SampleWindow()
+  readonly #cpuShares = new SampleWindow()
+  readonly #syncs = new SampleWindow()
+  #trend = noTrend
+  /** For how long `host.hasSlowDisk` has been set. */
+  #slowDiskMs = 0
+  /** The cause that the last event has named. */
+  #reported: DegradationCause | null = null
+  #isRecording = false
+
+  constructor(options: DegradationMonitorOptions) {
+    const { world, calls, host } = options
+    this.#options = options
+    this.#scope = new TaskScope(world.clock)
+    this.#probes = new PeerProbes(world.clock, calls)
+    calls.serve(peerCalls.vitals, () => ({ vitals: this.vitals, hasSlowDisk: host.hasSlowDisk }))
+  }
+
+  get vitals(): Vitals {
+    return { cpu: this.#timerDelays.median, disk: this.#syncs.median, link: this.#probes.linkMs }
+  }
+
+  causeOf(id: number): DegradationCause | null {
+    return degradationOf(this.#options.image.brokers.get(id))
+  }
+
+  /** Whether a peer has lately reported a slow disk. Only a few peers are asked without `refresh`. */
+  isSuspect(id: number): boolean {
+    return this.#probes.reportOf(id)?.hasSlowDisk === true
+  }
+
+  async refresh(ids: Iterable<number>): Promise<void> {
+    if (this.#isEnabled) await Promise.all(Array.from(ids, (id) => this.#probes.ask(id)))
+  }
+
+  start(): void {
+    const { settings, image, onEvent } = this.#options
+    if (!this.#isEnabled && settings.get(setting) === 'always') {
+      const message = levelTooLow(`${setting}=always`, featureLevels.degradedBrokers, image.finalizedLevel)
+      onEvent({ level: 'warn', event: 'broker.degraded.deferred', message })
+    }
+    this.#scheduleSample(0)
+  }
+
+  async stop(): Promise<void> {
+    await this.#scope.close()
+  }
+
+  get #isEnabled(): boolean {
+    return isEnabled(this.#options.image, 'degradedBrokers')
+  }
+
+  #scheduleSample(count: number): void {
+    const { world, meters } = this.#options
+    const intervalMs = Math.round(sampleMs * (0.5 + ((count * goldenRatio) % 1)))
+    const [sinceMs, cpuMs] = [world.clock.monotonic(), meters.cpuMs()]
+    this.#scope.setTimer(intervalMs, () => {
+      const elapsedMs = Math.max(world.clock.monotonic() - sinceMs, intervalMs)
+      this.#timerDelays.add(elapsedMs - intervalMs)
+      this.#cpuShares.add((meters.cpuMs() - cpuMs) / elapsedMs)
+      // A suspended process has observed nothing, so its pause counts neither for nor against it.
+      const observedMs = Math.min(elapsedMs, 3 * sampleMs)
+      this.#sampleDisk(observedMs)
+      this.#judge(this.#observe(observedMs))
+      this.#scheduleSample(count + 1)
+    })
+  }
+
+  #sampleDisk(elapsedMs: number): void {
+    const { nodeId, meters, host } = this.#options
+    const syncMs = meters.takeSyncMs()
+    this.#syncs.add(syncMs)
+    this.#slowDiskMs = host.hasSlowDisk ? this.#slowDiskMs + elapsedMs : 0
+    if (this.causeOf(nodeId) === 'disk') host.hasSlowDisk = true
+    else if (Math.min(this.#slowDiskMs, this.#trend.wellMs) >= probationMsMin) host.hasSlowDisk = false
+    if (host.hasSlowDisk && syncMs === null) this.#scope.spawn(() => this.#probeDisk())
+  }
+
+  /** Gives an idle disk a sync by which it can show whether it is still slow. */
+  async #probeDisk(): Promise<void> {
+    const { world, dataDir } = this.#options
+    try {
+      const file = world.disk.open(`${dataDir}/probe`, 'create')
+      try {
+        file.write([Buffer.alloc(1)], 0)
+        await file.sync()
+      } finally {
+        file.close()
+      }
+    } catch (error) {
+      // The logs and the health checks report a full or broken disk.
+      if (!(error instanceof Faulted)) throw error
+    }
+  }
+
+  #observe(elapsedMs: number): Observation {
+    const { nodeId, settings, image } = this.#options
+    const ids = this.#isEnabled && settings.get(setting) !== 'never' ? this.#choosePeers() : []
+    this.#probes.probe(ids)
+    const observed = (id: number, vitals: Vitals) => ({ vitals, isDemoted: isAutomatic(this.causeOf(id)) })
+    return {
+      elapsedMs,
+      own: observed(nodeId, this.vitals),
+      peers: ids.flatMap((id) => {
+        const report = this.#probes.reportOf(id)
+        return report === undefined ? [] : observed(id, report.vitals)
+      }),
+      isAnyDemoted: demotedBrokers(image).some(({ id }) => id === nodeId || this.#runsElsewhere(id)),
+      cpuShare: this.#cpuShares.median,
+      slowSyncMs: settings.get('lograft.slow.leader.ms'),
+    }
+  }
+
+  /** Picks neighbors on different hosts. It begins after this broker's id, so that no broker is asked by all. */
+  #choosePeers(): number[] {
+    const { nodeId, host } = this.#options
+    const ids = [...host.neighbors()].filter((id) => this.#runsElsewhere(id))
+    ids.sort((a, b) => Number(a < nodeId) - Number(b < nodeId) || a - b)
+    return [...new Map(ids.map((id) => [this.#hostOf(id), id])).values()].slice(0, peersMax)
+  }
+
+  #runsElsewhere(id: number): boolean {
+    const { nodeId, peers } = this.#options
+    return peers.isAlive(id) && this.#hostOf(id) !== this.#hostOf(nodeId)
+  }
+
+  #hostOf(id: number): string | number {
+    return hostOf(this.#options.image.brokers.get(id) ?? { id })
+  }
+
+  #judge(observation: Observation): void {
+    const cause = this.causeOf(this.#options.nodeId)
+    this.#trend = nextTrend(this.#trend, observation)
+    if (cause !== this.#reported) {
+      if (isAutomatic(this.#reported)) this.#trend = afterRecovery(this.#trend)
+      this.#reported = cause
+      this.#options.onEvent(eventOf(cause, observation))
+    }
+    const wanted = this.#wantedCause(cause, observation)
+    if (wanted !== cause && this.#isEnabled && !this.#isRecording) void this.#record(wanted)
+  }
+
+  #wantedCause(cause: DegradationCause | null, observation: Observation): DegradationCause | null {
+    const mode = this.#options.settings.get(setting)
+    if (mode === 'always') return 'operator'
+    if (mode === 'never' || cause === 'operator') return null
+    const verdict = verdictOf(this.#trend, observation)
+    return verdict === 'recovered' ? null : (verdict ?? cause)
+  }
+
+  async #record(cause: DegradationCause | null): Promise<void> {
+    const { nodeId, image, peers, commands } = this.#options
+    const absent = demotedBrokers(image).flatMap(({ id }) =>
+      peers.absence(id).durationMs >= absenceMs ? id : [],
+    )
+    this.#isRecording = true
+    try {
+      await commands.execute({ type: 'degradeBroker', id: nodeId, degradedBy: cause ?? '', absent })
+    } catch (error) {
+      // The next sample asks again, if there is still a reason.
+      if (!(error instanceof Refused)) throw error
+    } finally {
+      this.#isRecording = false
+    }
+  }
+}
+
+const findings = {
+  cpu: 'its event loop runs late',
+  disk: 'its disk syncs slowly',
+  link: 'its network link stalls or loses packets',
+  operator: `${setting} is 'always'`,
+}
+
+function eventOf(cause: DegradationCause | null, { own, peers }: Observation): BrokerEvent {
+  if (cause === null) {
+    const message = 'this broker is no longer degraded, and may lead its partitions again'
+    return { level: 'info', event: 'broker.degraded.ended', message }
+  }
+  let message = `this broker leads only what no other broker can, because ${findings[cause]}`
+  if (cause !== 'operator' && own.vitals[cause] > 0) {
+    const peersMs = Math.max(0, ...peers.map(({ vitals }) => vitals[cause]))
+    message += ` (${Math.round(own.vitals[cause])} ms here, at most ${Math.ceil(peersMs)} ms on its peers)`
+  }
+  return { level: 'warn', event: 'broker.degraded', message, cause }
+}
