@@ -43,7 +43,7 @@ const sendDelayed = (node: Node, delaysMs: readonly number[], index = 0) =>
   write(
     node,
     'jobs',
-    delaysMs.map((ms) => (ms === 0 ? {} : { [deliverAtHeader]: `${node.clock.now() + ms}` })),
+    delaysMs.map((ms) => (ms === 0 ? {} : { [deliverAtHeader]: `${Math.floor(node.clock.now()) + ms}` })),
     index,
   )
 
