@@ -11,7 +11,7 @@ import type {
   CompactionResult,
 } from './compaction/options.ts'
 import { SegmentSwap } from './compaction/segment-swap.ts'
-import { LogRepair } from './damage/log-repair.ts'
+import { HoleRepair } from './damage/hole-repair.ts'
 import { DirectoryUsage } from './directory-usage.ts'
 import type { LogEvent } from './events.ts'
 import type { FilePool } from './files/file-pool.ts'
@@ -144,7 +144,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   readonly #usage: DirectoryUsage
   readonly #producerCleaner: ProducerCleaner
   /** Created at the first sign of damage, which most logs never have. */
-  #repair: LogRepair | null = null
+  #repair: HoleRepair | null = null
   #walFiles: WalFiles | null = null
   #closing: Promise<void> | null = null
 
@@ -176,8 +176,8 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
       this.#repair = this.repair
   }
 
-  get repair(): LogRepair {
-    this.#repair ??= new LogRepair(this, this.#parts, this.#compaction)
+  get repair(): HoleRepair {
+    this.#repair ??= new HoleRepair(this, this.#parts, this.#compaction)
     return this.#repair
   }
   get needsRepair(): boolean {

@@ -1,4 +1,6 @@
 /** Finds the holes of a segment's file: the damaged bytes between its intact batches. @see docs/internals/repair.md */
+import { putInt64 } from '../../base/big-endian.ts'
+import { crc32c } from '../../base/crc32c.ts'
 import * as batch from '../../records/batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import { type Readable, type ScanOptions, scanFile } from './scan.ts'
@@ -11,6 +13,8 @@ export interface HoleSearch extends Pick<ScanOptions, 'fileSize' | 'misplaced'> 
 
 const windowBytes = 1024 * 1024
 const magicAt = 16
+/** A batch's checksum covers its bytes from here on. */
+const checkedFrom = 21
 
 /** Scans from the batch at `start` to the end, and passes the intact batches to `onBatch`. @throws Faulted */
 export async function findHoles(
@@ -40,12 +44,69 @@ export async function nextIntactBatch(
 ): Promise<OffsetPosition | null> {
   for (let place = await placeAfter(file, from); place !== null && place.position <= search.fileSize; ) {
     if (place.position === search.fileSize && place.offset === search.endOffset) return null
-    const next = await placeAfter(file, place)
-    if (next === null || next.position > search.fileSize) break
-    if ((await intactRun(file, place, { ...search, fileSize: next.position })).count > 0) return place
-    place = next
+    if (place.position < search.fileSize && (await endsHole(file, place, search))) return place
+    place = await placeAfter(file, place)
   }
-  return await searchBytes(file, from, search)
+  // The search of all bytes comes last, because it alone can be misled by batches that are stored inside a record.
+  const next = (await endByChecksum(file, from, search)) ?? (await endByLength(file, from, search))
+  if (next === null) return await searchBytes(file, from, search)
+  return next.position < search.fileSize ? next : null
+}
+
+/** Returns the end of a batch in which only the length is damaged: where its checksum is right, before an intact batch. */
+async function endByChecksum(
+  file: Readable,
+  from: OffsetPosition,
+  search: HoleSearch,
+): Promise<OffsetPosition | null> {
+  const header = await headerAt(file, from.position)
+  if (batch.baseOffset(header, 0) !== from.offset || batch.magic(header, 0) !== batch.currentMagic)
+    return null
+  const offset = batch.nextOffset(header, 0)
+  const nextHeader = Buffer.alloc(8)
+  putInt64(nextHeader, 0, offset)
+  const window = Buffer.allocUnsafe(Math.min(windowBytes, search.fileSize - from.position))
+  let crc = 0
+  for (let position = from.position + checkedFrom; position < search.fileSize; ) {
+    const bytes = window.subarray(0, search.fileSize - position)
+    if ((await readAroundBadSectorsAsync(file, bytes, position)) < bytes.length) return null
+    // The next window repeats the last bytes of this one, in which a header may begin.
+    const end = position + bytes.length < search.fileSize ? bytes.length - nextHeader.length : bytes.length
+    for (let at = 0; at < end; ) {
+      const found = bytes.indexOf(nextHeader, at + 1)
+      const next = found < 0 ? end : Math.min(found, end)
+      crc = crc32c(bytes.subarray(at, next), crc)
+      at = next
+      const place = { offset, position: position + at }
+      if (crc === batch.crc(header, 0) && (await endsHole(file, place, search))) return place
+    }
+    position += end
+  }
+  return null
+}
+
+/** Returns the end of a batch whose length is right, but whose number of offsets is damaged. */
+async function endByLength(
+  file: Readable,
+  from: OffsetPosition,
+  search: HoleSearch,
+): Promise<OffsetPosition | null> {
+  const header = await headerAt(file, from.position)
+  const position = from.position + batch.batchSize(header, 0)
+  if (batch.baseOffset(header, 0) !== from.offset || position <= from.position || position > search.fileSize)
+    return null
+  if (position === search.fileSize) return { position, offset: search.endOffset }
+  // Without compaction, the record count is the number of offsets.
+  const place = { position, offset: from.offset + batch.recordCount(header, 0) }
+  return place.offset > from.offset && (await endsHole(file, place, search)) ? place : null
+}
+
+/** Whether an intact batch begins at `place`, or the file ends there. */
+async function endsHole(file: Readable, place: OffsetPosition, search: HoleSearch): Promise<boolean> {
+  if (place.position === search.fileSize) return true
+  const next = await placeAfter(file, place)
+  if (next === null || next.position > search.fileSize) return false
+  return (await intactRun(file, place, { ...search, fileSize: next.position })).count > 0
 }
 
 /** Returns where the batch at `place` ends according to its header, which may be damaged; null if it is implausible. */

@@ -103,20 +103,29 @@ t.test(
   },
 )
 
-t.test('batches inside a record are not taken for batches of the log', async (t) => {
-  const leader = await leaderWith(1)
-  const builder = new BatchBuilder({ codec: 'none' })
-  builder.append({ key: null, value: Buffer.concat([batchAt(2, 1), batchAt(3, 1)]), timestamp: 1 })
-  const outer = builder.build()
-  batch.stamp(outer, 0, { baseOffset: 1, leaderEpoch: 1 })
-  leader.append(outer)
-  for (let n = 0; n < 5; n++) append(leader, { timestamp: 7 })
-  const copy = await copyOf(leader)
-  flip(copy, 1, 9)
-  await patch(copy.log)
-  t.strictSame(copy.log.damage, [range(1)])
-  t.strictSame(await readAll(copy.log, 2), await readAll(leader, 2))
-})
+for (const [fields, damagedBytes, padding] of [
+  ['length', [9], 61],
+  ['offset count', [25], 61],
+  ['length and checksum', [9, 18], 0],
+] as const)
+  t.test(`batches inside a record are not taken for the log's after damage to its ${fields}`, async (t) => {
+    const leader = await leaderWith(1)
+    const builder = new BatchBuilder({ codec: 'none' })
+    builder.append({
+      key: null,
+      value: Buffer.concat([batchAt(2, 1), batchAt(3, 1), Buffer.alloc(padding)]),
+      timestamp: 1,
+    })
+    const outer = builder.build()
+    batch.stamp(outer, 0, { baseOffset: 1, leaderEpoch: 1 })
+    leader.append(outer)
+    for (let n = 0; n < 5; n++) append(leader, { timestamp: 7 })
+    const copy = await copyOf(leader)
+    for (const at of damagedBytes.toReversed()) flip(copy, 1, at)
+    await patch(copy.log)
+    t.strictSame(copy.log.damage, [range(1)])
+    t.strictSame(await readAll(copy.log, 2), await readAll(leader, 2))
+  })
 
 t.test(
   'each peer supplies its part of a hole, and a batch that none has stays known across restarts',

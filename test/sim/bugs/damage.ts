@@ -96,7 +96,7 @@ export const damageBugs: readonly Bug[] = [
     scenario: oneWave({ kinds: ['deadSector'] }),
     edits: [
       edit(
-        'log/damage/log-repair',
+        'log/damage/hole-repair',
         'return await this.#closeIfIntact(segment, hole);',
         'segment.setHoles(segment.holes.filter((other) => other !== hole)); return true;',
       ),

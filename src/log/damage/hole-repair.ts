@@ -23,7 +23,7 @@ interface RepairedLog
 /** The result of a round of patches, while it is collected. */
 type Outcome = { -readonly [Key in keyof PatchResult]: PatchResult[Key] }
 
-export class LogRepair implements Repair {
+export class HoleRepair implements Repair {
   readonly #log: RepairedLog
   readonly #parts: LogParts
   readonly #compaction: LogCompaction
