@@ -5,6 +5,7 @@ import { clusterLogName } from '../../broker/partitions/internal-topics.ts'
 import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
 import { ChangeBatch } from '../../executor/change-batch.ts'
 import type { Log } from '../../log/log.ts'
+import { salvageLog } from '../../log/recovery/salvage.ts'
 import { type ClusterChange, clusterChanges } from '../../machines/cluster/changes.ts'
 import { featureLevels } from '../../machines/cluster/features.ts'
 import { lostDiskId } from '../../machines/cluster/placement.ts'
@@ -71,7 +72,7 @@ function incarnationAfter({ survivors, metadata, controller }: RecoveryPlan, nod
 
 async function forcePartition(
   broker: StoppedBroker,
-  { name, member, loss, nextOffset }: ForcedPartition & { readonly member: number },
+  { name, member, loss, nextOffset, hasHoles }: ForcedPartition & { readonly member: number },
   revision: number,
 ): Promise<void> {
   const { directory, world } = broker
@@ -79,6 +80,17 @@ async function forcePartition(
     await broker.restoreTail(name)
     if (directory.hasFiles(name)) await directory.setAside(name, world.clock.now(), 'loss')
     await directory.standings.change(name, { type: 'forgotten' })
+  }
+  if (hasHoles === true) {
+    const { files, walFiles } = broker
+    const log = {
+      ...world,
+      files,
+      walFiles,
+      directory: directory.partitionDirectory(name),
+      onEvent: () => {},
+    }
+    await salvageLog({ ...log, member, hasMachine: false, endOffsetMin: 0 }, () => {})
   }
   await force(broker, name, { member, revision }, (log) => {
     if (log.end < nextOffset) log.append(emptyBatch(log.end, nextOffset, log.lastEpoch))

@@ -3,6 +3,7 @@ import { type Static, Type } from '@sinclair/typebox'
 import { Value } from '@sinclair/typebox/value'
 import { Faulted } from '../../base/errors.ts'
 import { clusterLogName } from '../../broker/partitions/internal-topics.ts'
+import { parseDirectory } from '../../broker/partitions/partition-table.ts'
 import { isUnfinishedCopy } from '../../broker/replicas/earlier-copies.ts'
 import { DataFolderRefused } from '../../broker/storage/identity.ts'
 import type { Log } from '../../log/log.ts'
@@ -25,6 +26,8 @@ const replicaSchema = Type.Object({
    * an earlier replica on the same broker, so the recovery must not count it as that voter.
    */
   isPartial: Type.Boolean(),
+  /** Set if opening the log has found damaged batches. */
+  hasHoles: Type.Optional(Type.Literal(true)),
 })
 
 const metadataSchema = Type.Object({
@@ -71,8 +74,14 @@ export async function inspect(broker: StoppedBroker): Promise<Inspection> {
   // The surviving metadata may still place a deleted replica, which does not vote.
   for (const name of directory.standings.released())
     replicas[name] = { lastEpoch: 0, endPosition: 0, endOffset: 0, membership: null, isPartial: true }
+  const isReplicated = (name: string): boolean => {
+    const { topicId = '', index = 0 } = parseDirectory(name) ?? {}
+    return (state?.topics.byId(topicId)?.placements[index]?.length ?? 0) > 1
+  }
   for (const name of directory.replicaNames()) {
-    replicas[name] = await unlessDamaged(broker.withLog(name, (log) => describe(broker, name, log)))
+    replicas[name] = await unlessDamaged(
+      broker.withLog(name, (log) => describe(broker, name, log), undefined, isReplicated(name)),
+    )
   }
   const metadata = state === null || state.clusterId === '' ? null : metadataOf(broker, state)
   return { version: 2, nodeId, clusterId, diskId, diskEpoch, incarnation, recoveries, metadata, replicas }
@@ -98,7 +107,8 @@ function describe(broker: StoppedBroker, name: string, log: Log): InspectedRepli
   // An empty log may be a founder's and not an unfinished copy. The plan decides that, because it has the metadata.
   const mayBeCopy = endPosition > 0 || kind === 'earlierCopy'
   const isPartial = kind === 'standIn' || (mayBeCopy && isUnfinished(broker, log))
-  return { lastEpoch, endPosition, endOffset: log.end, membership, isPartial }
+  const hasHoles = log.lacksProducerStates || log.damage.length > 0
+  return { lastEpoch, endPosition, endOffset: log.end, membership, isPartial, ...(hasHoles && { hasHoles }) }
 }
 
 /**

@@ -5,7 +5,7 @@
 
 import { crc32c } from '../../base/crc32c.ts'
 import { brokerOf, incarnationOf, memberOf, memberOn } from '../../base/member.ts'
-import { clusterLogName, isInternalTopic } from '../../broker/partitions/internal-topics.ts'
+import { clusterLogName, hasMachine, isInternalTopic } from '../../broker/partitions/internal-topics.ts'
 import { directoryOf, keyOf, parseDirectory } from '../../broker/partitions/partition-table.ts'
 import { DataFolderRefused } from '../../broker/storage/identity.ts'
 import { recoveryGapOffsets, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
@@ -38,6 +38,8 @@ export interface ForcedPartition extends ForcedQuorum {
   readonly members: readonly number[]
   /** None of its brokers has survived, so `members` differ from those before. */
   readonly isMoved: boolean
+  /** Set if the source has damaged batches, which are given up. */
+  readonly hasHoles?: true
 }
 
 export interface RecoveryPlan {
@@ -159,14 +161,18 @@ function planTopic(
     const { members } = partition
     const name = keyOf(id, index)
     const holders = members.filter((member) => survivors.some(({ nodeId }) => nodeId === brokerOf(member)))
-    const copies = survivors.flatMap((survivor) => {
+    const found = survivors.flatMap((survivor) => {
       const member = memberOn(members, survivor.nodeId)
       return member === undefined ? [] : copyOf(survivor, directoryOf(name, incarnationOf(member)), member)
     })
+    // Replicas with holes still vote, so a majority of them needs no recovery: they repair each other.
+    const newest = newestOf(found)
+    if (newest !== undefined && found.length > 1 && lossOf(newest, found, partition) === null) return null
+    const copies = usableAmong(found, topic)
     const best = newestOf(copies)
     // Leave a damaged log without other replicas to `lograft log repair`, which can keep its intact part.
     if (members.length === 1 && holders.length === 1 && best === undefined) return null
-    const lossOfBest = best === undefined ? 'all' : lossOf(best, copies, partition)
+    const lossOfBest = best === undefined ? 'all' : best.hasHoles ? 'tail' : lossOf(best, copies, partition)
     if (lossOfBest === null) return null
     const hasCopiedNothing =
       best?.endOffset === 0 && (best.isPartial || partition.adding.includes(brokerOf(best.member)))
@@ -180,10 +186,17 @@ function planTopic(
     const isMoved = holders.length === 0
     return {
       ...{ name, topicId: id, topic, index, source, loss, endOffset, isMoved },
+      ...(best?.hasHoles && { hasHoles: true }),
       nextOffset: endOffset + skipped,
       members: isMoved ? members.with(0, voter) : members,
     }
   })
+}
+
+/** Returns the copies without holes, or all if those are empty. A state machine cannot continue after a hole. */
+function usableAmong(copies: readonly Copy[], topic: string): readonly Copy[] {
+  const whole = copies.filter(({ hasHoles }) => hasHoles !== true)
+  return hasMachine(topic) || whole.some(({ endOffset }) => endOffset > 0) ? whole : copies
 }
 
 /** Returns what is lost if `best` becomes the only voter; null when the quorum can still elect a leader by itself. */

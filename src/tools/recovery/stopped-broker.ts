@@ -75,12 +75,14 @@ export class StoppedBroker {
   /**
    * Opens a log as a start does, or creates it, and closes it after `work`.
    * @param configs of its topic, which decide the size of new segments
+   * @param allowsHoles see `OpenLogOptions`
    * @throws Faulted; 'bytes' when the replica is damaged or lost
    */
   async withLog<T>(
     name: string,
     work: (log: Log) => T | Promise<T>,
     configs?: ReadonlyMap<string, string>,
+    allowsHoles = false,
   ): Promise<T> {
     const { world, files, walFiles } = this
     const { standings } = this.directory
@@ -91,6 +93,7 @@ export class StoppedBroker {
       world,
       directory,
       files,
+      allowsHoles,
       wasSynced: standings.requiredFiles(name).has('barrier'),
       // Keep all producer states, because the broker may be configured to keep them for longer than the default.
       settings: {

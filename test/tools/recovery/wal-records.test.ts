@@ -25,6 +25,12 @@ async function crash(cluster: SimulatedCluster, change = (segment: string) => se
   await cluster.setFiles(1, new Map([...cluster.files(1), [path, kept]]))
 }
 
+/** Makes the replica of broker 1 unusable, which a damaged batch alone does not. */
+async function loseVote(cluster: SimulatedCluster): Promise<void> {
+  const [path = ''] = [...cluster.files(1)].find(([, bytes]) => bytes?.includes('MIDDLE')) ?? []
+  await cluster.remove(1, path.replace(segmentName, 'vote'))
+}
+
 const corrupt = (segment: string) => segment.replace('middle', 'MIDDLE')
 const keptIn = (files: Files) => String([...files].find(([name]) => /^damaged.*\.log$/.test(name))?.[1])
 const all = ['0 early', '1 middle', '2 first', '3 late']
@@ -50,9 +56,21 @@ t.test('a fork has them', (t) =>
   }),
 )
 
+t.test('a recovery from one survivor with a damaged batch loses only that batch', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await crash(cluster, corrupt)
+    const { partitions } = await recover(cluster.clock, [cluster.machine(1)])
+    t.match(partitions, [{ loss: 'tail', endOffset: 4, hasHoles: true }])
+    await cluster.start(1)
+    t.equal(await cluster.produce('orders', ['new']), 4)
+    t.strictSame(await cluster.consume('orders'), [...all.toSpliced(1, 1), '4 new'])
+  }),
+)
+
 t.test('a damaged replica that a recovery gives up keeps them', (t) =>
   SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
     await crash(cluster, corrupt)
+    await loseVote(cluster)
     await recover(cluster.clock, [cluster.machine(1)])
     t.match(keptIn(cluster.files(1)), /MIDDLE.*late/s)
   }),
@@ -61,6 +79,7 @@ t.test('a damaged replica that a recovery gives up keeps them', (t) =>
 t.test('a damaged replica that the broker replaces keeps them', (t) =>
   SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
     await crash(cluster, corrupt)
+    await loseVote(cluster)
     await cluster.start()
     await cluster.until(() => cluster.eventsOf(1, 'partition.quarantined').length > 0)
     t.match(keptIn(cluster.files(1)), /MIDDLE.*late/s)

@@ -83,8 +83,16 @@ export function planSummary({
       unaffected,
       orphans,
     },
-    partitions: partitions.map(({ topic, index, source, loss, endOffset, nextOffset }) => {
-      return { topic, partition: index, source, loss, endOffset, nextOffset }
+    partitions: partitions.map(({ topic, index, source, loss, endOffset, nextOffset, hasHoles }) => {
+      return {
+        topic,
+        partition: index,
+        source,
+        loss,
+        endOffset,
+        nextOffset,
+        ...(hasHoles && { hasDamage: true }),
+      }
     }),
   }
 }
@@ -129,7 +137,8 @@ export async function printRecoveryPlan(plan: RecoveryPlan): Promise<void> {
     ])
 }
 
-function describeLoss({ loss, endOffset }: ForcedPartition): string {
+function describeLoss({ loss, endOffset, hasHoles }: ForcedPartition): string {
+  if (hasHoles === true) return `damaged batches, and offsets from ${endOffset} on`
   return { none: 'nothing', tail: `offsets from ${endOffset} on`, all: 'ALL RECORDS' }[loss]
 }
 
