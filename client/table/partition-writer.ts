@@ -47,6 +47,8 @@ interface Queued {
   readonly key: EncodedKey
   /** A barrier has passed since the call, so the state contains all that was acknowledged before the call. */
   isCaughtUp: boolean
+  /** Its `decide` has read the table, so it may depend on any key. */
+  readsTable: boolean
 }
 
 interface Decision {
@@ -82,7 +84,7 @@ export class PartitionWriter {
 
   add(call: PendingWrite, key: EncodedKey): void {
     if (call.stage === 'settled') return
-    const queued = { call, key, isCaughtUp: false }
+    const queued = { call, key, isCaughtUp: false, readsTable: false }
     this.#queue.add(queued)
     call.dequeue = () => this.#queue.delete(queued)
     if (!this.#isRunning) void this.#run()
@@ -145,7 +147,8 @@ export class PartitionWriter {
     const drafts = new Map<string, StateText>()
     let freeBytes = model.settings.bytesMax * writableShare - reader.sizeBytes
     let roundBytes = 0
-    for (const { call, key, isCaughtUp } of round) {
+    for (const queued of round) {
+      const { call, key, isCaughtUp } = queued
       if (roundBytes >= roundBytesMax) break
       if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
       if (call.stage === 'settled') continue
@@ -155,7 +158,7 @@ export class PartitionWriter {
         if (reader.routingHazard !== null) throw reader.routingHazard
         const doubt = call.write.isConditional ? reader.doubtOf(key.id) : undefined
         if (doubt !== undefined) throw new KeyFailed(topic.name, doubt.why, doubt.advice)
-        const { values, effects, after } = await this.#preview(call, key, before)
+        const { values, effects, after } = await this.#preview(queued, before)
         const growth = entryBytes(entryOf(key, after)) - entryBytes(entryOf(key, before))
         if (growth > Math.max(0, freeBytes)) throw tableFull(model)
         if (values.length > 0 && topic.hazard !== null) throw topic.hazard
@@ -178,9 +181,19 @@ export class PartitionWriter {
     return decisions
   }
 
+  #decide(queued: Queued, before: StateText) {
+    const { reader } = this.#context
+    const { reads } = reader
+    try {
+      return queued.call.write.values(before)
+    } finally {
+      queued.readsTable = reader.reads !== reads
+    }
+  }
+
   /** Folds the records as readers will, so that a record that would stop them is never written. */
-  async #preview({ write }: PendingWrite, key: EncodedKey, before: StateText) {
-    const encoded = write.values(before)
+  async #preview(queued: Queued, before: StateText) {
+    const encoded = this.#decide(queued, before)
     const values = encoded.some(isPromise)
       ? await Promise.all(encoded.map(async (value) => value))
       : (encoded as (Buffer | null)[])
@@ -189,7 +202,7 @@ export class PartitionWriter {
     const effects: boolean[] = []
     for (const value of values) {
       // `evolve` may change an event that shares memory with the bytes.
-      const next = await model.apply(key.id, after, value && Buffer.from(value))
+      const next = await model.apply(queued.key.id, after, value && Buffer.from(value))
       effects.push(model.differs(after, next))
       after = next
     }
@@ -219,12 +232,13 @@ export class PartitionWriter {
       records,
     }
     for (const { call } of writing) call.moveTo('sent')
+    // Other instances may encode or identify a key with a serde differently.
+    const areKeysKnown = model.hasStringKeys && !round.some(({ readsTable }) => readsTable)
     const terms = {
       ...this.#requestTurn(),
       lastEpoch: reader.epochOf(this.#partition),
       partitionCount: topic.partitions.length,
-      // Other instances may encode or identify a key with a serde differently.
-      keyHashes: model.hasStringKeys ? round.map(({ key }) => hashOfKey(key.id)) : [],
+      keyHashes: areKeysKnown ? round.map(({ key }) => hashOfKey(key.id)) : [],
     }
     let endOffset: number
     try {

@@ -46,6 +46,8 @@ export class TableReader {
   /** The visible state of each partition. Its offset is -1 before the first load. */
   readonly states: TablePartition[]
   readonly watchers = new Set<(id: string, text: StateText) => void>()
+  /** Counts the application's reads, by which a writer notices that `decide` has looked beyond its key. */
+  reads = 0
   /** Set when latest values are partitioned by an unknown rule, such as librdkafka's. They can then only be read. */
   routingHazard: TableFailed | null = null
   /** The partition of each tombstone under such a rule. It is null after the first load, whose order is arbitrary. */

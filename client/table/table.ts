@@ -110,14 +110,20 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     return this.#opened
   }
 
+  #readerForApplication(): TableReader {
+    const { reader } = this.#parts
+    reader.reads++
+    return reader
+  }
+
   /** The number of keys. */
   get size(): number {
-    return this.#parts.reader.states.reduce((sum, { entries }) => sum + entries.size, 0)
+    return this.#readerForApplication().states.reduce((sum, { entries }) => sum + entries.size, 0)
   }
 
   /** The estimated memory of the state, which `bytesMax` limits. */
   get sizeBytes(): number {
-    return this.#parts.reader.sizeBytes
+    return this.#readerForApplication().sizeBytes
   }
 
   /**
@@ -148,8 +154,8 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
 
   /** Iterates over `[key, state]`, in no particular order. Changes that arrive while the loop awaits may be included. */
   *[Symbol.iterator](): IterableIterator<[K, S]> {
-    const { reader, model } = this.#parts
-    for (const { entries } of reader.states)
+    const { model } = this
+    for (const { entries } of this.#readerForApplication().states)
       for (const [id, { text }] of entries) yield [model.keyOf(id) as K, model.stateOf(text) as S]
   }
 
@@ -213,7 +219,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   }
 
   #textOf(key: K): StateText {
-    const [{ reader }, id] = [this.#parts, this.model.idOf(key)]
+    const [reader, id] = [this.#readerForApplication(), this.model.idOf(key)]
     const doubt = reader.doubtOf(id)
     if (doubt?.kind === 'failed') throw new KeyFailed(this.model.settings.topic, doubt.why, doubt.advice)
     return reader.find(id)?.text

@@ -231,6 +231,13 @@ test('only the same key conflicts, also when the response to an append behind ot
   t.equal(far.get('lamp'), 114)
 })
 
+test('a decision that reads the table conflicts with every key', async (t, { client, connect }) => {
+  const tables = [await openStock(client), await openStock(connect())]
+  await Promise.all(tables.map((table, i) => table.update(`seat ${i}`, () => (table.size === 0 ? [1] : []))))
+  await Promise.all(tables.map((table, i) => table.update(`${i}`, () => (table.has(`${1 - i}`) ? [] : [1]))))
+  t.equal((await openStock(client)).size, 2)
+})
+
 test('neither a new key nor a conflict needs a further request', async (t, { client, connect, cluster }) => {
   const tables = [await openStock(client), await openStock(connect())]
   for (const api of ['Metadata', 'ListOffsets'] as const) cluster.faults.delayResponses({ api, ms: 5000 })
