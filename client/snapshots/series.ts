@@ -52,6 +52,8 @@ export interface PartitionSeries {
   readonly logStart: number
   /** The most recently used last. */
   readonly series: readonly StoredSeries[]
+  /** The labels of the last series that were retired. */
+  readonly retired: readonly string[]
 }
 
 export type SeriesChange = Omit<RequestInput<typeof AlterSnapshots>, 'topicId' | 'index' | 'action'>
@@ -120,7 +122,7 @@ export async function describeSeries(
       isIndexed: name === defaultName && version === (described?.indexedVersion ?? 1),
     }
   })
-  return { partition, hasNames: described !== null, logStart, series }
+  return { partition, hasNames: described !== null, logStart, series, retired: described?.retired ?? [] }
 }
 
 /** @param partitions all by default @throws KafkaError */

@@ -1,9 +1,8 @@
 /** Notes where the uploads in progress begin, so that a series which saves often does not trim those of a slower one. */
-import { Refused } from '../../base/errors.ts'
 import type { Clock } from '../../io/world.ts'
 import { readRecords } from '../../records/records.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { catalogKey } from './catalog-record.ts'
+import { checkUploadId } from './catalog-record.ts'
 import { recordLimits } from './stored-snapshots.ts'
 
 interface ActiveUpload {
@@ -30,8 +29,7 @@ export class ActiveUploads {
     const uploads = this.#of(partition)
     for (const { key } of readRecords(records, 0, recordLimits)) {
       const uploadId = key?.toString('utf8', 0, idBytesMax) ?? 'null'
-      if (uploadId === catalogKey)
-        throw new Refused('INVALID_RECORD', `only brokers write the key ${catalogKey}`)
+      checkUploadId(uploadId)
       const firstChunk = uploads.get(uploadId)?.firstChunk ?? partition.replica.log.end
       if (uploads.has(uploadId) || uploads.size < uploadsMax)
         uploads.set(uploadId, { firstChunk, seenMs: this.#clock.monotonic() })

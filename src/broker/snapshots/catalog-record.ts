@@ -5,7 +5,7 @@
 import { Malformed, Reader } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
 import { Writer } from '../../base/writer.ts'
-import { array, int64, layout } from '../../protocol/notation.ts'
+import { array, int64, layout, string } from '../../protocol/notation.ts'
 import { seriesFields } from '../../protocol/snapshot-series.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { allSeries, emptyCatalog, type Series, type SeriesCatalog } from './series.ts'
@@ -15,7 +15,13 @@ import { committedRecords, type StoredSnapshot, storedSnapshots } from './stored
 export const catalogKey = 'lograft.catalog'
 
 const catalogLayout = layout(
-  { indexedVersion: int64, series: array(seriesFields), garbageEnd: int64, compactedAtMs: int64 },
+  {
+    indexedVersion: int64,
+    series: array(seriesFields),
+    garbageEnd: int64,
+    compactedAtMs: int64,
+    retired: array(string).tag(0),
+  },
   { name: 'catalog of snapshots', versions: [0, 0], flexible: 0 },
 )
 
@@ -39,6 +45,11 @@ const lastRecords = new WeakMap<
   Partition,
   { readonly epoch: number; readonly record: Promise<CatalogRecord> }
 >()
+
+/** The leader copies chunks under their upload's id, so that id must not pass for a catalog. @throws Refused */
+export function checkUploadId(uploadId: string): void {
+  if (uploadId === catalogKey) throw new Refused('INVALID_RECORD', `only brokers write the key ${catalogKey}`)
+}
 
 export function encodeCatalog(catalog: SeriesCatalog): Buffer {
   const writer = new Writer()

@@ -1,15 +1,31 @@
 /** How the series of a partition appear in the manifest of a tiered topic. */
 import { crc32c } from '../../base/crc32c.ts'
 import { catalogLabel, type RemoteSnapshot } from '../../log/state/manifest.ts'
-import { isSameSeries, type SeriesId, seriesLabel } from '../../protocol/snapshot-series.ts'
+import { isSameSeries, parseSeriesLabel, type SeriesId, seriesLabel } from '../../protocol/snapshot-series.ts'
 import type { SavedSnapshot } from '../../remote/upload/tiered-partition.ts'
 import { encodeCatalog } from './catalog-record.ts'
 import type { SavedSeries } from './saved-series.ts'
-import { emptyCatalog, indexedId, type Series } from './series.ts'
+import { emptyCatalog, findSeries, indexedId, type Series } from './series.ts'
 
 /** Snapshots from before the catalog have no label, and belong to the first version of the default name. */
 export function remoteLabel(id: SeriesId): string {
   return isSameSeries(id, indexedId(emptyCatalog)) ? '' : seriesLabel(id)
+}
+
+export function seriesOf({ series = '' }: RemoteSnapshot): SeriesId {
+  return { ...indexedId(emptyCatalog), ...parseSeriesLabel(series) }
+}
+
+/** The uploaded snapshots of the series that the brokers lack, although nobody has retired them. */
+export function lostSnapshots(
+  saved: SavedSeries,
+  uploaded: readonly RemoteSnapshot[] = [],
+): RemoteSnapshot[] {
+  const isLost = (id: SeriesId) => !findSeries(saved.series, id) && !saved.retired.includes(seriesLabel(id))
+  // Without a catalog, the unnamed series is also absent after the discard of its only snapshot.
+  return uploaded
+    .filter(({ series = '' }) => series !== catalogLabel && (series !== '' || saved.hasCatalog))
+    .filter((one) => isLost(seriesOf(one)))
 }
 
 /** The catalog is uploaded like a snapshot, without the parts that change with every save or use. */

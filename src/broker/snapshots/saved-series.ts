@@ -4,7 +4,7 @@ import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import { allSeries, emptyCatalog, type SeriesCatalog } from './series.ts'
 
-export interface SavedSeries extends Pick<SeriesCatalog, 'series' | 'indexedVersion'> {
+export interface SavedSeries extends Pick<SeriesCatalog, 'series' | 'indexedVersion' | 'retired'> {
   readonly hasCatalog: boolean
   /** The log start offset of the partition that holds the snapshots. */
   readonly logStart: number
@@ -24,6 +24,6 @@ export async function askForSeries(
   if (isEnabled(image, 'snapshotNames'))
     return await calls.callLeader(id, peerCalls.savedSeries, id, timeoutMs)
   const { snapshots, logStart } = await calls.callLeader(id, peerCalls.savedSnapshots, id, timeoutMs)
-  const { indexedVersion } = emptyCatalog
-  return { series: allSeries(emptyCatalog, snapshots), indexedVersion, hasCatalog: false, logStart }
+  const { indexedVersion, retired } = emptyCatalog
+  return { series: allSeries(emptyCatalog, snapshots), indexedVersion, retired, hasCatalog: false, logStart }
 }

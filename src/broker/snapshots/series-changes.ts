@@ -3,7 +3,15 @@ import { encodeDescription } from '../../protocol/snapshot-format.ts'
 import type { SeriesId } from '../../protocol/snapshot-series.ts'
 import { type Inventory, readCatalog, readInventory, writeCatalog } from './catalog-record.ts'
 import { keepOnly, type SnapshotCopying } from './keep-only.ts'
-import { findSeries, indexedId, isIndexed, type Series, versionToIndex, withSeries } from './series.ts'
+import {
+  findSeries,
+  indexedId,
+  isIndexed,
+  type Series,
+  versionToIndex,
+  withoutSeries,
+  withSeries,
+} from './series.ts'
 import type { SettledLog } from './settled-log.ts'
 import type { StoredSnapshot } from './stored-snapshots.ts'
 
@@ -42,7 +50,7 @@ export async function removeSeries(
 ): Promise<void> {
   if (findSeries(ids, indexedId((await readCatalog(log)).catalog))) await dropDescriptions(copying, log, 0)
   const { catalog } = await readCatalog(log)
-  await writeCatalog(log, { ...catalog, series: catalog.series.filter((one) => !findSeries(ids, one)) })
+  await writeCatalog(log, withoutSeries(catalog, ids))
 }
 
 /** Trims away all descriptions at `offset` or later, and with them every earlier one. @throws Refused, Faulted */

@@ -23,6 +23,8 @@ export interface SeriesCatalog {
   /** No chunk of a snapshot that the catalog has dropped lies at or above this offset. */
   readonly garbageEnd: number
   readonly compactedAtMs: number
+  /** The labels of the last series that were removed on purpose. Copies keep any other that is missing, as it was lost. */
+  readonly retired: readonly string[]
 }
 
 export interface SeriesHold
@@ -40,9 +42,16 @@ export interface UseTerms {
   readonly rollbackMs: number
 }
 
-export const emptyCatalog: SeriesCatalog = { indexedVersion: 1, series: [], garbageEnd: 0, compactedAtMs: 0 }
+export const emptyCatalog: SeriesCatalog = {
+  indexedVersion: 1,
+  series: [],
+  garbageEnd: 0,
+  compactedAtMs: 0,
+  retired: [],
+}
 
 const seriesMax = 64
+const retiredMax = 2 * seriesMax
 const useIntervalMsMax = 3_600_000
 /** An instance that is running renews its series within this time, for example after an outage of the brokers. */
 const renewalMs = 30_000
@@ -83,6 +92,14 @@ export function newestOffsetOf(all: readonly Series[]): number {
 export function withSeries(catalog: SeriesCatalog, id: SeriesId, change: Partial<Series>): SeriesCatalog {
   const all = findSeries(catalog.series, id) ? catalog.series : [newSeries(id), ...catalog.series]
   return { ...catalog, series: all.map((one) => (isSameSeries(one, id) ? { ...one, ...change } : one)) }
+}
+
+export function withoutSeries(catalog: SeriesCatalog, ids: readonly SeriesId[]): SeriesCatalog {
+  return {
+    ...catalog,
+    series: catalog.series.filter((one) => !findSeries(ids, one)),
+    retired: [...catalog.retired, ...ids.map(seriesLabel)].slice(-retiredMax),
+  }
 }
 
 /** Combines the catalog with the snapshots that have descriptions. A promotion may have described only some so far. */
@@ -129,8 +146,10 @@ export function withHold(stored: SeriesCatalog, hold: SeriesHold, terms: UseTerm
 /** Corrects the version of the indexed series, which clients without names do not state. */
 function withIndexedAs(catalog: SeriesCatalog, id: SeriesId): SeriesCatalog {
   const isClaimed = Boolean(findSeries(catalog.series, indexedId(catalog))?.fingerprint)
-  if (id.name !== defaultName || isClaimed || findSeries(catalog.series, id)) return catalog
-  return { ...withSeries(catalog, indexedId(catalog), { version: id.version }), indexedVersion: id.version }
+  if (id.name !== defaultName || isIndexed(catalog, id) || isClaimed || findSeries(catalog.series, id))
+    return catalog
+  const renamed = withSeries(catalog, indexedId(catalog), { version: id.version })
+  return { ...withoutSeries(renamed, [indexedId(catalog)]), indexedVersion: id.version }
 }
 
 /** Counts the time since the name's last use against its other versions. */

@@ -21,7 +21,14 @@ import type { AppendOptions, Partition } from '../partitions/partition.ts'
 import { diskFull } from '../storage/space-plan.ts'
 import { AbandonedUploads, type AbandonedUploadsOptions } from './abandoned-uploads.ts'
 import { ActiveUploads } from './active-uploads.ts'
-import { type Inventory, peekInventory, readCatalog, readInventory, writeCatalog } from './catalog-record.ts'
+import {
+  checkUploadId,
+  type Inventory,
+  peekInventory,
+  readCatalog,
+  readInventory,
+  writeCatalog,
+} from './catalog-record.ts'
 import { maybeCompact } from './garbage.ts'
 import { keepOnly, type SnapshotCopying } from './keep-only.ts'
 import type { PeerOffsets, TrimFence } from './peer-offsets.ts'
@@ -137,9 +144,11 @@ export class Snapshots extends BackgroundLoop {
   }
 
   /** It does not wait for the turn, which the check of a large snapshot holds for long. @throws Refused */
-  async describe(partition: Partition): Promise<Pick<SeriesCatalog, 'indexedVersion' | 'series'>> {
+  async describe(
+    partition: Partition,
+  ): Promise<Pick<SeriesCatalog, 'indexedVersion' | 'series' | 'retired'>> {
     const { catalog, series } = await this.#asLeader(partition, peekInventory)
-    return { indexedVersion: catalog.indexedVersion, series }
+    return { indexedVersion: catalog.indexedVersion, series, retired: catalog.retired }
   }
 
   /** Makes a series hold the log. Most calls change nothing, and need no turn. @throws Refused as `withHold` */
@@ -401,6 +410,7 @@ export class Snapshots extends BackgroundLoop {
   }
 
   async #checkChunks(log: SettledLog, upload: Upload, boundOffset: number): Promise<void> {
+    checkUploadId(upload.uploadId)
     checkUntrimmed(log, upload)
     for await (const _ of checkedChunks(log.partition, upload, boundOffset, this.#options.loopBudget))
       log.checkLeads()

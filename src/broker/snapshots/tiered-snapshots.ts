@@ -20,7 +20,7 @@ import type { ClusterState } from '../../machines/cluster/state.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { chunkBytesMax, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
-import { parseSeriesLabel, type SeriesId } from '../../protocol/snapshot-series.ts'
+import { type SeriesId, seriesLabel } from '../../protocol/snapshot-series.ts'
 import type { RemoteTier } from '../../remote/remote-tier.ts'
 import type {
   SavedSnapshot,
@@ -33,10 +33,10 @@ import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { diskFull } from '../storage/space-plan.ts'
-import { decodeCatalog, peekInventory, readInventory, writeCatalog } from './catalog-record.ts'
-import { catalogUpload, remoteLabel, restorable } from './remote-series.ts'
+import { decodeCatalog, peekInventory, readCatalog, readInventory, writeCatalog } from './catalog-record.ts'
+import { catalogUpload, lostSnapshots, remoteLabel, restorable, seriesOf } from './remote-series.ts'
 import { askForSeries } from './saved-series.ts'
-import { emptyCatalog, findSeries, indexedId, newestOffsetOf } from './series.ts'
+import { findSeries, newestOffsetOf, withSeries } from './series.ts'
 import { addToSeries } from './series-changes.ts'
 import { SettledLog } from './settled-log.ts'
 import { appendChunks, checkedChunks } from './stored-snapshots.ts'
@@ -77,6 +77,7 @@ export class TieredSnapshots implements SavedSnapshots {
         return {
           series,
           indexedVersion: catalog.indexedVersion,
+          retired: catalog.retired,
           hasCatalog: at !== Infinity,
           logStart: log.start,
         }
@@ -137,6 +138,7 @@ export class TieredSnapshots implements SavedSnapshots {
     }
     return {
       bySeries,
+      lost: lostSnapshots(saved, partition.replica.log.manifest.snapshots),
       hasEverSaved: saved.logStart > 0 || saved.series.some(({ snapshots }) => snapshots.length > 0),
     }
   }
@@ -150,7 +152,9 @@ export class TieredSnapshots implements SavedSnapshots {
       this.#options.remoteTier?.maintain(partition)
       return offset
     }
-    const { series } = await askForSeries(this.#options, this.#companionOf(partition))
+    const saved = await askForSeries(this.#options, this.#companionOf(partition))
+    const lost = lostSnapshots(saved, partition.replica.log.manifest.snapshots)
+    const series = [...saved.series, ...lost.map(seriesOf)]
     const labels = series.length === 0 ? [''] : series.map(remoteLabel)
     return Math.min(offset, (await this.#options.remoteTier?.awaitSnapshot(partition, offset, labels)) ?? 0)
   }
@@ -216,9 +220,10 @@ export class TieredSnapshots implements SavedSnapshots {
       const catalog = entries.find(({ series }) => series === catalogLabel)
       const snapshots = entries.filter((one) => one !== catalog)
       if (catalog !== undefined) await this.#download(log, catalog, (content) => restoreHolds(log, content))
+      for (const snapshot of snapshots) await ensureHold(log, snapshot)
       const present = (await readInventory(log)).series
       for (const snapshot of restorable(present, snapshots, { logStart, logEnd })) {
-        const id = { ...indexedId(emptyCatalog), ...parseSeriesLabel(snapshot.series ?? '') }
+        const id = seriesOf(snapshot)
         if (snapshot.offset > (findSeries(present, id)?.snapshots.at(-1)?.offset ?? -1))
           await this.#download(log, snapshot, (content) => this.#append(log, id, snapshot, content))
       }
@@ -287,6 +292,14 @@ export class TieredSnapshots implements SavedSnapshots {
   }
 }
 
+/** Lists a snapshot's series even if the store has lost the catalog, so that an operator can see and retire it. */
+async function ensureHold(log: SettledLog, snapshot: RemoteSnapshot): Promise<void> {
+  const { catalog, at } = await readCatalog(log)
+  const id = seriesOf(snapshot)
+  const needsCatalog = at !== Infinity || remoteLabel(id) !== ''
+  if (needsCatalog && !findSeries(catalog.series, id)) await writeCatalog(log, withSeries(catalog, id, {}))
+}
+
 /** Adds the series of an uploaded catalog that the partition lacks. They hold the log until their snapshots follow. */
 async function restoreHolds(log: SettledLog, content: AsyncIterable<Buffer>): Promise<void> {
   const parts: Buffer[] = []
@@ -294,7 +307,9 @@ async function restoreHolds(log: SettledLog, content: AsyncIterable<Buffer>): Pr
   const uploaded = decodeCatalog(Buffer.concat(parts))
   if (uploaded === null) throw new StoreFaulted('damaged', 'it cannot be decoded')
   const { catalog, series } = await readInventory(log)
-  const missing = uploaded.series.filter((one) => !findSeries(catalog.series, one))
+  const missing = uploaded.series.filter(
+    (one) => !findSeries(catalog.series, one) && !catalog.retired.includes(seriesLabel(one)),
+  )
   const { indexedVersion } = series.length === 0 ? uploaded : catalog
   await writeCatalog(log, { ...catalog, indexedVersion, series: [...missing, ...catalog.series] })
 }

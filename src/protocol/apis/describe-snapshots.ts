@@ -22,5 +22,7 @@ export const DescribeSnapshots = api({
     indexedVersion: int64,
     /** The most recently used last. */
     series: array(seriesFields),
+    /** The last series that were retired, as NAME/VERSION. */
+    retired: array(string).tag(0),
   },
 })

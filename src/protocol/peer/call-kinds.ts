@@ -385,7 +385,13 @@ export const peerCalls = {
     kind: 210,
     timeoutMs: 10_000,
     request: partition,
-    response: { series: array(seriesFields), indexedVersion: int64, hasCatalog: bool, logStart: int64 },
+    response: {
+      series: array(seriesFields),
+      indexedVersion: int64,
+      hasCatalog: bool,
+      logStart: int64,
+      retired: array(string),
+    },
   }),
 
   /** Like `restoreSnapshots`, for a manifest with series whose records end at `logEnd`. It needs feature level 8. */

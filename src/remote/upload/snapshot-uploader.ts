@@ -32,15 +32,21 @@ export class SnapshotUploader {
     this.#prefix = snapshotsPrefix(prefix)
   }
 
-  /** Uploads the kept snapshots that the store lacks, or brings them back if the brokers have lost all. @throws Faulted, Refused */
+  /** Uploads the kept snapshots that the store lacks, or brings back those that the brokers have lost. @throws Faulted, Refused */
   async upload(): Promise<void> {
     const { snapshots } = this.#context
     const { partition } = this.#leadership
     if (!snapshots.areUploaded(partition)) return
     try {
-      const { bySeries: saved, hasEverSaved } = await snapshots.of(partition)
+      const { bySeries: saved, hasEverSaved, lost } = await snapshots.of(partition)
       if (!hasEverSaved && this.#hasHadSnapshots) {
         await snapshots.restore(partition, this.#leadership.manifest)
+        return
+      }
+      if (lost.length > 0) {
+        const { manifest } = this.#leadership
+        const holds = manifest.snapshots?.filter(({ series }) => series === catalogLabel) ?? []
+        await snapshots.restore(partition, { ...manifest, snapshots: [...holds, ...lost] })
         return
       }
       const kept = [...saved.values()].flat()

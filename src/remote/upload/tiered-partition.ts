@@ -46,6 +46,8 @@ export interface SavedSnapshot extends Omit<RemoteSnapshot, 'key'> {
 export interface SnapshotsToUpload {
   /** The latest snapshots of each series in the order of their offsets, by the series' label in the manifest. */
   readonly bySeries: ReadonlyMap<string, readonly SavedSnapshot[]>
+  /** The manifest's snapshots of series that the brokers have lost. */
+  readonly lost: readonly RemoteSnapshot[]
   /** False if the brokers know of no snapshot, not even a deleted one. */
   readonly hasEverSaved: boolean
 }

@@ -95,14 +95,26 @@ function partitionChanges(pair: PartitionPair): MigrationFinding[] {
     holds.length === 0 && hasStates && inSource.series.length > 0 ? (inTarget?.series ?? []) : []
   const retirements = retired
     .filter((one) => seriesIn(inSource, one) === undefined)
-    .map(({ name, version }) =>
-      changeTo(resource, `retire ${seriesLabel({ name, version })}, which the source does not have`, () =>
-        inTargetPartition(pair, 'Delete on the topic', (cluster, to) =>
-          alterSeries(cluster, to, 'retire', { name, version }),
-        ),
-      ),
-    )
+    .map((one) => retirementOf(pair, one))
   return [...holds, ...changes, ...retirements]
+}
+
+/** The target may have the only copy of a name that the source lacks without having retired it. */
+function retirementOf(pair: PartitionPair, { name, version }: SeriesId): MigrationFinding {
+  const { place, inSource } = pair
+  const resource = { kind: 'partition', name: partitionName(place) } as const
+  const label = seriesLabel({ name, version })
+  const hasSuccessor = inSource.series.some((one) => one.name === name && usable(one).length > 0)
+  if (!hasSuccessor && !inSource.retired.includes(label))
+    return noteOn(
+      resource,
+      `the target keeps the snapshots ${label}, which the source lacks but has not retired`,
+    )
+  return changeTo(resource, `retire ${label}, which the source does not have`, () =>
+    inTargetPartition(pair, 'Delete on the topic', (cluster, to) =>
+      alterSeries(cluster, to, 'retire', { name, version }),
+    ),
+  )
 }
 
 /** Whether snapshots without a name suffice, which a target of any release accepts. */

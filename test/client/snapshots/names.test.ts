@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import { Client, type NewSnapshot } from '../../../client/client.ts'
+import { crc32c } from '../../../src/base/crc32c.ts'
 import { type ClusterOptions, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 import { until } from '../../support/until.ts'
@@ -67,6 +68,27 @@ t.test('a snapshot can be replaced at its offset', async (t) => {
   )
   t.throws(() => save('a/b', 10), /the name of a snapshot/)
 })
+
+t.test(
+  'an upload cannot claim a catalog as its chunk, which a move would make the current one',
+  async (t) => {
+    const { cluster, client, save } = await start(t)
+    await save('named', 10)
+    const { key, value, offset } = (await cluster.records(companion)).at(-1)!
+    const chunk = Buffer.from(value!)
+    const description = {
+      offset: 20,
+      sizeBytes: chunk.length,
+      checksum: crc32c(chunk),
+      firstChunk: offset,
+      savedAtMs: 0,
+    }
+    await t.rejects(
+      client.producer().send({ topic: companion, key, value: JSON.stringify(description), timestamp: 20 }),
+      /only brokers/,
+    )
+  },
+)
 
 for (const [idle, busy] of [
   ['default', 'busy'],

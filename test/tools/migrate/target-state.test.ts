@@ -150,6 +150,28 @@ t.test('a standby follows names, replacements and retirements', async (t) => {
   ])
 })
 
+t.test('a standby keeps a name that the source has lost', async (t) => {
+  const sides = await twoTopics(t, { configs: { 'cleanup.policy': 'snapshot' } })
+  const { source, target } = sides
+  const save = (name: string, offset: number) =>
+    source.client.snapshots.save({ ...first, name, offset, content: 'state' })
+  await save('stopped', 1)
+  await save('running', 1)
+  await migrate(sides, { isReadOnly: true })
+  const companion = { topic: `__snapshots.${topic}`, partition: 0 }
+  const [end] = await source.admin.listOffsets([{ ...companion, at: 'end' }])
+  await source.admin.deleteRecords([{ ...companion, before: end!.offset }])
+  await source.client.snapshots.save({
+    ...first,
+    name: 'running',
+    offset: 2,
+    content: 'state',
+    keepHistory: true,
+  })
+  await migrate(sides)
+  t.match(await target.client.snapshots.list(topic, { name: 'stopped' }), [{ offset: 1 }])
+})
+
 t.test('teams move one after another', async (t) => {
   const sides = await twoTopics(t)
   await migrate(sides, { topics: new NameSelection([topic]) })

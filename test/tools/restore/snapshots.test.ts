@@ -235,6 +235,28 @@ t.test('snapshots return from the store when the partition that holds them is lo
   }),
 )
 
+t.test('a lost name returns from the store although a different one has saved first', (t) =>
+  TieredCluster.run(single, async (tier, cluster) => {
+    const save = (name: string, offset: number) =>
+      cluster.withClient((client) => client.snapshots.save({ ...saved, name, offset }))
+    await tier.produce(10)
+    await save('stopped', 3)
+    await tier.settle()
+    const directory = `partitions/${tier.broker(1).image.topics.byName('__snapshots.orders')?.id}-0`
+    await cluster.stop()
+    await cluster.remove(1, directory)
+    cluster.acceptLoss(1, directory)
+    tier.setFaults({ state: 'down' })
+    await tier.start()
+    await save('running', 8)
+    tier.setFaults({ state: 'up' })
+    await cluster.until(() => tier.manifest.snapshots?.some(({ offset }) => offset === 8) === true)
+    await save('running', 9)
+    const listed = await cluster.withClient((client) => client.snapshots.list('orders', { name: 'stopped' }))
+    t.strictSame([tier.leader.start, listed.map(({ offset }) => offset)], [3, [3]])
+  }),
+)
+
 t.test('at feature level 4 no snapshot is uploaded, and none holds up the log start', (t) =>
   TieredCluster.run({ ...single, settings: { featureLevelMax: 4 } }, async (tier, cluster) => {
     await tier.produce(10)
