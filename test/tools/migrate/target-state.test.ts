@@ -154,20 +154,14 @@ t.test('a standby keeps a name that the source has lost', async (t) => {
   const sides = await twoTopics(t, { configs: { 'cleanup.policy': 'snapshot' } })
   const { source, target } = sides
   const save = (name: string, offset: number) =>
-    source.client.snapshots.save({ ...first, name, offset, content: 'state' })
+    source.client.snapshots.save({ ...first, name, offset, content: 'state', keepHistory: true })
   await save('stopped', 1)
   await save('running', 1)
   await migrate(sides, { isReadOnly: true })
   const companion = { topic: `__snapshots.${topic}`, partition: 0 }
   const [end] = await source.admin.listOffsets([{ ...companion, at: 'end' }])
   await source.admin.deleteRecords([{ ...companion, before: end!.offset }])
-  await source.client.snapshots.save({
-    ...first,
-    name: 'running',
-    offset: 2,
-    content: 'state',
-    keepHistory: true,
-  })
+  await save('running', 2)
   await migrate(sides)
   t.match(await target.client.snapshots.list(topic, { name: 'stopped' }), [{ offset: 1 }])
 })
