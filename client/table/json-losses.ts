@@ -3,8 +3,8 @@
 export interface JsonLoss {
   /** For example 'a Set' or 'NaN'. */
   readonly what: string
-  /** Whether the content is gone. Otherwise only its type changes. */
-  readonly isEmptied: boolean
+  /** What is read back in its place; null if JSON empties it. */
+  readonly becomes: string | null
 }
 
 /** Bounds the recursion. A serde other than JSON may accept a circular value. */
@@ -23,15 +23,16 @@ export function jsonLosses(value: unknown, encoded: Buffer): JsonLoss[] {
 }
 
 function collect(value: unknown, depth: number, losses: JsonLoss[]): void {
-  if (typeof value === 'number' && !Number.isFinite(value)) losses.push({ what: `${value}`, isEmptied: true })
+  if (typeof value === 'number' && !Number.isFinite(value)) losses.push({ what: `${value}`, becomes: 'null' })
   if (typeof value !== 'object' || value === null) return
   if (depth > depthMax) throw new RangeError('the value is too deep')
   const type = Object.prototype.toString.call(value).slice('[object '.length, -1)
-  if (type === 'Date' || ArrayBuffer.isView(value)) losses.push({ what: `a ${type}`, isEmptied: false })
+  if (type === 'Date' || ArrayBuffer.isView(value))
+    losses.push({ what: `a ${type}`, becomes: type === 'Date' ? 'a string' : 'an object' })
   else if (typeof Reflect.get(value, 'toJSON') !== 'function') {
     const items: unknown[] = Object.values(value)
     if (type !== 'Object' && type !== 'Array' && JSON.stringify(value) === '{}')
-      losses.push({ what: `a ${type}`, isEmptied: true })
+      losses.push({ what: `a ${type}`, becomes: null })
     for (const item of items) collect(item, depth + 1, losses)
   }
 }

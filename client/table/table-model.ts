@@ -108,15 +108,11 @@ export class TableModel {
   }
 
   #checkJson(given: unknown, encoded: Buffer): void {
-    for (const { what, isEmptied } of jsonLosses(given, encoded)) {
-      if (isEmptied)
-        throw new InvalidArgument(
-          `JSON would lose ${what} in an event or value: use lists, plain objects and finite numbers`,
-        )
+    for (const { what, becomes } of jsonLosses(given, encoded)) {
+      if (becomes === null)
+        throw new InvalidArgument(`JSON would lose ${what} in an event or value: use lists and plain objects`)
       if (!this.#reported.has(what))
-        this.#warn(
-          `${what} in an event or value is stored as JSON, and is read back as ${what === 'a Date' ? 'a string' : 'an object'}`,
-        )
+        this.#warn(`${what} in an event or value is stored as JSON, and is read back as ${becomes}`)
       this.#reported.add(what)
     }
   }

@@ -209,7 +209,9 @@ async function warnOfTables(admin: Admin, name: string, flags: AlterFlags): Prom
   printWarning(
     `${name} has cleanup.policy=${policy}. Added partitions change the partition of its keys, and stop every table on it until the code passes partitionOf`,
   )
-  await confirmOnCluster(`add partitions to ${name}? They cannot be removed.`, flags)
+  // Most compacted topics have no table, and scripts that add partitions to them must not stop at a question.
+  if (policy === 'snapshot')
+    await confirmOnCluster(`add partitions to ${name}? They cannot be removed.`, flags)
 }
 
 /**
