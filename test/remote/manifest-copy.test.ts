@@ -43,5 +43,5 @@ t.test('an edited copy is damaged unless it is well-formed', async (t) => {
 })
 
 t.test('a copy in a newer format asks for an upgrade', (t) =>
-  t.rejects(read('{"format":2}'), { name: 'UpgradeRequired' }),
+  t.rejects(read('{"format":3}'), { name: 'UpgradeRequired' }),
 )
