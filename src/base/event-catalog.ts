@@ -46,7 +46,7 @@ export const eventCatalog = {
     'cluster.admission.waits': ['warn', 'The broker is waiting for the cluster to admit it.', 'See the reason in the message, and [recovery](../recovery.md#a-lost-disk).'],
     'cluster.founding.waits': ['warn', 'A controller accepts connections but does not respond, so no new cluster is created without it.', 'Resume or stop that controller.'],
     'cluster.founding.refused': ['warn', 'Another broker knows this one with a different disk: the cluster exists, and this data directory has lost its content.', 'See [a lost disk](../recovery.md#a-lost-disk).'],
-    'cluster.log.damaged': ['error', 'A batch or the image of the metadata log is corrupt on this broker, which stores the metadata again from its memory.', 'Check the disk.'],
+    'cluster.log.damaged': ['error', 'A batch or the image of the metadata log is corrupt on this broker, which stores the metadata again from its memory. During a start, it asks the other brokers for the batch.', 'Check the disk.'],
     'cluster.offline': ['error', 'The metadata log has failed on this broker, which therefore stops.', 'Repair the disk, and start the broker again.'],
     'broker.failed': ['error', 'The broker stops and exits with 1, because its disk or its metadata log has failed.', 'Repair the disk and start the broker again, or [replace the disk](../recovery.md#a-lost-disk).'],
     'broker.disk.replaced': ['warn', 'The controller has admitted a broker that returned with an empty disk, a former one, or an older copy of its data.', 'Wait until all replicas are in sync before you replace the next disk.'],
@@ -107,7 +107,7 @@ export const eventCatalog = {
     'machine.loaded': ['debug', 'A controller or coordinator has loaded its state, and serves requests.'],
     'machine.image.failed': ['warn', 'The image of a controller or coordinator could not be written, so its log keeps growing until the next attempt.', 'Check the disk space.'],
     'machine.log.damaged': ['error', 'A batch or the image of a coordinator is corrupt on this broker, which stores the state again from its memory.', 'Check the disk. The partition needs no `log repair`.'],
-    'machine.failed': ['error', 'A controller or coordinator has stopped, because its log or image cannot be read or because of a bug.', 'Check the disk, and restart the broker.'],
+    'machine.failed': ['error', 'A controller or coordinator has stopped, because its log or image cannot be read or because of a bug.', 'Check the disk. Restart the broker unless `partition.repaired` follows.'],
   },
   'Disks and logs': {
     'disk.low': ['error', 'Free disk space is below `lograft.disk.free.bytes.min`, or the file system refuses writes. Other replicas take over where they are a majority; elsewhere producers get KAFKA_STORAGE_ERROR.', 'Free some space, or shorten the retention of topics. See [a full disk](../operations.md#a-full-disk).'],

@@ -160,7 +160,7 @@ export class ClusterMembership {
     })
     const reconciler = new Reconciler({
       nodeId, clock, disk: world.disk, loopBudget, settings, image, dataDirectory, replicas, partitions, space, schemas,
-      traffic, remoteReader, leaders, calls,
+      traffic, remoteReader, leaders, calls, clusterLog: replica,
       controller: {
         execute: (command) => commands.execute(command),
         finalizeLevel: (isNeeded) => finalization.finalizeForReplicas(isNeeded),

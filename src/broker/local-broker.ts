@@ -31,7 +31,14 @@ import { PeerCalls } from './cluster/peer-calls.ts'
 import { createPeerNetwork, peerOutbox } from './cluster/peer-wiring.ts'
 import { ClusterMembership } from './cluster-membership.ts'
 import { ClusterController } from './controller/cluster-controller.ts'
-import { type ClusterLog, closeClusterLog, openClusterLog, whenDiverged } from './controller/cluster-log.ts'
+import {
+  type ClusterLog,
+  ClusterLogDamaged,
+  closeClusterLog,
+  clusterLogSettings,
+  openClusterLog,
+  whenDiverged,
+} from './controller/cluster-log.ts'
 import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { ImageFollower } from './controller/image-follower.ts'
 import { MigrationFence } from './controller/migration-fence.ts'
@@ -64,6 +71,7 @@ import type { RegisteredSchemas } from './partitions/schema-validation.ts'
 import type { Traffic } from './partitions/traffic.ts'
 import type { ValidationThread } from './partitions/validation-threads.ts'
 import { type BrokerLogMemory, LocalReplicas } from './replicas/local-replicas.ts'
+import { patchMetadataLog } from './replicas/metadata-patches.ts'
 import { Retention } from './retention/retention.ts'
 import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 import { DeletedJobs } from './share/deleted-jobs.ts'
@@ -191,7 +199,7 @@ export class LocalBroker implements Broker {
   #closing: Promise<void> | null = null
 
   /** @throws DataFolderRefused, Faulted */
-  static async open(given: LocalBrokerOptions): Promise<LocalBroker> {
+  static async open(given: LocalBrokerOptions, mayPatch = true): Promise<LocalBroker> {
     const disk = new ReserveDisk(given.world.disk)
     const options = { ...given, world: { ...given.world, disk } }
     const { world, nodeId, dataDir, settings, onEvent, openFilesMax, logMemory, voters, join, peer } = options
@@ -203,6 +211,7 @@ export class LocalBroker implements Broker {
     let network: PeerNetwork | null = null
     let broker: LocalBroker | null = null
     let remoteTier: RemoteTier | null = null
+    let isPatched = false
     const image = emptyClusterState()
     const features = new FeatureLevels({ image, settings, dataDirectory, onEvent })
     const leaders = new Leaders(clock, (topicId) => image.deletedTopics.has(topicId))
@@ -275,6 +284,22 @@ export class LocalBroker implements Broker {
         image,
         follower,
         onEvent,
+      }).catch(async (error: unknown) => {
+        if (!(error instanceof ClusterLogDamaged) || network === null || !mayPatch) throw error
+        await Promise.allSettled([host.close()])
+        isPatched = await patchMetadataLog({
+          world,
+          settings,
+          dataDirectory,
+          network,
+          peer,
+          voters,
+          image,
+          replicas,
+          logSettings: clusterLogSettings(settings),
+          onEvent,
+        })
+        throw error
       })
       broker = new LocalBroker(options, {
         dataDirectory,
@@ -297,6 +322,8 @@ export class LocalBroker implements Broker {
       await Promise.allSettled([host.close(), network?.close(), remoteTier?.close()])
       files.releaseDirectory(dataDir)
       dataDirectory.close()
+      // The failed attempt has applied a part of the metadata, so the start begins again.
+      if (isPatched) return await LocalBroker.open(given, false)
       throw error
     }
   }

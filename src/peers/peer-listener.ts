@@ -50,6 +50,8 @@ export class PeerListener implements InboundConnectionOwner {
   readonly #options: PeerListenerOptions
   /** The open connections, in the order in which they were accepted. */
   readonly #connections = new Set<InboundConnection>()
+  /** See `PeerNetwork.refuseOtherCalls`. */
+  fallback: PeerRequestHandler | undefined
   readonly #handlers = new Map<number, PeerRequestHandler>()
   /** The kinds of requests that unknown peers may send. */
   readonly #openKinds = new Set<number>()
@@ -162,7 +164,7 @@ export class PeerListener implements InboundConnectionOwner {
 
   handlerOf(from: number, kind: number): PeerRequestHandler | undefined {
     const isAllowed = this.#options.knownPeers.isKnown(from) || this.#openKinds.has(kind)
-    return isAllowed ? this.#handlers.get(kind) : undefined
+    return (isAllowed ? this.#handlers.get(kind) : undefined) ?? this.fallback
   }
 
   forwardingTarget(from: number): ForwardingTarget | null {

@@ -201,6 +201,11 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
     this.#listener.handle(kind, handler, allowUnknownPeers)
   }
 
+  /** Makes the calls without a handler fail as they do while this broker is down. Callers would take it for an old release. */
+  refuseOtherCalls(reason: string): void {
+    this.#listener.fallback = () => Promise.reject(new Refused('BROKER_NOT_AVAILABLE', reason))
+  }
+
   /**
    * Sends one of the calls of an admission to whichever broker has this address.
    * @throws Refused with the error of that broker; Faulted('net')

@@ -7,7 +7,7 @@ import { Faulted, UpgradeRequired } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { memberOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
-import { topicSettings } from '../../config/topic-settings.ts'
+import { type TopicSettings, topicSettings } from '../../config/topic-settings.ts'
 import { Executor } from '../../executor/executor.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterChange } from '../../machines/cluster/changes.ts'
@@ -52,6 +52,11 @@ const configs = new Map([
 
 const title = 'the metadata log'
 
+/** The metadata log has damaged or missing files. A patch from a peer may cure that. */
+export class ClusterLogDamaged extends DataFolderRefused {}
+
+export const clusterLogSettings = (settings: Settings): TopicSettings => topicSettings(settings, configs)
+
 /**
  * Resolves when the log is open. If this broker is the only voter it leads by then; else it follows until an
  * election.
@@ -65,7 +70,7 @@ export async function openClusterLog(options: ClusterLogOptions): Promise<Cluste
       throw new DataFolderRefused(`the metadata log cannot be read: ${error.operation}`)
     }
     if (!(error instanceof Faulted) || error.source !== 'bytes') throw error
-    throw new DataFolderRefused(
+    throw new ClusterLogDamaged(
       `the metadata log cannot be read, so the list of topics is unknown: ${error.operation}. ` +
         `Nothing was removed; ${remedyFor(options.dataDirectory)}`,
     )
@@ -96,6 +101,7 @@ function remedyFor(dataDirectory: DataDirectory): string {
   const advice = dataDirectory.acceptedLosses.advice(clusterLogName)
   if (!isOnlyController(dataDirectory))
     return (
+      'if the other brokers are running and have a controller, ' +
       'move the whole data directory away and start with an empty one: the other brokers restore all partitions ' +
       `of which they have a replica. ${advice}`
     )
@@ -129,7 +135,7 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
     isFounder: true,
     diskOf: (id) => image.brokers.get(id)?.diskId ?? '',
     isOnlyReplica: isOnlyController(dataDirectory),
-    settings: topicSettings(settings, configs),
+    settings: clusterLogSettings(settings),
     hasMachine: true,
     purpose: 'metadata',
   })

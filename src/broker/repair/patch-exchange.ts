@@ -24,7 +24,7 @@ export interface PatchExchangeOptions {
   readonly image: Readonly<ClusterState>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   /** Returns the partition's replica on this broker, if it is open and has not failed. */
-  readonly replicaOf: (partition: PartitionId) => Replica | undefined
+  readonly replicaOf: (partition: PartitionId) => Pick<Replica, 'log' | 'maintenance'> | undefined
 }
 
 export interface PatchResponse {

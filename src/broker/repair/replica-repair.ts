@@ -137,7 +137,7 @@ export class ReplicaRepair {
   #reportWaiting(isUnavailable: boolean, obstacle: Faulted | null): void {
     const { name: partition, replica } = this.#partition
     const reason = isUnavailable
-      ? 'no running broker has supplied them. Start all replicas, or see "Corrupt bytes" in docs/recovery.md'
+      ? 'no running broker has supplied them. Unless a stopped replica has them, see "Corrupt bytes" in docs/recovery.md'
       : (obstacle?.description ?? 'their segment is replaced when a leader has committed all of it')
     const message = `the repair of ${partition} has to wait: ${damageOf(replica.log).description}, and ${reason}`
     this.#context.onEvent({ level: 'warn', event: 'partition.repair.waiting', message, partition })

@@ -281,6 +281,16 @@ export class LocalReplicas {
     }
   }
 
+  /** Opens a damaged log without its replica, so that it can be patched. The caller closes it. @throws Faulted */
+  async openWithHoles(options: LogOptions): Promise<Log> {
+    const { dataDirectory } = this.#options
+    dataDirectory.standings.check(directoryFor(options))
+    return await this.#openLog(
+      { ...options, allowsHoles: true },
+      dataDirectory.partitionDirectory(directoryFor(options)),
+    )
+  }
+
   /** Reads the end of a released replica's log. Closing it also brings in what the write-ahead log holds. @throws Faulted */
   async inspect(options: LogOptions, path?: string): Promise<LogCopy> {
     const log = await this.#openLog(

@@ -13,9 +13,11 @@ import type { Clock, Disk } from '../../io/world.ts'
 import type { RemoteLogs } from '../../log/remote-log.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { Replica } from '../../replica/replica.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
+import { clusterTopicId } from '../partitions/internal-topics.ts'
 import { PartitionTable, parseDirectory } from '../partitions/partition-table.ts'
 import type { RegisteredSchemas } from '../partitions/schema-validation.ts'
 import type { Traffic } from '../partitions/traffic.ts'
@@ -39,6 +41,8 @@ export interface ReconcilerOptions {
   readonly image: Readonly<ClusterState>
   readonly dataDirectory: DataDirectory
   readonly replicas: LocalReplicas
+  /** The replica of the metadata log, from which this broker serves patches too. */
+  readonly clusterLog: Replica
   readonly partitions: HostedPartitions
   readonly space: Pick<DiskSpace, 'allowance'>
   readonly schemas?: RegisteredSchemas | undefined
@@ -102,7 +106,8 @@ export class Reconciler {
         settings,
         image,
         calls,
-        replicaOf: ({ topicId, index }) => this.#runners.get(topicId, index)?.replica,
+        replicaOf: ({ topicId, index }) =>
+          topicId === clusterTopicId ? options.clusterLog : this.#runners.get(topicId, index)?.replica,
       }),
       opener: new PartitionOpener({
         settings,

@@ -2,7 +2,7 @@
 /** Damaged replicas keep their votes, and repair each other. */
 import t from 'tap'
 import { segmentPath } from '../../../src/log/files/names.ts'
-import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { clusterLog, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 import { flipBit } from './flip-bit.ts'
 
 const three = {
@@ -177,6 +177,40 @@ t.test('coordinators that start with different damage in their logs keep the com
       [{ committed: 5 }],
     )
     cluster.assertNoAlarm(t)
+  }),
+)
+
+for (const [how, damaged] of [
+  ['a clean stop', [1, 2, 3]],
+  ['a crash', [1, 2, 3]],
+  ['a crash', [2]],
+] as const) {
+  t.test(
+    `after ${how}, ${damaged.length} of three brokers start with different damage in the metadata log`,
+    (t) =>
+      SimulatedCluster.run(three, async (cluster) => {
+        await createOrders(cluster)
+        for (const id of cluster.ids) await cluster.createTopic(`topic-${id}`, 3)
+        await cluster.pass(500)
+        if (how === 'a clean stop') await cluster.stop()
+        else for (const id of damaged) cluster.machine(id).kill()
+        for (const id of damaged) flipBit(cluster, id, clusterLog, `topic-${id}`)
+        await cluster.start(...damaged)
+        for (const id of cluster.ids) t.equal(await cluster.produce(`topic-${id}`, ['b']), 0)
+        t.strictSame(await cluster.consume('orders'), written)
+        cluster.assertNoAlarm(t)
+      }),
+  )
+}
+
+t.test('a broker whose damaged metadata no peer supplies refuses to start, and succeeds when one runs', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    await createOrders(cluster)
+    await cluster.stop()
+    flipBit(cluster, 1, clusterLog, 'orders')
+    await t.rejects(cluster.start(1), { message: /the metadata log cannot be read/ })
+    await cluster.start(1, 2)
+    t.strictSame(await cluster.consume('orders'), written)
   }),
 )
 

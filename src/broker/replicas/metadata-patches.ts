@@ -1,0 +1,121 @@
+/**
+ * Patches a metadata log whose damage keeps the broker from starting. The broker connects to its peers for nothing else,
+ * and serves their patches meanwhile, because they may be in the same state.
+ */
+import { Faulted } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { TopicSettings } from '../../config/topic-settings.ts'
+import { TaskScope } from '../../io/task-scope.ts'
+import type { World } from '../../io/world.ts'
+import { segmentPath } from '../../log/files/names.ts'
+import type { Log, PatchSource } from '../../log/log.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { Peer } from '../../peers/known-peers.ts'
+import type { PeerNetwork } from '../../peers/peer-network.ts'
+import type { PeerPort } from '../cluster/cluster-peers.ts'
+import { PeerCalls } from '../cluster/peer-calls.ts'
+import { clusterLogName, clusterPartition, clusterTopicId } from '../partitions/internal-topics.ts'
+import { PatchExchange } from '../repair/patch-exchange.ts'
+import { damageOf } from '../repair/replica-repair.ts'
+import type { DataDirectory } from '../storage/data-directory.ts'
+import type { Voter } from '../storage/identity.ts'
+import type { LocalReplicas } from './local-replicas.ts'
+
+export interface MetadataPatchOptions {
+  readonly world: World
+  readonly settings: Settings
+  readonly dataDirectory: DataDirectory
+  /** The broker's network, which does not listen yet. The caller closes it. */
+  readonly network: PeerNetwork
+  readonly peer: PeerPort
+  /** The founders, at the addresses with which this broker was started. */
+  readonly voters: readonly Voter[]
+  /** The metadata before the damage, as far as the start has read it. */
+  readonly image: Readonly<ClusterState>
+  readonly replicas: Pick<LocalReplicas, 'openWithHoles'>
+  readonly logSettings: TopicSettings
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** How long the broker waits for a peer that has the batches. Brokers that are started together overlap by then. */
+const patienceMs = 30_000
+const retryMs = 250
+
+/** Resolves with whether the log had holes and has none now, so that another attempt to start is worthwhile. */
+export async function patchMetadataLog(options: MetadataPatchOptions): Promise<boolean> {
+  const { dataDirectory, replicas, logSettings } = options
+  const peers = knownPeers(options)
+  try {
+    if (peers.length === 0 || !dataDirectory.hasFiles(clusterLogName)) return false
+    const log = await replicas.openWithHoles({
+      name: clusterLogName,
+      member: dataDirectory.identity.nodeId,
+      settings: logSettings,
+      purpose: 'metadata',
+    })
+    return await patchFrom(peers, log, options).finally(() => log.close())
+  } catch (error) {
+    // The caller reports the damage that has prevented the start.
+    if (error instanceof Faulted) return false
+    throw error
+  }
+}
+
+async function patchFrom(peers: readonly Peer[], log: Log, options: MetadataPatchOptions): Promise<boolean> {
+  const { world, onEvent } = options
+  for (const { baseOffset } of log.segmentSummaries)
+    log.repair.suspect({ path: segmentPath(log.directory, baseOffset), position: 0 })
+  // No election can truncate a log that has no replica, so all of it counts as committed.
+  let { bytes } = await log.repair.patch([], log.end)
+  if (!log.needsRepair) return bytes > 0
+  const message = `${damageOf(log).description}, so this broker asks the others for that metadata, for up to ${patienceMs / 1000} s. Check the disk`
+  onEvent({ level: 'error', event: 'cluster.log.damaged', message })
+  const sources = await connect(peers, log, options)
+  const endMs = world.clock.monotonic() + patienceMs
+  await new TaskScope(world.clock).retry(retryMs, async () => {
+    bytes += (await log.repair.patch(sources, log.end)).bytes
+    return !log.needsRepair || world.clock.monotonic() >= endMs
+  })
+  return bytes > 0 && !log.needsRepair
+}
+
+/** @throws Faulted if the port is taken */
+async function connect(
+  peers: readonly Peer[],
+  log: Log,
+  options: MetadataPatchOptions,
+): Promise<PatchSource[]> {
+  const { world, settings, dataDirectory, network, peer, voters, image } = options
+  const { nodeId } = dataDirectory.identity
+  const exchange = new PatchExchange({
+    disk: world.disk,
+    dataDir: dataDirectory.path,
+    settings,
+    image,
+    calls: new PeerCalls({ nodeId, network, leaders: { leaderOf: () => undefined } }),
+    replicaOf: ({ topicId }) => (topicId === clusterTopicId ? { log, maintenance: log } : undefined),
+  })
+  network.refuseOtherCalls('it is repairing its metadata log')
+  const own = [...voters, ...dataDirectory.identity.voters].find(({ id }) => id === nodeId)
+  await network.listen({ host: peer.host, port: peer.port ?? own?.port ?? peer.defaultPort }, own ?? null)
+  network.setPeers(peers)
+  const partition = { topicId: clusterTopicId, index: clusterPartition }
+  return peers.map(
+    ({ id }) =>
+      async (request) =>
+        (await exchange.fetch(id, { ...partition, ...request })).patch,
+  )
+}
+
+/** Returns the other brokers, without their disk ids: the unreadable metadata may have replaced those. */
+function knownPeers({ dataDirectory, voters, image }: MetadataPatchOptions): Peer[] {
+  const { identity } = dataDirectory
+  const registered = [...image.brokers.values()].flatMap(({ id, peerHost, peerPort }) =>
+    peerHost === null ? [] : [{ id, host: peerHost, port: peerPort }],
+  )
+  // Of several addresses of one broker, the last is the newest.
+  const all = [...identity.seeds, ...identity.voters, ...registered, ...voters]
+  const byId = new Map(all.map(({ id, host, port }) => [id, { id, host, port, diskId: null }]))
+  return [...byId.values()].filter(({ id }) => id >= 0 && id !== identity.nodeId)
+}
