@@ -2,7 +2,7 @@
 import { seriesLabel } from '../../src/protocol/snapshot-series.ts'
 import { BrokerRefused, InvalidArgument, KafkaError } from '../base/errors.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
-import { checkOptions } from '../base/options.ts'
+import { checkBoolean, checkOptions } from '../base/options.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import {
   alterSeries,
@@ -18,12 +18,15 @@ export interface RetiredSnapshots {
   readonly name: string
   /** Defaults to all versions. */
   readonly version?: number
+  /** Retires it even if it has the only copy of a state, or is the last that keeps the history. */
+  readonly allowLoss?: boolean
 }
 
 /** @throws as `Admin.retireSnapshots` */
 export async function retireSnapshots(cluster: Cluster, target: RetiredSnapshots): Promise<void> {
-  checkOptions('retireSnapshots', target, ['topic', 'name', 'version'])
-  const { topic, name, version = -1 } = target
+  checkOptions('retireSnapshots', target, ['topic', 'name', 'version', 'allowLoss'])
+  const { topic, name, version = -1, allowLoss = false } = target
+  checkBoolean('allowLoss', allowLoss)
   if (name === undefined)
     throw new InvalidArgument("retireSnapshots needs a name; unnamed snapshots have 'default'")
   seriesIdOf(target)
@@ -37,13 +40,34 @@ export async function retireSnapshots(cluster: Cluster, target: RetiredSnapshots
     const saved = series.filter((one) => one.name === name && one.snapshots.length > 0)
     return logStart > 0 && saved.length > 0 && saved.every(isRetired)
   }
-  const lost = version === -1 ? undefined : affected.find(losesState)
-  if (lost !== undefined)
+  const lost = affected.find(losesState)
+  if (lost !== undefined && version !== -1)
     throw new BrokerRefused(
       'POLICY_VIOLATION',
       `retiring ${label}`,
       `no other version has a snapshot of ${topic}-${lost.partition}, whose first records are deleted`,
       'to give up the state, retire the name without a version',
+    )
+  const losesHistory = ({ series }: PartitionSeries): boolean => {
+    const keepers = series.filter(({ keepsHistory }) => keepsHistory)
+    // A partition without any series deletes nothing.
+    return keepers.length > 0 && keepers.every(isRetired) && !series.every(isRetired)
+  }
+  const losses: string[] = []
+  if (lost !== undefined)
+    losses.push(
+      `its state would be lost, because the records of ${topic}-${lost.partition} below offset ${lost.logStart} are deleted`,
+    )
+  if (affected.some(losesHistory))
+    losses.push(
+      `only it keeps the history of ${topic}, so the records that the other snapshots cover would be deleted`,
+    )
+  if (losses.length > 0 && !allowLoss)
+    throw new BrokerRefused(
+      'POLICY_VIOLATION',
+      `retiring ${label}`,
+      losses.join('; '),
+      'this cannot be undone: to accept it, pass allowLoss (--allow-loss)',
     )
   await mapConcurrently(affected, ({ partition }) =>
     alterSeries(cluster, { topic, partition, topicId: found.topicId }, 'retire', { name, version }),

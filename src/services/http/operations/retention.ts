@@ -214,9 +214,10 @@ export const retentionApi = operations('topics', {
   'DELETE /api/topics/:topic/snapshots': {
     id: 'retireSnapshots',
     summary: 'Retire a name of snapshots, or one of its versions',
-    description: 'The records that only it holds are deleted. It also needs Read on the topic.',
+    description:
+      'The records that only it holds are deleted. Without `allowLoss`, it gets 409 if its state cannot be rebuilt, or if only it keeps the history. It also needs Read on the topic.',
     params: TopicParams,
-    query: strict({ name: SnapshotName, version: SnapshotVersion }),
+    query: strict({ name: SnapshotName, version: SnapshotVersion, allowLoss: Type.Optional(Type.Boolean()) }),
     responses: { 204: null },
     errors: [404, 409],
   },

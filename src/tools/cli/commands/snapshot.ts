@@ -54,6 +54,10 @@ interface DiscardFlags extends NameFlags, ConfirmFlags {
   readonly allowGaps?: boolean
 }
 
+interface RetireFlags extends ClientFlags, Required<Pick<NameFlags, 'name'>>, ConfirmFlags {
+  readonly allowLoss?: boolean
+}
+
 export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<void> {
   const { partition, offset, file, replace = false, keepHistory = false } = flags
   const signal = interruptSignal()
@@ -145,15 +149,12 @@ export function runSnapshotGet(topic: string, key: string, flags: NameFlags): Pr
   })
 }
 
-export function runSnapshotRetire(
-  topic: string,
-  flags: ClientFlags & Required<Pick<NameFlags, 'name'>> & ConfirmFlags,
-): Promise<void> {
+export function runSnapshotRetire(topic: string, flags: RetireFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const { name, version } = flags.name
     const what = `snapshots ${version === undefined ? name : seriesLabel({ name, version })} of ${topic}`
     await confirmOnCluster(`delete the ${what}, and the records that only they hold?`, flags)
-    await client.admin().retireSnapshots({ topic, ...flags.name })
+    await client.admin().retireSnapshots({ topic, ...flags.name, allowLoss: flags.allowLoss === true })
     if (flags.json === true) await printJson({ topic, name, version: version ?? null })
     else await print(`${what} retired`)
   })
@@ -225,6 +226,15 @@ async function findSnapshot(
     ...(offset !== undefined && { offset }),
   })
   if (snapshot !== null) return snapshot
+  if (flags.name === undefined) {
+    const saved = (await client.snapshots.series(topic, { partitions: [partition] })).filter(
+      ({ snapshots }) => snapshots.length > 0,
+    )
+    if (saved.length > 0 && saved.every(({ name }) => name !== defaultName))
+      throw new CommandError(
+        `${topic}-${partition} has only named snapshots: pass --name with one of ${saved.map(seriesLabel).join(', ')}`,
+      )
+  }
   const which = offset === undefined ? 'no snapshot' : `no snapshot at offset ${offset}`
   throw new CommandError(`${topic}-${partition} has ${which}: lograft snapshot list ${topic} shows all`)
 }

@@ -86,6 +86,7 @@ the wrong state, or they save it again.`,
         'all versions of this name, or one; unnamed snapshots have the name default',
       ).makeOptionMandatory(),
     )
+    .option('--allow-loss', 'even if its state cannot be rebuilt, or if only it keeps the history')
     .addOption(yesOption())
     .addHelpText(
       'after',

@@ -65,7 +65,7 @@ function Retire({ topic, query }: { topic: string; query: { name: string; versio
   const [kind, label] =
     query.version === undefined ? ['name', query.name] : ['version', `${query.name}/${query.version}`]
   const retire = async (): Promise<void> => {
-    await call(route, { params: { topic }, query })
+    await call(route, { params: { topic }, query: { ...query, allowLoss: true } })
     showToast(`${label} was retired.`)
     reloadQueries()
   }
@@ -77,8 +77,8 @@ function Retire({ topic, query }: { topic: string; query: { name: string; versio
           <b>
             <Text value={label} />
           </b>{' '}
-          are deleted in all partitions, and so are the records that only it holds. Stop its application
-          first.
+          are deleted in all partitions, and so are the records that only it holds, including a history that
+          it keeps. A state whose records are deleted cannot be rebuilt. Stop its application first.
         </DeleteDialog>
       )}
     </DialogButton>
