@@ -44,6 +44,9 @@ const chunkLimits = { maxExpandedBytes: 16 * 1024 * 1024 }
 /** A description is far smaller. */
 const descriptionLimits = { maxExpandedBytes: 1024 * 1024 }
 
+/** How often a snapshot may be replaced or moved while it is read. */
+const readAttemptsMax = 5
+
 /** The indexed snapshots of these partitions, each partition's oldest first. @throws KafkaError */
 export async function findSnapshots(
   cluster: Cluster,
@@ -149,6 +152,18 @@ export async function* readContent(
   }
   if (sizeBytes !== snapshot.sizeBytes || checksum !== snapshot.checksum) {
     throw new KafkaError('CORRUPT_MESSAGE', `${what} is damaged: its size or checksum is wrong`)
+  }
+}
+
+/** Repeats work that lists snapshots and then reads one, because a save of any name may replace or move it in between. */
+export async function retryIfMoved<T>(work: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await work()
+    } catch (error) {
+      const isMoved = error instanceof KafkaError && error.code === 'SNAPSHOT_NOT_FOUND'
+      if (!isMoved || attempt === readAttemptsMax) throw error
+    }
   }
 }
 

@@ -2,10 +2,11 @@
 
 import { addTo } from '../../src/base/maps.ts'
 import { seriesLabel } from '../../src/protocol/snapshot-series.ts'
-import { asKafkaError } from '../base/errors.ts'
+import { asKafkaError, KafkaError } from '../base/errors.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
 import type { SnapshotName } from '../snapshots/series.ts'
 import type { SnapshotSeries, Snapshots } from '../snapshots/snapshots.ts'
+import { retryIfMoved } from '../snapshots/stored-snapshots.ts'
 import { decodeEntries, NotTableSnapshot } from './snapshot-content.ts'
 import { fromText } from './state-text.ts'
 
@@ -20,10 +21,10 @@ export interface SavedKey {
   readonly state: unknown
 }
 
-/** How often a snapshot may be replaced while it is read. */
-const attemptsMax = 5
-
-/** Returns the key's state in the newest snapshot of each name and version that has the key. @throws KafkaError */
+/**
+ * Returns the key's state in the newest snapshot of each name and version that has the key.
+ * @throws KafkaError POLICY_VIOLATION if only an unreadable snapshot may have it
+ */
 export async function readSavedKey(
   snapshots: Snapshots,
   topic: string,
@@ -41,23 +42,29 @@ export async function readSavedKey(
       addTo(byLabel, seriesLabel(series), series)
   }
   const found: SavedKey[] = []
+  let unreadable: SnapshotSeries | undefined
   for (const partitions of byLabel.values()) {
     for (const series of partitions) {
-      const saved = await search(snapshots, series, key.toString('latin1'))
-      if (saved === null) continue
+      const saved = await retryIfMoved(() => search(snapshots, series, key.toString('latin1')))
+      if (saved === 'unreadable') unreadable ??= series
+      if (saved === null || saved === 'unreadable') continue
       found.push(saved)
       break
     }
   }
-  return found
+  if (found.length > 0 || unreadable === undefined) return found
+  throw new KafkaError(
+    'POLICY_VIOLATION',
+    `the newest snapshot ${seriesLabel(unreadable)} of ${topic}-${unreadable.partition} is corrupt or was not saved by a table, and the key was found in no other`,
+    { advice: 'lograft snapshot restore shows its content' },
+  )
 }
 
 async function search(
   snapshots: Snapshots,
   series: SnapshotSeries,
   key: string,
-  attempt = 1,
-): Promise<SavedKey | null> {
+): Promise<SavedKey | 'unreadable' | null> {
   const { topic, partition, name, version } = series
   const snapshot = await snapshots.restore({ topic, partition, name, version })
   if (snapshot === null) return null
@@ -67,10 +74,8 @@ async function search(
     for await (const entries of decodeEntries(snapshot.content))
       text ??= entries.find(([one]) => one === key)?.[1]
   } catch (error) {
-    if (error instanceof NotTableSnapshot) return null
-    if (asKafkaError(error).code !== 'SNAPSHOT_NOT_FOUND' || attempt === attemptsMax)
-      throw asKafkaError(error)
-    return await search(snapshots, series, key, attempt + 1)
+    if (error instanceof NotTableSnapshot) return 'unreadable'
+    throw asKafkaError(error)
   }
   if (text === undefined) return null
   const state: unknown = JSON.parse(JSON.stringify(fromText(text) ?? null, toPlain))

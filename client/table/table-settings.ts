@@ -63,7 +63,7 @@ export interface TableSnapshotOptions<S> {
   readonly every?: number
   /** Raise it whenever `initial`, `evolve` or `codec` gives different results. Defaults to 1. */
   readonly version?: number
-  /** Converts a key's state from a snapshot of an earlier version. The state has not passed `codec.decode`. */
+  /** Converts a key's state from a snapshot of the earlier `version`. The state has not passed `codec.decode`. */
   readonly migrate?: (state: never, version: number) => S
 }
 

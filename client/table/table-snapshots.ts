@@ -9,7 +9,7 @@ import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { readChunks } from '../snapshots/content-chunks.ts'
 import { upload } from '../snapshots/snapshots.ts'
-import type { StoredSnapshot } from '../snapshots/stored-snapshots.ts'
+import { retryIfMoved, type StoredSnapshot } from '../snapshots/stored-snapshots.ts'
 import { encodeSnapshot } from './snapshot-content.ts'
 import type { TableModel } from './table-model.ts'
 import type { TablePartition } from './table-partition.ts'
@@ -39,7 +39,11 @@ export class TableSnapshots {
   }
 
   /** Renews the hold on the log, and returns whether the state has to be rebuilt. */
-  async inspect(state: TablePartition): Promise<boolean> {
+  inspect(state: TablePartition): Promise<boolean> {
+    return retryIfMoved(() => this.#inspect(state))
+  }
+
+  async #inspect(state: TablePartition): Promise<boolean> {
     const { origin } = state
     const listing = await this.#series.list(state.partition)
     await this.#series.hold(listing, 'renew')
@@ -115,7 +119,7 @@ export class TableSnapshots {
     const { partition, unsaved } = state
     state.unsaved = new Unsaved(this.#cluster.brokerTimeMs())
     try {
-      const uncovered = await this.#save(state, isOverdue ? 1 : unsaved.events)
+      const uncovered = await retryIfMoved(() => this.#save(state, isOverdue ? 1 : unsaved.events))
       state.unsaved.events += uncovered
       if (uncovered > 0) state.unsaved.saveBy(unsaved.deadlineMs)
     } catch (error) {

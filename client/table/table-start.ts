@@ -7,7 +7,7 @@ import { mapConcurrently } from '../base/map-concurrently.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { StoredSeries } from '../snapshots/series.ts'
-import { readContent, type StoredSnapshot } from '../snapshots/stored-snapshots.ts'
+import { readContent, retryIfMoved, type StoredSnapshot } from '../snapshots/stored-snapshots.ts'
 import { decodeEntries } from './snapshot-content.ts'
 import { StateDigests } from './state-digests.ts'
 import { fromText } from './state-text.ts'
@@ -38,10 +38,12 @@ export class TableStart {
   /** Returns the states from which to read the log. The holds come last, so that a table which cannot start leaves none. */
   async statesOf(partitions: readonly number[], check: KeyCheck): Promise<TablePartition[]> {
     if (this.#model.settings.snapshot === undefined) return await this.#withoutSnapshots(partitions)
-    const started = await mapConcurrently(partitions, async (partition) => {
-      const listing = await this.#series.list(partition)
-      return { listing, state: await this.#startOf(listing, check) }
-    })
+    const started = await mapConcurrently(partitions, (partition) =>
+      retryIfMoved(async () => {
+        const listing = await this.#series.list(partition)
+        return { listing, state: await this.#startOf(listing, check) }
+      }),
+    )
     await mapConcurrently(started, ({ listing }) => this.#series.hold(listing, 'open'))
     for (const { state, listing } of started)
       if (state.origin === null) state.unsaved.noteSeries(listing, this.#series.id)
@@ -99,7 +101,12 @@ export class TableStart {
       others.length === 0
         ? 'no snapshot contains them'
         : `only the snapshots ${others.join(', ')} contain them`
-    throw this.#eventsDeleted(partition, logStart, problems[0] ?? why)
+    const later = versions.findLast((one) => one.version > this.#series.id.version && endsOf(one).length > 0)
+    const remedy =
+      later === undefined
+        ? ''
+        : `. It is too late to roll back: deploy version ${later.version}, or a later one whose migrate corrects its states, or restore a backup`
+    throw this.#eventsDeleted(partition, logStart, problems[0] ?? why + remedy)
   }
 
   /**

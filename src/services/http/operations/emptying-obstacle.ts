@@ -2,7 +2,7 @@
 
 export function emptyingObstacle(policies: readonly string[]): string | null {
   if (policies.includes('snapshot'))
-    return 'its snapshots would stay, without the records that follow them. Delete the topic and create it again'
+    return 'its snapshots would stay, without the records that follow them. Records are deleted once the snapshots of every name cover them: lograft topic retention shows what holds them'
   if (policies.includes('compact') && !policies.includes('delete'))
     return 'compaction keeps the latest value of every key. Set cleanup.policy to compact,delete first'
   return null
