@@ -448,6 +448,11 @@ export class Snapshots extends BackgroundLoop {
   /** Trims periodically, to pick up new commits of pinned groups and changed settings. */
   protected async runRound(): Promise<void> {
     await this.scope.sleep(this.#options.settings.get('log.retention.check.interval.ms'))
+    await this.sweep()
+  }
+
+  /** Applies retention to all partitions whose snapshots this broker leads. */
+  async sweep(): Promise<void> {
     for (const partition of this.#trims.keys()) {
       if (this.scope.isCancelled) return
       if (!partition.isReady) continue
