@@ -30,6 +30,7 @@ import { TableTopic } from './table-topic.ts'
 const catchUpMs = 2_000
 const saveMs = 500
 const inspectMs = 10_000
+const clockCheckMs = 500
 
 interface Parts extends WriterContext {
   readonly snapshots: TableSnapshots
@@ -54,6 +55,8 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   #closing: Promise<void> | null = null
   /** The monotonic time before which the table has every committed record. */
   #currentAt: number
+  /** By how much the wall clock was ahead of the monotonic one at the last check. */
+  #clockOffsetMs: number
 
   /** Use `client.table()`. */
   constructor(client: Cluster, settings: TableSettings) {
@@ -61,6 +64,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     const scope = new CancellationScope(client.clock)
     this.#cluster = client.within(scope)
     this.#currentAt = client.clock.monotonic()
+    this.#clockOffsetMs = client.brokerTimeMs() - this.#currentAt
     this.closed = new Promise((resolve) =>
       scope.onCancel((reason) => {
         for (const call of this.#pending) call.interrupt(reason)
@@ -93,6 +97,8 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     }
     void this.#repeat(catchUpMs, () => this.#sharedRefresh())
     void this.#repeat(inspectMs, () => this.#inspect())
+    if (model.settings.snapshot !== undefined)
+      void this.#repeat(clockCheckMs, () => this.#inspectAfterClockJump())
     if (model.settings.snapshot?.every !== undefined) void this.#repeat(saveMs, () => this.#saveSnapshots())
     void this.closed.then(
       (error) =>
@@ -290,6 +296,13 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     const startedAt = cluster.clock.monotonic()
     await reader.catchUp(topic.partitions, 'read_committed')
     this.#currentAt = startedAt
+  }
+
+  /** Timers miss the time that a suspension or the test kit skips, during which this version would seem unused. */
+  async #inspectAfterClockJump(): Promise<void> {
+    const before = this.#clockOffsetMs
+    this.#clockOffsetMs = this.#cluster.brokerTimeMs() - this.#cluster.clock.monotonic()
+    if (this.#clockOffsetMs - before > inspectMs) await this.#inspect()
   }
 
   /** Looks for what operators have changed. */
