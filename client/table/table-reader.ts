@@ -468,11 +468,12 @@ export class TableReader {
     if (first === undefined) return
     if (this.#model.settings.isolateKeys !== true)
       throw new TableFailed(topic, first.why, first.advice, first.cause)
+    // Keys stay out of the log, because they may be personal data.
     const subject =
       failures.length === 1 ? 'a key has failed' : `${failures.length} keys have failed, the first`
     this.#cluster.settings.logger.error(
       { topic, partition, code: 'KEY_FAILED' },
-      `table ${topic}: ${subject} because ${first.why}; ${first.advice}`,
+      `table ${topic}: ${subject} because ${first.why}; ${first.advice}. table.failedKeys lists the keys`,
     )
   }
 

@@ -43,9 +43,9 @@ t.test('the slowest name holds the log, through a failover, until it is retired'
   t.match(await client.snapshots.list(topic), [{ offset: 50 }])
   await t.rejects(save('slow', 10), { code: 'DUPLICATE_RESOURCE' })
   await t.rejects(admin.retireSnapshots({ topic, name: 'slow', version: 1 }), /no other version/)
-  await admin.retireSnapshots({ topic, name: 'default' })
+  await admin.retireSnapshots({ topic, name: 'default', allowLoss: true })
   t.strictSame([await read('slow'), await client.snapshots.list(topic)], ['slow10', []])
-  await admin.retireSnapshots({ topic, name: 'slow' })
+  await admin.retireSnapshots({ topic, name: 'slow', allowLoss: true })
   t.strictSame([await logStart(), await read('fast')], [95, 'fast95'])
   await t.rejects(client.snapshots.consumer({ topics: [topic], restore() {} }), /no snapshot contains them/)
   const consumer = await client.snapshots.consumer({ topics: [topic], name: 'fast', restore() {} })
@@ -132,7 +132,8 @@ t.test('HTTP shows who holds the log and what a key has saved, and retires a nam
   t.match(await (await call('snapshots/state?key=zoë')).json(), [
     { name: 'sets', version: 1, offset: 100, state: [1] },
   ])
-  for (const status of [204, 404]) t.equal((await call('snapshots?name=sets', 'DELETE')).status, status)
+  for (const status of [204, 404])
+    t.equal((await call('snapshots?name=sets&allowLoss=true', 'DELETE')).status, status)
 })
 
 t.test('Write allows a save, but neither a replacement nor a retirement', async (t) => {
@@ -145,7 +146,7 @@ t.test('Write allows a save, but neither a replacement nor a retirement', async 
   await client.snapshots.save(snapshot)
   const denied = { code: 'TOPIC_AUTHORIZATION_FAILED' }
   await t.rejects(client.snapshots.save({ ...snapshot, replace: true }), denied)
-  await t.rejects(client.admin().retireSnapshots({ topic, name: 'app' }), denied)
+  await t.rejects(client.admin().retireSnapshots({ topic, name: 'app', allowLoss: true }), denied)
 })
 
 t.test('below feature level 8, a name is refused and an unnamed table saves', async (t) => {

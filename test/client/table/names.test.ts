@@ -1,7 +1,9 @@
 // @slow runs simulations
 /** Several services and versions on one topic, and the mistakes that they make. */
+import { mock } from 'node:test'
 import t from 'tap'
-import { type Client, json, partitionOfKey } from '../../../client/client.ts'
+import { type Client, json, KafkaError, partitionOfKey } from '../../../client/client.ts'
+import { TableSeries } from '../../../client/table/table-series.ts'
 import { openStock, simulatedTests, topic } from './fixture.ts'
 
 const test = simulatedTests(t)
@@ -33,7 +35,7 @@ test('a table holds the log from its start, also without snapshots or with its h
   )
   for (const name of ['idle', 'default', 'audit']) {
     t.equal((await cluster.records(topic)).length, 2)
-    await client.admin().retireSnapshots({ topic, name })
+    await client.admin().retireSnapshots({ topic, name, allowLoss: name === 'audit' })
   }
   t.strictSame(await cluster.records(topic), [])
   await t.rejects(
@@ -42,6 +44,76 @@ test('a table holds the log from its start, also without snapshots or with its h
   )
   t.match(await client.snapshots.series(topic), [{ name: 'sums' }], 'a failed start leaves no hold')
 })
+
+test('a retirement that loses the history or a state needs allowLoss', async (t, { client, cluster }) => {
+  const retire = (name: string, allowLoss = false) =>
+    client.admin().retireSnapshots({ topic, name, allowLoss })
+  await add(client, { ...trimming, snapshot: { name: 'audit', every: 1, keepHistory: true } }, 1)
+  await add(client, { snapshot: sums })
+  await t.rejects(retire('audit'), /only it keeps the history/)
+  t.equal((await cluster.records(topic)).length, 1)
+  await retire('audit', true)
+  await t.rejects(retire('sums'), /its state would be lost.* below offset 1/)
+  t.equal(await add(client, { snapshot: sums }), 1)
+})
+
+const sumsOf = (version: number) => ({ ...sums, version, migrate: (count: number) => count })
+const wrongVersion = { snapshot: sumsOf(2), evolve: (count: number) => count + 100 }
+
+test('corrected code does not inherit the states of a retired version', async (t, { client }) => {
+  await add(client, { ...trimming, snapshot: sums }, 1)
+  await add(client, wrongVersion, 1)
+  await client.admin().retireSnapshots({ topic, name: 'sums', version: 2 })
+  t.equal(await add(client, { snapshot: sumsOf(3) }), 2)
+  await client.admin().retireSnapshots({ topic, name: 'sums', version: 1 })
+  await t.rejects(add(client, { snapshot: sums }), /too late to roll back: deploy version 3/)
+})
+
+test('a version that keeps writing counts as used last, also between its snapshots', async (t, {
+  client,
+  cluster,
+  sleep,
+}) => {
+  await add(client, { ...trimming, snapshot: sums }, 1)
+  const old = await openStock(client, { snapshot: { ...sums, every: 1000 } })
+  await add(client, wrongVersion, 1)
+  await cluster.clock.advance('1h')
+  await old.update('lamp', () => [1])
+  await sleep('1s')
+  t.equal(await add(client, { snapshot: sumsOf(3) }), 3)
+})
+
+test('a save continues when its predecessor is moved while it is read', async (t, { client, logged }) => {
+  const stock = await openStock(client, { snapshot: sums })
+  await add(client, { snapshot: sums }, 1)
+  const reads = mock.method(TableSeries.prototype, 'headerOf')
+  t.teardown(() => reads.mock.restore())
+  reads.mock.mockImplementationOnce(() => Promise.reject(new KafkaError('SNAPSHOT_NOT_FOUND', 'moved')))
+  await stock.update('lamp', () => [1])
+  await stock.close()
+  t.ok(reads.mock.callCount() > 1)
+  t.strictSame(logged, [])
+})
+
+test('an advance of the clock has deleted the events whose undo period it ends', async (t, {
+  client,
+  cluster,
+}) => {
+  await add(client, { snapshot: sums }, 1)
+  await cluster.clock.advance('2d')
+  t.strictSame(await cluster.records(topic), [])
+})
+
+test(
+  'an advance of the clock does not wait for snapshots that lack a majority',
+  async (t, { client, cluster }) => {
+    await add(client, { snapshot: sums, replicationFactor: 2 }, 1)
+    const { leader, replicas } = (await client.admin().describeTopics([topic]))[0]!.partitions[0]!
+    await cluster.brokers.find(({ nodeId }) => nodeId !== leader && replicas.includes(nodeId))!.kill()
+    await t.resolves(cluster.clock.advance('2d'))
+  },
+  { nodes: 3 },
+)
 
 test('a different evolve under the same name deletes nothing until its snapshot is discarded', async (t, stage) => {
   const { client, cluster, sleep } = stage
@@ -124,7 +196,7 @@ test('a bad value fails only its key, and a correct one heals it', async (t, { c
   await flags.refresh()
   t.throws(() => flags.get('dark'), { code: 'KEY_FAILED' })
   t.strictSame([[...flags], flags.failedKeys.map(([key]) => key)], [[['beta', true]], ['dark']])
-  t.match(logged.join(), /a key has failed because the record at offset 2/)
+  t.match(logged.join(), /a key has failed because the record at offset 2.*table.failedKeys/)
   await t.rejects(client.table(topic), { code: 'TABLE_FAILED' })
   await flags.put('dark', false)
   t.strictSame(

@@ -141,8 +141,8 @@ t.test('a standby follows names, replacements and retirements', async (t) => {
   await source.client.snapshots.save({ ...fast, content: 'state', keepHistory: true })
   t.equal(await migrate(sides, { isReadOnly: true }), '')
   t.match(await target.client.snapshots.list(topic, { name: 'slow' }), [slow])
-  await t.rejects(target.admin.retireSnapshots({ topic, name: 'slow' }), refusal)
-  await source.admin.retireSnapshots({ topic, name: 'slow' })
+  await t.rejects(target.admin.retireSnapshots({ topic, name: 'slow', allowLoss: true }), refusal)
+  await source.admin.retireSnapshots({ topic, name: 'slow', allowLoss: true })
   await source.client.snapshots.save({ ...fast, content: 'corrected', replace: true })
   t.equal(await migrate(sides), '')
   t.match(await target.client.snapshots.series(topic), [

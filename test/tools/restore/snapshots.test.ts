@@ -138,7 +138,7 @@ t.test('names are restored with their snapshots and holds, and a retired one lea
   await untilNamed(store, restored, 5)
   const ownParts = () => partsIn(store).filter((key) => key.startsWith(restored.cluster.clusterId))
   await until('the catalog and three snapshots are uploaded again', () => ownParts().length === 4)
-  await restored.client.admin().retireSnapshots({ topic: 'state', name: 'audit' })
+  await restored.client.admin().retireSnapshots({ topic: 'state', name: 'audit', allowLoss: true })
   await until('the retired one is removed', () => ownParts().length === 3)
 })
 

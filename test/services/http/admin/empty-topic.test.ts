@@ -38,7 +38,7 @@ t.test('all partitions are emptied, and offsets continue', async (t) => {
 t.test('compacted, snapshot and internal topics keep their records', async (t) => {
   for (const [policy, detail] of Object.entries({
     compact: /compact,delete/,
-    snapshot: /snapshots would stay/,
+    snapshot: /snapshots would stay.*lograft topic retention/,
   })) {
     await create(policy, policy)
     t.match((await empty(policy)).body, { status: 409, detail })
