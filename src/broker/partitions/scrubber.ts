@@ -152,7 +152,7 @@ export class Scrubber extends BackgroundLoop {
   async #pauseAfter(bytes: number): Promise<void> {
     if (bytes === 0 || !this.#isEnabled) return
     const { clock, progress } = this.#options
-    const pauseMs = (bytes * 1000) / this.#bytesPerSecond
+    const pauseMs = Math.ceil((bytes * 1000) / this.#bytesPerSecond)
     if (clock.monotonic() + pauseMs - this.#storedMs >= storeMs) {
       this.#storedMs = clock.monotonic()
       progress.store({ remaining: this.#remaining, ageMs: Math.round(this.ageMs) })
