@@ -54,6 +54,8 @@ export interface OpenRequest {
   readonly member: number
   readonly forced: ForcedVoters | undefined
   readonly isOrphaned: boolean
+  /** Whether this is a further attempt to open the replica, as after a patch. It may not have met a leader since the broker started. */
+  readonly isReopened: boolean
   readonly onDamaged: (fault: Faulted, extent: DamageExtent) => void
 }
 
@@ -103,7 +105,15 @@ export class PartitionOpener {
     })
   }
 
-  async #open({ topic, index, member, forced, isOrphaned, onDamaged }: OpenRequest): Promise<Partition> {
+  async #open({
+    topic,
+    index,
+    member,
+    forced,
+    isOrphaned,
+    isReopened,
+    onDamaged,
+  }: OpenRequest): Promise<Partition> {
     const { space, schemas, traffic, remoteReader, replicas, onEvent } = this.#options
     const settings = sharedTopicSettings(this.#options.settings, topic)
     const { founders, kept, members, revision } = historyOf(topic, index)
@@ -116,7 +126,7 @@ export class PartitionOpener {
       name,
       title: `${topic.name}-${index}`,
       member,
-      isRestarted: members.length > 1 && this.#options.isStarting(),
+      isRestarted: members.length > 1 && (isReopened || this.#options.isStarting()),
       epochFloor: topic.epochFloor,
       founders,
       members,

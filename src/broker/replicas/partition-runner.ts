@@ -353,6 +353,7 @@ export class PartitionRunner {
     const { topic } = files
     if (topic === undefined) return
     files.add(member)
+    const isReopened = files.opened === member && forced === undefined
     files.opened = member
     const onDamaged = (fault: Faulted, extent: DamageExtent): void => {
       if (fault instanceof SegmentDamaged && this.#partition !== null)
@@ -360,7 +361,15 @@ export class PartitionRunner {
       else if (extent === 'replica') this.#damaged(member, fault)
     }
     const partition = await opener
-      .open({ topic, index: this.index, member, forced, isOrphaned: files.isOrphaned(member), onDamaged })
+      .open({
+        topic,
+        index: this.index,
+        member,
+        forced,
+        isOrphaned: files.isOrphaned(member),
+        isReopened,
+        onDamaged,
+      })
       .catch((error: unknown) => {
         if (!(error instanceof Faulted)) throw error
         this.#failed(member, error)

@@ -4,7 +4,7 @@
  * Recovery first reads everything and changes nothing. Then it either refuses to open the log and leaves the
  * files as they are, or it truncates the torn tail:
  *
- *     intact bytes ... | bad bytes     at or above the recovery point: torn by a crash, truncated
+ *     intact bytes ... | bad bytes     at or above the recovery point: torn by a crash, truncated (but see torn-writes.ts)
  *                                      below the recovery point: durable bytes are damaged. They become a hole, which
  *                                      the peers can fill (damage/), or else the log does not open
  *

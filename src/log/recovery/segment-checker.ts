@@ -27,6 +27,7 @@ import type { ControlEntries } from '../state/control-entries.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import type { ProducerEntry, Producers } from '../state/producers.ts'
 import type { DurableEnd } from '../state/recovery-point.ts'
+import { endOfCompleteWrite } from './torn-writes.ts'
 
 export interface CheckedSegment extends SegmentContent {
   readonly baseOffset: number
@@ -323,7 +324,9 @@ export class SegmentChecker {
     if (!allowsHoles || durableEnd === null || Math.max(from.offset, controlEntries.base.offset) >= endOffset)
       return null
     if (Math.max(from.offset, controlEntries.base.offset) >= durableEnd.offset && reason !== 'unreadable')
-      return null
+      return reason === 'zeros' || from.offset < controlEntries.base.offset
+        ? null
+        : await endOfCompleteWrite(file, from, search)
     const next = await nextIntactBatch(file, from, search)
     if (next !== null) return next
     if (endOffset <= durableEnd.offset) return { offset: endOffset, position: fileSize }

@@ -190,7 +190,8 @@ async function belongsToSegment(
   )
 }
 
-async function headerAt(file: Readable, position: number): Promise<Buffer> {
+/** Reads a batch's header, with zeros for the bytes that are missing or unreadable. @throws Faulted */
+export async function headerAt(file: Readable, position: number): Promise<Buffer> {
   const header = Buffer.alloc(batch.batchHeaderSize)
   await readAroundBadSectorsAsync(file, header, position)
   return header

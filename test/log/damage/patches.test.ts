@@ -205,6 +205,33 @@ t.test('damage in the last batch is not a torn tail, and lookups by time find th
   }
 })
 
+t.test(
+  'above a recovery point that a power loss has set back, only an unwritten sector is a torn tail',
+  async (t) => {
+    for (const [offset, isTorn, end] of [
+      [5, false, 10],
+      [9, false, 10],
+      [5, true, 5],
+      [9, true, 9],
+    ] as const) {
+      const leader = await leaderWith(2)
+      const copy = await copyOf(leader, oneSegment)
+      const { disk } = copy.bench
+      const barrier = Buffer.from(disk.bytesOf(`${directory}/barrier`))
+      for (let n = 0; n < 8; n++) append(leader, { size: 1100 })
+      await flush(leader)
+      await replicate(leader, copy.log)
+      disk.damage(`${directory}/barrier`, () => barrier)
+      const { path, position } = placeOf(copy, offset)
+      const sector = Math.ceil(position / 512) * 512
+      if (isTorn) disk.damage(path, (bytes) => bytes.fill(0, sector, sector + 512))
+      else flip(copy, offset)
+      await restart(copy, 'kill')
+      t.strictSame([copy.log.end, copy.log.damage], [end, isTorn ? [] : [range(offset)]])
+    }
+  },
+)
+
 t.test('a log whose damage hides where it ended does not open', async (t) => {
   const copy = await copyOf(await leaderWith(10), oneSegment)
   const { path, position } = placeOf(copy, 8)

@@ -1,0 +1,48 @@
+/**
+ * Tells damage from a torn write above the recovery point, where batches may or may not have been acknowledged. A disk
+ * writes whole sectors, and one that it has not written reads as zeros. So bad bytes without such a sector are damage.
+ * @source etcd, isTornEntry in server/storage/wal/decoder.go
+ */
+import type { File } from '../../io/world.ts'
+import * as batch from '../../records/batch.ts'
+import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
+import { type HoleSearch, headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
+import type { OffsetPosition } from '../segment/segment.ts'
+
+const sectorBytes = 512
+const windowBytes = 2048 * sectorBytes
+
+/** Returns where the bad bytes at `from` end if they were written completely; null if they may be torn. @throws Faulted */
+export async function endOfCompleteWrite(
+  file: File,
+  from: OffsetPosition,
+  search: HoleSearch,
+): Promise<OffsetPosition | null> {
+  const end = (await nextIntactBatch(file, from, search)) ?? (await endOfLastBatch(file, from, search))
+  return end === null || (await hasEmptySector(file, from.position, end.position)) ? null : end
+}
+
+/** No batch confirms the end of the last one, so its header must agree with the log and with itself. */
+async function endOfLastBatch(
+  file: File,
+  from: OffsetPosition,
+  search: HoleSearch,
+): Promise<OffsetPosition | null> {
+  const [header, end] = [await headerAt(file, from.position), await placeAfter(file, from)]
+  if (end === null || end.position > search.fileSize || end.offset > search.endOffset) return null
+  const isInPlace =
+    batch.baseOffset(header, 0) === from.offset && (search.misplaced?.(header, 0) ?? null) === null
+  return isInPlace && batch.recordCount(header, 0) === end.offset - from.offset ? end : null
+}
+
+/** Whether the part of any sector that lies between the two positions consists of zeros. */
+async function hasEmptySector(file: File, from: number, to: number): Promise<boolean> {
+  for (let start = from - (from % sectorBytes); start < to; start += windowBytes) {
+    const window = Buffer.alloc(Math.min(windowBytes, to - start))
+    await readAroundBadSectorsAsync(file, window, start)
+    for (let at = 0; at < window.length; at += sectorBytes)
+      if (window.subarray(Math.max(at, from - start), at + sectorBytes).every((byte) => byte === 0))
+        return true
+  }
+  return false
+}
