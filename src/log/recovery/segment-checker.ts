@@ -8,7 +8,7 @@ import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { offsetName, type SegmentFileKind, segmentPath, segmentSuffixes } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
-import { type HoleSearch, nextIntactBatch, placeAfter } from '../segment/holes.ts'
+import { type HoleSearch, headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { lastAppendAfterCrash } from '../segment/roll.ts'
 import { misplacedIn, type ScanProblem, scanFile } from '../segment/scan.ts'
@@ -334,7 +334,9 @@ export class SegmentChecker {
     while (end !== null && end.offset < durableEnd.offset && end.position < fileSize)
       end = await placeAfter(file, end)
     if (end === null || end.offset !== durableEnd.offset || end.position > fileSize) return null
-    return (await isZeros(file, end.position, fileSize)) ? end : null
+    // A header there shows that the damage ends at the recovery point, even if a crash has torn the batch of that header.
+    const isFollowed = batch.baseOffset(await headerAt(file, end.position), 0) === end.offset
+    return isFollowed || (await isZeros(file, end.position, fileSize)) ? end : null
   }
 
   /**

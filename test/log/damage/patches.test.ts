@@ -232,6 +232,19 @@ t.test(
   },
 )
 
+t.test(
+  'a torn write after a damaged last batch is truncated, and the damaged one stays a hole',
+  async (t) => {
+    const copy = await copyOf(await leaderWith(10), oneSegment)
+    const { path, position, size } = placeOf(copy, 9)
+    flip(copy, 9)
+    const torn = batchAt(10, 1).subarray(0, 65)
+    copy.bench.disk.damage(path, (bytes) => Buffer.concat([bytes.subarray(0, position + size), torn]))
+    await restart(copy, 'kill')
+    t.strictSame([copy.log.end, copy.log.damage], [10, [range(9)]])
+  },
+)
+
 t.test('a log whose damage hides where it ended does not open', async (t) => {
   const copy = await copyOf(await leaderWith(10), oneSegment)
   const { path, position } = placeOf(copy, 8)
