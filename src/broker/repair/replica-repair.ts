@@ -95,13 +95,16 @@ export class ReplicaRepair {
     const { topic, index, replica, highWatermark } = this.#partition
     const voters = members(replica.membership).map(brokerOf)
     const others = (topic.placements[index] ?? []).filter((broker) => broker !== nodeId)
+    // Without compaction, a log has seen every transaction. One that lacks producer states cannot list the aborted ones
+    // yet, and would take them for unknown and drop their records.
+    const hasSeenAborts = !this.#partition.settings.isCompacted && replica.log.lacksProducerStates
     // This broker comes last. It can only have the batches in a replica that it has set aside.
     const sources = [...others, nodeId].map(
       (broker): PatchSource =>
         async (request) => {
           const { patch, state } = await patches.fetch(broker, { topicId: topic.id, index, ...request })
           if (broker !== nodeId && voters.includes(broker)) peers.set(broker, state)
-          return patch
+          return hasSeenAborts ? { ...patch, aborted: [], stableOffset: request.endOffset } : patch
         },
     )
     return replica.maintenance.repair.patch(sources, highWatermark)
