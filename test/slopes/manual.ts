@@ -72,7 +72,7 @@ export const manual: Record<string, Operation> = {
   'tables.md': {
     // A table stays open until its client closes, or until it is closed itself.
     ...examples(
-      blocksOf('tables.md', 'js').map((code) =>
+      [...blocksOf('tables.md', 'ts'), ...blocksOf('tables.md', 'js')].map((code) =>
         code.replace(/^const (?=\w+ = await client)/m, 'await using '),
       ),
       ['stock', 'prices', 'balances'],
