@@ -53,8 +53,7 @@ interface UntypedClient {
 /** The keys of a table are strings unless its topic declares a serde for them. */
 type TableKey<D extends TopicType> = D extends { readonly key: object } ? NonNullable<KeyOf<D>> : string
 
-export interface TypedSnapshots<T extends TopicTypes>
-  extends Pick<Snapshots, 'save' | 'list' | 'series' | 'restore'> {
+export interface TypedSnapshots<T extends TopicTypes> extends Pick<Snapshots, 'save' | 'list' | 'restore'> {
   /** Like `Snapshots.consumer`. The records after the snapshot have types. */
   consumer<N extends TopicName<T>>(
     options: Omit<SnapshotConsumerOptions, Subscribing> & TypedSubscription<N>,
@@ -68,7 +67,7 @@ export interface TypedSnapshots<T extends TopicTypes>
  */
 export class TypedClient<T extends TopicTypes> {
   /** Like `Client.snapshots`, with a typed consumer. */
-  readonly snapshots: TypedSnapshots<T>
+  readonly snapshots: TypedSnapshots<T> & Pick<Snapshots, 'series'>
   readonly #topics: T
   readonly #client: UntypedClient
   readonly #pendingSends: PendingSends
