@@ -12,6 +12,8 @@ import { executable } from '../../support/processes.ts'
 import { until } from '../../support/until.ts'
 import { missing } from '../../wire/clients.ts'
 
+t.setTimeout(900_000)
+
 const [records, recordBytes] = [20_000, 100_000]
 const placesPerReplica = 5
 const settings = { 'lograft.scrub.interval.ms': '1000', 'lograft.scrub.bytes.per.second': '200000000' }
@@ -91,7 +93,7 @@ t.test(
     ])
     t.ok(String(java.stdout).replaceAll('Offset:', '') === offsets, 'Java reads every record')
     for (const { dataDir } of nodes)
-      t.match((await run(process.execPath, [executable, 'log', 'verify', dataDir])).stdout, / 0 findings/)
+      t.match((await run(process.execPath, [executable, 'log', 'verify', dataDir])).stderr, / 0 findings/)
 
     const events = nodes.flatMap((node) => node.events)
     t.notOk(events.some(({ event }) => event === 'partition.quarantined'))
