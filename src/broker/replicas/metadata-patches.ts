@@ -54,7 +54,11 @@ export async function patchMetadataLog(options: MetadataPatchOptions): Promise<b
       settings: logSettings,
       purpose: 'metadata',
     })
-    return await patchFrom(peers, log, options).finally(() => log.close())
+    try {
+      return await patchFrom(peers, log, options)
+    } finally {
+      await log.close()
+    }
   } catch (error) {
     // The caller reports the damage that has prevented the start.
     if (error instanceof Faulted) return false
