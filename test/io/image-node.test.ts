@@ -14,7 +14,11 @@ const skip = !existsSync(node) && 'not installed: npm run test:install -- image'
 for (const name of ['contract/net', 'io/node-net', 'io/node-tls', 'io/send-file', 'io/direct-writer']) {
   t.test(`test/${name}.test.ts passes on the image's Node`, { skip }, async (t) => {
     const file = fileURLToPath(new URL(`../${name}.test.js`, import.meta.url))
-    const { status, stdout, stderr } = spawnSync(node, [file], { encoding: 'utf8', timeout: 120_000 })
+    // tap names a test's directory after the arguments too. This one keeps it apart from a concurrent run of that file.
+    const { status, stdout, stderr } = spawnSync(node, [file, 'image-node'], {
+      encoding: 'utf8',
+      timeout: 120_000,
+    })
     t.equal(status, 0, 'exit status', { stdout, stderr })
   })
 }
