@@ -4,7 +4,13 @@
  */
 import { brokerOf, memberOn } from '../base/member.ts'
 import { exponentialBackoff } from '../io/task-scope.ts'
-import { chooseLeader, isLeaving, type LeadershipOffer, type Transfer } from './leader-choice.ts'
+import {
+  chooseLeader,
+  isLeaving,
+  type LeadershipOffer,
+  type ReplicaDefect,
+  type Transfer,
+} from './leader-choice.ts'
 import type { MemberContext, TurnWatcher } from './member-context.ts'
 import { SlowLeader, type SlowLeaderSettings } from './slow-leader.ts'
 import { type QueuedLeader, transferSlotMs } from './transfer-queue.ts'
@@ -56,6 +62,15 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     return transfer
   }
 
+  /** Starts the transfer that a defect calls for, and returns whether it has. The repair sets its own pace. */
+  leaveFor(defect: ReplicaDefect): boolean {
+    const transfer = this.#choose(null, defect)
+    if (transfer === null) return false
+    // The next leader continues a change of voters, which would hold up the transfer.
+    this.#voterChanges.cancel()
+    return this.#start(transfer)
+  }
+
   startTransfer(): boolean {
     const transfer = this.#choose()
     this.#offer = null
@@ -105,7 +120,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     return true
   }
 
-  #choose(offer: LeadershipOffer | null = null): Transfer | null {
+  #choose(offer: LeadershipOffer | null = null, defect: ReplicaDefect | null = null): Transfer | null {
     const { raft, host, log, hasMachine, isOpen } = this.#context
     const { leader, epoch } = raft
     if (leader === null || !isOpen) return null
@@ -132,6 +147,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
         }
       }),
       offer: offer ?? this.#offer,
+      defect,
     })
   }
 

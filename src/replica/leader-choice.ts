@@ -6,6 +6,8 @@
  *     stalled       the leader's log cannot be written                 the best that has the whole log
  *     requested     an operator or the balancer has named a broker     that broker, even if it is degraded
  *     stopping      the leader's broker stops                          the best
+ *     quarantined   the leader's replica is about to be set aside      the best
+ *     damaged       the leader waits for the repair of some batches    the best that is intact, and would stay
  *     outOfSpace    the leader's broker is out of disk space           the best, if a majority has space
  *     degraded      the leader's broker is degraded                    the best
  *     fasterDisk    a voter syncs far faster (slow-leader.ts)          that voter
@@ -14,6 +16,9 @@
  *
  * Transfers end, because a leader leaves only for a broker in a better condition, and no automatic offer is accepted
  * for a broker that would have to leave again. hand-over.ts gathers the facts, and transfer-queue.ts sets the pace.
+ *
+ * A leader that cannot continue resigns without this decision: it has lost its majority or its vote (raft/leader.ts), or
+ * its damaged batches were never committed (broker/repair/repair-step.ts).
  */
 import { majority } from '../raft/quorum.ts'
 
@@ -50,9 +55,20 @@ export interface LeadershipOffer {
   readonly reason: keyof typeof worstAccepted
 }
 
+/** Why the leader's replica is unfit, whatever the condition of its broker. */
+export type ReplicaDefect =
+  | { readonly reason: 'quarantined' }
+  | { readonly reason: 'damaged'; readonly intact: readonly number[] }
+
 export interface Transfer {
   readonly to: number
-  readonly reason: LeadershipOffer['reason'] | 'stalled' | 'stopping' | 'outOfSpace' | 'degraded'
+  readonly reason:
+    | LeadershipOffer['reason']
+    | ReplicaDefect['reason']
+    | 'stalled'
+    | 'stopping'
+    | 'outOfSpace'
+    | 'degraded'
 }
 
 /** An in-sync voter other than the leader. */
@@ -81,11 +97,12 @@ export interface LeaderFacts {
   /** In the order of the voters, which breaks ties. */
   readonly successors: readonly InSyncVoter[]
   readonly offer: LeadershipOffer | null
+  readonly defect: ReplicaDefect | null
 }
 
 /** Returns the transfer that is due, or null if the leader stays. */
 export function chooseLeader(facts: LeaderFacts): Transfer | null {
-  const { condition, successors, offer } = facts
+  const { condition, successors, offer, defect } = facts
   const betterThan = (limit: BrokerCondition) =>
     successors.filter((one) => ranks[one.condition] < ranks[limit])
   const isMajority = ({ length }: readonly InSyncVoter[]) => length >= majority(facts.voters)
@@ -99,6 +116,13 @@ export function chooseLeader(facts: LeaderFacts): Transfer | null {
   }
   if (accepted?.reason === 'requested') return accepted
   if (condition === 'stopping') return toBest(staying, condition)
+  if (defect?.reason === 'quarantined') return toBest(staying, defect.reason)
+  if (defect?.reason === 'damaged') {
+    // A degraded successor knows nothing of the damage, and would hand the partition back to a fitter broker.
+    const able = isLeaving(condition) ? withSpace : betterThan('degraded')
+    const intact = able.filter(({ broker }) => defect.intact.includes(broker))
+    if (intact.length > 0) return toBest(intact, defect.reason)
+  }
   // Without a majority that has space, a new leader might be unable to commit the start of its epoch.
   if (condition === 'outOfSpace' && isMajority(withSpace)) return toBest(withSpace, condition)
   if (facts.isPinned) return null

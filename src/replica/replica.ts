@@ -76,7 +76,7 @@ export interface Replica {
     ReplicaSpace,
     'state' | 'isShort' | 'lacksMajority' | 'refusal' | 'deletionFor' | 'accept'
   >
-  readonly handOver: Pick<HandOver, 'review' | 'pin' | 'unpin'>
+  readonly handOver: Pick<HandOver, 'review' | 'leaveFor' | 'pin' | 'unpin'>
 
   /**
    * Appends one batch on the leader: writes its base offset and epoch into `batch` (both outside its CRC).
@@ -156,7 +156,7 @@ export interface Replica {
   stepDown(): void
   /**
    * Hands leadership over as soon as `to` has the whole log. Does nothing during a change of
-   * voters, and on other members. Unlike `handOver.review`, it ignores the conditions of brokers.
+   * voters, and on other members. It lets tests place a leader; the broker always asks `handOver`.
    */
   transferLeadership(to: number): void
   /** On the leader, the status of every member that receives the log, itself first; [] otherwise. */

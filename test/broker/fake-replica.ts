@@ -162,7 +162,7 @@ export class FakeReplica implements Replica {
   }
   stepDown(): void {}
   campaign(): void {}
-  readonly handOver = { review: () => null, pin() {}, unpin() {} }
+  readonly handOver = { review: () => null, leaveFor: () => false, pin() {}, unpin() {} }
   transferLeadership(): void {}
   replicationStatus(): readonly ReplicaStatus[] {
     return []

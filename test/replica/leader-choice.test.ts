@@ -23,6 +23,7 @@ function choose(condition: BrokerCondition, successors: InSyncVoter[], more: Par
     mayUseReserve: false,
     voters: 3,
     offer: null,
+    defect: null,
   }
   return chooseLeader({ ...usual, condition, successors, ...more })
 }
@@ -117,4 +118,23 @@ t.test('a slow disk neither gets its partitions back, nor gives them to an unfit
 t.test('a degraded leader stays if the election would need its slow disk', async (t) => {
   t.equal(choose('degraded', [successor(1, 'healthy')], { hasSlowDisk: true }), null)
   t.equal(choose('degraded', [successor(1, 'healthy')])?.to, 1)
+})
+
+t.test(
+  'a damaged leader leaves only for an intact replica whose broker would keep the partition',
+  async (t) => {
+    const defect = { reason: 'damaged', intact: [1, 3] } as const
+    for (const condition of ['degraded', 'outOfSpace', 'stopping'] as const) {
+      const unfit = [successor(1, condition), successor(2, 'healthy')]
+      t.equal(choose('healthy', unfit, { defect }), null)
+      t.same(choose('healthy', [...unfit, successor(3, 'suspect')], { defect }), { to: 3, reason: 'damaged' })
+    }
+    t.equal(choose('outOfSpace', [successor(1, 'degraded')], { defect })?.to, 1)
+  },
+)
+
+t.test('a replica that is set aside leaves for the best broker that is not stopping', async (t) => {
+  const more = { defect: { reason: 'quarantined' }, isPinned: true } as const
+  t.equal(choose('degraded', [successor(1, 'outOfSpace'), successor(2, 'healthy')], more)?.to, 2)
+  t.equal(choose('degraded', [successor(1, 'stopping'), successor(2, 'outOfSpace')], more)?.to, 2)
 })

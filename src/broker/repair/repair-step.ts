@@ -22,7 +22,7 @@ export interface RepairFacts {
 export type RepairStep =
   | { readonly type: 'retry' }
   | { readonly type: 'copy' }
-  | { readonly type: 'handOver'; readonly to: number }
+  | { readonly type: 'handOver'; readonly intact: readonly number[] }
   | { readonly type: 'stepDown' }
 
 /** These rounds take about three seconds, in which peers can find their own damage, patch it, and catch up. */
@@ -33,15 +33,15 @@ export function nextRepairStep(facts: RepairFacts): RepairStep {
   if (failedRounds < roundsOfPatience) return { type: 'retry' }
   const brokersThatAre = (state: PeerState): number[] =>
     [...peers.keys()].filter((id) => peers.get(id) === state)
-  const [whole] = brokersThatAre('whole')
+  const intact = brokersThatAre('whole')
   const damaged = brokersThatAre('damaged')
   // If the others are a majority and lack the range, it was never committed, and they can continue without it.
-  const isOnlyHere = whole === undefined && damaged.length === 0 && brokersThatAre('behind').length > 0
+  const isOnlyHere = intact.length === 0 && damaged.length === 0 && brokersThatAre('behind').length > 0
   // Damaged replicas leave in the order of their ids, because two that left together could cost the majority.
   const isFirst = damaged.every((other) => other > broker)
-  const helps = isOnlyHere || (whole !== undefined && isFirst)
+  const helps = isOnlyHere || (intact.length > 0 && isFirst)
   if (isUnavailable && helps && canBeSpared && hasSpaceForCopy) return { type: 'copy' }
-  if (isLeader && whole !== undefined) return { type: 'handOver', to: whole }
+  if (isLeader && intact.length > 0) return { type: 'handOver', intact }
   return isLeader && isOnlyHere && canBeSpared ? { type: 'stepDown' } : { type: 'retry' }
 }
 

@@ -22,7 +22,6 @@ export interface RepairContext {
 /** The steps of a repair that concern the whole replica. */
 export interface RepairedReplica {
   canBeSpared(): boolean
-  handOver(to: number): Promise<void>
   /** Sets the replica aside, so that it is copied again. */
   replace(fault: Faulted): void
   reopen(): void
@@ -72,7 +71,7 @@ export class ReplicaRepair {
       if (result === null || !this.#isOpen) return
       bytes += result.bytes
       this.#failedRounds = result.bytes > 0 ? 0 : this.#failedRounds + 1
-      if (maintenance.needsRepair) await this.#escalate(result, peers)
+      if (maintenance.needsRepair) this.#escalate(result, peers)
       else if (bytes > 0) {
         this.#reportRepaired(bytes)
         bytes = 0
@@ -110,10 +109,7 @@ export class ReplicaRepair {
     return replica.maintenance.repair.patch(sources, highWatermark)
   }
 
-  async #escalate(
-    { isUnavailable, obstacle }: PatchResult,
-    peers: ReadonlyMap<number, PeerState>,
-  ): Promise<void> {
+  #escalate({ isUnavailable, obstacle }: PatchResult, peers: ReadonlyMap<number, PeerState>): void {
     const { nodeId, space } = this.#context
     const { replica } = this.#partition
     const step = nextRepairStep({
@@ -125,9 +121,12 @@ export class ReplicaRepair {
       canBeSpared: this.#owner.canBeSpared(),
       hasSpaceForCopy: space.allowance('optional') >= replica.log.sizeBytes,
     })
-    if (step.type === 'copy') return this.#owner.replace(damageOf(replica.log))
+    if (step.type === 'copy') {
+      this.#owner.replace(damageOf(replica.log))
+      return
+    }
     if (this.#failedRounds === roundsOfPatience) this.#reportWaiting(isUnavailable, obstacle)
-    if (step.type === 'handOver') await this.#owner.handOver(step.to)
+    if (step.type === 'handOver') replica.handOver.leaveFor({ reason: 'damaged', intact: step.intact })
     else if (step.type === 'stepDown') replica.stepDown()
   }
 

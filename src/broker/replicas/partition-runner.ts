@@ -423,7 +423,6 @@ export class PartitionRunner {
   #repairOf(partition: Partition): ReplicaRepair {
     this.#repair ??= new ReplicaRepair(this.#context, partition, {
       canBeSpared: () => canBeSpared(this.#facts(), this.#requiredReplicas(partition)),
-      handOver: (to) => this.#transferLeadership(to),
       replace: (fault) => this.#damaged(partition.replica.member, fault),
       reopen: () => this.#reopen(partition),
     })
@@ -557,14 +556,10 @@ export class PartitionRunner {
     await this.#close('close')
   }
 
-  async #transferLeadership(successor?: number): Promise<void> {
-    const { nodeId, clock, scope, isAlive, remote } = this.#context
+  async #transferLeadership(): Promise<void> {
+    const { clock, scope } = this.#context
     const replica = this.#partition?.replica
-    const to = replica?.inSync.find((id) => id !== nodeId && isAlive(id) && id === (successor ?? id))
-    if (replica === undefined || to === undefined) return
-    // Cancel a pending change of voters, during which Raft ignores a transfer. The next leader starts that change again.
-    remote.cancel(replica)
-    replica.transferLeadership(to)
+    if (replica?.handOver.leaveFor({ reason: 'quarantined' }) !== true) return
     const endMs = clock.monotonic() + transferMs
     await scope.retry(transferPollMs, () => !replica.isReady || clock.monotonic() >= endMs)
   }
