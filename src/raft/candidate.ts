@@ -110,8 +110,8 @@ export class Candidate<Entries> implements Role<Entries> {
   }
 
   #maybeBeginVote(nowMs: number): void {
-    const { membership, restores } = this.#state
+    const { log, membership, restores } = this.#state
     const missing = members(membership).filter((voter) => this.#votes.get(voter) !== true)
-    if (!restores.waitsFor(missing, nowMs)) this.#transitions.campaign('vote', nowMs)
+    if (!restores.waitsFor(missing, log.end === 0, nowMs)) this.#transitions.campaign('vote', nowMs)
   }
 }

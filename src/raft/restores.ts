@@ -47,6 +47,7 @@ export class RestoreGuard {
   leaderKnown(): void {
     this.#isRestarted = false
     this.#hasRestartedElector = false
+    this.#waitEndMs = Infinity
     if (this.#disconnected.size > 0) this.#disconnected.clear()
   }
 
@@ -61,8 +62,8 @@ export class RestoreGuard {
   }
 
   /** Whether a candidate that has won its pre-vote still waits for one of the voters that have not granted it. */
-  waitsFor(missing: readonly number[], nowMs: number): boolean {
-    if (!this.#isRestarted || this.#options === undefined) return false
+  waitsFor(missing: readonly number[], isLogEmpty: boolean, nowMs: number): boolean {
+    if (!this.#followsRestart(isLogEmpty) || this.#options === undefined) return false
     this.#waitEndMs = Math.min(this.#waitEndMs, nowMs + this.#patienceMs)
     return nowMs < this.#waitEndMs && missing.some(this.#options.isConnected)
   }
@@ -71,8 +72,13 @@ export class RestoreGuard {
   nextEpoch(epoch: number, isLogEmpty: boolean, random: () => number): number {
     if (this.#options === undefined) return epoch + 1
     const known = Math.max(epoch, this.#options.epochFloor ?? 0)
-    // The members of a new quorum lose connections while their brokers start, and have no history to lose.
-    const skips = this.#isRestarted || (this.#hasRestartedElector && !isLogEmpty)
+    const skips = this.#followsRestart(isLogEmpty)
     return skips ? epochAfterRestart(known, this.#options.wallMs(), random) : known + 1
+  }
+
+  /** Whether the candidate or a member that votes for it has restarted, and so may have lost the end of its log. */
+  #followsRestart(isLogEmpty: boolean): boolean {
+    // The members of a new quorum lose connections while their brokers start, and have no history to lose.
+    return this.#isRestarted || (this.#hasRestartedElector && !isLogEmpty)
   }
 }

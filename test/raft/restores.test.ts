@@ -56,8 +56,18 @@ void t.test('a failover skips epochs only if an elector may have restarted', asy
   ] as const) {
     const raft = member(restores(false))
     raft.step({ type: 'connectionLost', peer })
-    t.equal(preVote(raft, [2]), epoch)
+    t.equal(preVote(raft, [2, 3]), epoch)
   }
+})
+
+void t.test('a candidate also waits if only its elector has restarted, in every such election', async (t) => {
+  const raft = member(restores(false))
+  for (const nowMs of [200, 5000]) {
+    receive(raft, 3, heartbeat(1), nowMs - 150)
+    raft.step({ type: 'connectionLost', peer: 2 })
+    t.equal(preVote(raft, [2], nowMs), 1)
+  }
+  t.equal(preVote(raft, [2], 5400), skipped)
 })
 
 void t.test('an elector that returns from a network cut has not restarted', async (t) => {
@@ -70,7 +80,7 @@ void t.test('an elector that returns from a network cut has not restarted', asyn
     raft.step({ type: 'connectionLost', peer: 2 })
     run = runAfter
     raft.step({ type: 'connectionLost', peer: 2 })
-    t.equal(preVote(raft, [2]), epoch)
+    t.equal(preVote(raft, [2, 3]), epoch)
   }
 })
 

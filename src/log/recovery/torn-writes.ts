@@ -3,6 +3,7 @@
  * writes whole sectors, and one that it has not written reads as zeros. So bad bytes without such a sector are damage.
  * @source etcd, isTornEntry in server/storage/wal/decoder.go
  */
+import { putInt64 } from '../../base/big-endian.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
@@ -30,8 +31,9 @@ async function endOfLastBatch(
 ): Promise<OffsetPosition | null> {
   const [header, end] = [await headerAt(file, from.position), await placeAfter(file, from)]
   if (end === null || end.position > search.fileSize || end.offset > search.endOffset) return null
-  const isInPlace =
-    batch.baseOffset(header, 0) === from.offset && (search.misplaced?.(header, 0) ?? null) === null
+  // The base offset may be the damage itself. A batch that a truncation has left behind is recognized by its epoch.
+  putInt64(header, 0, from.offset)
+  const isInPlace = (search.misplaced?.(header, 0) ?? null) === null
   return isInPlace && batch.recordCount(header, 0) === end.offset - from.offset ? end : null
 }
 

@@ -208,9 +208,10 @@ t.test('damage in the last batch is not a torn tail, and lookups by time find th
 t.test(
   'above a recovery point that a power loss has set back, only an unwritten sector is a torn tail',
   async (t) => {
-    for (const [offset, isTorn, end] of [
+    for (const [offset, isTorn, end, flippedByte] of [
       [5, false, 10],
       [9, false, 10],
+      [9, false, 10, 7],
       [5, true, 5],
       [9, true, 9],
     ] as const) {
@@ -225,7 +226,7 @@ t.test(
       const { path, position } = placeOf(copy, offset)
       const sector = Math.ceil(position / 512) * 512
       if (isTorn) disk.damage(path, (bytes) => bytes.fill(0, sector, sector + 512))
-      else flip(copy, offset)
+      else flip(copy, offset, flippedByte)
       await restart(copy, 'kill')
       t.strictSame([copy.log.end, copy.log.damage], [end, isTorn ? [] : [range(offset)]])
     }
