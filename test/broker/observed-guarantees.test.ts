@@ -4,6 +4,7 @@
  * and by the bytes that a power loss leaves on the disks. guarantees.test.ts has the table of losses.
  */
 import t from 'tap'
+import { ImportRecords } from '../../src/protocol/apis/import-records.ts'
 import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import { WireClient } from '../sim/wire-client.ts'
 import { type Machine, port } from '../support/machine.ts'
@@ -78,6 +79,22 @@ t.test('min.insync.replicas also holds for a record that waits while a disk is r
       },
       [leader.nodeId],
     )
+  }),
+)
+
+t.test('an import that waits while a disk is replaced is not acknowledged on too few disks', (t) =>
+  withThreeReplicas({ 'min.insync.replicas': '3' }, async (cluster, { leader, follower }) => {
+    const { clock, net } = cluster
+    const timeoutMs = 30_000
+    const client = new WireClient({ net: net.at('client'), clock, host: leader.host, port, timeoutMs })
+    const { topicId } = (await client.ask(Metadata, { topics: [{ name: topic }] }))!.topics[0]!
+    follower.losePower()
+    const partitions = [{ index: 0, expectedEnd: 1, endOffset: 2, logStartOffset: 0, records: [] }]
+    const response = client.ask(ImportRecords, { timeoutMs, topics: [{ topicId, partitions }] })
+    await cluster.pass(roundTripsMs)
+    follower.wipeDisk()
+    await follower.start()
+    t.match((await response)?.topics[0]?.partitions, [{ errorMessage: /is stored on 2 replicas/ }])
   }),
 )
 

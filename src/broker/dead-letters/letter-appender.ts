@@ -12,7 +12,7 @@ import type { ClusterState } from '../../machines/cluster/state.ts'
 import { Produce } from '../../protocol/apis/produce.ts'
 import type { ValidBatch, Verdict } from '../../records/produce-rules.ts'
 import type { PartitionId } from '../cluster/peer-calls.ts'
-import { inSyncRefusal } from '../partitions/appender.ts'
+import { inSyncRefusal, refusalAfterCommit } from '../partitions/appender.ts'
 import type { BatchValidator } from '../partitions/batch-validator.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -175,9 +175,10 @@ class LetterAppender {
 
   async #untilCommitted(epoch: number): Promise<void> {
     const { replica } = this.#partition
-    const refusal = await this.#inTime(
-      new Promise<Refused | null>((resolve) => replica.onCommitted(replica.log.end, epoch, resolve)),
-    )
+    const refusal =
+      (await this.#inTime(
+        new Promise<Refused | null>((resolve) => replica.onCommitted(replica.log.end, epoch, resolve)),
+      )) ?? refusalAfterCommit(this.#partition)
     if (refusal !== null) throw refusal
   }
 

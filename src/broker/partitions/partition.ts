@@ -38,7 +38,13 @@ import type {
 } from '../../records/produce-rules.ts'
 import { type Replica, whenCommitted } from '../../replica/replica.ts'
 import { acceptLossName } from '../storage/accepted-losses.ts'
-import { Appender, type AppenderOptions, type AppendOptions, type AppendResult } from './appender.ts'
+import {
+  Appender,
+  type AppenderOptions,
+  type AppendOptions,
+  type AppendResult,
+  refusalAfterCommit,
+} from './appender.ts'
 import {
   abortedInBothTiers,
   findMaxTimestampInBothTiers,
@@ -288,6 +294,8 @@ export class Partition {
   async appendImported(batches: readonly Buffer[], expectedEnd: number): Promise<void> {
     this.#appender.appendImported(batches, expectedEnd)
     await whenCommitted(this.replica, { endOffset: this.replica.log.end, epoch: this.replica.epoch })
+    const refusal = batches.length === 0 ? null : refusalAfterCommit(this)
+    if (refusal !== null) throw refusal
   }
 
   /** If this returns false, the batch has to pass `loadSchemas` before it is appended; see schema-validation.ts. */
