@@ -279,7 +279,7 @@ export type CompactionState = Pick<LogView, 'cleanOffset' | 'removalOffset'>
 /** The first batches that a peer has in a range, and what is needed to judge them. */
 export interface Patch extends CompactionState {
   readonly batches: Buffer
-  /** The epoch of the peer's last entry. */
+  /** The epoch of the peer's last entry. For a replica that was set aside, that of its last compacted batch. */
   readonly lastEpoch: number
   /** The peer knows the outcome of every transaction below this offset. */
   readonly stableOffset: number

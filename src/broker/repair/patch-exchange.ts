@@ -3,9 +3,9 @@ import { Faulted, Refused } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import type { Disk } from '../../io/world.ts'
-import { noPatch } from '../../log/damage/patch.ts'
-import { readKeptBatches, readPatch } from '../../log/damage/patch-reader.ts'
-import { cleanerOffsetName } from '../../log/files/names.ts'
+import { readKeptPatch } from '../../log/damage/kept-patch.ts'
+import { noPatch, withoutOutcomes } from '../../log/damage/patch.ts'
+import { readPatch } from '../../log/damage/patch-reader.ts'
 import type { Patch, PatchRequest } from '../../log/log.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
@@ -14,10 +14,11 @@ import type { Replica } from '../../replica/replica.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import { sharedTopicSettings } from '../partitions/component-settings.ts'
 import { parseDirectory } from '../partitions/partition-table.ts'
-import { keptCopiesIn } from '../storage/kept-copies.ts'
+import { type KeptReason, keptCopiesIn } from '../storage/kept-copies.ts'
 import type { PeerState } from './repair-step.ts'
 
 export interface PatchExchangeOptions {
+  readonly nodeId: number
   readonly disk: Disk
   readonly dataDir: string
   readonly settings: Settings
@@ -34,6 +35,9 @@ export interface PatchResponse {
 
 /** How many logs are repaired at a time. Each holds a patch in memory, and may copy a segment. */
 const repairsMax = 4
+
+/** The kept copies that supply patches: replicas with other damage, and those that moved away while this broker was down. */
+const supplyingReasons: readonly KeptReason[] = ['damaged', 'unchecked']
 
 export class PatchExchange {
   readonly permits = new Semaphore(repairsMax)
@@ -67,22 +71,27 @@ export class PatchExchange {
     return { patch, state: replica.log.end < request.endOffset ? 'behind' : 'whole' }
   }
 
-  /** Reads from replicas that were set aside because of other damage, which may have the last intact copy of a batch. */
+  /** Reads from replicas that were set aside, which may have the last intact copy of a batch. */
   async #readKept(request: PartitionId & PatchRequest): Promise<Patch> {
-    const { disk, dataDir, settings, image } = this.#options
+    const { nodeId, disk, dataDir, settings, image, replicaOf } = this.#options
     const topic = image.topics.byId(request.topicId)
     if (topic === undefined) return noPatch
     const isCompacted = sharedTopicSettings(settings, topic).cleanupPolicy.includes('compact')
+    const isPlaced = topic.placements[request.index]?.includes(nodeId) === true
     for (const { name, path, reason } of keptCopiesIn(disk, dataDir).toReversed()) {
       const { topicId, index } = parseDirectory(name) ?? {}
-      if (reason !== 'damaged' || topicId !== request.topicId || index !== request.index) continue
-      const batches = await readKeptBatches(disk, path, request)
-      if (batches.length === 0) continue
-      // A kept copy takes no part in the removal of tombstones. The highest removal offset allows only an exact fit.
-      if (isCompacted || disk.stat(`${path}/${cleanerOffsetName}`) !== null)
-        return { ...noPatch, batches, removalOffset: Number.MAX_SAFE_INTEGER }
-      // Without compaction, the damaged log has seen every transaction itself, and needs no list of the aborted ones.
-      return { ...noPatch, batches, stableOffset: request.endOffset }
+      if (!supplyingReasons.includes(reason) || topicId !== request.topicId || index !== request.index)
+        continue
+      const patch = await readKeptPatch(disk, path, request)
+      if (patch.batches.length === 0) continue
+      // Without compaction, the damaged log has seen every transaction itself.
+      if (!isCompacted && patch.cleanOffset === 0) return withoutOutcomes(patch, request)
+      // The other replicas remove tombstones as far as this broker's new replica has compacted, or freely if it has none.
+      // Beyond the kept copy, its values may have lost their tombstones. The highest removal offset allows only an exact fit.
+      const isOutdated =
+        (replicaOf(request)?.log.cleanOffset ?? (isPlaced ? 0 : Infinity)) >
+        Math.max(patch.cleanOffset, request.offset)
+      return isOutdated ? { ...patch, removalOffset: Number.MAX_SAFE_INTEGER } : patch
     }
     return noPatch
   }

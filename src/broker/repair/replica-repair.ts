@@ -3,8 +3,10 @@ import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { brokerOf } from '../../base/member.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
+import { withoutOutcomes } from '../../log/damage/patch.ts'
 import type { LogView, PatchResult, PatchSource } from '../../log/log.ts'
 import type { SegmentDamaged } from '../../log/segment/segment.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
 import { members } from '../../raft/membership.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
@@ -13,6 +15,8 @@ import { nextRepairStep, type PeerState, pauseAfter, roundsOfPatience } from './
 
 export interface RepairContext {
   readonly nodeId: number
+  readonly image: Pick<ClusterState, 'brokers'>
+  readonly isAlive: (broker: number) => boolean
   readonly scope: TaskScope
   readonly patches: PatchExchange
   readonly space: Pick<DiskSpace, 'allowance'>
@@ -90,20 +94,21 @@ export class ReplicaRepair {
 
   /** Runs one round, and records the state of each voter that was asked in `peers`. */
   #patch(peers: Map<number, PeerState>): Promise<PatchResult> {
-    const { nodeId, patches } = this.#context
+    const { nodeId, image, isAlive, patches } = this.#context
     const { topic, index, replica, highWatermark } = this.#partition
     const voters = members(replica.membership).map(brokerOf)
     const others = (topic.placements[index] ?? []).filter((broker) => broker !== nodeId)
     // Without compaction, a log has seen every transaction. One that lacks producer states cannot list the aborted ones
     // yet, and would take them for unknown and drop their records.
     const hasSeenAborts = !this.#partition.settings.isCompacted && replica.log.lacksProducerStates
-    // This broker comes last. It can only have the batches in a replica that it has set aside.
-    const sources = [...others, nodeId].map(
+    // The remaining brokers, and this one, can only have the batches in a replica that they have set aside.
+    const remaining = this.#failedRounds < roundsOfPatience ? [] : [...image.brokers.keys()].filter(isAlive)
+    const sources = [...new Set([...others, nodeId, ...remaining])].map(
       (broker): PatchSource =>
         async (request) => {
           const { patch, state } = await patches.fetch(broker, { topicId: topic.id, index, ...request })
           if (broker !== nodeId && voters.includes(broker)) peers.set(broker, state)
-          return hasSeenAborts ? { ...patch, aborted: [], stableOffset: request.endOffset } : patch
+          return hasSeenAborts ? withoutOutcomes(patch, request) : patch
         },
     )
     return replica.maintenance.repair.patch(sources, highWatermark)

@@ -1,6 +1,6 @@
 /**
  * Compares the kept copies (storage/kept-copies.ts) with their partitions' leaders, and removes what a partition has,
- * or would have deleted by now. Nothing but a lack of space removes a copy while its partition has no leader.
+ * or would have deleted by now. Nothing but a lack of space removes a copy while its partition has no intact leader.
  */
 import { Faulted, Refused } from '../../base/errors.ts'
 import { brokerOf } from '../../base/member.ts'
@@ -69,6 +69,9 @@ export class KeptCopySweeper {
     calls.serve(peerCalls.logBounds, ({ topicId, index, epoch }) => {
       const partition = partitions.get(topicId, index)
       if (partition?.replica.isReady !== true) throw new Refused('NOT_LEADER_OR_FOLLOWER', 'it does not lead')
+      // The caller keeps its copy meanwhile, which may hold the last intact version of the damaged batches.
+      if (partition.replica.maintenance.needsRepair)
+        throw new Refused('KAFKA_STORAGE_ERROR', 'its log is damaged')
       const end = partition.epochEnd(epoch)
       return {
         logStart: partition.start,

@@ -16,6 +16,7 @@ import type { PeerNetwork } from '../../peers/peer-network.ts'
 import type { PeerPort } from '../cluster/cluster-peers.ts'
 import { PeerCalls } from '../cluster/peer-calls.ts'
 import { clusterLogName, clusterPartition, clusterTopicId } from '../partitions/internal-topics.ts'
+import { copyMetadataImage, serveMetadataImage } from '../repair/metadata-image.ts'
 import { PatchExchange } from '../repair/patch-exchange.ts'
 import { damageOf } from '../repair/replica-repair.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
@@ -42,7 +43,7 @@ export interface MetadataPatchOptions {
 const patienceMs = 30_000
 const retryMs = 250
 
-/** Resolves with whether the log had holes and has none now, so that another attempt to start is worthwhile. */
+/** Resolves with whether the log was damaged and is whole now, so that another attempt to start is worthwhile. */
 export async function patchMetadataLog(options: MetadataPatchOptions): Promise<boolean> {
   const { dataDirectory, replicas, logSettings } = options
   const peers = knownPeers(options)
@@ -72,32 +73,42 @@ async function patchFrom(peers: readonly Peer[], log: Log, options: MetadataPatc
     log.repair.suspect({ path: segmentPath(log.directory, baseOffset), position: 0 })
   // No election can truncate a log that has no replica, so all of it counts as committed.
   let { bytes } = await log.repair.patch([], log.end)
-  if (!log.needsRepair) return bytes > 0
-  const message = `${damageOf(log).description}, so this broker asks the others for that metadata, for up to ${patienceMs / 1000} s. Check the disk`
+  const isWhole = (): boolean => !log.needsRepair && !lacksImage(log)
+  if (isWhole()) return bytes > 0
+  const damage = log.needsRepair ? damageOf(log).description : `${log.directory} has no intact image`
+  const message = `${damage}, so this broker asks the others for that metadata, for up to ${patienceMs / 1000} s. Check the disk`
   onEvent({ level: 'error', event: 'cluster.log.damaged', message })
-  const sources = await connect(peers, log, options)
+  const { sources, calls } = await connect(peers, log, options)
   const endMs = world.clock.monotonic() + patienceMs
   await new TaskScope(world.clock).retry(retryMs, async () => {
     bytes += (await log.repair.patch(sources, log.end)).bytes
-    return !log.needsRepair || world.clock.monotonic() >= endMs
+    for (const { id } of peers) if (lacksImage(log)) bytes += await copyMetadataImage(calls, id, log)
+    return isWhole() || world.clock.monotonic() >= endMs
   })
-  return bytes > 0 && !log.needsRepair
+  return bytes > 0 && isWhole()
+}
+
+/** Whether the deleted start of the log is in no intact image. */
+const lacksImage = ({ images, start }: Log): boolean => (images.newest()?.offset ?? 0) < start
+
+interface Connection {
+  readonly sources: readonly PatchSource[]
+  readonly calls: PeerCalls
 }
 
 /** @throws Faulted if the port is taken */
-async function connect(
-  peers: readonly Peer[],
-  log: Log,
-  options: MetadataPatchOptions,
-): Promise<PatchSource[]> {
+async function connect(peers: readonly Peer[], log: Log, options: MetadataPatchOptions): Promise<Connection> {
   const { world, settings, dataDirectory, network, peer, voters, image } = options
   const { nodeId } = dataDirectory.identity
+  const calls = new PeerCalls({ nodeId, network, leaders: { leaderOf: () => undefined } })
+  serveMetadataImage(calls, log.images)
   const exchange = new PatchExchange({
+    nodeId,
     disk: world.disk,
     dataDir: dataDirectory.path,
     settings,
     image,
-    calls: new PeerCalls({ nodeId, network, leaders: { leaderOf: () => undefined } }),
+    calls,
     replicaOf: ({ topicId }) => (topicId === clusterTopicId ? { log, maintenance: log } : undefined),
   })
   network.refuseOtherCalls('it is repairing its metadata log')
@@ -105,11 +116,12 @@ async function connect(
   await network.listen({ host: peer.host, port: peer.port ?? own?.port ?? peer.defaultPort }, own ?? null)
   network.setPeers(peers)
   const partition = { topicId: clusterTopicId, index: clusterPartition }
-  return peers.map(
-    ({ id }) =>
+  const sources = peers.map(
+    ({ id }): PatchSource =>
       async (request) =>
         (await exchange.fetch(id, { ...partition, ...request })).patch,
   )
+  return { sources, calls }
 }
 
 /** Returns the other brokers, without their disk ids: the unreadable metadata may have replaced those. */

@@ -21,6 +21,7 @@ import { clusterTopicId } from '../partitions/internal-topics.ts'
 import { PartitionTable, parseDirectory } from '../partitions/partition-table.ts'
 import type { RegisteredSchemas } from '../partitions/schema-validation.ts'
 import type { Traffic } from '../partitions/traffic.ts'
+import { serveMetadataImage } from '../repair/metadata-image.ts'
 import { PatchExchange } from '../repair/patch-exchange.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
@@ -86,6 +87,7 @@ export class Reconciler {
       limit: () => settings.get('lograft.reassignments.max'),
     })
     const eraseWal = (): void => replicas.eraseWal()
+    serveMetadataImage(calls, options.clusterLog.maintenance.images)
     this.#options = options
     this.#context = {
       nodeId,
@@ -101,6 +103,7 @@ export class Reconciler {
       onEvent,
       space,
       patches: new PatchExchange({
+        nodeId,
         disk: options.disk,
         dataDir: dataDirectory.path,
         settings,

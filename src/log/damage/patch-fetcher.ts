@@ -18,6 +18,7 @@ import {
   needsMarker,
   patchBytesMax,
   rangeOf,
+  sharesHistory,
   withoutUnknownAborts,
 } from './patch.ts'
 
@@ -76,8 +77,7 @@ export class PatchFetcher {
         { offset, endOffset, bytesMax: pieceBytes },
         async (batches, patch) => {
           if (!agreeOnRemovals(compaction, patch, offset)) return []
-          // After a restore, a peer with an older epoch may have removed values in favor of records that are lost.
-          if (patch.lastEpoch < log.controlEntries.lastEpoch && batches.some(isCompacted)) return []
+          if (!sharesHistory(patch, log) && batches.some(isCompacted)) return []
           if (!batches.some(needsMarker)) return batches
           return withoutUnknownAborts(batches, patch, await this.#transactionsIn(range))
         },

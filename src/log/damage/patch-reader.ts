@@ -1,11 +1,8 @@
-/** Reads the patch for a hole in a peer's log, from an open log or from the files of a replica that was set aside. */
+/** Reads the patch for a hole in a peer's log from an open log. */
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted } from '../../base/errors.ts'
-import type { Disk } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import type { LogView, Patch, PatchRequest } from '../log.ts'
-import { segmentFiles } from '../recovery/dump.ts'
-import { findHoles } from '../segment/holes.ts'
 import { noPatch, patchBytesMax } from './patch.ts'
 
 /** Returns the first intact batches that `log` has in the range. @throws Faulted; Refused if it is trimmed meanwhile */
@@ -45,28 +42,5 @@ async function transactionsIn(
   } catch (error) {
     if (error instanceof Faulted) return unknown
     throw error
-  }
-}
-
-/** Returns the first intact batches in the range that one segment in `directory` has. @throws Faulted */
-export async function readKeptBatches(disk: Disk, directory: string, request: PatchRequest): Promise<Buffer> {
-  const segment = segmentFiles(disk, directory).findLast(({ baseOffset }) => baseOffset <= request.offset)
-  if (segment === undefined) return noPatch.batches
-  const batches: Buffer[] = []
-  let bytesLeft = Math.min(request.bytesMax, patchBytesMax)
-  const onBatch = (buffer: Buffer, at: number): void => {
-    const isInRange =
-      batch.nextOffset(buffer, at) > request.offset && batch.baseOffset(buffer, at) < request.endOffset
-    if (!isInRange || bytesLeft <= 0) return
-    batches.push(Buffer.from(buffer.subarray(at, at + batch.batchSize(buffer, at))))
-    bytesLeft -= batch.batchSize(buffer, at)
-  }
-  const file = disk.open(segment.path, 'read')
-  try {
-    const search = { fileSize: segment.bytes, endOffset: segment.nextBaseOffset ?? Infinity }
-    await findHoles(file, { offset: segment.baseOffset, position: 0 }, search, onBatch)
-    return Buffer.concat(batches)
-  } finally {
-    file.close()
   }
 }

@@ -66,6 +66,18 @@ export function agreeOnRemovals(a: CompactionState, b: CompactionState, offset: 
   return hasApplied(a, b) && hasApplied(b, a)
 }
 
+/**
+ * Whether the records in whose favor the peer has removed values belong to this log's history. After a restore from a
+ * backup, a peer with an older epoch may have compacted records that are lost.
+ */
+export function sharesHistory(
+  { lastEpoch, cleanOffset }: Patch,
+  { controlEntries, end }: { readonly controlEntries: ControlEntries; readonly end: number },
+): boolean {
+  if (lastEpoch >= controlEntries.lastEpoch) return true
+  return cleanOffset <= end && controlEntries.epochOf(cleanOffset - 1) === lastEpoch
+}
+
 /** Whether compaction has removed records from this batch. */
 export function isCompacted(bytes: Buffer): boolean {
   return batch.recordCount(bytes, 0) <= batch.lastOffsetDelta(bytes, 0)
@@ -91,6 +103,11 @@ export function hadTransactionalFlags(remains: Buffer, batches: readonly Buffer[
     position += bytes.length
   }
   return true
+}
+
+/** Returns a patch whose transactional batches are stored as they are, for a log that knows their outcomes itself. */
+export function withoutOutcomes(patch: Patch, { endOffset }: DamagedRange): Patch {
+  return { ...patch, aborted: [], stableOffset: endOffset }
 }
 
 /** What the damaged log knows about the transactions in a hole. */

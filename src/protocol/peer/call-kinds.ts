@@ -461,6 +461,14 @@ export const peerCalls = {
     },
   }),
 
+  /** From a broker that cannot start without it: a chunk of the newest intact metadata image, or an empty chunk. */
+  metadataImage: peerCall({
+    kind: 102,
+    timeoutMs: 10_000,
+    request: { position: int32 },
+    response: { offset: int64, epoch: int32, size: int32, crc: int64, chunk: bytes },
+  }),
+
   /** To the leader of `_schemas`: responds when it is the caller's turn to write to the schema registry. */
   takeRegistryTurn: peerCall({ kind: 74, timeoutMs: 3000, request: {} }),
 

@@ -106,6 +106,33 @@ t.test('a replica that was set aside supplies a part of a hole inside a transact
   }),
 )
 
+t.test('a replica that was set aside supplies a part of a hole in a compacted topic', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    await cluster.start()
+    const directory = await cluster.createTopic('orders', 3, { 'cleanup.policy': 'compact,delete' })
+    await cluster.withClient(async (client) => {
+      const producer = client.producer({ transactionalId: 'shop' })
+      await producer.transaction(async (transaction) => {
+        for (const key of ['first', 'second']) await transaction.send({ topic: 'orders', key, value: key })
+      })
+    })
+    await cluster.pass(500)
+    await cluster.stop()
+    await cluster.remove(3, `${directory}/journal`)
+    for (const [id, values] of [
+      [1, ['first', 'second']],
+      [2, ['first', 'second']],
+      [3, ['first']],
+    ] as const)
+      for (const value of values) flipBit(cluster, id, directory, value)
+    await cluster.start()
+    await untilEvent(cluster, 'partition.repair.waiting', [1, 2])
+    await cluster.pass(10_000)
+    await deleteBefore(cluster, 1)
+    t.strictSame(await cluster.consume('orders'), ['1 second'])
+  }),
+)
+
 t.test('a batch that is damaged everywhere costs no replica, and the manual removes only that batch', (t) =>
   SimulatedCluster.run(three, async (cluster) => {
     const directory = await createOrders(cluster)
@@ -202,6 +229,25 @@ for (const [how, damaged] of [
       }),
   )
 }
+
+t.test('two brokers whose metadata images are damaged start with that of the third', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings: { imageChangesMax: 5 } }, async (cluster) => {
+    await createOrders(cluster)
+    await cluster.stop(1)
+    // The image of broker 3 then ends after the log of broker 1, and inside that of broker 2.
+    for (let n = 0; n < 8; n++) await cluster.createTopic(`topic-${n}`, 2)
+    await cluster.pass(500)
+    await cluster.stop(2, 3)
+    for (const id of [1, 2]) flipBit(cluster, id, clusterLog, 'orders', '.image')
+    await cluster.start()
+    await untilEvent(cluster, 'cluster.log.damaged', [1, 2])
+    await cluster.untilInSync()
+    await cluster.stop(3)
+    await cluster.createTopic('later', 2)
+    for (const id of [1, 2]) t.not(await cluster.leaderNamedBy(id, 'topic-7'), undefined)
+    t.strictSame(await cluster.consume('orders'), written)
+  }),
+)
 
 t.test('a broker whose damaged metadata no peer supplies refuses to start, and succeeds when one runs', (t) =>
   SimulatedCluster.run(three, async (cluster) => {

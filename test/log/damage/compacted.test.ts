@@ -1,5 +1,6 @@
 /** Patches between replicas that have compacted differently bring back no deleted key and no aborted record. */
 import t from 'tap'
+import { readKeptPatch } from '../../../src/log/damage/kept-patch.ts'
 import { readPatch } from '../../../src/log/damage/patch-reader.ts'
 import type { PatchSource } from '../../../src/log/log.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
@@ -78,6 +79,42 @@ t.test(
   },
 )
 
+/** Patches `copy` from the files of `kept`, which is closed for that. */
+async function patchFromFiles({ log }: Copy, kept: Copy) {
+  await kept.log.close()
+  await patch(log)
+  return await log.repair.patch(
+    [(request) => readKeptPatch(kept.bench.mount, kept.log.directory, request)],
+    log.end,
+  )
+}
+
+t.test('a replica that was set aside supplies a log that has compacted more or less', async (t) => {
+  for (const compacted of ['kept', 'damaged', 'source of the damaged'] as const) {
+    const origin = await withDeletedKey()
+    transact(origin, 0, 'aborted', true)
+    transact(origin, 1, 'committed', false)
+    const [kept, source] = [await copyOf(origin.log), await copyOf(origin.log)]
+    await compact(compacted === 'kept' ? kept : source, 0)
+    const damaged = compacted === 'source of the damaged' ? await copyOf(source.log) : source
+    damaged.log.appendControlEntry({ kind: 'epochStart', leaderId: 2 }, 100)
+    for (const offset of [5, 3, 1, 0]) flip(damaged, offset)
+    t.match(await patchFromFiles(damaged, kept), { isUnavailable: false }, compacted)
+    t.strictSame(await tableIn(damaged), { kept: '1', committed: '5' }, compacted)
+  }
+})
+
+t.test('a replica that was set aside does not take a later marker for a damaged one', async (t) => {
+  const origin = await withDeletedKey()
+  transact(origin, 0, 'aborted', true)
+  transact(origin, 1, 'committed', false)
+  const [kept, damaged] = [await copyOf(origin.log), await copyOf(origin.log)]
+  await compact(damaged, 0)
+  flip(damaged, 3)
+  flip(kept, 4)
+  t.match(await patchFromFiles(damaged, kept), { bytes: 0, isUnavailable: true })
+})
+
 t.test('a value that a lost history has superseded is not given up', async (t) => {
   const lost = await KeyedLog.open(new Bench())
   lost.append([['a', '1']])
@@ -88,6 +125,7 @@ t.test('a value that a lost history has superseded is not given up', async (t) =
   await compact(lost, 0)
   flip(restored, 0)
   t.match(await patch(restored.log, lost.log), { bytes: 0, isUnavailable: true })
+  t.match(await patchFromFiles(restored, lost), { bytes: 0, isUnavailable: true })
 })
 
 t.test('aborted records stay hidden in a replica that has never seen their transaction', async (t) => {

@@ -1,0 +1,115 @@
+/** Reads the patch for a hole in a peer's log from the files of a replica that was set aside, and cannot be opened. */
+import type { Disk } from '../../io/world.ts'
+import * as batch from '../../records/batch.ts'
+import { readEndTransactionMarker } from '../../records/end-transaction-marker.ts'
+import { readCleanerOffset } from '../compaction/cleaner-offset.ts'
+import { FilePool } from '../files/file-pool.ts'
+import { removalOffsetName } from '../files/names.ts'
+import type { AbortedTransaction, Patch, PatchRequest } from '../log.ts'
+import { type SegmentFile, segmentFiles } from '../recovery/dump.ts'
+import { findHoles } from '../segment/holes.ts'
+import type { ScanOptions } from '../segment/scan.ts'
+import { needsMarker, noPatch, patchBytesMax } from './patch.ts'
+
+/** Returns the first consecutive intact batches in the range that `directory` has. @throws Faulted */
+export async function readKeptPatch(disk: Disk, directory: string, request: PatchRequest): Promise<Patch> {
+  const segments = segmentFiles(disk, directory)
+  const collector = new PatchCollector(request)
+  for (const segment of segmentsFrom(segments, request.offset)) {
+    await scanIntactBatches(disk, segment, collector.add)
+    if (!collector.awaitsMarker) break
+  }
+  if (collector.batches.length === 0) return noPatch
+  const log = { disk, directory, files: new FilePool({ disk, openMax: 2 }) }
+  const cleanOffset = readCleanerOffset(log)
+  return {
+    batches: Buffer.concat(collector.batches),
+    lastEpoch: await epochOf(disk, segments, cleanOffset - 1),
+    cleanOffset,
+    removalOffset: readCleanerOffset(log, removalOffsetName),
+    stableOffset: collector.stableOffset,
+    aborted: collector.aborted,
+  }
+}
+
+/** Collects the requested batches, and learns the outcomes of their transactions from the markers that follow. */
+class PatchCollector {
+  readonly batches: Buffer[] = []
+  readonly aborted: AbortedTransaction[] = []
+  readonly #request: PatchRequest
+  /** The first collected offset of each transaction whose marker is still to come, by producer id, oldest first. */
+  readonly #open = new Map<number, number>()
+  #bytesLeft: number
+  #nextOffset: number | null = null
+  /** Whether batches were skipped. A marker may be among them, so a later one may belong to another transaction. */
+  #hasMetHole = false
+
+  constructor(request: PatchRequest) {
+    this.#request = request
+    this.#bytesLeft = Math.min(request.bytesMax, patchBytesMax)
+  }
+
+  get awaitsMarker(): boolean {
+    return this.#open.size > 0 && !this.#hasMetHole
+  }
+
+  get stableOffset(): number {
+    const [oldest = this.#request.endOffset] = this.#open.values()
+    return oldest
+  }
+
+  readonly add = (buffer: Buffer, at: number): void => {
+    const bytes = buffer.subarray(at, at + batch.batchSize(buffer, at))
+    const offset = batch.baseOffset(bytes, 0)
+    this.#hasMetHole ||= offset !== (this.#nextOffset ?? offset)
+    if (this.#hasMetHole || batch.nextOffset(bytes, 0) <= this.#request.offset) return
+    this.#nextOffset = batch.nextOffset(bytes, 0)
+    if (batch.isControl(bytes, 0)) this.#endTransaction(bytes)
+    if (offset >= this.#request.endOffset || this.#bytesLeft <= 0) return
+    this.batches.push(Buffer.from(bytes))
+    this.#bytesLeft -= bytes.length
+    const producerId = batch.producerId(bytes, 0)
+    if (needsMarker(bytes) && !this.#open.has(producerId)) this.#open.set(producerId, offset)
+  }
+
+  #endTransaction(bytes: Buffer): void {
+    const marker = readEndTransactionMarker(bytes, 0)
+    if (marker === null) return
+    const { producerId, isCommit } = marker
+    const firstOffset = this.#open.get(producerId)
+    this.#open.delete(producerId)
+    if (firstOffset !== undefined && !isCommit) this.aborted.push({ producerId, firstOffset })
+  }
+}
+
+/** Returns the segment that holds `offset`, and all later ones. */
+function segmentsFrom(segments: readonly SegmentFile[], offset: number): SegmentFile[] {
+  const first = segments.findLastIndex(({ baseOffset }) => baseOffset <= offset)
+  return first < 0 ? [] : segments.slice(first)
+}
+
+/** Returns the epoch of the batch that holds `offset`; 0 if that batch is damaged or missing. */
+async function epochOf(disk: Disk, segments: readonly SegmentFile[], offset: number): Promise<number> {
+  const [segment] = segmentsFrom(segments, offset)
+  if (segment === undefined) return 0
+  let epoch = 0
+  await scanIntactBatches(disk, segment, (buffer, at) => {
+    if (batch.baseOffset(buffer, at) <= offset && offset < batch.nextOffset(buffer, at))
+      epoch = batch.leaderEpoch(buffer, at)
+  })
+  return epoch
+}
+
+async function scanIntactBatches(
+  disk: Disk,
+  segment: SegmentFile,
+  onBatch: ScanOptions['onBatch'],
+): Promise<void> {
+  const file = disk.open(segment.path, 'read')
+  try {
+    const search = { fileSize: segment.bytes, endOffset: segment.nextBaseOffset ?? Infinity }
+    await findHoles(file, { offset: segment.baseOffset, position: 0 }, search, onBatch)
+  } finally {
+    file.close()
+  }
+}
