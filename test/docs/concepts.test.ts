@@ -8,26 +8,15 @@ const testPath = 'test/broker/guarantees.test.ts'
 const [page, source] = [read('docs/concepts.md'), read(testPath)]
 
 const failures = [...source.matchAll(/\{ name: '(.+?)', replicas/g)].map(([, name = '']) => name)
-const rows = source.split('\n').flatMap((text, index) => {
+const rows = source.split('\n').flatMap((text) => {
   if (!/^ {2}\[('all'|1|0),/.test(text)) return []
   const [acks = '', syncs = '', ...losses] = text.match(/\w+/g) ?? []
-  return [{ acks, syncs, losses, label: `${acks}-${syncs}`, line: index + 1 }]
+  return [{ acks, syncs, losses, label: `${acks}-${syncs}` }]
 })
 
 t.test('the page states the losses that the test shows', async (t) => {
   t.equal(new Set(rows.map(({ label }) => label)).size, 6, 'each acks value, with and without syncs')
-  const cells = rows.map(({ acks, syncs, losses, label }) => [
-    `\`${acks}\``,
-    syncs,
-    ...losses.map((loss) => `[${loss}][${label}]`),
-  ])
+  const cells = rows.map(({ acks, syncs, losses }) => [`\`${acks}\``, syncs, ...losses])
   const table = page.split('\n\n').find((block) => block.startsWith('| `acks` | syncs |'))
   t.equal(table, markdownTable(['`acks`', 'syncs', ...failures], cells))
-})
-
-t.test('each cell links to its line of the test', async (t) => {
-  t.strictSame(
-    page.match(/^\[.+\]: .*/gm),
-    rows.map(({ label, line }) => `[${label}]: ../${testPath}#L${line}`),
-  )
 })
