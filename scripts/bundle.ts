@@ -26,6 +26,7 @@ const entryPoints = {
 
 /** These keep their path below src, by which `WorkerThread` and the supervisor find them. */
 const threadPrograms = [
+  'io/call-thread',
   'io/prefetch-thread',
   'records/recompression-thread',
   'records/validation-thread',

@@ -21,6 +21,7 @@ import type { Settings } from './config/settings.ts'
 import type { ApiHandler } from './handlers/handler.ts'
 import { partitionState } from './handlers/partition-state.ts'
 import { BrokerTopics } from './handlers/topic-directory.ts'
+import { DeadlineDisk } from './io/deadline-disk.ts'
 import { DurationHistogram } from './io/duration-histogram.ts'
 import { EventCounter } from './io/event-counter.ts'
 import { lazyModule } from './io/lazy-module.ts'
@@ -278,7 +279,8 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
   const { knobs } = settings
   const machine = options.world ?? nodeWorld()
   const syncs = new DurationHistogram()
-  const world = { ...machine, disk: new TimedDisk(machine.disk, machine.clock, syncs) }
+  const deadlineDisk = machine.disk.limitWaits && new DeadlineDisk(machine.disk, machine.clock, dataDir)
+  const world = { ...machine, disk: new TimedDisk(deadlineDisk ?? machine.disk, machine.clock, syncs) }
   const users = new ConfiguredUsers(settings, world.random)
   const brokersOnHost = options.supervision?.brokers ?? 1
   const memoryBytes = Math.floor(memoryLimit() / brokersOnHost)
@@ -315,6 +317,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     openFilesMax: files,
     memoryBytes,
     brokersOnHost,
+    deadlineDisk,
     meters: {
       takeSyncMs: () => world.disk.takeSyncMs(),
       cpuMs: () => (options.world === undefined ? cpuTime().usedMs : 0),
@@ -340,6 +343,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
   options.embedding?.opened(broker)
   const close = async (): Promise<void> => {
     try {
+      if (deadlineDisk !== undefined) await deadlineDisk.stop()
       await broker.close()
     } finally {
       await http?.close()

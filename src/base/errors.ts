@@ -84,6 +84,14 @@ export class FileHeld extends OutOfResources {
   }
 }
 
+/** The disk has missed a deadline (io/deadline-disk.ts). A write that fails in this way may still reach its file. */
+export class DiskHung extends OutOfResources {
+  override name = 'DiskHung'
+  constructor(operation: string) {
+    super('disk', `${operation}: the disk does not respond`)
+  }
+}
+
 /** A disk reports a sector that it cannot read as EIO. So do Btrfs and ZFS for a block that fails their checksum. */
 export function isBadSector(error: unknown): error is Faulted {
   return error instanceof Faulted && (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EIO'
@@ -109,6 +117,7 @@ const shortageCodes = new Set<unknown>(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'])
 
 /** The error for an operation of the disk that failed with `cause`, and that may have been anything but a sync. */
 export function diskFault(operation: string, cause: unknown): Faulted {
+  if (cause instanceof DiskHung) return new DiskHung(operation)
   withErrnoName(cause)
   const isShortage = isError(cause) && 'code' in cause && shortageCodes.has(cause.code)
   return new (isShortage ? OutOfResources : Faulted)('disk', operation, { cause })

@@ -110,6 +110,8 @@ export const eventCatalog = {
     'machine.failed': ['error', 'A controller or coordinator has stopped, because its log or image cannot be read or because of a bug.', 'Check the disk. Restart the broker unless `partition.repaired` follows.'],
   },
   'Disks and logs': {
+    'disk.hung': ['warn', 'The disk has stopped responding. Brokers with a working disk take over the partitions.', 'Check the disk. See [a hung disk](operations.md#a-hung-disk).'],
+    'disk.hung.ended': ['info', 'The disk that `disk.hung` reported responds again.'],
     'disk.low': ['error', 'Free disk space is below `lograft.disk.free.bytes.min`, or the file system refuses writes. Other replicas take over where they are a majority; elsewhere producers get KAFKA_STORAGE_ERROR.', 'Free some space, or shorten the retention of topics. See [a full disk](../operations.md#a-full-disk).'],
     'disk.minimum.capped': ['info', '`lograft.disk.free.bytes.min` is set above a sixteenth of the disk. The message names the value in force.'],
     'disk.room': ['info', 'There is enough free disk space again, and records are accepted.'],

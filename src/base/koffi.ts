@@ -10,6 +10,7 @@ export interface Koffi {
   load(library: string | null): { func(prototype: string): unknown }
   alloc(type: string, count: number): unknown
   address(pointer: unknown): bigint
+  errno(): number
 }
 
 /** Returns null where no binary is installed. */

@@ -7,6 +7,7 @@ import { Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { Listener } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
+import type { DeadlineDisk } from '../io/deadline-disk.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
@@ -33,6 +34,7 @@ import { DegradationMonitor, type Meters } from './degradation/degradation-monit
 import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
 import { FullDisks } from './health/full-disks.ts'
+import { HungDisk } from './health/hung-disk.ts'
 import { StorageHealth } from './health/storage-health.ts'
 import { BrokerConditions } from './leaders/broker-conditions.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
@@ -60,6 +62,7 @@ export interface ClusterMembershipOptions
   readonly loopBudget: LoopBudget
   readonly settings: Settings
   readonly meters: Meters
+  readonly deadlineDisk: DeadlineDisk | undefined
   readonly dataDir: string
   readonly dataDirectory: DataDirectory
   /** null for a single broker. */
@@ -109,6 +112,7 @@ export class ClusterMembership {
   readonly #registration: Registration
   readonly #quorum: ClusterQuorum
   readonly #broadcast: LeadershipBroadcast
+  readonly #hungDisk: HungDisk
   readonly #checkpointer: Checkpointer
   readonly #upgradeCheck: UpgradeCheck
   readonly #scope: TaskScope
@@ -154,6 +158,7 @@ export class ClusterMembership {
       nodeId, world, dataDir: options.dataDir, meters: options.meters, settings, image, host, peers, calls, commands,
       onEvent,
     })
+    this.#hungDisk = new HungDisk({ clock, disk: options.deadlineDisk, settings, host, calls, onEvent })
     this.conditions = new BrokerConditions({ nodeId, clock, partitions, leaders, peers, degradation })
     this.leadership = new LeadershipTransfers({
       nodeId, clock, settings, partitions, clusterReplica: replica, leaders, host, degradation, calls, onEvent,
@@ -237,6 +242,7 @@ export class ClusterMembership {
     this.keptCopies.start()
     this.#checkpointer.start()
     this.#upgradeCheck.start()
+    if (!this.peers.isAlone) this.#hungDisk.start()
   }
 
   /** Warns of an even number of controllers, or of too few brokers. To be called after `start`. */
@@ -341,6 +347,7 @@ export class ClusterMembership {
     this.introductions.close()
     this.#quorum.close()
     this.fullDisks.close()
+    this.#hungDisk.close()
     this.leadership.close()
     this.reconciler.stop()
     this.#broadcast.close()

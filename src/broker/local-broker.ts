@@ -12,6 +12,7 @@ import { uuidOf } from '../base/uuid.ts'
 import type { Listener } from '../config/listeners.ts'
 import { type MemoryUses, unused } from '../config/memory-budget.ts'
 import type { Settings } from '../config/settings.ts'
+import type { DeadlineDisk } from '../io/deadline-disk.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
@@ -109,6 +110,7 @@ export interface LocalBrokerOptions {
   readonly brokersOnHost?: number
   readonly logMemory: BrokerLogMemory
   readonly meters: Meters
+  readonly deadlineDisk: DeadlineDisk | undefined
   readonly schemas?: RegisteredSchemas
   /** Counts what producers write. Without it, nothing is counted. */
   readonly traffic?: Traffic
@@ -355,6 +357,7 @@ export class LocalBroker implements Broker {
     const known = dataDirectory.identity.voters
     const membership = new ClusterMembership({
       nodeId, world, loopBudget, settings, dataDir, dataDirectory, network, meters: options.meters,
+      deadlineDisk: options.deadlineDisk,
       // Prefer the configured addresses of the controllers, because those in the data directory may be outdated.
       voters: voters.length > 0 ? withDisks(voters, known) : known,
       join, image, features, clusterLog, partitions, replicas, leaders, calls, space, schemas, traffic,

@@ -49,7 +49,8 @@ export class DirectWriter {
   }
 
   /** Closes the descriptor. An error can be ignored, because every write has already reported its own outcome. */
-  close(): void {
-    closeDescriptor(this.#fd)
+  close(isInPool = false): void {
+    if (isInPool) fs.close(this.#fd, () => {})
+    else closeDescriptor(this.#fd)
   }
 }

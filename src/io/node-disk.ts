@@ -1,16 +1,18 @@
 import { spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
-import { dirname } from 'node:path'
+import { promisify } from 'node:util'
 import { sizeOf } from '../base/bytes.ts'
-import { diskFault, Faulted, FileHeld } from '../base/errors.ts'
+import { DiskHung, diskFault, Faulted, FileHeld } from '../base/errors.ts'
 import { alignedBuffer } from '../base/web-assembly.ts'
 import { closeDescriptor } from './close-descriptor.ts'
 import { readDirect } from './direct-read.ts'
 import { DirectWriter } from './direct-writer.ts'
+import { FileCaller } from './file-caller.ts'
+import { largeBytes } from './file-calls.ts'
 import { isForeignName } from './foreign-files.ts'
 import { lockFile } from './node-lock.ts'
 import { SendFile } from './send-file.ts'
-import type { Disk, File, RawSocket } from './world.ts'
+import type { Disk, File, RawSocket, WaitLimit } from './world.ts'
 
 const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants
 const flags = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT }
@@ -21,8 +23,6 @@ const withoutDirectorySync = {
   windows: ['EINVAL', 'EPERM', 'EACCES', 'EISDIR', 'ENOTSUP'],
 }
 
-/** Files from this size on are freed on the thread pool. Removing a smaller one takes less than a millisecond. */
-const largeBytes = 4 * 1024 * 1024
 /** The limit on background removals, each of which may hold a descriptor. */
 const removalsMax = 16
 
@@ -45,36 +45,39 @@ export class NodeDisk implements Disk {
   readonly #closeErrors = new Map<string, Error>()
   readonly #deletions: Deletions = { count: 0 }
   readonly #isWindows = process.platform === 'win32'
+  readonly #caller = new FileCaller()
   readonly isBusy = false
+
+  limitWaits(limitMs: number): WaitLimit {
+    // Reads need this addon from now on, and its file may be on the disk that will hang.
+    SendFile.get()
+    return this.#caller.limitWaits(limitMs)
+  }
 
   open(path: string, mode: 'read' | 'write' | 'create'): File {
     return attempt(`open ${path}`, () => {
-      const fd = fs.openSync(path, flags[mode], 0o644)
-      return new NodeFile(path, fd, mode === 'read' ? null : this.#closeErrors, this.#deletions)
+      const fd = this.#caller.call('open', path, flags[mode])
+      return new NodeFile(path, fd, mode === 'read' ? null : this.#closeErrors, this.#deletions, this.#caller)
     })
   }
 
   mkdir(path: string): void {
-    attempt(`mkdir ${path}`, () => makeDirectory(path))
+    attempt(`mkdir ${path}`, () => this.#caller.call('mkdir', path))
   }
 
   list(path: string): string[] {
-    return attempt(`list ${path}`, () => fs.readdirSync(path))
+    return attempt(`list ${path}`, () => this.#caller.call('list', path))
       .filter((name) => !isForeignName(name))
       .sort()
   }
 
   stat(path: string): { size: number; isFolder: boolean; modifiedMs: number } | null {
-    return attempt(`stat ${path}`, () => {
-      const found = fs.statSync(path, { throwIfNoEntry: false })
-      if (found === undefined) return null
-      return { size: found.size, isFolder: found.isDirectory(), modifiedMs: found.mtimeMs }
-    })
+    return attempt(`stat ${path}`, () => this.#caller.call('stat', path))
   }
 
   rename(from: string, to: string): void {
     this.#deletions.count++
-    attempt(`rename ${from} to ${to}`, () => fs.renameSync(from, to))
+    attempt(`rename ${from} to ${to}`, () => this.#caller.call('rename', from, to))
   }
 
   remove(path: string): void {
@@ -105,26 +108,11 @@ export class NodeDisk implements Disk {
    * gigabyte, are freed when the thread pool closes the last descriptor.
    */
   #unlink(path: string): void {
-    const size = fs.lstatSync(path, { throwIfNoEntry: false })?.size
-    if (size === undefined) return
-    if (size < largeBytes || this.#isWindows || this.#removals >= removalsMax) {
-      fs.unlinkSync(path)
-      return
-    }
-    let fd: number
-    try {
-      fd = fs.openSync(path, O_RDONLY)
-    } catch {
-      fs.unlinkSync(path) // no descriptor is left: slower, but the file goes
-      return
-    }
-    try {
-      fs.unlinkSync(path)
-    } finally {
-      this.#removals++
-      // A failure to close loses no data, since nothing was written through this descriptor.
-      fs.close(fd, () => this.#removals--)
-    }
+    const fd = this.#caller.call('unlink', path, !this.#isWindows && this.#removals < removalsMax)
+    if (fd === null) return
+    this.#removals++
+    // A failure to close loses no data, since nothing was written through this descriptor.
+    fs.close(fd, () => this.#removals--)
   }
 
   allocateAligned(bytes: number): Buffer | undefined {
@@ -139,19 +127,21 @@ export class NodeDisk implements Disk {
     return readDirect(this, path, into, position)
   }
 
-  syncFolder(path: string): Promise<void> {
+  async syncFolder(path: string): Promise<void> {
     const operation = `sync directory ${path}`
     const unsupported = withoutDirectorySync[this.#isWindows ? 'windows' : 'posix']
     const isUnsupported = (cause: unknown) =>
       unsupported.includes((cause as NodeJS.ErrnoException).code ?? '')
-    return new Promise((resolve, reject) => {
-      let fd: number
-      try {
-        // Windows flushes only a handle with write access, which other systems refuse for a directory.
-        fd = fs.openSync(path, this.#isWindows ? O_RDWR : O_RDONLY)
-      } catch (cause) {
-        return isUnsupported(cause) ? resolve() : reject(diskFault(operation, cause))
-      }
+    // Windows flushes only a handle with write access, which other systems refuse for a directory.
+    const access = this.#isWindows ? O_RDWR : O_RDONLY
+    let fd: number
+    try {
+      fd = this.#caller.data === null ? fs.openSync(path, access) : await promisify(fs.open)(path, access)
+    } catch (cause) {
+      if (isUnsupported(cause)) return
+      throw diskFault(operation, cause)
+    }
+    await new Promise<void>((resolve, reject) => {
       fs.fsync(fd, (syncError) => {
         const closeError = closeDescriptor(fd)
         const cause = syncError === null || isUnsupported(syncError) ? closeError : syncError
@@ -194,8 +184,16 @@ class NodeFile implements File {
   readonly #closeErrors: Map<string, Error> | null
   readonly #deletions: Readonly<Deletions>
   readonly #deletionsAtOpen: number
+  readonly #caller: FileCaller
 
-  constructor(path: string, fd: number, closeErrors: Map<string, Error> | null, deletions: Deletions) {
+  constructor(
+    path: string,
+    fd: number,
+    closeErrors: Map<string, Error> | null,
+    deletions: Deletions,
+    caller: FileCaller,
+  ) {
+    this.#caller = caller
     this.#deletions = deletions
     this.#deletionsAtOpen = deletions.count
     this.#closeErrors = closeErrors
@@ -207,8 +205,7 @@ class NodeFile implements File {
     try {
       this.#checkOpen()
       for (const left = new Unwritten(buffers, position); !left.isEmpty; ) {
-        const { rest, at } = left
-        const written = rest.length === 1 ? this.#writeOne(rest, at) : fs.writevSync(this.#fd, rest, at)
+        const written = this.#writeSome(left.rest, left.at)
         if (written === 0) throw nothingWritten()
         left.wrote(written)
       }
@@ -241,9 +238,34 @@ class NodeFile implements File {
     })
   }
 
-  #writeOne(buffers: readonly Buffer[], position: number): number {
-    const [only] = buffers
-    return only === undefined ? 0 : fs.writeSync(this.#fd, only, 0, only.length, position)
+  #writeSome(buffers: readonly Buffer[], position: number): number {
+    const { data } = this.#caller
+    if (data !== null) {
+      this.#caller.checkIdle()
+      let length = 0
+      for (const buffer of buffers) length += buffer.copy(data, length)
+      return this.#caller.call('write', this.#fd, length, position)
+    }
+    const [first] = buffers
+    if (first === undefined || buffers.length > 1) return fs.writevSync(this.#fd, buffers, position)
+    return fs.writeSync(this.#fd, first, 0, first.length, position)
+  }
+
+  /** Cached bytes never go through the thread. Where the kernel cannot tell, the caller's guess is trusted. */
+  #readSome(into: Buffer, at: number, position: number): number {
+    const { data } = this.#caller
+    const length = into.length - at
+    const cached = data && SendFile.get()?.readCached(this.#fd, at === 0 ? into : into.subarray(at), position)
+    if (typeof cached === 'number') return cached
+    if (data !== null && cached === 'uncached')
+      return data.copy(
+        into,
+        at,
+        0,
+        this.#caller.call('read', this.#fd, Math.min(length, data.length), position),
+      )
+    this.#caller.checkIdle()
+    return fs.readSync(this.#fd, into, at, length, position)
   }
 
   read(into: Buffer, position: number): number {
@@ -251,7 +273,7 @@ class NodeFile implements File {
       this.#checkOpen()
       let done = 0
       while (done < into.length) {
-        const got = fs.readSync(this.#fd, into, done, into.length - done, position + done)
+        const got = this.#readSome(into, done, position + done)
         if (got === 0) break
         done += got
       }
@@ -328,14 +350,7 @@ class NodeFile implements File {
   truncate(size: number): void {
     attempt(`truncate ${this.path}`, () => {
       this.#checkOpen()
-      const { atime, mtime } = fs.fstatSync(this.#fd)
-      fs.ftruncateSync(this.#fd, size)
-      try {
-        fs.futimesSync(this.#fd, atime, mtime)
-      } catch (error) {
-        // Ignore EPERM: only a file's owner may restore its times, and a later time merely delays retention.
-        if ((error as NodeJS.ErrnoException).code !== 'EPERM') throw error
-      }
+      this.#caller.call('truncate', this.#fd, size)
     })
   }
 
@@ -349,18 +364,26 @@ class NodeFile implements File {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    if (this.#pending === 0) this.#closeDescriptors()
+    if (this.#pending === 0) this.#closeDescriptors(false)
   }
 
-  #closeDescriptors(): void {
-    this.#direct?.close()
+  /** @param isInPool for a close that follows an asynchronous call, because no caller could learn that it is overdue */
+  #closeDescriptors(isInPool: boolean): void {
+    const onClosed = (error: Error | null): void => {
+      if (error !== null && !(error instanceof DiskHung)) this.#closeErrors?.set(this.path, error)
+    }
+    this.#direct?.close(this.#caller.data !== null)
     if (this.#deletions.count > this.#deletionsAtOpen && isLargeAndDeleted(this.#fd)) {
       // Closing frees the file's blocks, which takes too long for the event loop. A failure loses no data.
       fs.close(this.#fd, () => {})
-      return
+    } else if (isInPool) fs.close(this.#fd, onClosed)
+    else {
+      try {
+        this.#caller.call('close', this.#fd)
+      } catch (error) {
+        onClosed(error as Error)
+      }
     }
-    const error = closeDescriptor(this.#fd)
-    if (error !== null) this.#closeErrors?.set(this.path, error)
   }
 
   #begin(operation: string): void {
@@ -370,7 +393,7 @@ class NodeFile implements File {
 
   #finish(): void {
     this.#pending--
-    if (this.#isClosed && this.#pending === 0) this.#closeDescriptors()
+    if (this.#isClosed && this.#pending === 0) this.#closeDescriptors(this.#caller.data !== null)
   }
 
   #checkOpen(): void {
@@ -424,26 +447,6 @@ function attempt<Value>(operation: string, action: () => Value): Value {
     return action()
   } catch (cause) {
     throw diskFault(operation, cause)
-  }
-}
-
-/**
- * Creates a directory and its missing parents. The `recursive` option of Node's mkdir never returns on a file system
- * that returns ENOENT although the parent exists, as /proc does.
- * @source MKDirpSync in Node's node_file.cc
- */
-function makeDirectory(path: string, hasParent = false): void {
-  try {
-    fs.mkdirSync(path)
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    // For a root directory, Windows responds EPERM and macOS EISDIR.
-    const mayExist = code === 'EEXIST' || code === 'EPERM' || code === 'EISDIR'
-    if (mayExist && fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return
-    if (code !== 'ENOENT' || hasParent || dirname(path) === path) throw error
-    makeDirectory(dirname(path))
-    // Another process may create the directory in the meantime, as brokers do that share a store.
-    makeDirectory(path, true)
   }
 }
 

@@ -6,6 +6,7 @@
  * a failed connection.
  */
 import { openSync } from 'node:fs'
+import { constants } from 'node:os'
 import { type Koffi, loadKoffi } from '../base/koffi.ts'
 import { runtime } from './runtime.ts'
 
@@ -41,6 +42,8 @@ export class SendFile {
   readonly #advise: Advise
   /** A `struct iovec` for one byte. */
   readonly #probe: BigUint64Array
+  readonly #vector = new BigUint64Array(2)
+  readonly #koffi: Koffi
   readonly #nullDevice = openSync('/dev/null', 'w')
 
   /** null where the system call cannot be reached. The first call takes about 20 ms. */
@@ -62,6 +65,7 @@ export class SendFile {
   }
 
   private constructor(koffi: Koffi) {
+    this.#koffi = koffi
     const libc = koffi.load(null)
     this.#call = libc.func('long sendfile(int, int, int64_t *, size_t)') as SystemCall
     this.#readVector = libc.func('long preadv2(int, void *, int, int64_t, int)') as ReadVector
@@ -84,6 +88,16 @@ export class SendFile {
     return new Promise((resolve) =>
       this.#call.async(this.#nullDevice, file, [position], length, (_, bytes) => resolve(bytes === length)),
     )
+  }
+
+  /** Reads without waiting for the device or a lock, and returns the number of bytes. Not every file system can. */
+  readCached(file: number, into: Buffer, position: number): number | 'uncached' | 'unsupported' {
+    this.#vector[0] = this.#koffi.address(into)
+    this.#vector[1] = BigInt(into.length)
+    const got = this.#readVector(file, this.#vector, 1, position, noWait)
+    if (got > 0) return got
+    // Linux 5.9 and 5.10 may return 0 before the end of the file. @source preadv2(2), "BUGS"
+    return got === 0 || this.#koffi.errno() === constants.errno.EAGAIN ? 'uncached' : 'unsupported'
   }
 
   /** Samples the range, which costs far less than the thread pool. Always false on a file system without RWF_NOWAIT. */

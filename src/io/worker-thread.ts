@@ -112,3 +112,31 @@ export function startScriptThread(source: string, workerData: { readonly port: M
     transferList: [workerData.port],
   }).unref()
 }
+
+/**
+ * Starts a program that serves a blocked caller through shared memory, and returns the function that ends it. The
+ * descriptors that it opens outlive it. `onExit` is also called if it cannot start.
+ */
+export function startBlockingThread(
+  file: URL,
+  name: string,
+  memory: SharedArrayBuffer,
+  onExit: () => void,
+): () => void {
+  try {
+    const resourceLimits = { maxYoungGenerationSizeMb: 1 }
+    const worker = new Worker(file, {
+      name,
+      execArgv: [],
+      env: {},
+      workerData: memory,
+      trackUnmanagedFds: false,
+      resourceLimits,
+    })
+    worker.on('error', onExit).on('exit', onExit).unref()
+    return () => void worker.terminate()
+  } catch {
+    onExit()
+    return () => {}
+  }
+}

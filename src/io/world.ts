@@ -93,7 +93,7 @@ export interface RemoveOptions {
  * Calls that may block (a sync, a read from the device, a write while many dirty pages wait) return a promise.
  *
  * Every method throws or rejects with Faulted('disk', ...), whose cause has Node's `code` (ENOENT, EIO...). It is
- * OutOfResources when the disk is full, no descriptor is left or a file is held, except for a sync, whose failure is
+ * OutOfResources when the disk is full or hung, no descriptor is left or a file is held, except for a sync, whose failure is
  * final. Paths are absolute or relative to the process, with '/' between names.
  */
 export interface Disk {
@@ -125,6 +125,18 @@ export interface Disk {
   totalBytes(path: string): number
   /** Takes an exclusive lock, which ends with the process. Returns null when another live process holds it. */
   lock(path: string): { release(): void } | null
+  /**
+   * From now on, a synchronous call that takes longer than `limitMs` is *overdue*: it continues in the background, and
+   * throws DiskHung unless it is `close`. Until `poll` has reported its end, the caller may only read.
+   */
+  limitWaits?(limitMs: number): WaitLimit
+}
+
+export interface WaitLimit {
+  /** The outcome of the overdue call; 'done' if there is none. */
+  poll(): 'running' | 'done' | Error
+  /** Lets calls take any time again. None may be overdue. */
+  lift(): void
 }
 
 export interface File {

@@ -196,7 +196,7 @@ export class LogWriter {
       }
       if (!producers.rollBack(offset)) rebuildProducers(this.#parts, tail.queue.batches(), offset)
       const mustWait = removesStaged && (tail.flushStatus !== 'done' || mustSync)
-      if (mustWait || position < recoveryPoint.durable.position || tail.hasTruncation)
+      if (mustWait || position < recoveryPoint.positionMax || tail.hasTruncation)
         tail.truncations.pending.push(truncation)
       else tail.truncations.applyOrQueue(truncation)
     })

@@ -3,7 +3,7 @@
  * in memory reach it at once, so a batch is sent in the turn that writes it.
  */
 import { retainAll } from '../base/buffer-pool.ts'
-import { OutOfResources, Refused } from '../base/errors.ts'
+import { DiskHung, OutOfResources, Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
 import { isDamage } from '../log/segment/segment.ts'
 import { majority } from '../raft/quorum.ts'
@@ -189,7 +189,7 @@ export class FollowerReads {
     } catch (error) {
       // The log was trimmed past `from` during the read, or has reported corruption to its owner, who repairs it.
       if (error instanceof Refused || isDamage(error)) this.#complete(started, null)
-      else if (error instanceof OutOfResources && context.hasMachine) {
+      else if (error instanceof DiskHung || (error instanceof OutOfResources && context.hasMachine)) {
         // Retry the read instead of going offline, which would stop the machine: nothing reopens the metadata log
         // before a restart.
         throttle?.sent(context.name, brokerOf(to), -bytesMax)

@@ -49,6 +49,10 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     return this.#context.raft.leader?.acceptsProposals === false
   }
 
+  get #isStalled(): boolean {
+    return this.#context.log.writeStall !== null || this.#context.host.diskHang !== null
+  }
+
   /** Queues the transfer that is due, if any, and returns it. */
   review(offer: LeadershipOffer | null = null): Transfer | null {
     const transfer = this.#choose(offer)
@@ -98,11 +102,10 @@ export class HandOver implements TurnWatcher, QueuedLeader {
   }
 
   endTurn(): boolean {
-    const { raft, host, log } = this.#context
+    const { raft, host } = this.#context
     if (raft.leader === null || raft.membership.voters.length === 1) return false
     if (this.#attempts !== null && this.isTransferring) this.#attempts.untilMs = host.nowMs()
-    if (log.writeStall === null && !isLeaving(host.conditionOf(brokerOf(raft.id))))
-      return this.#compareDisks()
+    if (!this.#isStalled && !isLeaving(host.conditionOf(brokerOf(raft.id)))) return this.#compareDisks()
     this.review()
     return true
   }
@@ -128,10 +131,12 @@ export class HandOver implements TurnWatcher, QueuedLeader {
       this.#epoch = epoch
       this.#offer = this.#attempts = null
     }
-    const others = leader.inSyncVoters(host.nowMs()).filter((voter) => voter !== raft.id)
+    const others = leader
+      .inSyncVoters(host.nowMs())
+      .filter((voter) => voter !== raft.id && host.diskHang?.workingPeers.has(brokerOf(voter)) !== false)
     return chooseLeader({
       condition: host.conditionOf(brokerOf(raft.id)),
-      isStalled: log.writeStall !== null,
+      isStalled: this.#isStalled,
       hasSlowDisk: host.hasSlowDisk,
       isPinned: epoch === this.#pinnedEpoch,
       mayUseReserve: hasMachine,

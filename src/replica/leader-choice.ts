@@ -86,7 +86,7 @@ export interface InSyncVoter {
 /** What the leader of one partition knows. */
 export interface LeaderFacts {
   readonly condition: BrokerCondition
-  /** Whether a write to its log has failed on a full disk. */
+  /** Whether a write to its log has failed on a full disk, or its disk hangs. */
   readonly isStalled: boolean
   readonly hasSlowDisk: boolean
   /** Whether an operator has made it the leader while its broker was degraded. */

@@ -24,6 +24,11 @@ export interface FollowerThrottle {
   sent(replica: string, follower: number, bytes: number): void
 }
 
+export interface DiskHang {
+  /** The brokers that have said since the hang began that their own disks work. Only these may take over. */
+  readonly workingPeers: Set<number>
+}
+
 /** What a member asks of its host. `ReplicaHost` implements it. */
 export interface MemberHost {
   readonly clock: Clock
@@ -34,6 +39,8 @@ export interface MemberHost {
   readonly outOfSpace: ReadonlySet<number>
   /** Whether this broker's disk was found far slower than another's, and has not been fast since. */
   hasSlowDisk: boolean
+  /** null unless this broker's disk hangs. */
+  readonly diskHang: DiskHang | null
   conditionOf(broker: number): BrokerCondition
   nowMs(): number
   isConnected(broker: number): boolean

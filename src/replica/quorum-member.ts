@@ -344,6 +344,8 @@ export class QuorumMember implements Replica, HostedMember {
       message.type === 'installRequest' ||
       (message.type === 'appendRequest' &&
         (message.from < this.#raft.endPosition || this.#restores.isSavingTail))
+    // A truncation reads the log, and cannot be left half done. The leader repeats its request.
+    if (mayTruncate && this.#context.host.diskHang !== null) return
     if (mayTruncate && this.#restores.holdsBack(from, message)) return
     this.#context.step({ type: 'receive', from, message, nowMs })
   }

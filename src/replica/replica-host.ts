@@ -31,7 +31,7 @@ import {
   membershipsOf,
   removalPositionOf,
 } from './log-summary.ts'
-import type { FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
+import type { DiskHang, FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
 import type { BrokerHeartbeat, Outbox, PeerMessage } from './outbox.ts'
 import { QuorumMember } from './quorum-member.ts'
 import type { ReplicaSettings } from './replica.ts'
@@ -128,6 +128,7 @@ export class ReplicaHost implements MemberHost {
   readonly throttle: FollowerThrottle | null
   readonly outOfSpace = new Set<number>()
   hasSlowDisk = false
+  diskHang: DiskHang | null = null
   readonly #options: HostOptions
 
   readonly #raftSettings: RaftSettings
@@ -309,6 +310,11 @@ export class ReplicaHost implements MemberHost {
     if (this.outOfSpace.has(broker) === isOutOfSpace) return
     if (isOutOfSpace) this.outOfSpace.add(broker)
     else this.outOfSpace.delete(broker)
+    this.reviewLeaders()
+  }
+
+  /** Makes each leader here check whether it should stay, after a change of some broker's disk. */
+  reviewLeaders(): void {
     for (const member of this.#members.values()) member.spaceChanged()
   }
 

@@ -166,7 +166,9 @@ export class ReplicaSpace {
     const { membership, id } = this.#context.raft
     const isBetter = (voter: number): boolean =>
       voter !== id && this.hasSpace(voter) && this.#context.host.isConnected(brokerOf(voter))
-    return this.state !== 'available' && membership.voters.some(isBetter)
+    return (
+      (this.state !== 'available' || this.#context.host.diskHang !== null) && membership.voters.some(isBetter)
+    )
   }
 
   /**

@@ -43,7 +43,10 @@ export class Cluster extends Machines<VirtualClock> {
     this.store = plan.tiering && new Store(plan.tiering, clock, random.fork('store'), stateChecker.manifests)
     this.#plan = plan
     this.#recorder = recorder
-    for (const nodeId of plan.brokers) this.machine(nodeId).syncMaxMs = plan.syncMaxMs
+    for (const nodeId of plan.brokers) {
+      this.machine(nodeId).syncMaxMs = plan.syncMaxMs
+      this.machine(nodeId).canHang = plan.hungMinority !== undefined
+    }
   }
 
   protected optionsOf(nodeId: number): Omit<MachineOptions, 'nodeId' | 'clock' | 'net' | 'random'> {

@@ -35,6 +35,13 @@ export type Fault = { readonly atMs: number } & (
   /** Sockets take all descriptors of the process but so many. */
   | { readonly kind: 'takeDescriptors'; readonly node: number; readonly forMs: number; readonly left: number }
   | { readonly kind: 'slowDisk'; readonly node: number; readonly forMs: number; readonly syncMaxMs: number }
+  /** See `Machine.hangDisk`. */
+  | {
+      readonly kind: 'hangDisk'
+      readonly node: number
+      readonly forMs: number
+      readonly blockingShare: number
+    }
   /** The process is paused: a long pause stands for SIGSTOP, a short one for a stalled event loop. */
   | { readonly kind: 'pause'; readonly node: number; readonly forMs: number }
   | { readonly kind: 'jumpClock'; readonly node: number; readonly byMs: number }

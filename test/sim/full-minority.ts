@@ -20,7 +20,7 @@ export interface FullMinorityPlan {
   readonly shutdown: Shutdown | null
 }
 
-interface Parts {
+export interface MinorityParts {
   readonly context: Context
   readonly cluster: Cluster
   readonly injector: Injector
@@ -31,7 +31,7 @@ interface Parts {
 const noticeMs = 1200
 const probePauseMs = 50
 /** A failover may take a few elections, and the timeout of the request that the former leader has left open. */
-const failoverMs = (electionTimeoutMs: number): number => 5 * electionTimeoutMs + 1000
+export const failoverMs = (electionTimeoutMs: number): number => 5 * electionTimeoutMs + 1000
 
 /** A third of the runs have this phase. The default reserve is 268 MB. */
 export function fullMinorityOf(random: SeededRandom): FullMinorityPlan | null {
@@ -40,22 +40,16 @@ export function fullMinorityOf(random: SeededRandom): FullMinorityPlan | null {
   return { fullness, shutdown: pick<Shutdown | null>([null, null, 'kill', 'losePower'], random) }
 }
 
-export async function fillMinority(parts: Parts, { fullness, shutdown }: FullMinorityPlan): Promise<void> {
+export async function fillMinority(
+  parts: MinorityParts,
+  { fullness, shutdown }: FullMinorityPlan,
+): Promise<void> {
   const { context, cluster, injector, phases } = parts
   const { plan, clock, recorder } = context
   const full = cluster.machines.filter(({ nodeId }) => !plan.core.includes(nodeId))
   const [first] = full
   if (first === undefined) return
-  const client = new ClusterClient(context, 'prober of full disks')
-  const partitions = await phases.partitionsOfCore(client)
-  client.close()
-  // The liveness phase has left all partitions to the core.
-  for (const tp of partitions.filter((_, at) => at % 2 === 0)) {
-    const quorum = context.quorumNames.get(partitionName(tp)) ?? ''
-    const leader = cluster.stateChecker.openReplica(quorum, cluster.stateChecker.leaderOf(quorum)?.node ?? -1)
-    if (typeof leader !== 'string') leader.member.transferLeadership(first.nodeId)
-  }
-  await sleep(context, 2 * plan.electionTimeoutMs)
+  const partitions = await leadHalfOn(parts, first.nodeId)
   recorder.count('full minority')
   for (const machine of full) setFullness(machine, fullness)
   const limitMs = failoverMs(plan.electionTimeoutMs)
@@ -69,24 +63,48 @@ export async function fillMinority(parts: Parts, { fullness, shutdown }: FullMin
   injector.isHealed = false
   await Promise.all([
     shutdown && restart(shutdown),
-    ...partitions.map((tp) => watch(context, tp, endMs, limitMs)),
+    ...partitions.map((tp) => watchAcknowledgements(context, 'full', tp, endMs, limitMs)),
   ])
   for (const machine of full) setFullness(machine, null)
   await sleep(context, 100)
   await phases.converge()
 }
 
+/** Makes a broker the leader of every other partition of the core, and returns all of them. */
+export async function leadHalfOn(
+  { context, cluster, phases }: MinorityParts,
+  nodeId: number,
+): Promise<TopicPartition[]> {
+  const client = new ClusterClient(context, 'prober of full disks')
+  const partitions = await phases.partitionsOfCore(client)
+  client.close()
+  // The liveness phase has left all partitions to the core.
+  for (const tp of partitions.filter((_, at) => at % 2 === 0)) {
+    const quorum = context.quorumNames.get(partitionName(tp)) ?? ''
+    const leader = cluster.stateChecker.openReplica(quorum, cluster.stateChecker.leaderOf(quorum)?.node ?? -1)
+    if (typeof leader !== 'string') leader.member.transferLeadership(nodeId)
+  }
+  await sleep(context, 2 * context.plan.electionTimeoutMs)
+  return partitions
+}
+
 /** Produces until `endMs`, and reports a pause of more than `limitMs` between two acknowledgements. */
-async function watch(context: Context, tp: TopicPartition, endMs: number, limitMs: number): Promise<void> {
+export async function watchAcknowledgements(
+  context: Context,
+  state: 'full' | 'hung',
+  tp: TopicPartition,
+  endMs: number,
+  limitMs: number,
+): Promise<void> {
   const { clock, recorder } = context
   const name = partitionName(tp)
-  const client = new ClusterClient(context, `prober of ${name} on full disks`)
+  const client = new ClusterClient(context, `prober of ${name} on ${state} disks`)
   let servedMs = clock.monotonic()
   for (let problem: string | null = null; problem !== null || clock.monotonic() < endMs; ) {
     problem = await probe(context, client, tp)
     if (clock.monotonic() - servedMs > limitMs) {
       recorder.violate(
-        `full disks on a minority stop ${name} for longer than a failover: ${problem ?? 'late'}`,
+        `${state} disks on a minority stop ${name} for longer than a failover: ${problem ?? 'late'}`,
       )
       break
     }

@@ -322,6 +322,12 @@ export class Injector {
         await sleep(this.#context, fault.forMs)
         machine.takeDescriptors(null)
         return
+      case 'hangDisk': {
+        const end = machine.hangDisk(fault.blockingShare)
+        await sleep(this.#context, fault.forMs)
+        end()
+        return
+      }
       case 'slowDisk':
         machine.syncMaxMs = fault.syncMaxMs
         await sleep(this.#context, fault.forMs)

@@ -3,6 +3,7 @@ import { accidentPlanFor } from './accidents/plan.ts'
 import { balancerPlanFor } from './balancer/plan.ts'
 import { damagePlanFor } from './damage/plan.ts'
 import { fullDisksPlanFor } from './full-disks/plan.ts'
+import { withHungDisks } from './hung-disks.ts'
 import { jobsPlanFor } from './jobs/plan.ts'
 import { lifeCyclePlanFor } from './life-cycle/plan.ts'
 import { retentionPlanFor } from './retention/plan.ts'
@@ -18,6 +19,7 @@ export const modes = {
   jobs: jobsPlanFor,
   retention: retentionPlanFor,
   'full-disks': fullDisksPlanFor,
+  'hung-disks': (seed: number) => withHungDisks(planFor(seed)),
   damage: damagePlanFor,
 }
 

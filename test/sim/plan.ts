@@ -86,6 +86,8 @@ export interface Plan extends Features {
   readonly damageWaves?: DamageWavesPlan
   /** Follows the convergence. */
   readonly fullMinority?: FullMinorityPlan | null
+  /** Only with this do disks have a deadline; see hung-disks.ts. */
+  readonly hungMinority?: { readonly blockingShare: number }
   /** The brokers that are healthy in the liveness phase. The others are dead or isolated until its end. */
   readonly core: readonly number[]
   readonly others: 'dead' | 'isolated'

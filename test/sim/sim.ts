@@ -21,6 +21,7 @@ Simulates whole clusters, each from a seed.
     npm run sim -- --seeds 1000 --jobs           queues with delays, backoff, dead letters and Kafka's consumers
     npm run sim -- --seeds 1000 --retention      both bounds of retention, with a wrong clock
     npm run sim -- --seeds 1000 --full-disks     no majority has disk space, until an operator allows deletions
+    npm run sim -- --seeds 1000 --hung-disks     disks that stop responding, also in synchronous calls
     npm run sim -- --seeds 1000 --damage         flipped bits, zeros and bad sectors on all replicas at once
     npm run sim -- --seed 42 --trace             one seed with everything that happened
     npm run sim -- --seed 42 --plan --counts     its plan, and how often each notable event happened
@@ -48,6 +49,7 @@ const values = argumentsOf(usage, {
   accidents: { type: 'boolean', default: false },
   jobs: { type: 'boolean', default: false },
   retention: { type: 'boolean', default: false },
+  'hung-disks': { type: 'boolean', default: false },
   'full-disks': { type: 'boolean', default: false },
   damage: { type: 'boolean', default: false },
   trace: { type: 'boolean', default: false },

@@ -38,6 +38,7 @@ import { fillMinority } from './full-minority.ts'
 import type { GroupContext } from './groups/client-process.ts'
 import { ConsumerGroupWorkload } from './groups/consumer-group.ts'
 import { QueueWorkload } from './groups/queue.ts'
+import { hangMinority } from './hung-disks.ts'
 import { Injector } from './injector.ts'
 import { BacklogWorkload } from './jobs/backlog.ts'
 import { MaintenanceWorkload } from './jobs/maintenance.ts'
@@ -268,6 +269,10 @@ class Simulation {
     if (this.#plan.fullMinority != null) {
       this.#enter('full minority')
       await fillMinority(parts, this.#plan.fullMinority)
+    }
+    if (this.#plan.hungMinority !== undefined) {
+      this.#enter('hung minority')
+      await hangMinority(parts, this.#plan.hungMinority.blockingShare)
     }
     await this.#phases.restartAll()
     this.#enter('final checks')

@@ -17,6 +17,7 @@ import type { WriteListener } from '../../src/testkit/world/sim-content.ts'
 import { type DiskFault, type DiskOperation, SimDisk } from '../../src/testkit/world/sim-disk.ts'
 import type { SimNet } from '../../src/testkit/world/sim-net.ts'
 import { isDeclared } from './declared-files.ts'
+import { HangingDisk } from './hanging-disk.ts'
 import { HoldingDisk } from './holding-disk.ts'
 import { isPoisoned, PoisonedBuffers } from './poisoned-buffers.ts'
 import { type SettingValues, settingsOf } from './settings.ts'
@@ -74,6 +75,8 @@ export class Machine {
   featureLevelMax = Infinity
   /** Whether the next process runs on Windows. LOGRAFT_SIM_WINDOWS=1 moves all simulations there. */
   isWindows = process.env.LOGRAFT_SIM_WINDOWS === '1'
+  /** Whether the disk of the next process blocks synchronous calls during `hangDisk`, and offers a deadline for them. */
+  canHang = false
   /** Whether another program holds a file. It matters only on Windows. */
   isHeld: (path: string) => boolean = () => false
   /** The disk of the last process, which knows its open files. */
@@ -92,6 +95,7 @@ export class Machine {
   readonly #wall = { offsetMs: 0 }
   readonly #deviceRandom: SeededRandom
   readonly #device: PausableQueue
+  #hang: { readonly blockingShare: number; readonly atEnd: (() => void)[] } | null = null
   #disk: SimDisk
   /** Each start draws other random numbers; otherwise two starts would create the same ids. */
   #starts = 0
@@ -255,6 +259,33 @@ export class Machine {
     this.#options.net.resume(this.host)
   }
 
+  /**
+   * The device completes nothing until the returned function is called.
+   * @param blockingShare how many of the synchronous calls need the device: 1 on a frozen file system
+   */
+  hangDisk(blockingShare: number): () => void {
+    const atEnd: (() => void)[] = []
+    this.#options.onStateChange(`n${this.nodeId} has a hung disk`)
+    this.#hang = { blockingShare, atEnd }
+    return () => {
+      this.#options.onStateChange(`n${this.nodeId} has a working disk`)
+      this.#hang = null
+      for (const action of atEnd.splice(0)) action()
+    }
+  }
+
+  #blockProcess(limitMs: number): void {
+    if (this.isPaused) return
+    let blocked = this.#process
+    const resume = (): void => {
+      if (blocked !== null && this.#process === blocked) this.resume()
+      blocked = null
+    }
+    this.pause()
+    this.#hang?.atEnd.push(resume)
+    if (limitMs < Infinity) this.#options.clock.setTimer(limitMs, resume)
+  }
+
   /** Other programs leave so much of the disk; null: they remove their files. */
   fillDisk(leftBytes: number | null): void {
     this.#disk.fill(leftBytes)
@@ -362,7 +393,13 @@ export class Machine {
     this.processDisk = this.isWindows
       ? windowsDisk(new HoldingDisk(mount, (path) => this.isHeld(path)), clock)
       : mount
-    return this.processDisk
+    if (!this.canHang) return this.processDisk
+    return new HangingDisk(this.processDisk, {
+      isHung: () => this.#hang !== null,
+      blocks: (isRead) =>
+        this.#hang !== null && this.#deviceRandom.chance(this.#hang.blockingShare / (isRead ? 4 : 1)),
+      block: (limitMs) => this.#blockProcess(limitMs),
+    })
   }
 
   #newDisk(): SimDisk {
@@ -409,7 +446,10 @@ export class Machine {
   #deviceTime({ kind }: DiskOperation): Promise<void> {
     const takesMs = (this.#deviceRandom.float() * this.syncMaxMs) / (kind === 'read' ? 50 : 1)
     return new Promise((resolve) => {
-      this.#options.clock.setTimer(takesMs, () => this.#device.run(resolve))
+      const complete = (): void => this.#device.run(resolve)
+      this.#options.clock.setTimer(takesMs, () =>
+        this.#hang === null ? complete() : this.#hang.atEnd.push(complete),
+      )
     })
   }
 }

@@ -1,7 +1,7 @@
 /**
  * The disk reserve: filler files in the directory `reserve`, which keep other programs from taking the last disk space.
  * The space is released to writes that help to free more space (space-plan.ts). Only the sizes of the files matter,
- * so they are never read or synced, and any state is valid after a crash. There are several files because btrfs at its
+ * so they are never read, and any state is valid after a crash. There are several files because btrfs at its
  * quota can remove a file but cannot truncate it.
  */
 import { sizeOf } from '../../base/bytes.ts'
@@ -15,12 +15,14 @@ interface Piece {
   bytes: number
 }
 
+const largePieceBytes = 2_097_152
+
 /**
  * Returns the size of the file at `index`. The first files are small, because `convert` uses up a whole one. The size is
  * capped, because a file system frees the space of a large file only after a delay.
  */
 function pieceBytesAt(index: number): number {
-  return index < 256 ? 65_536 : 2_097_152
+  return index < 256 ? 65_536 : largePieceBytes
 }
 
 export class Reserve {
@@ -29,6 +31,7 @@ export class Reserve {
   /** The filler files that hold the reserved disk space, ordered by number. */
   readonly #pieces: Piece[]
   #bytes: number
+  #trimmed = Promise.resolve()
 
   /** @throws Faulted if the directory `reserve` exists but cannot be read */
   constructor(disk: ReserveFiles, dataDir: string) {
@@ -99,11 +102,25 @@ export class Reserve {
       this.#pieces.push({ number: (last?.number ?? -1) + 1, bytes: 0 })
     const piece = this.#pieces.at(-1) as Piece
     const added = noise(Math.min(bytes, pieceBytesAt(this.#pieces.length - 1) - piece.bytes), this.#bytes)
-    this.#change(piece, (file) => {
-      file.write([added], piece.bytes)
-      // The truncation frees the blocks that XFS has preallocated beyond the end of the file.
-      file.truncate(piece.bytes + added.length)
-    })
+    this.#change(piece, (file) => file.write([added], piece.bytes))
+    if (piece.bytes === largePieceBytes) this.#trimmed = this.#trimmed.then(() => this.#trim(piece))
+  }
+
+  /**
+   * Frees the blocks that XFS has preallocated beyond the end of a large file. The sync comes first, because the
+   * truncation would otherwise write the file back while the event loop waits.
+   */
+  async #trim({ number }: Piece): Promise<void> {
+    try {
+      const file = this.#disk.open(`${this.#directory}/${number}`, 'write')
+      await file
+        .sync()
+        .then(() => file.truncate(file.size()))
+        .finally(() => file.close())
+    } catch (error) {
+      // The file may have been released meanwhile. Otherwise XFS frees the blocks by itself, within minutes.
+      if (!(error instanceof Faulted)) throw error
+    }
   }
 
   /**

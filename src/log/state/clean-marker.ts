@@ -78,8 +78,14 @@ export class CleanMarker {
    * @throws Faulted if the file cannot be written
    */
   write(state: CleanState): void {
-    overwriteFile(this.#context, `${this.#context.directory}/${cleanName}`, encode(state))
     this.exists = true
+    try {
+      overwriteFile(this.#context, `${this.#context.directory}/${cleanName}`, encode(state))
+    } catch (error) {
+      // On a hung disk, the failed write may still complete.
+      this.remove()
+      throw error
+    }
   }
 }
 

@@ -266,8 +266,11 @@ export class ControlLog {
     const { disk, files } = this.#options
     file.close()
     this.#file.close()
-    disk.rename(file.path, this.#path, 'control')
-    this.#file = files.open(this.#path, 'write', 'control')
+    try {
+      disk.rename(file.path, this.#path, 'control')
+    } finally {
+      this.#file = files.open(this.#path, 'write', 'control')
+    }
     this.#bytes = bytes
   }
 

@@ -32,6 +32,8 @@ export class RecoveryPoint {
   #durable: DurableEnd
   /** The last value that was synced, which a power loss cannot undo. */
   #synced: DurableEnd = { offset: 0, position: 0 }
+  /** The highest position of the writes that have failed since the last success. A hung disk may still store it. */
+  #doubtfulPosition = -1
   /** When the broker last appended to the log, as of the last `write`; null if the file does not say it. */
   readonly storedAppendMs: number | null
 
@@ -59,6 +61,11 @@ export class RecoveryPoint {
 
   get durable(): DurableEnd {
     return this.#durable
+  }
+
+  /** The highest position that the file may hold. */
+  get positionMax(): number {
+    return Math.max(this.#durable.position, this.#doubtfulPosition)
   }
 
   /** The offset below which no power loss can move the recovery point. */
@@ -95,8 +102,10 @@ export class RecoveryPoint {
 
   /** Writes a new value, unsynced. Does nothing before `create`, which a full disk may have delayed. @throws Faulted */
   write(durable: DurableEnd, lastAppendMs: number): void {
-    if (durable.position === this.#durable.position || !this.exists) return
+    if ((durable.position === this.#durable.position && this.#doubtfulPosition < 0) || !this.exists) return
+    this.#doubtfulPosition = Math.max(this.#doubtfulPosition, durable.position)
     this.#slots.write(this.#encode(durable, lastAppendMs))
+    this.#doubtfulPosition = -1
     this.#durable = durable
   }
 

@@ -9,7 +9,7 @@
  * after a wait.
  */
 import { assert } from '../../base/assert.ts'
-import { Faulted, FileHeld, OutOfResources } from '../../base/errors.ts'
+import { DiskHung, Faulted, FileHeld, OutOfResources } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -352,7 +352,8 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#parts.diskQueue.recordFault(error)
     if (!(error instanceof OutOfResources)) return
     this.#stall = error
-    if (this.#isStallReported) return
+    // The broker reports a hung disk once for all its logs.
+    if (this.#isStallReported || error instanceof DiskHung) return
     this.#isStallReported = true
     const { directory, onEvent } = this.#parts.context
     const message =

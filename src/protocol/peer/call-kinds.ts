@@ -123,6 +123,9 @@ export const peerCalls = {
     response: { vitals: struct({ cpu: float64, disk: float64, link: float64 }), hasSlowDisk: bool },
   }),
 
+  /** From a broker whose disk hangs, to its neighbors: whether theirs works (broker/health/hung-disk.ts). */
+  diskProgress: peerCall({ kind: 139, timeoutMs: 2000, request: {}, response: { isWorking: bool } }),
+
   /** To the other brokers of the sender's host: whether the receiver itself is ready. */
   readiness: peerCall({ kind: 112, timeoutMs: 2000, request: {}, response: { isReady: bool } }),
 

@@ -12,6 +12,7 @@ import { fetchBugs } from './fetch.ts'
 import { fullDiskBugs } from './full-disk.ts'
 import { fullMajorityBugs } from './full-majority.ts'
 import { groupBugs } from './groups.ts'
+import { hungDiskBugs } from './hung-disk.ts'
 import { jobBugs } from './jobs.ts'
 import { lifeCycleBugs } from './life-cycle.ts'
 import { lostStateBugs } from './lost-state.ts'
@@ -31,6 +32,7 @@ export const editedBugs: readonly Bug[] = [
   ...bufferReuseBugs,
   ...asyncWriteBugs,
   ...fullDiskBugs,
+  ...hungDiskBugs,
   ...fullMajorityBugs,
   ...transactionBugs,
   ...snapshotBugs,

@@ -1,0 +1,100 @@
+/**
+ * Gives this broker's partitions away while its disk hangs (io/deadline-disk.ts). That needs no write here, and no
+ * controller. The broker first asks its neighbors about their disks, so that nothing moves when all of them hang.
+ */
+import { Refused } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { DeadlineDisk } from '../../io/deadline-disk.ts'
+import { TaskScope } from '../../io/task-scope.ts'
+import type { Clock } from '../../io/world.ts'
+import { UnsupportedCall } from '../../peers/unsupported-call.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { ReplicaHost } from '../../replica/replica-host.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
+
+export interface HungDiskOptions {
+  readonly clock: Clock
+  /** Absent where the world's disk has no deadline. */
+  readonly disk: DeadlineDisk | undefined
+  readonly settings: Settings
+  readonly host: Pick<ReplicaHost, 'neighbors' | 'hasSlowDisk' | 'diskHang' | 'reviewLeaders'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** A write may wait 300 ms for the write-back of a healthy disk. */
+const deadlineMsMin = 500
+const checkMs = 250
+
+export class HungDisk {
+  readonly #options: HungDiskOptions
+  readonly #scope: TaskScope
+  /** The neighbors that have yet to respond. */
+  readonly #asked = new Set<number>()
+
+  constructor(options: HungDiskOptions) {
+    const { clock, disk, calls } = options
+    this.#options = options
+    this.#scope = new TaskScope(clock)
+    calls.serve(peerCalls.diskProgress, () => ({ isWorking: (disk?.progress ?? 'working') === 'working' }))
+  }
+
+  start(): void {
+    const { disk, settings } = this.#options
+    if (settings.get('lograft.slow.leader.ms') === 0) return
+    // The event loop must be back before the followers give up on it.
+    const deadlineMs = Math.max(deadlineMsMin, settings.get('lograft.election.timeout.ms') / 2)
+    disk?.start(deadlineMs, () => this.#begin(disk))
+  }
+
+  close(): void {
+    this.#scope.cancel()
+  }
+
+  #begin(disk: DeadlineDisk): void {
+    const { clock, host, onEvent } = this.#options
+    if (host.diskHang !== null) return
+    const sinceMs = clock.monotonic()
+    host.diskHang = { workingPeers: new Set() }
+    this.#scope.setTimer(0, () => {
+      const message =
+        'the disk does not respond: brokers with a working disk take over the partitions that they can, and the rest reject or delay requests. Check the disk'
+      onEvent({ level: 'warn', event: 'disk.hung', message })
+      this.#check(disk, sinceMs)
+    })
+  }
+
+  #check(disk: DeadlineDisk, sinceMs: number): void {
+    const { clock, host, onEvent } = this.#options
+    if (disk.progress !== 'hung') {
+      host.diskHang = null
+      const message = `the disk responds again, ${Math.round(clock.monotonic() - sinceMs)} ms after it was found hung`
+      onEvent({ level: 'info', event: 'disk.hung.ended', message })
+      return
+    }
+    disk.abandonReads()
+    for (const id of host.neighbors()) if (!this.#asked.has(id)) void this.#ask(disk, id)
+    this.#scope.setTimer(checkMs, () => this.#check(disk, sinceMs))
+  }
+
+  async #ask(disk: DeadlineDisk, id: number): Promise<void> {
+    const { host, calls } = this.#options
+    this.#asked.add(id)
+    const { isWorking } = await calls.call(id, peerCalls.diskProgress, {}).catch((error: unknown) => {
+      if (!(error instanceof Refused)) throw error
+      // An older release does not know the call, but a hung disk would soon stop it from responding.
+      return { isWorking: error instanceof UnsupportedCall }
+    })
+    this.#asked.delete(id)
+    const peers = host.diskHang?.workingPeers
+    if (peers === undefined || disk.progress !== 'hung' || this.#scope.isCancelled) return
+    // A broker with a slow disk is suspect, so it gets no partition back before it has been well for a while.
+    host.hasSlowDisk ||= isWorking
+    if (!isWorking) peers.delete(id)
+    else if (!peers.has(id)) {
+      peers.add(id)
+      host.reviewLeaders()
+    }
+  }
+}
