@@ -25,7 +25,7 @@ export const eventCatalog = {
     'host.broker.restarting': ['info, error', 'A broker under `--brokers` has crashed, hung, failed or was stopped, and its supervisor starts it again.', 'See the reason in the message, and the lines of that `node` before it.'],
     'host.broker.missing': ['warn', 'A broker that is registered on this host holds replicas and has been down for 20 s. The host is not ready.', 'Start it, if necessary with the former `--brokers`, or decommission it.'],
     'host.broker.removed': ['info, warn', 'A broker under `--brokers` has left the cluster.', 'Delete the `.removed` directory that the message names, and no other.'],
-    'log.lines.dropped': ['warn', 'More than 10,000 events were reported before the logger had loaded, and the rest were dropped.'],
+    'log.lines.dropped': ['warn', 'Lines were dropped: beyond 10,000 before the logger had loaded, or beyond 1 MiB while stderr accepted none.'],
   },
   'Changes of topics, configs and groups': {
     'topic.created': ['info', 'A topic was created. Fields: `topic`, `topicId`, `partitions`, `replicationFactor`, `configs`. [One broker](operations.md#logged-changes) logs each change.'],

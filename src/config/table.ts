@@ -382,7 +382,7 @@ export const table = {
   'lograft.slow.leader.ms': int(
     200,
     'The mean time from append to disk, in ms, above which a leader transfers leadership to a replica that is four times as fast. Raise it when ' +
-      'leaders move too often on slow disks; 0 turns it off.',
+      'leaders move too often on slow disks; 0 turns it off, and the deadline for a hung disk too.',
     { min: 0 },
   ),
   'lograft.broker.degraded': text(

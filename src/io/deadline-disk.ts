@@ -43,8 +43,6 @@ export class DeadlineDisk extends ForwardingDisk {
   #fault: Faulted | null = null
   #poolCalls = 0
   #ticksWithoutProgress = 0
-  /** The functions that reject the reads in the thread pool. */
-  readonly #reads = new Set<() => void>()
 
   /** @param dataDir the directory whose asynchronous calls count as progress. An object store may be elsewhere. */
   constructor(disk: Disk, clock: Pick<Clock, 'setTimer'>, dataDir: string) {
@@ -71,12 +69,6 @@ export class DeadlineDisk extends ForwardingDisk {
     this.#timer?.cancel()
     this.#watch?.limit.lift()
     this.#watch = null
-  }
-
-  /** Fails the reads that wait in the thread pool. Their buffers may still be written, and must not be reused. */
-  abandonReads(): void {
-    for (const abandon of this.#reads) abandon()
-    this.#reads.clear()
   }
 
   override open(path: string, mode: 'read' | 'write' | 'create'): File {
@@ -148,16 +140,8 @@ export class DeadlineDisk extends ForwardingDisk {
   }
 
   readInPool<Value>(path: string, call: () => Promise<Value>): Promise<Value> {
-    if (this.#watch === null) return call()
-    return new Promise((resolve, reject) => {
-      const abandon = (): void => reject(new DiskHung(`read ${path}`))
-      // Retries would otherwise pile up in the thread pool, each with its buffer.
-      if (this.progress === 'hung') return abandon()
-      this.#reads.add(abandon)
-      void this.#count(path, call())
-        .then(resolve, reject)
-        .then(() => this.#reads.delete(abandon))
-    })
+    // Retries would otherwise pile up in the thread pool, each with its buffer.
+    return this.progress === 'hung' ? Promise.reject(new DiskHung(`read ${path}`)) : this.#count(path, call())
   }
 
   #count<Value>(path: string, call: Promise<Value>): Promise<Value> {

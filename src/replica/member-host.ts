@@ -1,4 +1,5 @@
 /** The contract between the quorum members of a broker and the host that schedules them. */
+import type { PendingReads } from '../io/pending-reads.ts'
 import type { Clock } from '../io/world.ts'
 import type { Message } from '../raft/message.ts'
 import type { BacklogWindow } from './backlog-window.ts'
@@ -32,6 +33,7 @@ export interface DiskHang {
 /** What a member asks of its host. `ReplicaHost` implements it. */
 export interface MemberHost {
   readonly clock: Clock
+  readonly clientReads: PendingReads
   readonly syncs: SyncQueue
   readonly transfers: TransferQueue
   readonly throttle: FollowerThrottle | null

@@ -11,6 +11,7 @@
 import { assert } from '../base/assert.ts'
 import { retainAll } from '../base/buffer-pool.ts'
 import { brokerOf, incarnationOf, memberOf } from '../base/member.ts'
+import { PendingReads } from '../io/pending-reads.ts'
 import type { Clock, Disk, Random } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
 import type { Log } from '../log/log.ts'
@@ -126,6 +127,7 @@ export class ReplicaHost implements MemberHost {
   readonly syncs: SyncQueue
   readonly transfers: TransferQueue
   readonly throttle: FollowerThrottle | null
+  readonly clientReads = new PendingReads()
   readonly outOfSpace = new Set<number>()
   hasSlowDisk = false
   diskHang: DiskHang | null = null

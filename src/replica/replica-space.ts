@@ -57,6 +57,11 @@ export class ReplicaSpace {
     return this.state !== 'available' || this.lacksMajority
   }
 
+  /** Waits for a read on behalf of a client. @throws DiskHung */
+  unlessDiskHangs<Value>(read: Promise<Value>): Promise<Value> {
+    return this.#context.host.clientReads.waitFor(read)
+  }
+
   // On the leader
 
   /** Whether a record can be committed only with the help of a voter that is out of space. */

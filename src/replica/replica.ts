@@ -74,7 +74,7 @@ export interface Replica {
   readonly fault: Faulted | null
   readonly space: Pick<
     ReplicaSpace,
-    'state' | 'isShort' | 'lacksMajority' | 'refusal' | 'deletionFor' | 'accept'
+    'state' | 'isShort' | 'lacksMajority' | 'refusal' | 'deletionFor' | 'unlessDiskHangs' | 'accept'
   >
   readonly handOver: Pick<HandOver, 'review' | 'leaveFor' | 'pin' | 'unpin'>
 

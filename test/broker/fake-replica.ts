@@ -42,6 +42,7 @@ export class FakeReplica implements Replica {
     lacksMajority: false,
     refusal: () => null,
     deletionFor: () => null,
+    unlessDiskHangs: <Value>(read: Promise<Value>) => read,
     accept() {},
   } as const
   start = 0

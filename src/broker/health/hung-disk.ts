@@ -18,7 +18,7 @@ export interface HungDiskOptions {
   /** Absent where the world's disk has no deadline. */
   readonly disk: DeadlineDisk | undefined
   readonly settings: Settings
-  readonly host: Pick<ReplicaHost, 'neighbors' | 'hasSlowDisk' | 'diskHang' | 'reviewLeaders'>
+  readonly host: Pick<ReplicaHost, 'neighbors' | 'hasSlowDisk' | 'diskHang' | 'clientReads' | 'reviewLeaders'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -73,7 +73,7 @@ export class HungDisk {
       onEvent({ level: 'info', event: 'disk.hung.ended', message })
       return
     }
-    disk.abandonReads()
+    host.clientReads.abandonAll()
     for (const id of host.neighbors()) if (!this.#asked.has(id)) void this.#ask(disk, id)
     this.#scope.setTimer(checkMs, () => this.#check(disk, sinceMs))
   }

@@ -25,6 +25,8 @@ export interface RecordSource {
   /** Of the partition, for messages. */
   readonly name: string
   readonly log: Pick<LogView, 'read' | 'fileRecords'>
+  /** Waits for a read, but not for a hung disk. */
+  waitFor<Value>(read: Value | Promise<Value>): Promise<Value>
   /** Called when the batches cannot be sent as announced, and announcing them again would fail in the same way. */
   onUnfit(cause: unknown): void
 }
@@ -75,7 +77,7 @@ export class DeferredRecords implements DeferredBytes {
   #evict(batch: readonly Buffer[], start: number): EvictedBytes {
     const evicted = new EvictedBytes(batch, {
       isCached: this.isCached,
-      read: (at, length) => this.#pinned.readBytes(start + at, length),
+      read: (at, length) => this.#source.waitFor(this.#pinned.readBytes(start + at, length)),
       release: () => {
         this.#largeBatch = null
         this.#releaseIfRead()
@@ -131,7 +133,7 @@ export class DeferredRecords implements DeferredBytes {
   /** Resolves with whether the next batches are ready to be sent from their file. */
   async #prefetch(limits: FetchLimits): Promise<boolean> {
     try {
-      return (await this.#fileRecords(limits)?.prefetch()) === true
+      return (await this.#source.waitFor(this.#fileRecords(limits)?.prefetch())) === true
     } catch (error) {
       // The read that follows tells a deleted segment from a fault that matters.
       if (error instanceof Faulted) return false
@@ -143,7 +145,7 @@ export class DeferredRecords implements DeferredBytes {
   async #readLog(limits: FetchLimits): Promise<ReadBatches | null> {
     if (!this.#isInLog) return null
     try {
-      const read = await this.#source.log.read(this.#offset, limits)
+      const read = await this.#source.waitFor(this.#source.log.read(this.#offset, limits))
       if (this.#isInLog) return read
       releaseAll(read.batches)
     } catch (error) {
@@ -154,7 +156,9 @@ export class DeferredRecords implements DeferredBytes {
 
   async #readPinned(maxBytes: number): Promise<ReadBatches> {
     try {
-      return await this.#pinned.read(this.#offset, this.length - this.#bytesLeft, maxBytes)
+      return await this.#source.waitFor(
+        this.#pinned.read(this.#offset, this.length - this.#bytesLeft, maxBytes),
+      )
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
       throw this.#refusal(`were deleted or replaced, and can no longer be read: ${error.description}`)

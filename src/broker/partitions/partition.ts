@@ -12,7 +12,7 @@
  */
 
 import type { ErrorName } from '../../base/error-codes.ts'
-import { Faulted, Refused } from '../../base/errors.ts'
+import { DiskHung, Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { DeferredBytes } from '../../io/deferred-bytes.ts'
@@ -507,6 +507,7 @@ export class Partition {
     const source: RecordSource = {
       name: this.name,
       log: this.replica.log,
+      waitFor: (read) => this.replica.space.unlessDiskHangs(Promise.resolve(read)),
       onUnfit: (cause) => {
         this.#deferrableFrom = this.highWatermark
         if (cause instanceof Faulted) this.#readFailed(cause)
@@ -605,7 +606,7 @@ export class Partition {
   /** Reports the fault of a read to the operator, and starts a repair if bytes are corrupt. */
   async #reportingFaults<T>(read: Promise<T>): Promise<T> {
     try {
-      return await read
+      return await this.replica.space.unlessDiskHangs(read)
     } catch (error) {
       if (error instanceof Faulted) this.#readFailed(error)
       throw error
@@ -613,6 +614,8 @@ export class Partition {
   }
 
   #readFailed(fault: Faulted, isCorrupt = fault.source === 'bytes'): void {
+    // The broker reports a hung disk once for all its partitions.
+    if (fault instanceof DiskHung) return
     const { description, source } = fault
     const { topic, index } = this
     const remedy =

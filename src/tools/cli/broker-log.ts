@@ -5,6 +5,8 @@
  */
 import type { Logger } from 'pino'
 import type { BrokerEvent } from '../../base/event.ts'
+import { LineOutput } from '../../io/line-output.ts'
+import { NodeClock } from '../../io/node-clock.ts'
 import { withSourceFrames } from '../../io/stack-traces.ts'
 import { UsageError } from './errors.ts'
 import { printMessage } from './terminal.ts'
@@ -29,12 +31,11 @@ const withSources = (value: unknown): unknown => (typeof value === 'string' ? wi
 const serializers = { msg: withSources, stack: withSources }
 
 const bufferedMax = 10_000
-/** How many characters of log lines are kept while they cannot be written. */
-const unwrittenMax = 1024 * 1024
 
 export class BrokerLog {
   readonly level: LogLevel
   readonly #base: object | null
+  readonly #output = new LineOutput(2, new NodeClock(), (lines) => this.#reportDropped(lines))
   #logger: Logger | null = null
   #loading: Promise<void> | null = null
   #buffered: { readonly event: BrokerEvent; readonly time: number }[] = []
@@ -64,34 +65,27 @@ export class BrokerLog {
   async #load(): Promise<void> {
     clearTimeout(this.#timer)
     const { pino } = await import('pino')
-    // Synchronous, so that no line is lost when the process ends right after logging it.
-    const stderr = process.stderr.isTTY ? { write: writeReadable } : logFile(pino)
+    process.once('exit', () => this.#output.flushAtExit())
+    const stderr = process.stderr.isTTY ? { write: writeReadable } : this.#output
     const logger = pino({ level: this.level, base: this.#base, serializers }, stderr)
     for (const { event, time } of this.#buffered) this.#log(logger, event, time)
     this.#buffered = []
-    if (this.#dropped > 0)
-      this.#log(logger, {
-        level: 'warn',
-        event: 'log.lines.dropped',
-        message: 'log lines were dropped',
-        lines: this.#dropped,
-      })
     this.#logger = logger
+    if (this.#dropped > 0) this.#reportDropped(this.#dropped)
+  }
+
+  /** See `LineOutput.limitWaits`. */
+  limitWaits(): void {
+    this.#output.limitWaits()
+  }
+
+  #reportDropped(lines: number): void {
+    this.write({ level: 'warn', event: 'log.lines.dropped', message: 'log lines were dropped', lines })
   }
 
   #log(logger: Logger, { level, message, ...details }: BrokerEvent, time?: number): void {
     logger[level](time === undefined ? details : { ...details, at: new Date(time).toISOString() }, message)
   }
-}
-
-/**
- * The broker continues to serve when its log lines cannot be written, because their disk is full or their reader has
- * gone. The destination keeps lines up to `maxLength` for the next write, and drops the rest.
- */
-function logFile({ destination }: typeof import('pino')): ReturnType<typeof destination> {
-  const file = destination({ fd: 2, sync: true, maxLength: unwrittenMax })
-  file.on('error', () => {})
-  return file
 }
 
 /** Writes a line for a terminal: time, level and message, then the details. */

@@ -39,7 +39,11 @@ async function send(announced: Buffer[], found: Buffer[], preceding: Buffer[] = 
     readBytes: () => Promise.reject(new Error('small batches are sent whole')),
     release: () => {},
   }
-  const records = new DeferredRecords({ name: 't-0', log, onUnfit }, pinned, preceding)
+  const records = new DeferredRecords(
+    { name: 't-0', log, onUnfit, waitFor: (read) => Promise.resolve(read) },
+    pinned,
+    preceding,
+  )
   try {
     for (let left = records.length; left > 0; ) left -= (await records.next(1, undefined)).bytes
     return { isUnfit }

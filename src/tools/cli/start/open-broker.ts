@@ -47,6 +47,7 @@ export async function openBroker(
   }
   try {
     const broker = await startBroker({ ...options, supervision, onEvent, checksClusterSize: true })
+    if (broker.peer !== null) log.limitWaits()
     return { broker, notices, fence: () => fence }
   } catch (error) {
     await log.open()

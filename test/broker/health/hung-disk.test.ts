@@ -1,0 +1,74 @@
+// @slow
+import t from 'tap'
+import type { Client } from '../../../client/client.ts'
+import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+
+const settings = { 'lograft.heartbeat.ms': 150, 'lograft.election.timeout.ms': 1500 }
+
+function withCluster(scenario: (cluster: SimulatedCluster, client: Client) => Promise<void>): Promise<void> {
+  return SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    for (const id of [1, 2, 3]) cluster.machine(id).canHang = true
+    await cluster.start()
+    await cluster.createTopic('orders', 3)
+    await cluster.withClient((client) => scenario(cluster, client))
+  })
+}
+
+for (const [kind, blockingShare] of [
+  ['a frozen file system', 1],
+  ['a hung device', 0],
+] as const) {
+  t.test(`${kind} holds no client, whatever its broker leads`, (t) =>
+    withCluster(async (cluster, client) => {
+      const producer = client.producer({ transactionalId: 'billing' })
+      const sent: string[] = []
+      /** Uses the leader and both coordinators, and returns how long that took. */
+      const work = async (): Promise<number> => {
+        const [sinceMs, value] = [cluster.clock.monotonic(), String(sent.length)]
+        await producer.transaction((transaction) => transaction.send({ topic: 'orders', value }))
+        await client.admin().resetOffsets('readers', { topics: ['orders'], to: 'end' })
+        sent.push(value)
+        return cluster.clock.monotonic() - sinceMs
+      }
+      await work()
+      for (const id of [1, 2, 3]) {
+        const end = cluster.machine(id).hangDisk(blockingShare)
+        let longestMs = 0
+        for (let round = 0; round < 10; round++) {
+          longestMs = Math.max(longestMs, await work())
+          await cluster.pass(500)
+        }
+        t.ok(longestMs < 4000, `${longestMs} ms with broker ${id}`)
+        const others = [1, 2, 3].filter((other) => other !== id)
+        t.ok(others.includes((await cluster.leaderNamedBy(id, 'orders')) ?? -1), 'it names the new leader')
+        t.ok(others.includes((await client.admin().describeQuorum()).leader), 'it is not the controller')
+        const values = (await cluster.consume('orders')).map((line) => line.split(' ')[1])
+        t.same(values, sent)
+        end()
+        await cluster.pass(2000)
+        await cluster.untilInSync()
+        t.equal(cluster.eventsOf(id, 'disk.hung.ended').length, 1)
+      }
+      t.same(
+        cluster.events.filter(({ level }) => level === 'error'),
+        [],
+      )
+    }),
+  )
+
+  t.test(`nothing moves when every broker has ${kind}`, (t) =>
+    withCluster(async (cluster) => {
+      await cluster.produce('orders', ['a'])
+      await cluster.pass(2000)
+      const before = cluster.events.length
+      const ends = cluster.machines.map((machine) => machine.hangDisk(blockingShare))
+      const produced = cluster.produce('orders', ['b'])
+      await cluster.pass(6000)
+      for (const end of ends) end()
+      await produced
+      const events = cluster.events.slice(before).map(({ event }) => event)
+      t.ok(events.includes('disk.hung'))
+      t.notOk(events.includes('replica.leader.transfer'))
+    }),
+  )
+}
