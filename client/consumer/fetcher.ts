@@ -65,6 +65,9 @@ export class Fetcher {
    * data for the first one.
    */
   #firstReader = 0
+  /** The monotonic times at which the last fetch began, and before which `pace` allows no other. */
+  #lastFetchAt = -Infinity
+  #pacedUntil = -Infinity
 
   constructor(
     cluster: Cluster,
@@ -103,6 +106,13 @@ export class Fetcher {
     this.#task.runSoon()
   }
 
+  /** Delays the next fetch until `intervalMs` after the start of the last one. 0 ends such a delay. */
+  pace(intervalMs: number): void {
+    const until = this.#lastFetchAt + intervalMs
+    if (until < this.#pacedUntil) this.wake()
+    this.#pacedUntil = until
+  }
+
   /** Stops fetching, and closes the fetch sessions and their connections. */
   suspend(): void {
     if (this.#state === 'running') this.#state = 'suspended'
@@ -134,7 +144,7 @@ export class Fetcher {
     const unplaced = this.#readers.filter((reader) => !reader.hasPosition && !this.#finding.has(reader))
     if (unplaced.length > 0) void this.#findPositions(unplaced)
     if (this.#state === 'suspended') return
-    const fetchAt = this.#budget.update(this.#readers, now)
+    const fetchAt = Math.max(this.#budget.update(this.#readers, now), this.#pacedUntil)
     if (fetchAt > now) this.#task.runAt(fetchAt)
     else this.#startFetches(now)
   }
@@ -167,6 +177,7 @@ export class Fetcher {
     }
     for (const [nodeId, readers] of byBroker) {
       const limits = this.#budget.limits(this.#readers.length, fullAt.get(nodeId) ?? -Infinity, now)
+      this.#lastFetchAt = now
       void this.#fetch(nodeId, readers, followed, limits)
     }
     this.#task.runAt(retryAt)

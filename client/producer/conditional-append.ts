@@ -44,7 +44,7 @@ export interface Append extends TopicPartition {
   readonly topicId?: string | undefined
 }
 
-type TableTerms = TurnRequest & StateCondition
+type TableTerms = TurnRequest & StateCondition & { readonly wantsRecords: boolean }
 
 interface Stored {
   readonly baseOffset: number
@@ -58,6 +58,8 @@ const idHeader = 'lograft.append.id'
 const readLimits = { maxExpandedBytes: 128 * 1024 * 1024 }
 
 export class ConditionalAppend {
+  /** After `run` with `wantsRecords`: the batches from the expected offset on, as far as the leader has returned them. */
+  committedRecords: Buffer | null = null
   readonly #settings: ProducerSettings
   readonly #target: TopicPartition
   readonly #expectedOffset: number
@@ -171,6 +173,7 @@ export class ConditionalAppend {
       })
       endOffset = response.endOffset
       expectNoError(response.errorCode, what, response.errorMessage)
+      if (response.committedRecords.length > 0) this.committedRecords = response.committedRecords
       return {
         baseOffset: this.#expectedOffset + response.passedOffsets,
         logAppendTimeMs: response.logAppendTimeMs,

@@ -7,7 +7,7 @@ import { checkNotCompacted } from '../consumer/restored-state.ts'
 import type { TablePartition } from './table-partition.ts'
 import type { TableTopic } from './table-topic.ts'
 
-/** The fetched records that continue one partition's state. */
+/** The records that continue one partition's state. They come from fetches, and from the responses to its updates. */
 export class Feed extends PartitionReader {
   /** The offset at which the state has caught up. */
   readonly liveAt: number
@@ -37,7 +37,24 @@ export class Feed extends PartitionReader {
     this.startAt(state.offset, end.leaderEpoch)
   }
 
-  override addFetched(fetched: FetchedRecords): void {
+  /**
+   * Adds the batches from the response to an update, which all have one leader epoch. It returns false for a different
+   * epoch than the feed's, because the fetcher must first check that the log was not truncated.
+   */
+  addCommitted(bytes: Buffer): boolean {
+    if (batch.leaderEpoch(bytes, 0) !== this.lastEpoch || batch.baseOffset(bytes, 0) > this.position)
+      return false
+    this.addFetched({
+      bytes,
+      highWatermark: this.highWatermark,
+      lastStableOffset: this.readableEnd,
+      aborted: [],
+    })
+    return true
+  }
+
+  override addFetched(response: FetchedRecords): void {
+    const fetched = { ...response, bytes: this.#withoutKnown(response.bytes) }
     const from = Math.max(this.position, this.completeFrom)
     const batches = [...batchPositions(fetched.bytes)].filter(
       (at) => batch.nextOffset(fetched.bytes, at) > from,
@@ -48,5 +65,12 @@ export class Feed extends PartitionReader {
     } catch {
       this.gapAt ??= from
     }
+  }
+
+  /** Drops the batches below the position: a Fetch and an update that are in flight together return the same ones. */
+  #withoutKnown(bytes: Buffer): Buffer {
+    for (const at of batchPositions(bytes))
+      if (batch.nextOffset(bytes, at) > this.position) return bytes.subarray(at)
+    return bytes.subarray(0, 0)
   }
 }

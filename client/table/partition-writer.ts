@@ -239,13 +239,14 @@ export class PartitionWriter {
       lastEpoch: reader.epochOf(this.#partition),
       partitionCount: topic.partitions.length,
       keyHashes: areKeysKnown ? round.map(({ key }) => hashOfKey(key.id)) : [],
+      wantsRecords: true,
     }
     let endOffset: number
+    let committed: Buffer | null
     try {
-      const [first] = await new ConditionalAppend(cluster, this.#producerSettings, append, terms).run(
-        cluster,
-        {},
-      )
+      const request = new ConditionalAppend(cluster, this.#producerSettings, append, terms)
+      const [first] = await request.run(cluster, {})
+      committed = request.committedRecords
       endOffset = (first?.offset ?? expectedOffset) + records.length
     } catch (cause) {
       const error = asKafkaError(cause)
@@ -256,6 +257,7 @@ export class PartitionWriter {
     }
     this.#contention = null
     this.#roundWrites = Math.min(roundWritesMax, this.#roundWrites * 2)
+    if (committed !== null) reader.addCommitted(this.#partition, committed)
     await reader.reach(this.#partition, endOffset)
     return true
   }

@@ -1,6 +1,6 @@
 /**
- * Follows a table's topic, and folds its committed records into the state. Nothing else changes the state, not even
- * this instance's own writes.
+ * Follows a table's topic, and folds its committed records into the state. Nothing else changes the state: this
+ * instance's own writes count only when the leader has returned them from its log.
  *
  * Each partition is invalid at first, then loading, then live. It becomes invalid again when it has missed records. Its
  * old state stays visible until the new one is live, so that reads do not go back in time.
@@ -31,6 +31,8 @@ import { deletionDueMs, eventDueMs } from './unsaved.ts'
 
 /** A load may take this long whatever delete.retention.ms is, because no load could meet a value such as 0. */
 const loadMsMin = 10_000
+/** The time between fetches while updates return the records. The writes of others may become visible this much later. */
+const pacedFetchMs = 20
 
 /** The effects of a batch, before they become visible. */
 interface StagedBatch {
@@ -130,6 +132,7 @@ export class TableReader {
       return state !== undefined && state.offset >= offset ? state : undefined
     }
     const { scope, clock } = this.#cluster
+    if ((this.#feeds.get(partition)?.position ?? -1) < offset) this.#fetcher.pace(0)
     return (
       reached() ??
       scope.wait((resolve, reject) => {
@@ -152,6 +155,14 @@ export class TableReader {
         }
       })
     )
+  }
+
+  /** Accepts the batches that the leader has returned with an update, as if they had been fetched. */
+  addCommitted(partition: number, batches: Buffer): void {
+    if (this.#feeds.get(partition)?.addCommitted(batches) !== true) return
+    // Without a pause, every update would also end a waiting Fetch, which would only bring the same records again.
+    if (this.#waiters.size === 0) this.#fetcher.pace(pacedFetchMs)
+    this.#wake()
   }
 
   /** Resolves when all partitions are live. Only a load that makes no progress times out. */

@@ -68,6 +68,8 @@ export type WhenExceeded = 'mute' | 'reject' | 'rejectAndMute'
 
 /** The quota checks that handlers make themselves. All others are in src/server/quotas. */
 export interface RequestQuota {
+  /** Whether the client has a consumer_byte_rate. Only fetches may then give it records, because only they are charged. */
+  readonly limitsFetchedBytes: boolean
   /** The bytes that a fetch may return, or null when it is throttled and must return nothing. */
   admitFetch(): number | null
   /**

@@ -47,6 +47,7 @@ export type EncodedResponse = {
 } | null
 
 const noQuota: RequestQuota = {
+  limitsFetchedBytes: false,
   admitFetch: () => Infinity,
   mutate: (_partitions, _whenExceeded, act) => act(),
 }

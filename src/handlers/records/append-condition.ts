@@ -19,8 +19,8 @@ interface Contest {
   reserved: ReadonlySet<number>
 }
 
-/** The end of the log that an append has conflicted with. */
-export interface AppendConflict {
+/** The end of a leader's log at one moment. */
+export interface LeaderLogEnd {
   readonly partition: Partition
   readonly endOffset: number
   readonly epoch: number
@@ -34,7 +34,10 @@ const keysMax = 1024
 const starvedMs = 200
 
 export class AppendCondition {
-  conflict: AppendConflict | null = null
+  /** The end of the log that the append has conflicted with. */
+  conflict: LeaderLogEnd | null = null
+  /** The end of the log right after the append. */
+  appended: LeaderLogEnd | null = null
   readonly #request: Request
   readonly #broker: Broker
   readonly #keys: ReadonlySet<number>
@@ -70,7 +73,8 @@ export class AppendCondition {
     throw new Refused('OFFSET_OUT_OF_RANGE', why)
   }
 
-  noteAppended(partition: Partition, { baseOffset, endOffset }: AppendResult): void {
+  noteAppended(partition: Partition, { baseOffset, endOffset, epoch }: AppendResult): void {
+    this.appended = { partition, endOffset, epoch }
     contestOf(partition).recent.add(this.#keys, baseOffset, endOffset)
   }
 

@@ -1,14 +1,16 @@
 /** ConditionalProduce: produces one batch, and checks its condition as it is appended. */
 
-import { Refused } from '../../base/errors.ts'
+import { releaseAll } from '../../base/buffer-pool.ts'
+import { Faulted, Refused } from '../../base/errors.ts'
 import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
 import { withTimeout } from '../../io/waiting.ts'
+import { onTopic } from '../../protocol/acl.ts'
 import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, noError } from '../request-parts.ts'
 import { conditionalProduceAccess } from './access.ts'
-import { AppendCondition, type AppendConflict } from './append-condition.ts'
+import { AppendCondition, type LeaderLogEnd } from './append-condition.ts'
 import { untilDone } from './produce.ts'
 import { ProducedBatch } from './produced-batch.ts'
 
@@ -16,6 +18,9 @@ type Request = RequestOf<typeof ConditionalProduce>
 
 /** The version of Produce whose rules apply to the batch. */
 const produceVersion = 13
+/** Bounds the records in a response, which no fetch budget covers. For larger ones, a Fetch adds little to the cost. */
+const returnedBytesMax = 64 * 1024
+const noRecords: Buffer = Buffer.alloc(0)
 
 export const conditionalProduceHandler = handler(
   ConditionalProduce,
@@ -25,13 +30,20 @@ export const conditionalProduceHandler = handler(
     return catchRefused(
       async () => {
         const { logAppendTimeMs, baseOffset } = await append(request, condition, context)
-        return { ...noError, logAppendTimeMs, passedOffsets: baseOffset - request.expectedEnd, endOffset: -1 }
+        return {
+          ...noError,
+          logAppendTimeMs,
+          passedOffsets: baseOffset - request.expectedEnd,
+          endOffset: -1,
+          committedRecords: await readBack(request, condition, context),
+        }
       },
       (error) => ({
         ...error,
         logAppendTimeMs: -1,
         passedOffsets: 0,
         endOffset: condition.conflict?.endOffset ?? -1,
+        committedRecords: noRecords,
       }),
     )
   },
@@ -66,9 +78,34 @@ async function append(
   return batch
 }
 
+/**
+ * Reads the committed batch and those that it has passed, which saves the writer a Fetch. All of them are conditional
+ * appends, so none belongs to a transaction. A failed read returns nothing, because the append has succeeded.
+ */
+async function readBack(
+  { wantsRecords, expectedEnd }: Request,
+  { appended }: AppendCondition,
+  { permissions, quota }: RequestContext,
+): Promise<Buffer> {
+  if (!wantsRecords || appended === null || quota.limitsFetchedBytes) return noRecords
+  const { partition, endOffset } = appended
+  if (permissions?.has(onTopic('Read', partition.topic.name)) === false) return noRecords
+  if (partition.refusal(appended.epoch) !== null || partition.lastStableOffset < endOffset) return noRecords
+  try {
+    const limits = { maxBytes: returnedBytesMax, minOne: false, boundOffset: endOffset }
+    const { batches } = await partition.readLocal(expectedEnd, limits)
+    const records = Buffer.concat(batches)
+    releaseAll(batches)
+    return records
+  } catch (error) {
+    if (error instanceof Refused || error instanceof Faulted) return noRecords
+    throw error
+  }
+}
+
 /** Once the conflicting records are committed, no leader can accept an earlier attempt after them. @throws Refused */
 async function untilFinal(
-  conflict: AppendConflict,
+  conflict: LeaderLogEnd,
   timeoutMs: number,
   { broker }: RequestContext,
 ): Promise<void> {

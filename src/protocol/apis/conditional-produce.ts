@@ -51,6 +51,8 @@ export const ConditionalProduce = api({
     keyHashes: array(int32).tag(5),
     /** An earlier attempt may have been stored. A conflict is then reported only when `endOffset` is committed. */
     isRetry: bool.tag(6),
+    /** Asks for `committedRecords`. */
+    wantsRecords: bool.tag(7),
   },
   response: {
     errorCode: int16,
@@ -61,5 +63,10 @@ export const ConditionalProduce = api({
     passedOffsets: int64.tag(0),
     /** After a conflict: the log end offset. */
     endOffset: int64.or(-1).tag(1),
+    /**
+     * The batches from `expectedEnd` up to and including the appended one, as a Fetch with read_committed returns them.
+     * The leader may leave out the last ones or all, which the client then has to fetch.
+     */
+    committedRecords: bytes.tag(2),
   },
 })

@@ -58,6 +58,10 @@ export class RequestMeter implements RequestQuota {
     }
   }
 
+  get limitsFetchedBytes(): boolean {
+    return this.#accounts.consumer_byte_rate !== undefined
+  }
+
   /**
    * Admits a fetch unless the client is in debt. A connection that has already waited is served even if others have run
    * up a new debt meanwhile, so that the quickest consumer cannot starve the others that share its quota.

@@ -1,7 +1,9 @@
 // @slow runs simulations
 import t from 'tap'
+import { TableSeries } from '../../../client/table/table-series.ts'
 import { failure } from '../failure.ts'
 import { openStock, simulatedTests, takeOne, topic } from './fixture.ts'
+import { plant } from './plant.ts'
 
 const test = simulatedTests(t)
 const outcomesOf = async (calls: Promise<unknown>[]) =>
@@ -243,4 +245,88 @@ test('neither a new key nor a conflict needs a further request', async (t, { cli
   for (const api of ['Metadata', 'ListOffsets'] as const) cluster.faults.delayResponses({ api, ms: 5000 })
   const counts = await Promise.all(tables.map((table) => table.update('lamp', () => [1], { timeoutMs: 900 })))
   t.strictSame(new Set(counts), new Set([1, 2]))
+})
+
+test('an update is one request, and fetches do not grow with the updates', async (t, { client, cluster }) => {
+  const stock = await openStock(client)
+  const changes: unknown[] = []
+  stock.watch((_, count) => changes.push(count))
+  const count = (api: 'ConditionalProduce' | 'Fetch' | 'Metadata' | 'ListOffsets') =>
+    cluster.faults.delayRequests({ api, ms: 0 })
+  const [appends, others] = [
+    count('ConditionalProduce'),
+    [count('Fetch'), count('Metadata'), count('ListOffsets')],
+  ]
+  const counts = Array.from({ length: 100 }, (_, i) => i + 1)
+  for (const _ of counts) await stock.update('lamp', () => [1])
+  const otherRequests = others.reduce((sum, { fired }) => sum + fired, 0)
+  t.equal(appends.fired, 100)
+  t.ok(otherRequests < 40, `${otherRequests} other requests`)
+  t.strictSame(changes, counts)
+})
+
+test('an update needs no Fetch to apply the records before it, in order and once', async (t, {
+  client,
+  connect,
+  cluster,
+}) => {
+  const options = { snapshot: { every: 1 } }
+  const [near, far] = [await openStock(client), await openStock(connect('far'), options)]
+  const changes: string[] = []
+  far.watch((key, count) => changes.push(`${key} ${count}`))
+  cluster.faults.delayResponses({ api: 'Fetch', clientId: 'far', ms: 2000 })
+  for (let count = 1; count <= 3; count++) {
+    await near.update('desk', () => [1])
+    await far.update('lamp', () => [1], { timeoutMs: 200 })
+    t.strictSame([far.get('desk'), far.get('lamp')], [count, count])
+  }
+  await near.update('desk', () => [1])
+  await far.refresh()
+  t.equal(changes.join(), 'desk 1,lamp 1,desk 2,lamp 2,desk 3,lamp 3,desk 4')
+  await far.close()
+  t.match(await client.snapshots.list(topic), [{ offset: 6 }, { offset: 7 }])
+  t.strictSame([...(await openStock(client, options))], [...near])
+})
+
+test('steady updates of one partition do not keep the others from being read', async (t, { client }) => {
+  const stock = await openStock(client, { partitions: 2, partitionOf: (key) => Number(String(key)) })
+  const update = async (times: number) => {
+    for (let i = 0; i < times; i++) await stock.update('0', () => [1])
+  }
+  await update(5)
+  await Promise.all([update(50), client.producer().send({ topic, partition: 1, key: '1', value: '7' })])
+  t.equal(stock.get('1'), 7)
+})
+
+test('partitions load in parallel', async (t, { client, connect }) => {
+  const options = {
+    partitions: 12,
+    partitionOf: (key: Buffer) => Number(String(key)),
+    snapshot: { every: 1 },
+  }
+  const writer = await openStock(client, options)
+  await Promise.all(Array.from({ length: 12 }, (_, key) => writer.update(`${key}`, () => [1])))
+  await writer.close()
+  t.equal((await client.snapshots.list(topic)).length, 12)
+  // No partition gets its snapshot before all have asked for theirs, so a load of one after another would never end.
+  const waiting: (() => void)[] = []
+  plant(t, TableSeries.prototype, 'headerOf', async (headerOf, snapshot) => {
+    await new Promise<void>((resolve) => {
+      if (waiting.push(resolve) >= 12) for (const release of waiting) release()
+    })
+    return await headerOf(snapshot)
+  })
+  t.equal((await openStock(connect(), options)).size, 12)
+})
+
+test('a client with a consumer quota gets its records by Fetch, which is charged', async (t, {
+  client,
+  connect,
+  cluster,
+}) => {
+  await client.admin().alterClientQuotas({ clientId: 'limited' }, { consumer_byte_rate: 1e6 })
+  const stock = await openStock(connect('limited'))
+  const fetches = cluster.faults.delayRequests({ api: 'Fetch', ms: 0 })
+  for (let i = 0; i < 20; i++) await stock.update('lamp', () => [1])
+  t.ok(fetches.fired >= 19, `${fetches.fired} fetches`)
 })
