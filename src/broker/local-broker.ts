@@ -427,7 +427,7 @@ export class LocalBroker implements Broker {
     const removalOffsets = new RemovalOffsets({ nodeId, clock, loopBudget, settings, partitions, calls })
     const tieredSnapshots = new TieredSnapshots({
       clock, loopBudget, image, partitions, calls, space, remoteTier: opened.remoteTier, onEvent,
-      inTurn: (partition, act) => this.snapshots.inTurn(partition, act),
+      inTurn: (partition, act) => this.snapshots.retention.inTurn(partition, act),
     })
     const offsets = new PeerOffsets({ image, partitions, calls, coordinators, lostOffsets, tieredSnapshots })
     serveHistories(this, calls, partitions)
@@ -545,7 +545,7 @@ export class LocalBroker implements Broker {
     else this.remoteTier.start(tieredCluster(tiering))
     this.logCleaner.start()
     this.removalOffsets.start()
-    this.snapshots.start()
+    this.snapshots.retention.start()
     this.#interrupted.start()
     membership.start()
   }
@@ -657,7 +657,7 @@ export class LocalBroker implements Broker {
       await this.membership.stop()
       this.authorizer?.close()
       space.stop()
-      await Promise.all([this.retention.stop(), this.snapshots.stop()])
+      await Promise.all([this.retention.stop(), this.snapshots.retention.stop()])
       const clockReadings = this.agreedClock.stop()
       this.#usedEpochs.close()
       this.#offsetsAhead.close()

@@ -8,6 +8,7 @@ import { Writer } from '../../base/writer.ts'
 import { array, int64, layout, string } from '../../protocol/notation.ts'
 import { seriesFields } from '../../protocol/snapshot-series.ts'
 import type { Partition } from '../partitions/partition.ts'
+import type { DiskSpace } from '../storage/disk-space.ts'
 import { allSeries, emptyCatalog, type Series, type SeriesCatalog } from './series.ts'
 import type { SettledLog } from './settled-log.ts'
 import { committedRecords, type StoredSnapshot, storedSnapshots } from './stored-snapshots.ts'
@@ -94,6 +95,10 @@ export async function peekInventory(log: SettledLog): Promise<Inventory> {
     if (log.start !== start) throw new Refused('OFFSET_NOT_AVAILABLE', 'the snapshots are being trimmed')
   }
   return await readInventory(log).finally(checkUntrimmed)
+}
+
+export function canWriteCatalog(space: Pick<DiskSpace, 'allowance'>): boolean {
+  return space.allowance('snapshot') > 0
 }
 
 /** Appends a catalog, and notes the snapshots that it drops as garbage. @throws Refused, Faulted */

@@ -26,9 +26,14 @@ export class SnapshotAges {
     this.#options = options
   }
 
+  /** The earliest that the present can be by the clocks of the partition's replicas; -Infinity while they disagree. */
+  nowMs({ replica }: Partition): number {
+    return this.#options.agreedClock.rangeOf(replica.membership.voters).earliestMs
+  }
+
   /** @param all every series of the partition, because other snapshots are forgotten */
   of(partition: Partition, all: readonly Series[]): Series<StoredSnapshot & AgedSnapshot>[] {
-    const { earliestMs } = this.#options.agreedClock.rangeOf(partition.replica.membership.voters)
+    const earliestMs = this.nowMs(partition)
     const monotonicMs = this.#options.clock.monotonic()
     const [before, seen] = [this.#firstSeen.get(partition), new Map<string, number>()]
     this.#firstSeen.set(partition, seen)

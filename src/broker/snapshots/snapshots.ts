@@ -1,27 +1,19 @@
 /**
- * Snapshots of applications (docs/internals/snapshots.md). The leader of a partition that holds snapshots validates and
- * publishes each new one, discards a wrong one, and advances the log start of the application's partition.
+ * Snapshots of applications (docs/internals/snapshots.md). The leader of a partition that holds snapshots carries out
+ * clients' requests here: it validates and publishes a new snapshot, discards a wrong one, and adds or retires a hold.
  */
 
-import type { ErrorName } from '../../base/error-codes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import type { TopicSettings } from '../../config/topic-settings.ts'
-import { BackgroundLoop } from '../../io/background-loop.ts'
-import { Semaphore } from '../../io/waiting.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
-import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
-import { decodeDescription, isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
+import { decodeDescription } from '../../protocol/snapshot-format.ts'
 import { type SeriesId, seriesLabel } from '../../protocol/snapshot-series.ts'
 import * as batch from '../../records/batch.ts'
 import { readRecords } from '../../records/records.ts'
-import type { PartitionId } from '../cluster/peer-calls.ts'
-import { sharedTopicSettings } from '../partitions/component-settings.ts'
-import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { AppendOptions, Partition } from '../partitions/partition.ts'
 import { diskFull } from '../storage/space-plan.ts'
-import { AbandonedUploads, type AbandonedUploadsOptions } from './abandoned-uploads.ts'
 import { ActiveUploads } from './active-uploads.ts'
 import {
+  canWriteCatalog,
   checkUploadId,
   type Inventory,
   peekInventory,
@@ -29,15 +21,14 @@ import {
   readInventory,
   writeCatalog,
 } from './catalog-record.ts'
-import { maybeCompact } from './garbage.ts'
-import { keepOnly, type SnapshotCopying } from './keep-only.ts'
-import type { PeerOffsets, TrimFence } from './peer-offsets.ts'
+import type { SnapshotCopying } from './keep-only.ts'
+import { ownerNameOf, snapshottedOwnerOf } from './owner-topic.ts'
+import type { PeerOffsets } from './peer-offsets.ts'
 import {
   findSeries,
   indexedId,
   isIndexed,
   lapsedVersions,
-  newestOffsetOf,
   newSeries,
   type Series,
   type SeriesCatalog,
@@ -56,21 +47,15 @@ import {
 } from './series-changes.ts'
 import { SettledLog } from './settled-log.ts'
 import { SnapshotAges, type SnapshotAgesOptions } from './snapshot-ages.ts'
-import { keptOfSeries, logStartOfSeries, thinnedSnapshots } from './snapshot-log-start.ts'
+import {
+  backgroundFailureOf,
+  SnapshotRetention,
+  type SnapshotRetentionOptions,
+} from './snapshot-retention.ts'
 import { checkedChunks, type Upload } from './stored-snapshots.ts'
 
-export interface SnapshotsOptions extends AbandonedUploadsOptions, SnapshotAgesOptions {
-  readonly image: Readonly<ClusterState>
-  readonly partitions: Pick<HostedPartitions, 'onConfigured'>
-  readonly offsets: Pick<PeerOffsets, 'of' | 'advanceLogStart' | 'fenceTrims' | 'fenceReplicas' | 'committed'>
-}
-
-/** The result of a trim. It holds until the snapshots, the leader or the settings change. */
-interface Trim {
-  readonly epoch: number
-  readonly settings: TopicSettings
-  readonly series: readonly Series[]
-  readonly logStart: number
+export interface SnapshotsOptions extends SnapshotRetentionOptions, SnapshotAgesOptions {
+  readonly offsets: SnapshotRetentionOptions['offsets'] & Pick<PeerOffsets, 'of' | 'fenceReplicas'>
 }
 
 /** A client's request to publish an upload in a series. */
@@ -81,43 +66,26 @@ export interface Save extends SeriesId {
   readonly replaces: boolean
 }
 
-/** Caps lograft.snapshot.keep for the series that the catalog lists, which has to fit into one record. */
-const listedKeptMax = 16
 const descriptionBytesMax = 65_536
-/** With prompt retention, an incomplete trim is repeated this often: nothing announces the commits of pinned groups. */
-const retrimMs = 2000
 
 /** Whether a produced batch describes a snapshot. Chunks have no timestamp. */
 export function describesSnapshot(records: Buffer): boolean {
   return records.length >= batch.batchHeaderSize && batch.maxTimestamp(records, 0) >= 0
 }
 
-export class Snapshots extends BackgroundLoop {
+export class Snapshots {
   readonly uploads: ActiveUploads
+  readonly retention: SnapshotRetention
   readonly #options: SnapshotsOptions
-  readonly #abandoned: AbandonedUploads
   readonly #ages: SnapshotAges
   readonly #copying: SnapshotCopying
-  /** A mutex for each partition, so that only one publication or trim runs at a time. */
-  readonly #turns = new WeakMap<Partition, Semaphore>()
-  /** The partitions that hold snapshots here, each with its last trim if that has succeeded. */
-  readonly #trims = new Map<Partition, Trim | null>()
 
   constructor(options: SnapshotsOptions) {
-    super(options.clock)
     this.#options = options
     this.uploads = new ActiveUploads(options.clock)
-    this.#copying = { loopBudget: options.loopBudget, space: options.space, scope: this.scope }
-    this.#abandoned = new AbandonedUploads(options, this.#copying)
     this.#ages = new SnapshotAges(options)
-    options.partitions.onConfigured((partition) => {
-      if (isSnapshotsTopic(partition.topic.name)) this.#trims.set(partition, null)
-    })
-  }
-
-  override start(): void {
-    super.start()
-    this.scope.repeat(() => this.#trimPromptly())
+    this.retention = new SnapshotRetention(options, this.uploads, this.#ages)
+    this.#copying = this.retention.copying
   }
 
   /**
@@ -173,11 +141,11 @@ export class Snapshots extends BackgroundLoop {
 
   /** Carries out a client's change of the snapshots, and then trims. */
   #change<T>(partition: Partition, act: (log: SettledLog, inventory: Inventory) => Promise<T>): Promise<T> {
-    return this.inTurn(partition, () =>
+    return this.retention.inTurn(partition, () =>
       this.#asLeader(partition, async (log) => {
-        this.#trims.set(partition, null)
+        this.retention.markChanged(partition)
         const result = await act(log, await settleInventory(this.#copying, log))
-        await this.#maybeTrim(partition)
+        await this.retention.maybeTrim(partition)
         return result
       }),
     )
@@ -195,13 +163,9 @@ export class Snapshots extends BackgroundLoop {
   #useTerms(partition: Partition, use: Use): UseTerms {
     return {
       use,
-      nowMs: this.#nowMs(partition),
-      rollbackMs: this.#snapshotted(partition).settings.snapshotRollbackMs,
+      nowMs: this.#ages.nowMs(partition),
+      rollbackMs: snapshottedOwnerOf(this.#options, partition).settings.snapshotRollbackMs,
     }
-  }
-
-  #nowMs({ replica }: Partition): number {
-    return this.#options.agreedClock.rangeOf(replica.membership.voters).earliestMs
   }
 
   async #hold(
@@ -224,7 +188,7 @@ export class Snapshots extends BackgroundLoop {
       terms,
     )
     if (held === catalog) return
-    if (!this.#canWriteCatalog) throw diskFull('upload')
+    if (!canWriteCatalog(this.#options.space)) throw diskFull('upload')
     await writeCatalog(log, held)
     if (disputedFrom >= 0 && before.disputedFrom < 0) {
       const [partition, label] = [ownerNameOf(log.partition), seriesLabel(hold)]
@@ -238,10 +202,6 @@ export class Snapshots extends BackgroundLoop {
         lapsedVersions(series, hold, terms.rollbackMs),
         'after lograft.snapshot.rollback.ms',
       )
-  }
-
-  get #canWriteCatalog(): boolean {
-    return this.#options.space.allowance('snapshot') > 0
   }
 
   async #retire(log: SettledLog, retired: readonly Series[], why: string): Promise<void> {
@@ -260,7 +220,7 @@ export class Snapshots extends BackgroundLoop {
     { offset, uploadId }: Pick<Upload, 'offset' | 'uploadId'>,
   ): Promise<void> {
     const { index } = log.partition
-    const { topic } = this.#snapshotted(log.partition)
+    const { topic } = snapshottedOwnerOf(this.#options, log.partition)
     const indexed = findSeries(inventory.series, indexedId(inventory.catalog))
     const series = inventory.series.find(({ snapshots }) =>
       snapshots.some((one) => one.uploadId === uploadId && one.offset === offset),
@@ -324,7 +284,7 @@ export class Snapshots extends BackgroundLoop {
       ({ uploadId, offset }) => uploadId === upload.uploadId && offset === upload.offset,
     )
     if (same !== undefined) return same.at
-    const { topic, settings } = this.#snapshotted(partition)
+    const { topic, settings } = snapshottedOwnerOf(this.#options, partition)
     if (upload.topicId !== undefined && upload.topicId !== topic.id) {
       throw new Refused(
         'INVALID_RECORD',
@@ -338,7 +298,7 @@ export class Snapshots extends BackgroundLoop {
     await log.whenCommitted(appended)
     // A client that knows no names shows only by its saves that it is running.
     if (inventory.at !== Infinity)
-      await failureOf(
+      await backgroundFailureOf(
         this.#hold(log, await readInventory(log), newSeries(indexedId(inventory.catalog)), 'begun'),
       )
     return appended.baseOffset
@@ -347,7 +307,7 @@ export class Snapshots extends BackgroundLoop {
   async #save(log: SettledLog, inventory: Inventory, save: Save): Promise<void> {
     const { partition } = log
     const { uploadId, offset, firstChunk, savedAtMs } = save.upload
-    const { topic } = this.#snapshotted(partition)
+    const { topic } = snapshottedOwnerOf(this.#options, partition)
     const series = findSeries(inventory.series, save)
     const what = `the snapshots ${seriesLabel(save)}`
     this.uploads.end(partition, uploadId)
@@ -393,7 +353,7 @@ export class Snapshots extends BackgroundLoop {
     upload: Upload,
   ): Promise<void> {
     const { partition } = log
-    const { topic } = this.#snapshotted(partition)
+    const { topic } = snapshottedOwnerOf(this.#options, partition)
     const last = findSeries(series, id)?.snapshots.at(-1)
     // Look for a description at this offset or later, which a lookup by time would find instead of the new one.
     const hiding = isIndexed(catalog, id) ? await partition.offsetForTime(upload.offset) : null
@@ -444,234 +404,6 @@ export class Snapshots extends BackgroundLoop {
       )
     }
   }
-
-  /** Trims periodically, to pick up new commits of pinned groups and changed settings. */
-  protected async runRound(): Promise<void> {
-    await this.scope.sleep(this.#options.settings.get('log.retention.check.interval.ms'))
-    await this.sweep()
-  }
-
-  /** Applies retention to all partitions whose snapshots this broker leads. */
-  async sweep(): Promise<void> {
-    for (const partition of this.#trims.keys()) {
-      if (this.scope.isCancelled) return
-      if (!partition.isReady) continue
-      await this.inTurn(partition, () => this.#maybeTrim(partition))
-      await this.inTurn(partition, () => this.#maybeRemoveAbandoned(partition))
-      await this.#options.loopBudget.yieldIfSpent()
-    }
-  }
-
-  /**
-   * Frees space in topics with `cleanup.policy=snapshot` without waiting for the next periodic retention check. Deletes
-   * the records that have become obsolete. If a disk is nearly full, also removes abandoned snapshot uploads. This
-   * method runs often, so it logs no warnings.
-   */
-  async #trimPromptly(): Promise<void> {
-    await this.scope.sleep(retrimMs)
-    for (const partition of this.#trims.keys()) {
-      if (this.scope.isCancelled) return
-      if (partition.isClosed) this.#trims.delete(partition)
-      const settings = partition.isClosed ? undefined : this.#ownerOf(partition)?.settings
-      if (!partition.isReady || settings?.cleanupPolicy !== 'snapshot') continue
-      const isUrgent = partition.replica.space.isShort
-      if (isUrgent) await this.inTurn(partition, () => failureOf(this.#abandoned.remove(partition)))
-      if (!isUrgent && !settings.actsAtDeadlines) continue
-      if (this.#isTrimmed(partition, settings)) continue
-      await this.inTurn(partition, () => failureOf(this.#trim(partition, () => {})))
-      await this.#options.loopBudget.yieldIfSpent()
-    }
-  }
-
-  #isTrimmed(partition: Partition, settings: TopicSettings): boolean {
-    const last = this.#trims.get(partition)
-    if (last?.epoch !== partition.replica.epoch || last.settings !== settings) return false
-    return logStartOfSeries(this.#ages.of(partition, last.series), settings, []) <= last.logStart
-  }
-
-  /** Runs `act` when no other change of the partition's snapshots is in progress. */
-  inTurn<T>(partition: Partition, act: () => Promise<T>): Promise<T> {
-    const turn = this.#turns.get(partition) ?? new Semaphore(1)
-    this.#turns.set(partition, turn)
-    return turn.run(act)
-  }
-
-  /** Trims what the snapshots make superfluous. A failure only delays it until the next time. */
-  async #maybeTrim(partition: Partition): Promise<void> {
-    const trimFailure = await failureOf(this.#trim(partition, this.#options.onEvent))
-    const failure = (await failureOf(this.#thin(partition))) ?? trimFailure
-    if (failure === null) return
-    this.#options.onEvent({
-      level: 'warn',
-      event: 'snapshot.trim.failed',
-      message: `records that the snapshots in ${partition.name} cover still take up disk space: ${failure}`,
-      partition: partition.name,
-    })
-  }
-
-  async #maybeRemoveAbandoned(partition: Partition): Promise<void> {
-    const failure = await failureOf(this.#abandoned.remove(partition))
-    if (failure === null) return
-    this.#options.onEvent({
-      level: 'warn',
-      event: 'snapshot.upload.kept',
-      message:
-        `abandoned uploads in ${partition.name} still take up disk space, and their removal is tried again: ${failure}; ` +
-        'on a full disk, free some space or see "Abandoned uploads" in docs/retention.md',
-      partition: partition.name,
-    })
-  }
-
-  async #trim(partition: Partition, onEvent: SnapshotsOptions['onEvent']): Promise<void> {
-    const { topic, settings } = this.#snapshotted(partition)
-    const { index, replica } = partition
-    const { epoch } = replica
-    this.#trims.set(partition, null)
-    const log = await SettledLog.of(partition, this.#options.clock)
-    const inventory = await settleInventory(this.#copying, log)
-    const series = this.#kept(partition, inventory, settings)
-    const kept = series.flatMap(({ snapshots }) => snapshots)
-    // Replaced snapshots are trimmed before the records, because a discard assumes that a stored snapshot still has its tail.
-    await this.#trimSnapshots(log, inventory, series)
-    let logStart = 0
-    // A log that was trimmed may have had its only snapshot discarded, of which the object store has to learn.
-    if (kept.length > 0 || log.start > 0) {
-      const id = { topicId: topic.id, index }
-      const start = logStartOfSeries(series, settings, await this.#pins(topic, index, settings, onEvent))
-      const fence = await this.#fence(log, id, newestOffsetOf(series))
-      log.checkLeads()
-      logStart = await this.#options.offsets.advanceLogStart(id, start, fence)
-    }
-    this.#trims.set(partition, { epoch, settings, series, logStart })
-  }
-
-  /** Each series with the snapshots that it keeps. The indexed one is thinned out later, because that needs a copy. */
-  #kept(partition: Partition, { catalog, series }: Inventory, settings: TopicSettings) {
-    const { snapshotsKept, snapshotUndoMs } = settings
-    const listing = { snapshotsKept: Math.min(snapshotsKept, listedKeptMax), snapshotUndoMs }
-    return this.#ages.of(partition, series).map((one) => {
-      if (isIndexed(catalog, one)) return { ...one, snapshots: keptOfSeries(one, settings) }
-      const kept = keptOfSeries(one, listing)
-      return { ...one, snapshots: thinnedSnapshots(kept, listing) ?? kept }
-    })
-  }
-
-  /** Drops the replaced snapshots from the catalog, and trims all before the first one that is kept. */
-  async #trimSnapshots(
-    log: SettledLog,
-    { catalog, at }: Inventory,
-    series: readonly Series[],
-  ): Promise<void> {
-    const kept = series.flatMap(({ snapshots }) => snapshots)
-    if (kept.length === 0 && catalog.garbageEnd <= log.start) return
-    const firstKept = Math.min(...kept.map(({ firstChunk }) => firstChunk))
-    const horizon = Math.min(firstKept, this.#trimLimit(log.partition, series))
-    // A trim needs no disk space, and the catalog ignores the snapshots that it has removed.
-    if (!this.#canWriteCatalog) return await log.trim(Math.min(horizon, at))
-    const listed = catalog.series.map((one) =>
-      isIndexed(catalog, one) ? one : (findSeries(series, one) ?? one),
-    )
-    const hasDropped = listed.some((one, i) => one.snapshots.length !== catalog.series[i]?.snapshots.length)
-    if (hasDropped || at < horizon) await writeCatalog(log, { ...catalog, series: listed })
-    await log.trim(horizon)
-  }
-
-  /** Within one series, an upload that a later one has overtaken is superfluous, so it need not be spared. */
-  #trimLimit(partition: Partition, series: readonly Series[]): number {
-    return series.length > 1 ? this.uploads.startIn(partition) : partition.highWatermark
-  }
-
-  async #fence(log: SettledLog, id: PartitionId, newestSnapshot: number): Promise<TrimFence | null> {
-    if (!isEnabled(this.#options.image, 'snapshotUndo')) return null
-    const { fence } = await this.#options.offsets.fenceTrims(id, newestSnapshot)
-    // A successor may have discarded a snapshot before the fence was issued.
-    await log.partition.replica.confirmLeadership()
-    return fence
-  }
-
-  /** Bounds the number of snapshots that the undo period keeps, and the garbage between those of several series. */
-  async #thin(partition: Partition): Promise<void> {
-    const { settings } = this.#snapshotted(partition)
-    const log = await SettledLog.of(partition, this.#options.clock)
-    if (settings.snapshotUndoMs === 0 && (await readCatalog(log)).at === Infinity) return
-    const inventory = await settleInventory(this.#copying, log)
-    const series = this.#kept(partition, inventory, settings)
-    const indexed = findSeries(series, indexedId(inventory.catalog))
-    const kept = indexed?.snapshots ?? []
-    const remaining = thinnedSnapshots(kept, settings)
-    if (remaining !== null && series.length === 1) return await keepOnly(this.#copying, log, remaining)
-    if (inventory.at === Infinity) return
-    const [limit, nowMs] = [this.uploads.startIn(partition), this.#nowMs(partition)]
-    await maybeCompact(this.#copying, log, { inventory, keptIndexed: remaining ?? kept, limit, nowMs })
-  }
-
-  /** The committed offsets of the groups in `lograft.snapshot.pin.groups`; -1 for none. */
-  async #pins(
-    topic: Topic,
-    index: number,
-    { snapshotPinGroups }: TopicSettings,
-    onEvent: SnapshotsOptions['onEvent'],
-  ): Promise<number[]> {
-    const pins: number[] = []
-    for (const groupId of snapshotPinGroups) {
-      const committed = await this.#options.offsets.committed(groupId, topic.name, index)
-      pins.push(committed)
-      if (committed >= 0) continue
-      onEvent({
-        level: 'warn',
-        event: 'snapshot.pin.uncommitted',
-        message:
-          `no records of ${topic.name}-${index} are removed, because group ${groupId} of ` +
-          'lograft.snapshot.pin.groups has committed no offset there',
-        partition: `${topic.name}-${index}`,
-        group: groupId,
-      })
-    }
-    return pins
-  }
-
-  /** The topic whose snapshots a partition holds; undefined if it was deleted. */
-  #ownerOf(partition: Partition): { topic: Topic; settings: TopicSettings } | undefined {
-    const { topics } = this.#options.image
-    // Check the id too: a deleted topic's partition stays open for a moment, while a new topic may take the name.
-    if (topics.byId(partition.topic.id) === undefined) return undefined
-    const topic = topics.byName(topicOfSnapshots(partition.topic.name))
-    return topic && { topic, settings: sharedTopicSettings(this.#options.settings, topic) }
-  }
-
-  /** As `#ownerOf`. @throws Refused POLICY_VIOLATION if the topic keeps no snapshots now */
-  #snapshotted(partition: Partition): { topic: Topic; settings: TopicSettings } {
-    const name = topicOfSnapshots(partition.topic.name)
-    const owner = this.#ownerOf(partition)
-    if (owner === undefined) throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${name}'`)
-    const { cleanupPolicy } = owner.settings
-    if (cleanupPolicy !== 'snapshot')
-      throw new Refused('POLICY_VIOLATION', `cleanup.policy of topic '${name}' is ${cleanupPolicy}`)
-    return owner
-  }
-}
-
-/** Errors that only mean that the work is no longer needed: the leader or policy changed, or the topic is deleted. */
-const notFailures: readonly ErrorName[] = [
-  'NOT_LEADER_OR_FOLLOWER',
-  'POLICY_VIOLATION',
-  'UNKNOWN_TOPIC_OR_PARTITION',
-]
-
-/** Why background work has failed; null when it has not, or is no longer needed here. */
-async function failureOf(work: Promise<void>): Promise<string | null> {
-  try {
-    await work
-    return null
-  } catch (error) {
-    if (!(error instanceof Refused || error instanceof Faulted)) throw error
-    return error instanceof Refused && notFailures.includes(error.code) ? null : error.message
-  }
-}
-
-/** The name of the application's partition. */
-function ownerNameOf({ topic, index }: Partition): string {
-  return `${topicOfSnapshots(topic.name)}-${index}`
 }
 
 /** @throws Refused INVALID_RECORD */

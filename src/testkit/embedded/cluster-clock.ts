@@ -93,7 +93,7 @@ export async function runMaintenance(
   )
   await replicated()
   await step(() => onAll(expireOffsets))
-  await step(() => onAll((broker) => broker.snapshots.sweep()))
+  await step(() => onAll((broker) => broker.snapshots.retention.sweep()))
   await step(() => onAll((broker) => broker.retention.sweep()))
   await replicated()
   await step(async () => {

@@ -55,7 +55,7 @@ export const snapshotBugs: readonly Bug[] = [
     scenario: saving(clusterWith(1, [])),
     edits: [
       edit(
-        'broker/snapshots/snapshots',
+        'broker/snapshots/snapshot-retention',
         'Math.min(...kept.map(({ firstChunk }) => firstChunk))',
         'log.partition.highWatermark',
       ),
