@@ -39,6 +39,8 @@ export interface UseTerms {
   readonly use: Use
   /** -Infinity while the brokers' clocks disagree. */
   readonly nowMs: number
+  /** True after the test kit has advanced the clock, whose jumps stand for time that has really passed. */
+  readonly isTimeCertain: boolean
   readonly rollbackMs: number
 }
 
@@ -153,20 +155,35 @@ function withIndexedAs(catalog: SeriesCatalog, id: SeriesId): SeriesCatalog {
 }
 
 /** Counts the time since the name's last use against its other versions. */
-function withUse(catalog: SeriesCatalog, id: SeriesId, { use, nowMs, rollbackMs }: UseTerms): SeriesCatalog {
+function withUse(catalog: SeriesCatalog, id: SeriesId, terms: UseTerms): SeriesCatalog {
+  const { use, nowMs, rollbackMs } = terms
   const versions = catalog.series.filter(({ name }) => name === id.name)
   const [own, last] = [findSeries(versions, id), versions.at(-1)]
   if (use === 'none' || own === undefined || last === undefined || !Number.isFinite(nowMs)) return catalog
   const elapsedMs = nowMs - last.usedAtMs
   const isOverdue = versions.some(({ unusedMs }) => unusedMs >= rollbackMs)
-  const intervalMs = isOverdue ? renewalMs : Math.min(useIntervalMsMax, rollbackMs * downtimeShare)
+  const intervalMs = isOverdue ? renewalMs : useIntervalMs(rollbackMs)
   if (own === last && Math.abs(elapsedMs) < intervalMs) return catalog
-  const countedMsMax = use === 'continued' ? Infinity : rollbackMs * downtimeShare
-  const countedMs = last.usedAtMs === 0 ? 0 : Math.floor(Math.max(0, Math.min(elapsedMs, countedMsMax)))
+  const countedMs =
+    last.usedAtMs === 0 ? 0 : Math.floor(Math.max(0, Math.min(elapsedMs, countedMsMax(terms))))
   const others = catalog.series
     .filter((one) => one !== own)
     .map((one) => (one.name === id.name ? { ...one, unusedMs: one.unusedMs + countedMs } : one))
   return { ...catalog, series: [...others, { ...own, usedAtMs: Math.floor(nowMs), unusedMs: 0 }] }
+}
+
+/** How often the use of a running version is written to the catalog. */
+function useIntervalMs(rollbackMs: number): number {
+  return Math.min(useIntervalMsMax, rollbackMs * downtimeShare)
+}
+
+/**
+ * The most time that one use may count against the other versions. A running application is recorded once per interval,
+ * so a longer gap is an outage or a jump of the clocks, during which nobody could have rolled back.
+ */
+function countedMsMax({ use, isTimeCertain, rollbackMs }: UseTerms): number {
+  if (use !== 'continued') return rollbackMs * downtimeShare
+  return isTimeCertain ? Infinity : useIntervalMs(rollbackMs) + renewalMs
 }
 
 /** The versions that a use of `id` retires. A state is never given up for a version that has saved none. */

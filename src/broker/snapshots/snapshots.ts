@@ -164,6 +164,7 @@ export class Snapshots {
     return {
       use,
       nowMs: this.#ages.nowMs(partition),
+      isTimeCertain: (this.#options.clock.expiryTime?.() ?? 0) > 0,
       rollbackMs: snapshottedOwnerOf(this.#options, partition).settings.snapshotRollbackMs,
     }
   }
