@@ -85,6 +85,7 @@ export { readChunks } from './snapshots/content-chunks.ts'
 export {
   alterSeries,
   describeAllSeries,
+  describeSeries,
   type NamedSnapshot,
   type PartitionSeries,
   type StoredSeries,

@@ -166,6 +166,22 @@ t.test('a standby keeps a name that the source has lost', async (t) => {
   t.match(await target.client.snapshots.list(topic, { name: 'stopped' }), [{ offset: 1 }])
 })
 
+for (const name of ['default', 'named']) {
+  t.test(`a single run keeps the records after a snapshot of ${name} that only the target has`, async (t) => {
+    const sides = await twoTopics(t, { configs: { 'cleanup.policy': 'snapshot' } })
+    const { source, target } = sides
+    const save = (offset: number) =>
+      source.client.snapshots.save({ ...first, name, offset, content: 'state' })
+    await save(1)
+    await migrate(sides, { isReadOnly: true })
+    await save(2)
+    await source.admin.deleteRecords([{ topic: `__snapshots.${topic}`, partition: 0, before: 'end' }])
+    await migrate(sides)
+    t.strictSame(await target.range(), [1, 2])
+    t.match(await target.client.snapshots.list(topic, { name }), [{ offset: 1 }])
+  })
+}
+
 t.test('teams move one after another', async (t) => {
   const sides = await twoTopics(t)
   await migrate(sides, { topics: new NameSelection([topic]) })

@@ -2,6 +2,7 @@
  * Copies one partition. Each attempt verifies the target's log and continues at its end. The same code therefore
  * handles a restart, a failover, a concurrent copier, and retention in the source.
  */
+
 import type { TopicPartition } from '../../../../client/client.ts'
 import { sizeOf } from '../../../base/bytes.ts'
 import { sumOf } from '../../../base/sum.ts'
@@ -12,6 +13,7 @@ import { openTransaction } from './compare-partition.ts'
 import { compareContents, type LogPair } from './compare-records.ts'
 import { type CopyContext, openLogs, Retries } from './copy-context.ts'
 import { type FetchOutcome, responseBytesMax } from './fetcher.ts'
+import { hasSourceLostState } from './lost-states.ts'
 import { stampOrigin, topicHashOf } from './origin.ts'
 import { type CopyProblem, needing, type PartitionProgress } from './reports.ts'
 import { verifyCopy } from './verify-copy.ts'
@@ -261,12 +263,16 @@ export class PartitionMirror {
 
   /**
    * Whether the target must keep records that the source has replaced with a snapshot. Deleting them before that
-   * snapshot is copied would lose data on a failover to the target.
+   * snapshot is copied would lose data on a failover to the target. A single run copies the snapshot right afterwards,
+   * so it keeps them only if the source has lost that snapshot.
    */
   async #leavesTrimToSnapshot(): Promise<boolean> {
     const { topic, sourceStart, targetEnd } = this.progress
-    if (!this.#follow || sourceStart <= this.#targetStart || sourceStart > targetEnd) return false
-    return (await this.#context.source.cleanup(topic)).keepsSnapshots
+    if (sourceStart <= this.#targetStart || targetEnd === 0) return false
+    if (!(await this.#context.source.cleanup(topic)).keepsSnapshots) return false
+    return (
+      (this.#follow && sourceStart <= targetEnd) || (await hasSourceLostState(this.#context, this.progress))
+    )
   }
 
   /**
