@@ -166,6 +166,7 @@ export const eventCatalog = {
     'snapshot.pin.uncommitted': ['warn', 'A group in `lograft.snapshot.pin.groups` has no committed offset, so no records are deleted.', "Check the group's name."],
     'snapshot.discarded': ['info', 'The newest snapshot of a partition was discarded. Fields: `partition`, `offset`.', 'Restart the applications that have restored it.'],
     'snapshot.disputed': ['warn', 'Instances with one name and version of snapshots have computed different states, so their records are kept. Fields: `partition`, `series`.', 'Give each service its own name, and discard the wrong snapshots.'],
+    'snapshot.holds.lost': ['warn', 'A partition has lost the names that were holding its log, so it keeps all records. Field: `partition`.', 'Start every application of the topic, and then retire the name `lost-holds`.'],
     'snapshot.retired': ['info', 'A version of a name has lost its snapshots and no longer holds the log, by a command or after `lograft.snapshot.rollback.ms`. Fields: `partition`, `series`.'],
     'snapshot.offsets.skipped': ['warn', 'A partition has lost records that a snapshot contains, and continues above that snapshot.', 'Produce again what was written between the restore of its disk and this event.'],
     'snapshot.restore.missing': ['warn', '`topic restore` has not found a snapshot in the object store.', 'Save one from a copy, or restore a backup.'],

@@ -86,7 +86,7 @@ export interface Broker {
   readonly tieredSnapshots: Pick<TieredSnapshots, 'restore'>
   readonly snapshots: Pick<
     Snapshots,
-    'publish' | 'discard' | 'describe' | 'hold' | 'save' | 'retire' | 'uploads'
+    'publish' | 'discard' | 'describe' | 'hold' | 'save' | 'retire' | 'deleteRecords' | 'uploads'
   >
   readonly directWrites: DirectWrites
   readonly retention: Pick<Retention, 'decide' | 'timeOf' | 'untilSweepMs'>

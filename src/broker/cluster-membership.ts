@@ -51,6 +51,7 @@ import { Registration } from './registration.ts'
 import { KeptCopySweeper } from './replicas/kept-copy-sweeper.ts'
 import type { LocalReplicas } from './replicas/local-replicas.ts'
 import { Reconciler, type ReconcilerOptions } from './replicas/reconciler.ts'
+import { hasOnlyCopyOfHolds, lostHoldsBatch } from './snapshots/lost-holds.ts'
 import type { DataDirectory } from './storage/data-directory.ts'
 import type { DiskSpace } from './storage/disk-space.ts'
 import type { Voter } from './storage/identity.ts'
@@ -166,6 +167,7 @@ export class ClusterMembership {
     const reconciler = new Reconciler({
       nodeId, clock, disk: world.disk, loopBudget, settings, image, dataDirectory, replicas, partitions, space, schemas,
       traffic, remoteReader, leaders, calls, clusterLog: replica,
+      replacementOf: ({ name }) => (hasOnlyCopyOfHolds(image, name) ? lostHoldsBatch() : undefined),
       controller: {
         execute: (command) => commands.execute(command),
         finalizeLevel: (isNeeded) => finalization.finalizeForReplicas(isNeeded),

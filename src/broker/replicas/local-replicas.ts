@@ -77,6 +77,8 @@ export interface ReplicaOptions {
   readonly isOrphaned?: boolean
   /** No other broker has a replica of this log. */
   readonly isOnlyReplica: boolean
+  /** See `SalvageOptions`. */
+  readonly replacement?: (() => Buffer | undefined) | undefined
   /** See `AcceptedLosses.check`. */
   readonly areVotersUncertain?: boolean
   /** See `OpenOptions`. */
@@ -186,7 +188,9 @@ export class LocalReplicas {
         return replica
       }
       case 'salvaged': {
-        const loss = await salvageLog(salvage, (planned) => checkAcceptable(planned, options, endOffsetMin))
+        const loss = await salvageLog({ ...salvage, replacement: options.replacement }, (planned) =>
+          checkAcceptable(planned, options, endOffsetMin),
+        )
         disk.remove(`${directory}/vote`)
         report(describeLoss(loss))
         await dataDirectory.standings.change(directoryName, { type: 'forgotten' })

@@ -40,6 +40,8 @@ export interface PartitionOpenerOptions {
   readonly schemas?: RegisteredSchemas | undefined
   readonly traffic?: Traffic | undefined
   readonly remoteReader?: RemoteLogs | undefined
+  /** Returns the batch, if any, with which a partition of the topic starts over after the loss of all its records. */
+  readonly replacementOf?: ((topic: Topic) => Buffer | undefined) | undefined
   /** The state machines of the internal topics, by topic name. */
   readonly machines: ReadonlyMap<string, TopicMachines>
   readonly scope: TaskScope
@@ -133,6 +135,7 @@ export class PartitionOpener {
       isFounder: kept.includes(brokerOf(member)),
       isOrphaned,
       isOnlyReplica: members.length === 1,
+      replacement: () => this.#options.replacementOf?.(topic),
       allowsHoles: (moveOf(topic, index)?.from ?? members).length > 1,
       // Decide whether an operator's `discard` is unsafe. It is safe during a move between two members: an election
       // needs both votes, and a member that has records never votes for a candidate with an empty log.

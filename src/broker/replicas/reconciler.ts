@@ -27,7 +27,7 @@ import type { DataDirectory } from '../storage/data-directory.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { CopyTurns } from './copy-turns.ts'
 import type { LocalReplicas } from './local-replicas.ts'
-import { PartitionOpener, type TopicMachines } from './partition-opener.ts'
+import { PartitionOpener, type PartitionOpenerOptions, type TopicMachines } from './partition-opener.ts'
 import { PartitionRunner } from './partition-runner.ts'
 import { type ControllerRequests, RemoteSteps } from './remote-steps.ts'
 import { ReplicaDirectories } from './replica-directories.ts'
@@ -49,6 +49,7 @@ export interface ReconcilerOptions {
   readonly schemas?: RegisteredSchemas | undefined
   readonly traffic?: Traffic | undefined
   readonly remoteReader?: RemoteLogs | undefined
+  readonly replacementOf?: PartitionOpenerOptions['replacementOf']
   readonly leaders: Leaders
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly controller: ControllerRequests
@@ -120,6 +121,7 @@ export class Reconciler {
         schemas,
         traffic,
         remoteReader: options.remoteReader,
+        replacementOf: options.replacementOf,
         machines,
         isStarting: () => this.#phase !== 'running',
         scope,

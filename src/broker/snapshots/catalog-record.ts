@@ -122,14 +122,14 @@ function lastRecord(log: SettledLog): Promise<CatalogRecord> {
   const { epoch } = partition.replica
   const known = lastRecords.get(partition)
   if (known?.epoch === epoch) return known.record
-  const record = search(log)
+  const record = searchCatalog(log)
   lastRecords.set(partition, { epoch, record })
   record.catch(() => lastRecords.get(partition)?.record === record && lastRecords.delete(partition))
   return record
 }
 
-/** Reads ever larger ranges backwards from the end, near which the catalog usually is. */
-async function search(log: SettledLog): Promise<CatalogRecord> {
+/** Finds the last committed catalog. It is usually near the end, so the search reads ever larger ranges backwards. */
+export async function searchCatalog(log: Pick<SettledLog, 'partition' | 'start'>): Promise<CatalogRecord> {
   let found = noRecord
   for (let end = log.partition.highWatermark, count = 1; found === noRecord && end > log.start; count *= 2) {
     const from = Math.max(log.start, end - count)

@@ -18,6 +18,7 @@ import type { ActiveUploads } from './active-uploads.ts'
 import { canWriteCatalog, type Inventory, readCatalog, writeCatalog } from './catalog-record.ts'
 import { maybeCompact } from './garbage.ts'
 import { keepOnly, type SnapshotCopying } from './keep-only.ts'
+import { lostHoldsEvent, lostHoldsName } from './lost-holds.ts'
 import { type OwnerLookup, ownerTopicOf, snapshottedOwnerOf } from './owner-topic.ts'
 import type { PeerOffsets, TrimFence } from './peer-offsets.ts'
 import { findSeries, indexedId, isIndexed, newestOffsetOf, type Series } from './series.ts'
@@ -164,6 +165,7 @@ export class SnapshotRetention extends BackgroundLoop {
     const inventory = await settleInventory(this.copying, log)
     const series = this.#kept(partition, inventory, settings)
     const kept = series.flatMap(({ snapshots }) => snapshots)
+    if (series.some(({ name }) => name === lostHoldsName)) onEvent(lostHoldsEvent(topic.name, index))
     // Replaced snapshots are trimmed before the records, because a discard assumes that a stored snapshot still has its tail.
     await this.#trimSnapshots(log, inventory, series)
     let logStart = 0

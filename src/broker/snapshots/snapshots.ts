@@ -22,6 +22,7 @@ import {
   writeCatalog,
 } from './catalog-record.ts'
 import type { SnapshotCopying } from './keep-only.ts'
+import { offsetOfHolds, withLostHolds } from './lost-holds.ts'
 import { ownerNameOf, snapshottedOwnerOf } from './owner-topic.ts'
 import type { PeerOffsets } from './peer-offsets.ts'
 import {
@@ -137,6 +138,28 @@ export class Snapshots {
       const retired = series.filter((one) => one.name === name && (version === -1 || one.version === version))
       await this.#retire(log, retired, 'by a client')
     })
+  }
+
+  /** Carries out DeleteRecords, and leaves `lost-holds` in place of a catalog that it deletes. @throws Refused */
+  async deleteRecords(partition: Partition, offset: number): Promise<number> {
+    const target = offset === -1 ? partition.highWatermark : offset
+    const holdsAt = await offsetOfHolds(partition)
+    if (holdsAt < target && target <= partition.highWatermark) {
+      // On a full disk, the records before the catalog make space for its replacement.
+      await partition.deleteRecords(holdsAt)
+      await this.retention.inTurn(partition, () =>
+        this.#asLeader(partition, (log) => this.#giveUpHolds(log, target)),
+      )
+    }
+    return await partition.deleteRecords(target)
+  }
+
+  async #giveUpHolds(log: SettledLog, deletedEnd: number): Promise<void> {
+    const { catalog, at } = await readCatalog(log)
+    // A catalog that was written meanwhile survives the deletion.
+    if (at >= deletedEnd) return
+    await writeCatalog(log, withLostHolds(catalog))
+    this.retention.markChanged(log.partition)
   }
 
   /** Carries out a client's change of the snapshots, and then trims. */

@@ -51,7 +51,7 @@ function findServing(broker: Broker, topic: string, index: number): Partition | 
 
 /** Advances the log start offset, and returns the new low watermark or an error. */
 async function advance(
-  { world: { clock } }: Broker,
+  { world: { clock }, snapshots }: Broker,
   partition: Partition,
   offset: number,
   timeoutMs: number,
@@ -59,7 +59,12 @@ async function advance(
   const isAcknowledged = offset > partition.highWatermark && offset <= partition.replica.log.end
   // Report REQUEST_TIMED_OUT after the timeout, because the deletion may still take effect.
   const deleteBelow = (bound: number) =>
-    withTimeout(clock, partition.deleteRecords(bound), timeoutMs, (): ErrorName => 'REQUEST_TIMED_OUT')
+    withTimeout(
+      clock,
+      partition.holdsSnapshots ? snapshots.deleteRecords(partition, bound) : partition.deleteRecords(bound),
+      timeoutMs,
+      (): ErrorName => 'REQUEST_TIMED_OUT',
+    )
   try {
     if (offset === -1 || isAcknowledged) {
       // Full disks are blocking commits. Delete the committed records first, to free space for committing the rest.

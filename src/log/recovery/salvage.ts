@@ -14,7 +14,7 @@
 
 import { brokerOf, incarnationOf } from '../../base/member.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
-import { nextOffset } from '../../records/batch.ts'
+import { nextOffset, stamp } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import * as names from '../files/names.ts'
@@ -41,6 +41,8 @@ export interface SalvageOptions
   /** The log continues at this offset or above. */
   readonly endOffsetMin: number
   readonly walFiles: Pick<WalFiles, 'recordsOf'>
+  /** Builds a batch of one record, which is appended if no batch has survived. */
+  readonly replacement?: (() => Buffer | undefined) | undefined
 }
 
 export interface Loss {
@@ -205,7 +207,7 @@ class Salvage {
     if (first > this.#controlLog.controlEntries.base.offset) this.#controlLog.advanceLogStart(first, first)
     const markerAt = new Map(markers.map(({ offset, bytes }) => [offset, bytes]))
     for (const gap of gapsIn(kept, { from: first, to: end })) await this.#fill(gap, markerAt)
-    await this.#commit(end)
+    await this.#commit(kept.some(({ from, to }) => from < to) ? end : await this.#appendReplacement(end))
     disk.remove(`${directory}/${names.cleanName}`)
     for (const offset of names.offsetsIn(this.#fileNames, names.snapshotSuffix))
       if (offset !== snapshotOffset) disk.remove(names.snapshotPath(directory, offset))
@@ -379,6 +381,15 @@ class Salvage {
       this.#removeIndex(segmentBase)
       await replaceWholeFile(this.#options, this.#path(segmentBase), batches.splice(0), 'rewrite')
     }
+  }
+
+  /** Returns the new end of the log. */
+  async #appendReplacement(end: number): Promise<number> {
+    const batch = this.#options.replacement?.()
+    if (batch === undefined) return end
+    stamp(batch, 0, { baseOffset: end, leaderEpoch: this.#controlLog.controlEntries.epochAt(end) })
+    await this.#fill({ from: end, to: end + 1 }, new Map([[end, batch]]))
+    return end + 1
   }
 
   /** Starts an epoch in which this broker is the only voter, and makes everything durable. */

@@ -3,6 +3,7 @@
 import { brokerOf, incarnationOf, memberOf, memberOn } from '../../base/member.ts'
 import { clusterLogName } from '../../broker/partitions/internal-topics.ts'
 import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
+import { lostHoldsBatch } from '../../broker/snapshots/lost-holds.ts'
 import { ChangeBatch } from '../../executor/change-batch.ts'
 import type { Log } from '../../log/log.ts'
 import { salvageLog } from '../../log/recovery/salvage.ts'
@@ -11,6 +12,7 @@ import { featureLevels } from '../../machines/cluster/features.ts'
 import { lostDiskId } from '../../machines/cluster/placement.ts'
 import { nextProducerIdRange } from '../../machines/cluster/producer-id-ranges.ts'
 import { type ClusterState, historyOf, placementOf, type Topic } from '../../machines/cluster/state.ts'
+import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { epochAfterRecovery } from '../../raft/epochs.ts'
 import { stamp } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
@@ -46,7 +48,7 @@ export async function applyRecovery(broker: StoppedBroker, plan: RecoveryPlan): 
   if (plan.controller !== nodeId) outdated.push(clusterLogName)
   await directory.standings.change(outdated, { type: 'diskReplaced' })
   for (const partition of placed)
-    if (partition.source === nodeId) await forcePartition(broker, partition, plan.revision)
+    if (partition.source === nodeId) await forcePartition(broker, partition, plan)
   if (plan.controller === nodeId) await forceClusterLog(broker, plan)
   await world.disk.syncFolder(`${directory.path}/partitions`)
   const seeds = plan.metadata.brokers.flatMap(({ id, host, port }) =>
@@ -72,9 +74,10 @@ function incarnationAfter({ survivors, metadata, controller }: RecoveryPlan, nod
 
 async function forcePartition(
   broker: StoppedBroker,
-  { name, member, loss, nextOffset, hasHoles }: ForcedPartition & { readonly member: number },
-  revision: number,
+  partition: ForcedPartition & { readonly member: number },
+  plan: RecoveryPlan,
 ): Promise<void> {
+  const { name, member, loss, nextOffset, hasHoles } = partition
   const { directory, world } = broker
   if (loss === 'all') {
     await broker.restoreTail(name)
@@ -92,9 +95,21 @@ async function forcePartition(
     }
     await salvageLog({ ...log, member, hasMachine: false, endOffsetMin: 0 }, () => {})
   }
-  await force(broker, name, { member, revision }, (log) => {
+  await force(broker, name, { member, revision: plan.revision }, (log) => {
     if (log.end < nextOffset) log.append(emptyBatch(log.end, nextOffset, log.lastEpoch))
+    if (directory.identity.featureLevel < featureLevels.snapshotNames || !losesHolds(plan, partition)) return
+    const catalog = lostHoldsBatch()
+    stamp(catalog, 0, { baseOffset: log.end, leaderEpoch: log.lastEpoch })
+    log.append(catalog)
   })
+}
+
+/** Whether a partition of snapshots starts empty, and no object store has the holds that it stored. */
+function losesHolds({ metadata }: RecoveryPlan, { topic, loss }: ForcedPartition): boolean {
+  return (
+    loss === 'all' &&
+    metadata.topics.some(({ name, isTiered }) => !isTiered && snapshotsTopicOf(name) === topic)
+  )
 }
 
 async function forceClusterLog(broker: StoppedBroker, plan: RecoveryPlan): Promise<void> {

@@ -4,6 +4,7 @@ import { incarnationOf, memberOn } from '../../base/member.ts'
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
 import { checkAcceptable } from '../../broker/replicas/only-replica-loss.ts'
+import { hasOnlyCopyOfHolds, lostHoldsBatch } from '../../broker/snapshots/lost-holds.ts'
 import { requireImage } from '../../log/recovery/missing-files.ts'
 import {
   hasHiddenDamage,
@@ -13,6 +14,7 @@ import {
   salvageLog,
 } from '../../log/recovery/salvage.ts'
 import { historyOf, moveOf, type Topic } from '../../machines/cluster/state.ts'
+import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import { type StoppedBroker, unlessDamaged } from './stopped-broker.ts'
 
 export { describeLoss } from '../../broker/replicas/only-replica-loss.ts'
@@ -89,8 +91,12 @@ export class LogRepair {
     const { directory } = this.#broker
     if (directory.standings.of(this.#name).kind === 'outdated')
       await directory.storeIdentity({ isRevocable: false })
+    const losesHolds =
+      isSnapshotsTopic(this.topic.name) &&
+      hasOnlyCopyOfHolds(await this.#broker.clusterState(), this.topic.name)
+    const options = { ...this.#options, replacement: losesHolds ? lostHoldsBatch : undefined }
     const loss = this.#qualified(
-      await salvageLog(this.#options, (planned) => this.#check(this.#qualified(planned))),
+      await salvageLog(options, (planned) => this.#check(this.#qualified(planned))),
     )
     await directory.standings.change(this.#name, { type: 'forgotten' })
     this.#options.disk.remove(`${this.directory}/vote`)

@@ -1,7 +1,9 @@
 import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
+import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
 import { batchOf, startHandlers, topicId } from '../fixture.ts'
+import { grant, startSecured } from '../security/secured.ts'
 
 const internalId = '22222222-2222-4222-8222-222222222222'
 const append = (expectedEnd: number, more = {}) => ({
@@ -26,4 +28,17 @@ t.test('internal topics refuse it', async (t) => {
   t.match(await startHandlers().ask(ConditionalProduce, 0, append(0, { topicId: internalId })), {
     errorMessage: /is internal/,
   })
+})
+
+t.test('only a writer that may read the topic gets records back', async (t) => {
+  const { as, admin } = await startSecured(t)
+  const topic = { name: 'stock', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
+  const { topics } = await admin.ask(CreateTopics, { topics: [topic], timeoutMs: 10_000 })
+  const ann = await as('ann')
+  for (const [offset, operation] of (['Write', 'Read'] as const).entries()) {
+    await grant(admin, { principal: 'User:ann', resourceType: 'Topic', resourceName: 'stock', operation })
+    const request = append(offset, { topicId: topics[0]?.topicId, wantsRecords: true })
+    const { errorCode, committedRecords } = await ann.ask(ConditionalProduce, request)
+    t.strictSame([errorCode, committedRecords.length], [0, operation === 'Read' ? request.records.length : 0])
+  }
 })
