@@ -19,7 +19,7 @@ export class PartitionState implements RestoredState {
   readonly #partition: TopicPartition
   readonly #restore: Restore
   readonly #allowCompacted: boolean
-  /** null for the indexed series. */
+  /** The series to restore; null for the one that clients without a name and a version use. */
   readonly #series: SeriesId | null
   /** What the application's state has begun with. Only an empty state can begin without a snapshot. */
   #origin: 'empty' | 'log' | 'snapshot' = 'empty'

@@ -50,7 +50,7 @@ export interface PartitionSeries {
   readonly hasNames: boolean
   /** The log start offset before the series were listed. */
   readonly logStart: number
-  /** The most recently used last. */
+  /** The series are ordered by their last use, with the most recent one at the end. */
   readonly series: readonly StoredSeries[]
   /** The labels of the last series that were retired. */
   readonly retired: readonly string[]

@@ -99,7 +99,7 @@ export class TableSeries {
       this.#topic.warn(
         `it lacks snapshot.keepHistory, so the history is kept only until ${seriesLabel(keeper)} is retired, as it is some days after a new version`,
       )
-    // Only the content tells who has saved a snapshot without a fingerprint.
+    // A client without names leaves no fingerprint, so only the header of its snapshot tells which code has saved it.
     const unclaimed = own?.fingerprint === '' ? own.snapshots.at(-1) : undefined
     const header = unclaimed === undefined ? null : await this.headerOf(unclaimed)
     const isAuthor = header?.version === this.id.version && this.objectionTo(header) === null

@@ -53,10 +53,10 @@ export const seriesFields = {
   keepsHistory: bool,
   /** Instances disagree about the snapshots from this offset on, which therefore replace nothing; -1 if they agree. */
   disputedFrom: int64,
-  /** By the brokers' clocks; 0 if unknown. */
+  /** When an application last used the series, by the brokers' clocks; 0 if unknown. */
   usedAtMs: int64,
   /** For how long other versions of the name have been in use since then. */
   unusedMs: int64,
-  /** The oldest first. No chunk of a snapshot lies at or above `at`. */
+  /** The kept snapshots, the oldest first. The chunks of each lie between its offsets `firstChunk` and `at`. */
   snapshots: array({ ...uploadFields, at: int64 }),
 }

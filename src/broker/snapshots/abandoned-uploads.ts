@@ -31,7 +31,10 @@ interface Observation {
 const fullDiskTimeoutMs = 10_000
 /** Snapshots are not copied to free less than this share of their size. */
 const freedShareMin = 0.1
-/** Outdated catalogs count as abandoned too. They are left up to this size, because every removal writes another. */
+/**
+ * Outdated catalogs are removed like abandoned uploads, but only above this size. Each removal writes a new catalog,
+ * and would otherwise cause the next one.
+ */
 const catalogBytesMin = 256 * 1024
 /** The most active uploads whose ids are tracked in memory. With more, the removal is postponed. */
 const activeUploadsMax = 1000

@@ -11,7 +11,7 @@ interface ActiveUpload {
   readonly seenMs: number
 }
 
-/** An upload is spared for this long after each chunk. Meanwhile no later garbage can be removed. */
+/** An upload counts as in progress for this long after each chunk. No trim passes its first chunk meanwhile. */
 const sparedMs = 30_000
 const uploadsMax = 1000
 const idBytesMax = 256
@@ -24,7 +24,10 @@ export class ActiveUploads {
     this.#clock = clock
   }
 
-  /** Call it before a client's valid batch is appended. @throws Refused INVALID_RECORD if it imitates a catalog */
+  /**
+   * Notes the uploads to which a client's batch belongs. Call it after the validation and before the append.
+   * @throws Refused INVALID_RECORD if a record has the key of the catalog
+   */
   admit(partition: Partition, records: Buffer): void {
     const uploads = this.#of(partition)
     for (const { key } of readRecords(records, 0, recordLimits)) {

@@ -28,7 +28,7 @@ const catalogLayout = layout(
 
 interface CatalogRecord {
   readonly catalog: SeriesCatalog
-  /** Infinity if the log has no catalog. */
+  /** The offset of the record; Infinity if the log has no catalog. */
   readonly at: number
 }
 
@@ -41,13 +41,16 @@ export interface Inventory extends CatalogRecord {
 
 const noRecord: CatalogRecord = { catalog: emptyCatalog, at: Infinity }
 
-/** Only the leader appends catalogs, so it searches the log once in each epoch. */
+/** Caches each partition's last catalog. Only the leader appends catalogs, so one search per leader epoch suffices. */
 const lastRecords = new WeakMap<
   Partition,
   { readonly epoch: number; readonly record: Promise<CatalogRecord> }
 >()
 
-/** The leader copies chunks under their upload's id, so that id must not pass for a catalog. @throws Refused */
+/**
+ * Rejects the catalog's key as an upload id. Chunks have that id as their key, and would be read as a catalog.
+ * @throws Refused
+ */
 export function checkUploadId(uploadId: string): void {
   if (uploadId === catalogKey) throw new Refused('INVALID_RECORD', `only brokers write the key ${catalogKey}`)
 }
@@ -88,7 +91,10 @@ export async function readInventory(log: SettledLog): Promise<Inventory> {
   return { catalog, at, indexed, series: allSeries(catalog, indexed) }
 }
 
-/** Like `readInventory`, while the snapshots may change: a search can miss those that are being moved. */
+/**
+ * Reads the inventory without waiting for changes in progress. It fails with a retriable error if the log was trimmed
+ * meanwhile, because the search may then have missed a snapshot that was being moved.
+ */
 export async function peekInventory(log: SettledLog): Promise<Inventory> {
   const { start } = log.partition
   const checkUntrimmed = (): void => {
@@ -110,7 +116,7 @@ export async function writeCatalog(log: SettledLog, changed: SeriesCatalog): Pro
   const garbageEnd = Math.max(before.garbageEnd, ...endsIn(before).filter((end) => !remaining.has(end)))
   const catalog = { ...changed, garbageEnd }
   const proposed = log.propose(catalogKey, encodeCatalog(catalog), -1)
-  // The record is noted before its commit, which may still follow a timeout.
+  // The cache is updated before the commit, because the record may still be committed after the wait has timed out.
   const record = Promise.resolve({ catalog, at: proposed.endOffset - 1 })
   lastRecords.set(log.partition, { epoch: proposed.epoch, record })
   await log.whenCommitted(proposed)

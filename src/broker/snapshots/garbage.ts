@@ -13,11 +13,14 @@ export interface GarbageTerms {
   readonly nowMs: number
 }
 
-/** A move interrupts restores, so a little garbage is not worth one. */
+/** Less garbage than this stays, because moving a snapshot makes the clients that are restoring it start over. */
 const garbageBytesMin = 1024 * 1024
-/** A replaced snapshot may contain a key that has been deleted since. */
+/** Any garbage is removed after this long, because a replaced snapshot may contain a key that was deleted since. */
 const garbageMsMax = 86_400_000
-/** Every search visits the replaced descriptions. Beyond this many, each is worth a copy of `descriptionBytes`. */
+/**
+ * Replaced descriptions slow down every listing of the snapshots. So beyond this many, each counts as
+ * `descriptionBytes` of garbage.
+ */
 const descriptionsTolerated = 8
 const descriptionBytes = 8 * 1024 * 1024
 
@@ -32,7 +35,8 @@ export async function maybeCompact(
   const { replica } = log.partition
   const replaced = indexed.length - keptIndexed.length
   if (replaced === 0 && catalog.garbageEnd <= log.start) return
-  // Indexed snapshots move together or not at all, because one that stays would hide the copies of older ones.
+  // Indexed snapshots move together or not at all. A lookup by time returns the first description with at least the
+  // wanted offset, so a newer one that stayed in place would hide the copies of older ones.
   const movesIndexed = indexed.every(({ at }) => at < limit)
   const horizon = movesIndexed ? limit : Math.min(limit, ...keptIndexed.map(({ firstChunk }) => firstChunk))
   if (horizon <= log.start) return

@@ -7,7 +7,7 @@ import { encodeCatalog } from './catalog-record.ts'
 import type { SavedSeries } from './saved-series.ts'
 import { emptyCatalog, findSeries, indexedId, type Series } from './series.ts'
 
-/** Snapshots from before the catalog have no label, and belong to the first version of the default name. */
+/** Returns a series' label in the manifest. It is empty for `default/1`, as in the manifests of brokers without names. */
 export function remoteLabel(id: SeriesId): string {
   return isSameSeries(id, indexedId(emptyCatalog)) ? '' : seriesLabel(id)
 }
@@ -22,13 +22,16 @@ export function lostSnapshots(
   uploaded: readonly RemoteSnapshot[] = [],
 ): RemoteSnapshot[] {
   const isLost = (id: SeriesId) => !findSeries(saved.series, id) && !saved.retired.includes(seriesLabel(id))
-  // Without a catalog, the unnamed series is also absent after the discard of its only snapshot.
+  // Without a catalog, a missing unnamed series does not count as lost: its only snapshot may have been discarded.
   return uploaded
     .filter(({ series = '' }) => series !== catalogLabel && (series !== '' || saved.hasCatalog))
     .filter((one) => isLost(seriesOf(one)))
 }
 
-/** The catalog is uploaded like a snapshot, without the parts that change with every save or use. */
+/**
+ * Presents the catalog to the uploader as one more snapshot. Times of use and lists of snapshots are left out, so that
+ * it is uploaded again only when the holds change.
+ */
 export function catalogUpload({ series, indexedVersion }: SavedSeries): SavedSnapshot {
   const holds = series.map((one) => ({ ...one, usedAtMs: 0, unusedMs: 0, snapshots: [] }))
   holds.sort((a, b) => a.version - b.version || (a.name < b.name ? -1 : 1))

@@ -1,4 +1,7 @@
-/** Changes the snapshots of a series, whether the catalog lists them or the log describes them. Each needs the turn. */
+/**
+ * Adds, replaces and removes the snapshots of a series, both for the indexed series and for those that the catalog
+ * lists. Every function must run within `SnapshotRetention.inTurn`, because it reads the catalog and writes it back.
+ */
 import { encodeDescription } from '../../protocol/snapshot-format.ts'
 import type { SeriesId } from '../../protocol/snapshot-series.ts'
 import { type Inventory, readCatalog, readInventory, writeCatalog } from './catalog-record.ts'
@@ -24,7 +27,10 @@ export async function addToSeries(log: SettledLog, id: SeriesId, snapshot: Store
   await writeCatalog(log, withSeries(catalog, id, { snapshots }))
 }
 
-/** Removes or replaces the newest snapshot atomically. A dispute ends with its last snapshot. @throws Refused, Faulted */
+/**
+ * Removes or replaces the newest snapshot atomically. If no disputed snapshot remains, the series may save again.
+ * @throws Refused, Faulted
+ */
 export async function replaceNewest(
   copying: SnapshotCopying,
   log: SettledLog,
@@ -42,7 +48,11 @@ export async function replaceNewest(
     await writeCatalog(log, withSeries((await readCatalog(log)).catalog, series, { disputedFrom }))
 }
 
-/** The catalog changes last, so a series whose removal is interrupted still holds the log. @throws Refused, Faulted */
+/**
+ * Removes series with their snapshots. The catalog changes last, so a series whose removal is interrupted still holds
+ * the log.
+ * @throws Refused, Faulted
+ */
 export async function removeSeries(
   copying: SnapshotCopying,
   log: SettledLog,
@@ -53,7 +63,11 @@ export async function removeSeries(
   await writeCatalog(log, withoutSeries(catalog, ids))
 }
 
-/** Trims away all descriptions at `offset` or later, and with them every earlier one. @throws Refused, Faulted */
+/**
+ * Removes the descriptions of the snapshots at `offset` or later. A log can only be trimmed at its start, so the
+ * descriptions before them are removed too.
+ * @throws Refused, Faulted
+ */
 export async function dropDescriptions(
   copying: SnapshotCopying,
   log: SettledLog,

@@ -1,4 +1,10 @@
-/** The pure rules of a partition's series: how they begin, are used, and lapse (docs/internals/snapshots.md). */
+/**
+ * The pure rules of a partition's series: how they begin, are used, and lapse (docs/internals/snapshots.md).
+ *
+ * A series is the snapshots of one version of one name. It holds the log: the records that it needs are not deleted.
+ * The catalog lists all series of a partition. One version of the default name is the indexed series. Its snapshots
+ * are published by description records instead of the catalog, because that is how clients without names find them.
+ */
 import { Refused } from '../../base/errors.ts'
 import type { Decoded } from '../../protocol/notation.ts'
 import {
@@ -18,12 +24,15 @@ export interface Series<S = StoredSnapshot>
 export interface SeriesCatalog {
   /** The version of the default name whose snapshots have descriptions in the log. The catalog does not list those. */
   readonly indexedVersion: number
-  /** The most recently used last. */
+  /** The series are ordered by their last use, with the most recent one at the end. */
   readonly series: readonly Series[]
-  /** No chunk of a snapshot that the catalog has dropped lies at or above this offset. */
+  /** The chunks of all snapshots that the catalog has dropped lie below this offset, so a trim to it removes them. */
   readonly garbageEnd: number
   readonly compactedAtMs: number
-  /** The labels of the last series that were removed on purpose. Copies keep any other that is missing, as it was lost. */
+  /**
+   * The labels of the last series that were removed on purpose. An object store or a standby deletes its copy of
+   * these, and treats any other missing series as lost.
+   */
   readonly retired: readonly string[]
 }
 
@@ -32,12 +41,15 @@ export interface SeriesHold
   readonly adoptsIndexed?: boolean
 }
 
-/** Whether an application uses the series, and whether it has done so since its last request. */
+/**
+ * What a hold says about its application: 'none' if it only reserves the records, as a migration does; 'begun' if the
+ * application has just started or saved; 'continued' if it has been running since its last request.
+ */
 export type Use = 'none' | 'begun' | 'continued'
 
 export interface UseTerms {
   readonly use: Use
-  /** -Infinity while the brokers' clocks disagree. */
+  /** The present by the brokers' clocks; -Infinity while they disagree. */
   readonly nowMs: number
   /** True after the test kit has advanced the clock, whose jumps stand for time that has really passed. */
   readonly isTimeCertain: boolean
@@ -57,7 +69,10 @@ const retiredMax = 2 * seriesMax
 const useIntervalMsMax = 3_600_000
 /** An instance that is running renews its series within this time, for example after an outage of the brokers. */
 const renewalMs = 30_000
-/** The share of the rollback period that the time before an application's start may count, as all may have been down. */
+/**
+ * When an application starts, the whole service may have been down since its last use. So that gap counts against its
+ * other versions only up to this share of the rollback period.
+ */
 const downtimeShare = 1 / 7
 
 export function newSeries({ name, version }: SeriesId): Series {
@@ -104,7 +119,10 @@ export function withoutSeries(catalog: SeriesCatalog, ids: readonly SeriesId[]):
   }
 }
 
-/** Combines the catalog with the snapshots that have descriptions. A promotion may have described only some so far. */
+/**
+ * Returns the catalog's series, with the snapshots that have descriptions added to the indexed one. While a version is
+ * being promoted to the indexed series, its newer snapshots are still listed only in the catalog.
+ */
 export function allSeries(catalog: SeriesCatalog, indexed: readonly StoredSnapshot[]): readonly Series[] {
   const newest = indexed.at(-1)
   if (newest === undefined) return catalog.series
@@ -145,7 +163,10 @@ export function withHold(stored: SeriesCatalog, hold: SeriesHold, terms: UseTerm
   )
 }
 
-/** Corrects the version of the indexed series, which clients without names do not state. */
+/**
+ * Relabels the indexed series as version `id`. Clients without names state no version, so their snapshots count as
+ * version 1 until a table has read one and recognized it as its own.
+ */
 function withIndexedAs(catalog: SeriesCatalog, id: SeriesId): SeriesCatalog {
   const isClaimed = Boolean(findSeries(catalog.series, indexedId(catalog))?.fingerprint)
   if (id.name !== defaultName || isIndexed(catalog, id) || isClaimed || findSeries(catalog.series, id))
@@ -154,7 +175,10 @@ function withIndexedAs(catalog: SeriesCatalog, id: SeriesId): SeriesCatalog {
   return { ...withoutSeries(renamed, [indexedId(catalog)]), indexedVersion: id.version }
 }
 
-/** Counts the time since the name's last use against its other versions. */
+/**
+ * Records a use of `id`, and adds the time since the name's last use to `unusedMs` of its other versions. Frequent
+ * uses return the catalog unchanged, because each change is a write.
+ */
 function withUse(catalog: SeriesCatalog, id: SeriesId, terms: UseTerms): SeriesCatalog {
   const { use, nowMs, rollbackMs } = terms
   const versions = catalog.series.filter(({ name }) => name === id.name)
@@ -186,7 +210,10 @@ function countedMsMax({ use, isTimeCertain, rollbackMs }: UseTerms): number {
   return isTimeCertain ? Infinity : useIntervalMs(rollbackMs) + renewalMs
 }
 
-/** The versions that a use of `id` retires. A state is never given up for a version that has saved none. */
+/**
+ * Returns the other versions of the name whose rollback period is over. One that has snapshots stays until `id` has
+ * saved one too, because it may have the only copy of the state.
+ */
 export function lapsedVersions(all: readonly Series[], id: SeriesId, rollbackMs: number): Series[] {
   const own = findSeries(all, id)
   if (own === undefined || own.disputedFrom >= 0) return []

@@ -72,7 +72,10 @@ function undisputed<S extends AgedSnapshot>({ snapshots, disputedFrom }: Retaine
   return snapshots.filter(({ offset }) => disputedFrom < 0 || offset < disputedFrom)
 }
 
-/** Like `keptSnapshots`. A disputed snapshot replaces only other disputed ones. */
+/**
+ * Applies `keptSnapshots` to the agreed and the disputed snapshots separately. A disputed one may be wrong, so it must
+ * not replace the last one on which the instances agreed.
+ */
 export function keptOfSeries<S extends AgedSnapshot>(series: RetainedSeries<S>, policy: SnapshotPolicy): S[] {
   const agreed = undisputed(series)
   return [...keptSnapshots(agreed, policy), ...keptSnapshots(series.snapshots.slice(agreed.length), policy)]

@@ -180,7 +180,10 @@ export class SnapshotRetention extends BackgroundLoop {
     this.#trims.set(partition, { epoch, settings, series, logStart })
   }
 
-  /** Each series with the snapshots that it keeps. The indexed one is thinned out later, because that needs a copy. */
+  /**
+   * Returns each series with only the snapshots that it keeps. Thinning a listed series just changes the catalog. The
+   * indexed series is left to `#thin`, because its snapshots have to be copied.
+   */
   #kept(partition: Partition, { catalog, series }: Inventory, settings: TopicSettings) {
     const { snapshotsKept, snapshotUndoMs } = settings
     const listing = { snapshotsKept: Math.min(snapshotsKept, listedKeptMax), snapshotUndoMs }
@@ -201,7 +204,7 @@ export class SnapshotRetention extends BackgroundLoop {
     if (kept.length === 0 && catalog.garbageEnd <= log.start) return
     const firstKept = Math.min(...kept.map(({ firstChunk }) => firstChunk))
     const horizon = Math.min(firstKept, this.#trimLimit(log.partition, series))
-    // A trim needs no disk space, and the catalog ignores the snapshots that it has removed.
+    // On a full disk, trim without writing the catalog, but not past it. `readCatalog` leaves out trimmed snapshots.
     if (!canWriteCatalog(this.#options.space)) return await log.trim(Math.min(horizon, at))
     const listed = catalog.series.map((one) =>
       isIndexed(catalog, one) ? one : (findSeries(series, one) ?? one),
@@ -211,7 +214,10 @@ export class SnapshotRetention extends BackgroundLoop {
     await log.trim(horizon)
   }
 
-  /** Within one series, an upload that a later one has overtaken is superfluous, so it need not be spared. */
+  /**
+   * Returns the offset up to which snapshots may be trimmed. With several series, uploads in progress are spared. With
+   * one, an upload that began before the kept snapshots has been overtaken, and is not needed.
+   */
   #trimLimit(partition: Partition, series: readonly Series[]): number {
     return series.length > 1 ? this.#uploads.startIn(partition) : partition.highWatermark
   }

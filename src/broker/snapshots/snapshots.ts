@@ -112,7 +112,10 @@ export class Snapshots {
     return this.#change(partition, (log, inventory) => this.#discard(log, inventory, target))
   }
 
-  /** It does not wait for the turn, which the check of a large snapshot holds for long. @throws Refused */
+  /**
+   * Lists a partition's series. It does not queue behind changes, because checking a large snapshot takes long.
+   * @throws Refused
+   */
   async describe(
     partition: Partition,
   ): Promise<Pick<SeriesCatalog, 'indexedVersion' | 'series' | 'retired'>> {
@@ -120,7 +123,10 @@ export class Snapshots {
     return { indexedVersion: catalog.indexedVersion, series, retired: catalog.retired }
   }
 
-  /** Makes a series hold the log. Most calls change nothing, and need no turn. @throws Refused as `withHold` */
+  /**
+   * Makes a series hold the log. Most calls are renewals that change nothing, and do not queue behind other changes.
+   * @throws Refused as `withHold`
+   */
   async hold(partition: Partition, hold: SeriesHold, use: Use): Promise<void> {
     const { catalog } = await this.#asLeader(partition, readCatalog)
     if (withHold(catalog, hold, this.#useTerms(partition, use)) === catalog) return
@@ -200,11 +206,12 @@ export class Snapshots {
   ): Promise<void> {
     const terms = this.#useTerms(log.partition, use)
     const before = findSeries(series, hold) ?? newSeries(hold)
-    // A dispute may arrive after its snapshots were discarded.
+    // Ignore a dispute whose snapshots were discarded meanwhile: nothing would be left to discard to end it.
     const disputedFrom = before.snapshots.some(({ offset }) => offset >= hold.disputedFrom)
       ? hold.disputedFrom
       : -1
-    // Snapshots that were saved without a hold need an entry, in which their unused time is counted.
+    // A client without names saves snapshots without a hold. Its series needs an entry in the catalog, or its unused
+    // time could not be counted, and it would never lapse.
     const lacksEntry = indexed.length > 0 && !findSeries(catalog.series, indexedId(catalog))
     const held = withHold(
       lacksEntry ? withSeries(catalog, indexedId(catalog), {}) : catalog,
@@ -219,7 +226,8 @@ export class Snapshots {
       const message = `instances disagree about the snapshots ${label} of ${partition} from offset ${disputedFrom} on, so its records are kept: give each service its own name, and discard those snapshots`
       this.#options.onEvent({ level: 'warn', event: 'snapshot.disputed', message, partition, series: label })
     }
-    // The time that this use has added does not count yet, so that a version which is running can renew its hold first.
+    // Versions lapse by their unused time from before this use. So one that is still running has until the next use to
+    // renew its hold.
     if (use !== 'none')
       await this.#retire(
         log,
@@ -249,7 +257,7 @@ export class Snapshots {
     const series = inventory.series.find(({ snapshots }) =>
       snapshots.some((one) => one.uploadId === uploadId && one.offset === offset),
     )
-    // Among several series, a snapshot that is gone cannot be attributed to any.
+    // The request names no series. If its snapshot is gone, the series is known only if the partition has just one.
     const remaining = [
       ...((series ?? (inventory.series.length === 1 ? indexed : undefined))?.snapshots ?? []),
     ]
@@ -273,7 +281,9 @@ export class Snapshots {
       )
     }
     const name = `${topic.name}-${index}`
-    // Any trim to the newest snapshot would first have removed one that begins before it, unless another series hinders that.
+    // An offline replica may have deleted the records up to the newest snapshot. An older snapshot proves that it has
+    // not, because a trim removes that one first. With several series there is no such proof: a slower series may have
+    // kept the older snapshot from being trimmed.
     const isUntrimmed =
       inventory.series.length === 1 && remaining.some(({ firstChunk }) => firstChunk < newest.firstChunk)
     if (unreached.length > 0 && !isUntrimmed) {
@@ -320,7 +330,7 @@ export class Snapshots {
     const { verdict: _, ...unvalidated } = options
     const appended = restamped ? partition.append(restamped, unvalidated) : partition.append(records, options)
     await log.whenCommitted(appended)
-    // A client that knows no names shows only by its saves that it is running.
+    // A client without names renews no hold, so its save counts as a use, which keeps its version from lapsing.
     if (inventory.at !== Infinity)
       await backgroundFailureOf(
         this.#hold(log, await readInventory(log), newSeries(indexedId(inventory.catalog)), 'begun'),
@@ -341,7 +351,8 @@ export class Snapshots {
     const snapshot = {
       ...save.upload,
       topicId: topic.id,
-      // The saves of other series may have trimmed up to the first chunk. The checksum reveals a trim beyond it.
+      // The client's `firstChunk` is only a lower bound, which the trim of another series may have passed. If chunks
+      // were really trimmed, the checksum fails.
       firstChunk: Math.min(Math.max(firstChunk, log.start), partition.highWatermark),
       savedAtMs: this.#ages.timeOf(partition, savedAtMs),
     }

@@ -65,7 +65,8 @@ export class TieredSnapshots implements SavedSnapshots {
     calls.serve(peerCalls.savedSnapshots, (id) =>
       this.#asLeader(id, async (log) => {
         const { indexed, at } = await peekInventory(log)
-        // The caller would let the log start pass the snapshots of other series before they are uploaded.
+        // This call returns only the indexed series. Its caller would therefore delete records before the snapshots of
+        // the other series are uploaded.
         if (at !== Infinity)
           throw new Refused('OFFSET_NOT_AVAILABLE', 'the caller has not seen the feature level yet')
         return { snapshots: indexed.slice(-snapshotsMax), logStart: log.start }
