@@ -8,8 +8,10 @@ import { inspect } from 'node:util'
 import { callHttp } from '../slopes/operations.ts'
 import { argumentsOf, exitWithUsage } from '../support/arguments.ts'
 import type { BrokerProcess } from '../support/broker-process.ts'
+import { demotionsOf } from '../support/demotions.ts'
 import { kafkaJars } from '../support/java.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
+import { spawnServer } from '../support/processes.ts'
 import { until } from '../support/until.ts'
 import { chartOf } from './chart.ts'
 import {
@@ -23,18 +25,21 @@ import {
 import { Workload } from './workload.ts'
 
 const usage = `
-Usage: npm run soak -- [--minutes N] [--out DIR]
+Usage: npm run soak -- [--minutes N] [--busy N] [--out DIR]
 
   --minutes N  how long to run; 120 by default
+  --busy N     how many busy loops compete for the CPU; none by default
   --out DIR    where to write soak.json and soak.svg; build/soak by default
 
 It needs kcat, Java and Kafka's jars (npm run test:install).`
 const flags = argumentsOf(usage, {
   minutes: { type: 'string', default: '120' },
+  busy: { type: 'string', default: '0' },
   out: { type: 'string', default: 'build/soak' },
 })
 const minutes = Number(flags.minutes)
 if (!(minutes >= 1 && minutes <= 100_000)) exitWithUsage('--minutes must be from 1 to 100000', usage)
+if (!/^\d\d?$/.test(flags.busy)) exitWithUsage('--busy must be from 0 to 99', usage)
 if (kafkaJars.skip !== false) exitWithUsage(kafkaJars.skip, usage)
 mkdirSync(flags.out, { recursive: true })
 
@@ -69,12 +74,18 @@ const cluster = new ProcessCluster({
   },
 })
 
+function checkNotDemoted(brokers: readonly BrokerProcess[]): void {
+  const demotions = demotionsOf(brokers)
+  if (demotions.length > 0) throw new Error(demotions.join('\n'))
+}
+
 async function sampleBroker(broker: BrokerProcess, minute: number): Promise<Sample> {
   if (!broker.isRunning) throw new Error(`broker ${broker.id} has died:\n${broker.tail()}`)
   const logged = () => broker.events.find(({ event }) => event === 'soak.sample')
   process.kill(broker.pid, 'SIGURG')
   await until(`broker ${broker.id} reports its usage`, () => logged() !== undefined, 120_000)
   const sample = logged()?.sample as ProcessSample
+  checkNotDemoted([broker])
   // The events would count as growth of this process, which is the client.
   broker.events.length = 0
   const metrics = await callHttp('GET', `${broker.http}/metrics`)
@@ -110,6 +121,8 @@ async function record(): Promise<History> {
 
 async function soak(workload: Workload): Promise<void> {
   await workload.start()
+  const busyLoop = `while (process.ppid === ${process.pid}) for (let n = 0; n < 1e8; n++);`
+  for (let loop = 0; loop < Number(flags.busy); loop++) spawnServer([process.execPath, '--eval', busyLoop])
   const verdicts = Object.entries(await record()).map(([name, samples]) => ({ name, ...verdictOn(samples) }))
   print('Growth per hour in the second half, in bytes and counts:')
   for (const { name, hourly, heapPerRequest } of verdicts)
@@ -118,6 +131,8 @@ async function soak(workload: Workload): Promise<void> {
   await workload.finish()
   print(`Steps: ${JSON.stringify(workload.steps)}`)
   print(`Each library has read all records: ${JSON.stringify(workload.ledger.written)}`)
+  checkNotDemoted(cluster.nodes)
+  print('No broker was demoted.')
   const problems = verdicts.flatMap(({ name, problems }) => problems.map((problem) => `${name}: ${problem}`))
   problems.push(...workload.failures)
   if (problems.length > 0) throw new Error(problems.join('\n'))
