@@ -4,6 +4,7 @@ import { brokers } from './brokers/brokers.ts'
 import { client } from './client/client.ts'
 import { cutover } from './cutover.ts'
 import { defaults } from './defaults/defaults.ts'
+import { everyday } from './everyday/everyday.ts'
 import { failover } from './failover.ts'
 import { kafkajs } from './kafkajs/kafkajs.ts'
 import { tables } from './key-value/tables.ts'
@@ -16,13 +17,16 @@ import { migrate } from './migrate.ts'
 import { production } from './production/production.ts'
 import { queues } from './queues/queues.ts'
 import { scale } from './scale/scale.ts'
+import { sick } from './sick/sick.ts'
 import { start } from './start.ts'
 
 const all = {
   defaults,
   production,
+  everyday,
   load,
   failover,
+  sick,
   start,
   restart,
   retention,

@@ -2,12 +2,14 @@
 import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../client/client.ts'
-import type { Settings } from '../test/support/broker-process.ts'
+import type { BrokerPlace, Settings } from '../test/support/broker-process.ts'
+import { demotionsOf } from '../test/support/demotions.ts'
 import { kafkaJars } from '../test/support/java.ts'
 import { productionFlags, startKafka } from '../test/support/kafka.ts'
 import { type ProcessCluster, startProcessCluster } from '../test/support/process-cluster.ts'
 import type { Options } from './benchmark.ts'
-import { buildsOf } from './builds.ts'
+import { type Build, buildsOf } from './builds.ts'
+import { reportDemotions, reportWarnings } from './demotions.ts'
 import { executable } from './lograft-bench.ts'
 import type { Security } from './security.ts'
 import type { Contestant } from './turns.ts'
@@ -34,6 +36,9 @@ export interface Setup {
   readonly settings?: Settings
   /** Secures the listener for clients. Brokers talk to each other in plaintext. */
   readonly security?: Security | undefined
+  readonly placeOf?: (id: number) => BrokerPlace
+  /** The id of the one broker whose demotion does not fail the benchmark. */
+  readonly sickBroker?: number
 }
 
 export interface Product extends Contestant {
@@ -61,6 +66,7 @@ export function startLograft(
   options: Options,
   program = executable,
   settings: Settings = {},
+  placeOf?: Setup['placeOf'],
 ): Promise<ProcessCluster> {
   const { node = process.execPath, 'node-flag': nodeFlags = [] } = options
   return startProcessCluster({
@@ -70,19 +76,26 @@ export function startLograft(
     nodeFlags,
     readyWithinMs,
     settings,
+    placeOf,
   })
 }
 
 async function startBuild(
   count: number,
   options: Options,
-  program: string,
-  { settings, security }: Setup = {},
+  build: Build,
+  { settings, security, placeOf, sickBroker }: Setup = {},
 ): Promise<RestartableCluster> {
-  const cluster = await startLograft(count, options, program, {
-    ...settings,
-    ...security?.lograftSettings,
-  })
+  const cluster = await startLograft(
+    count,
+    options,
+    build.executable,
+    {
+      ...settings,
+      ...security?.lograftSettings,
+    },
+    placeOf,
+  )
   return {
     bootstrap: cluster.bootstrap,
     get pids() {
@@ -99,6 +112,10 @@ async function startBuild(
       // Node writes a profile only when it exits by itself.
       if (options['node-flag'] !== undefined) await Promise.all(cluster.nodes.map((node) => node.stop()))
       await cluster.close()
+      if (sickBroker !== undefined) reportWarnings(cluster.node(sickBroker))
+      // A single broker has no peers to be compared with.
+      if (count > 1)
+        reportDemotions(build.name, demotionsOf(cluster.nodes.filter(({ id }) => id !== sickBroker)))
     },
   }
 }
@@ -111,7 +128,7 @@ export function kafkaClassPath(): string {
 
 export async function startProductionKafka(
   count: number,
-  { settings: more, security }: Setup = {},
+  { settings: more, security, placeOf }: Setup = {},
 ): Promise<RestartableCluster> {
   const settings = {
     'group.initial.rebalance.delay.ms': 0,
@@ -127,6 +144,7 @@ export async function startProductionKafka(
     classPath: kafkaClassPath(),
     jvmFlags,
     settings,
+    placeOf,
   })
   return Object.assign(cluster, { security })
 }
@@ -136,7 +154,7 @@ export function productsOf(options: Options): Product[] {
   const products = buildsOf(options).map(
     (one): Product => ({
       name: one.name,
-      start: (brokers, setup) => startBuild(brokers, options, one.executable, setup),
+      start: (brokers, setup) => startBuild(brokers, options, one, setup),
     }),
   )
   return kafka ? [...products, { name: 'Kafka', start: startProductionKafka }] : products

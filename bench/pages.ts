@@ -3,8 +3,9 @@ import type { BenchmarkName } from './benchmarks.ts'
 import { syncingKafka } from './defaults/workloads.ts'
 import { headlines } from './headlines.ts'
 import { bareDisk } from './limits/disk.ts'
-import { originOf, seriesOf } from './results.ts'
+import { originOf, readResults, seriesOf } from './results.ts'
 import { runsOf, saved } from './saved-rows.ts'
+import { sickTables } from './sick/rows.ts'
 import { costTable, markdownTable, operationsTable, pairTable, type Row, ratioTable } from './tables.ts'
 import { caveats, caveatsOf } from './verdicts.ts'
 
@@ -61,6 +62,20 @@ function scaleTable(): string {
   return table(['scale'], rows)
 }
 
+/**
+ * No other table or headline uses the results of these benchmarks, so each may have its own release and machine, which
+ * its table names.
+ */
+export const measuredApart: readonly BenchmarkName[] = ['scale', 'sick', 'everyday']
+
+/** The block of a benchmark that is measured apart, and may therefore lack results while the others have them. */
+function blockOf(benchmark: BenchmarkName, generate: () => string): string {
+  if (Object.keys(readResults(benchmark)).length === 0)
+    return `No results are published. \`npm run bench -- ${benchmark}\` measures them.`
+  const rows = saved(benchmark)
+  return [withSource(generate(), [benchmark], rows), ...notesOn(rows)].join('\n\n')
+}
+
 /** For each page, the text between `<!-- benchmark NAME -->` and `<!-- /benchmark NAME -->`. */
 const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   'README.md': { table: headlines },
@@ -74,6 +89,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
         ['defaults', 'failover', 'start'],
         [...saved('defaults', /^p\d+ ms$/), ...saved('failover'), ...saved('start', /./, /one/)],
       ),
+    sick: () => blockOf('sick', () => sickTables(readResults('sick'))),
     client: () => tableOf('client', /records\/s/, /single|100$/),
   },
   'docs/kafkajs.md': {
@@ -83,6 +99,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
   },
   'docs/reference/performance.md': {
     day: () => tableOf('production', /^CPU/, /^day|replaced/),
+    everyday: () => blockOf('everyday', () => markdownTable(saved('everyday', /^CPU|^p50|\/s$/))),
     tables: () => tableOf('tables', /updates\/s|share/),
     'table-starts': () => tableOf('tables', /./, /^start/),
     migrate: () => tableOf('migrate'),

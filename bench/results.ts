@@ -76,7 +76,7 @@ export function seriesOf(runs: readonly Run[], metric: string, contestant: strin
   return roundsByRun.length > 1 ? roundsByRun.map(median) : roundsByRun.flat()
 }
 
-function median(values: readonly number[]): number {
+export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b)
   const at = (position: number) => sorted[position] ?? Number.NaN
   const middle = (sorted.length - 1) / 2

@@ -4,8 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../client/client.ts'
+import { demotionEvent } from '../../test/support/demotions.ts'
 import { HostProcess } from '../../test/support/host-process.ts'
 import { type Benchmark, oneByOne, type Sample, type Scenario } from '../benchmark.ts'
+import { reportDemotions } from '../demotions.ts'
 import { executable } from '../lograft-bench.ts'
 import { type Contestant, inTurns } from '../turns.ts'
 import { sendSmallRequests, topic } from './small-requests.ts'
@@ -62,6 +64,12 @@ export const brokers: Benchmark<HostScenario> = {
       )
     } finally {
       await Promise.all(processes.map((one) => one.stop('SIGKILL')))
+      reportDemotions(
+        'lograft',
+        processes
+          .flatMap((one) => one.events(demotionEvent))
+          .map(({ node, msg }) => `broker ${node}: ${msg}`),
+      )
       rmSync(directory, { recursive: true })
     }
   }),

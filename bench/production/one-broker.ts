@@ -56,7 +56,7 @@ async function timedTurn(context: Context, load: Load, unit: Unit): Promise<Samp
 }
 
 /** Keeps one topic and its clients for all turns. */
-async function openSession(context: Context, spec: LoadSpec, unit: Unit): Promise<Session> {
+export async function openTimedSession(context: Context, spec: LoadSpec, unit: Unit): Promise<Session> {
   const load = await context.loads.open(context.cluster, spec)
   return { turn: () => timedTurn(context, load, unit), close: () => load[Symbol.asyncDispose]() }
 }
@@ -75,7 +75,7 @@ function awaited(
     name,
     title,
     targets: aimsOf(unit),
-    open: (context) => openSession(context, { command: [name, clients], partitions }, unit),
+    open: (context) => openTimedSession(context, { command: [name, clients], partitions }, unit),
     async bareTurn(length) {
       const { bytes, seconds } = await writeBare(1, pageBytes, length)
       return { [rateOf(unit)]: ((bytes / pageBytes / seconds) * clients) / writes }
@@ -154,7 +154,7 @@ export const oneBrokerWorkloads: readonly Workload[] = [
     targets: aimsOf('record'),
     open(context) {
       const records = backlogRecords[context.options.quick ? 'quick' : 'usual']
-      return openSession(context, { command: ['backlog', records], partitions }, 'record')
+      return openTimedSession(context, { command: ['backlog', records], partitions }, 'record')
     },
   },
 ]

@@ -26,13 +26,13 @@ export const production: Benchmark<Workload> = {
       const security = protocol && createSecurity(protocol)
       await using running = await startAll(brokers, options, { settings, security })
       for (const workload of chosen.filter(({ cluster }) => cluster === kind))
-        yield [workload, await measure(workload, running, loads, options)]
+        yield [workload, await measureWorkload(workload, running, loads, options)]
     }
   },
 }
 
-async function measure(
-  workload: Workload,
+export async function measureWorkload(
+  workload: Omit<Workload, 'cluster'>,
   running: readonly Running[],
   loads: Loads,
   options: Options,

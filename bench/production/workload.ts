@@ -48,7 +48,7 @@ export interface Metered {
 
 /** Meters work during which no broker restarts. */
 export async function metered<R extends Report>(
-  { cluster: { pids }, loads }: Context,
+  { cluster: { pids }, loads }: Pick<Context, 'cluster'> & { readonly loads: Pick<Loads, 'cpuSeconds'> },
   work: () => Promise<R>,
 ): Promise<R & Metered> {
   const [compilerSeconds, clientBefore] = [meterCompiler(pids), loads.cpuSeconds]

@@ -1,6 +1,7 @@
 /** A simulated cluster in three racks, with one controller in each, and with default timeouts. */
 import { Client, type TopicPartition } from '../../client/client.ts'
 import { BufferPool } from '../../src/base/buffer-pool.ts'
+import type { BrokerEvent } from '../../src/base/event.ts'
 import { heapBytesOf } from '../../src/base/heap-bytes.ts'
 import { sumOf } from '../../src/base/sum.ts'
 import type { LocalBroker } from '../../src/broker/local-broker.ts'
@@ -11,6 +12,7 @@ import { ProcessClock } from '../../src/testkit/world/process-clock.ts'
 import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { SimNet } from '../../src/testkit/world/sim-net.ts'
 import { VirtualClock } from '../../src/testkit/world/virtual-clock.ts'
+import { demotionEvent } from '../../test/support/demotions.ts'
 import { hostOf, port } from '../../test/support/machine.ts'
 import { Machines } from '../../test/support/simulated-cluster.ts'
 import { TrafficMeter } from './traffic-meter.ts'
@@ -39,6 +41,7 @@ export class RackedCluster extends Machines<VirtualClock> {
   readonly meter = new TrafficMeter()
   readonly partitions: Partition[] = []
   readonly #brokers = new Map<number, LocalBroker>()
+  #demotion: string | undefined
 
   /** Runs `scenario` with brokers that are not started yet, and advances the clock until it has ended. */
   static async run<T>(size: ClusterSize, scenario: (cluster: RackedCluster) => Promise<T>): Promise<T> {
@@ -48,6 +51,7 @@ export class RackedCluster extends Machines<VirtualClock> {
     const running = scenario(cluster)
     void Promise.allSettled([running]).then(() => (isDone = true))
     while (!isDone) await cluster.clock.advance(50)
+    if (cluster.#demotion !== undefined) throw new Error(cluster.#demotion)
     return await running
   }
 
@@ -59,7 +63,10 @@ export class RackedCluster extends Machines<VirtualClock> {
 
   protected optionsOf(id: number) {
     const settings = { 'broker.rack': `rack-${rackOf(id)}`, 'lograft.partitions.max': 1_000_000 }
-    return { voters: controllers, settings, onEvent() {} }
+    const onEvent = ({ event, message }: BrokerEvent) => {
+      if (event === demotionEvent) this.#demotion ??= `healthy broker ${id} was demoted: ${message}`
+    }
+    return { voters: controllers, settings, onEvent }
   }
 
   /** The brokers that serve. */

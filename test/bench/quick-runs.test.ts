@@ -1,4 +1,4 @@
-// @needs kafka bullmq nats
+// @needs kafka bullmq nats python
 // @slow runs every benchmark
 // @release
 // @units
@@ -6,6 +6,7 @@
 import { join } from 'node:path'
 import t from 'tap'
 import { natsSkip } from '../../bench/key-value/counters.ts'
+import { librdkafkaSkip } from '../../bench/librdkafka.ts'
 import { bullmqSkip } from '../../bench/queues/bullmq.ts'
 import { root } from '../runner/tiers.ts'
 import { kafkaJars } from '../support/java.ts'
@@ -42,6 +43,19 @@ const cases: readonly Case[] = [
   { args: ['load', '--build', root, '--only', 'produce-1'], metric: 'MB/s', columns: 3 },
   { args: ['load', '--alone', '--only', 'consume,latency'], metric: 'p99 ms', columns: 1 },
   { args: ['failover', '--alone'], metric: 'interruption, ms', columns: 1 },
+  {
+    args: ['everyday', '--alone', '--only', 'records-6,commits'],
+    metric: 'CPU µs/record',
+    columns: 1,
+    skip: kafkaJars.skip || librdkafkaSkip,
+  },
+  {
+    args: ['sick', '--only', 'hung-xfs-lograft,loss-kafka'],
+    metric: 'Java send, longest ms',
+    columns: 1,
+    skip:
+      kafkaJars.skip || librdkafkaSkip || (process.getuid?.() !== 0 && 'platform: a loop device needs root'),
+  },
   { args: ['brokers', '--only', 'two'], metric: 'requests/s', columns: 3 },
   { args: ['start', '--only', 'one'], metric: 'start, ms', columns: 3, skip: kafkaJars.skip },
   { args: ['restart', '--only', 'log'], metric: 'start after kill -9, ms', columns: 1 },
@@ -57,7 +71,7 @@ const cases: readonly Case[] = [
 ]
 
 /** These default to the image's Node, for which they would download and compile the lz4 addon. */
-const onImageNode = new Set<unknown>(['defaults', 'production', 'failover', 'start'])
+const onImageNode = new Set<unknown>(['defaults', 'production', 'everyday', 'failover', 'sick', 'start'])
 
 const units = cases.map((one) => ({ ...one, name: one.args.join(' ').replace(root, '.') }))
 

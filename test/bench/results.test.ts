@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { benchmarks } from '../../bench/benchmarks.ts'
 import { parseCounts } from '../../bench/defaults/syscalls.ts'
-import { pages, withTables } from '../../bench/pages.ts'
+import { measuredApart, pages, withTables } from '../../bench/pages.ts'
 import { originOf, ratioIn, readResults, runOf, valueIn } from '../../bench/results.ts'
 import { diagnostics } from '../../bench/samples.ts'
 import { costTable, markdownTable, rowsOf } from '../../bench/tables.ts'
@@ -88,9 +88,8 @@ t.test('results of different machines or releases are refused', async (t) => {
   t.throws(() => originOf([one, { ...one, release: '0.6.0' }]), /one machine and one release/)
 })
 
-t.test('all measured results come from one machine and one release', async (t) => {
-  // The benchmark `scale` counts messages in a simulation, and its table names its own release.
-  const measured = Object.keys(benchmarks).filter((name) => name !== 'scale')
+t.test('the results that tables combine come from one machine and one release', async (t) => {
+  const measured = Object.keys(benchmarks).filter((name) => !measuredApart.some((apart) => apart === name))
   const runs = measured.flatMap((name) => Object.values(readResults(name)).flat())
   t.match(originOf(runs), /^lograft \d+\.\d+\.\d+ on /)
 })

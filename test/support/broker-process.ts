@@ -27,6 +27,9 @@ export interface BrokerOptions {
   readonly env?: NodeJS.ProcessEnv
 }
 
+/** Puts one broker of a cluster into its own network namespace, or on its own disk. */
+export type BrokerPlace = Partial<Pick<BrokerOptions, 'host' | 'prefix' | 'dataDir'>>
+
 export interface LoggedEvent {
   readonly event: string
   readonly msg: string

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import type { Settings } from './broker-process.ts'
+import type { BrokerPlace, Settings } from './broker-process.ts'
 import { formatProperties, kafkaJars, patienceMs, shortRunFlags } from './java.ts'
 import { freePort } from './ports.ts'
 import type { Owner } from './process-cluster.ts'
@@ -23,6 +23,7 @@ export interface KafkaOptions {
   readonly jvmFlags?: readonly string[]
   /** Further arguments of `kafka-storage format`, such as --add-scram. */
   readonly formatArguments?: readonly string[]
+  readonly placeOf?: ((nodeId: number) => BrokerPlace) | undefined
 }
 
 export interface KafkaCluster {
@@ -63,7 +64,7 @@ type Addresses = Readonly<Record<'clients' | 'internal' | 'controller', string>>
 
 /** Resolves when all nodes serve. Without an owner, the caller closes the cluster. */
 export async function startKafka(options: KafkaOptions = {}, owner?: Owner): Promise<KafkaCluster> {
-  const { count = 1, classPath = kafkaJars.classPath, jvmFlags = shortRunFlags } = options
+  const { count = 1, classPath = kafkaJars.classPath, jvmFlags = shortRunFlags, placeOf } = options
   const directory = mkdtempSync(join(tmpdir(), 'lograft-kafka-'))
   const servers: Server[] = []
   async function close(): Promise<void> {
@@ -72,8 +73,10 @@ export async function startKafka(options: KafkaOptions = {}, owner?: Owner): Pro
   }
   owner?.teardown(close)
   try {
-    const nodes = await Promise.all(Array.from({ length: count }, freeAddresses))
-    const dataDirOf = (nodeId: number) => join(directory, `data-${nodeId}`)
+    const nodes = await Promise.all(
+      Array.from({ length: count }, (_, at) => freeAddresses(placeOf?.(at + 1).host)),
+    )
+    const dataDirOf = (nodeId: number) => placeOf?.(nodeId).dataDir ?? join(directory, `data-${nodeId}`)
     const files = nodes.map((own, at) => {
       const file = join(directory, `${at + 1}.properties`)
       const place = { 'node.id': at + 1, 'log.dirs': dataDirOf(at + 1) }
@@ -88,11 +91,12 @@ export async function startKafka(options: KafkaOptions = {}, owner?: Owner): Pro
     for (const file of files) await format(file)
     const startMs = performance.now()
     const java = ['java', ...jvmFlags, ...loggingFlags, `-Djava.io.tmpdir=${directory}`, '-cp', classPath]
-    const spawnNode = (file: string) => spawnServer([...java, 'kafka.Kafka', file])
+    const spawnNode = (file: string, at: number) =>
+      spawnServer([...(placeOf?.(at + 1).prefix ?? []), ...java, 'kafka.Kafka', file])
     servers.push(...files.map(spawnNode))
     await Promise.all(servers.map(untilStarted))
     async function start(nodeId: number): Promise<void> {
-      const server = spawnNode(files[nodeId - 1] as string)
+      const server = spawnNode(files[nodeId - 1] as string, nodeId - 1)
       servers[nodeId - 1] = server
       await untilStarted(server)
     }
@@ -127,8 +131,8 @@ export async function startApacheKafka(owner: Owner, protocol: string, settings:
   return (await startKafka({ protocol, settings: { ...small, ...settings } }, owner)).bootstrap
 }
 
-async function freeAddresses(): Promise<Addresses> {
-  const address = async () => `127.0.0.1:${await freePort()}`
+async function freeAddresses(host = '127.0.0.1'): Promise<Addresses> {
+  const address = async () => `${host}:${await freePort()}`
   return { clients: await address(), internal: await address(), controller: await address() }
 }
 

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type BrokerOptions, BrokerProcess, type Settings } from './broker-process.ts'
+import { type BrokerOptions, type BrokerPlace, BrokerProcess, type Settings } from './broker-process.ts'
 import { freePorts } from './ports.ts'
 
 /** A test, which releases what was started for it. */
@@ -16,6 +16,7 @@ export interface ProcessClusterOptions extends Omit<Partial<BrokerOptions>, 'id'
   /** Whether each broker has an HTTP port, which it keeps across restarts. */
   readonly http?: boolean
   readonly readyWithinMs?: number
+  readonly placeOf?: ((id: number) => BrokerPlace) | undefined
 }
 
 /** Ports are reserved for this many brokers beyond `count`, because --voters may name them before they are added. */
@@ -61,7 +62,14 @@ export class ProcessCluster {
     const [port, peerPort, httpPort] = this.#ports.slice(3 * id - 3)
     if (!port || !peerPort || !httpPort) throw new Error(`no ports are reserved for broker ${id}`)
     const dataDir = join(this.directory, `broker-${id}`)
-    return { dataDir, host: '127.0.0.1', port, peerPort, ...(this.#options.http && { httpPort }) }
+    return {
+      dataDir,
+      host: '127.0.0.1',
+      port,
+      peerPort,
+      ...(this.#options.http && { httpPort }),
+      ...this.#options.placeOf?.(id),
+    }
   }
 
   /** The address for clients, also of a broker that is yet to be added. */
