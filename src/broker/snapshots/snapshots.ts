@@ -9,6 +9,7 @@ import { decodeDescription } from '../../protocol/snapshot-format.ts'
 import { type SeriesId, seriesLabel } from '../../protocol/snapshot-series.ts'
 import * as batch from '../../records/batch.ts'
 import { readRecords } from '../../records/records.ts'
+import { refusalAfterCommit } from '../partitions/appender.ts'
 import type { AppendOptions, Partition } from '../partitions/partition.ts'
 import { diskFull } from '../storage/space-plan.ts'
 import { ActiveUploads } from './active-uploads.ts'
@@ -99,7 +100,7 @@ export class Snapshots {
    *   KAFKA_STORAGE_ERROR
    */
   publish(partition: Partition, records: Buffer, options: AppendOptions): Promise<number> {
-    return this.#change(partition, (log, inventory) => this.#publish(log, inventory, records, options))
+    return this.#add(partition, (log, inventory) => this.#publish(log, inventory, records, options))
   }
 
   /**
@@ -135,7 +136,7 @@ export class Snapshots {
 
   /** Like `publish`, for any series. @throws Refused as `publish`, and POLICY_VIOLATION during a dispute */
   save(partition: Partition, save: Save): Promise<void> {
-    return this.#change(partition, (log, inventory) => this.#save(log, inventory, save))
+    return this.#add(partition, (log, inventory) => this.#save(log, inventory, save))
   }
 
   /** Removes one version of a name, or all with version -1. @throws Refused */
@@ -166,6 +167,16 @@ export class Snapshots {
     if (at >= deletedEnd) return
     await writeCatalog(log, withLostHolds(catalog))
     this.retention.markChanged(log.partition)
+  }
+
+  /** Like `#change`, for a new snapshot, which is acknowledged as a batch with acks=all is. */
+  #add<T>(partition: Partition, act: (log: SettledLog, inventory: Inventory) => Promise<T>): Promise<T> {
+    return this.#change(partition, async (log, inventory) => {
+      const result = await act(log, inventory)
+      const refusal = refusalAfterCommit(partition)
+      if (refusal !== null) throw refusal
+      return result
+    })
   }
 
   /** Carries out a client's change of the snapshots, and then trims. */
