@@ -11,6 +11,7 @@ import type { LogPositions } from './positions.ts'
 import type { Recovered } from './recovery/recovery.ts'
 import type { Segment } from './segment/segment.ts'
 import type { DurableEnd } from './state/recovery-point.ts'
+import { SegmentList } from './state/segment-list.ts'
 import { WalTail } from './wal/wal-tail.ts'
 
 export class Durability {
@@ -19,6 +20,7 @@ export class Durability {
   readonly #context: LogContext
   readonly #files: Recovered
   readonly #positions: LogPositions
+  readonly #segmentList: SegmentList
   /** The segments written since the last sync. `withIndex` is set if the segment's index needs a sync too. */
   readonly #dirtySegments = new Map<Segment, { withIndex: boolean }>()
   /**
@@ -35,6 +37,7 @@ export class Durability {
     this.#context = context
     this.#files = recovered
     this.#positions = positions
+    this.#segmentList = new SegmentList(context, recovered.segments)
     const { wal, directory } = context
     const onWalChange = (): void => {
       this.#advance()
@@ -109,6 +112,7 @@ export class Durability {
     this.#usesPlaceholder = false
     positions.synced = this.#syncEnd.position
     this.#advance()
+    this.#segmentList.maybeWrite(this.#files.controlLog.controlEntries)
   }
 
   /**

@@ -29,6 +29,8 @@ export interface LogContext extends LogFiles {
   readonly onEvent: OnLogEvent
   /** See `OpenLogOptions.allowsPlaceholder`. */
   readonly allowsPlaceholder?: boolean | undefined
+  /** See `OpenLogOptions.listsSegments`. */
+  readonly listsSegments?: (() => boolean) | undefined
   /** See `OpenLogOptions.allowsHoles`. */
   readonly allowsHoles?: boolean | undefined
   /** The broker's free disk space. Without it the disk is assumed to have space. */

@@ -59,6 +59,8 @@ export interface OpenLogOptions {
   readonly wasSynced?: boolean
   /** The caller runs `removePlaceholder` after a crash, so a new log may save a sync (recovery-point.ts). */
   readonly allowsPlaceholder?: boolean
+  /** Returns whether the feature level allows the file `segments` (state/segment-list.ts). */
+  readonly listsSegments?: () => boolean
   /** Whether the log may open with damaged batches, because it has peers that can supply them. */
   readonly allowsHoles?: boolean | undefined
   readonly settings: face.LogSettings
@@ -102,6 +104,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     random: world.random,
     allowsPlaceholder: options.allowsPlaceholder,
     allowsHoles: options.allowsHoles,
+    listsSegments: options.listsSegments,
     space: options.space,
     purpose: options.purpose ?? 'progress',
     wal: options.wal,

@@ -108,6 +108,7 @@ export function openOn(
     settings: bench.settings,
     files: bench.files,
     allowsHoles: bench.allowsHoles,
+    listsSegments: () => true,
     onEvent: (event) => bench.events.push(event),
     memory: {
       ...bench.memory,

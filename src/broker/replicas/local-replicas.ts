@@ -412,6 +412,7 @@ export class LocalReplicas {
       space,
       purpose: options.purpose,
       allowsHoles: options.allowsHoles,
+      listsSegments: () => this.#options.dataDirectory.storedFeatureLevel >= featureLevels.segmentLists,
       appendTime,
       walFiles: this.#options.walFiles,
       // The metadata log does not use the shared write-ahead log. It must open even on a full disk, and replaying the

@@ -62,6 +62,7 @@ export const replicaEntries: readonly LayoutEntry[] = [
   ['barrier', 'log/state', true, 'no', 'How far the files are synced. A tail after it may be torn, and damage before it is refused.'],
   ['watermark', 'replica', false, 'yes', 'How far the log was known to be committed.'],
   ['clean', 'log/state', false, 'yes', 'The log was closed or is idle, so the next start checks only sizes. Any change removes it.'],
+  ['segments', 'log/state', false, 'yes', 'The sizes and times of the closed segments. Without it, a start after a crash reads the end of each.'],
   ['damaged-segments', 'log/damage', false, 'yes', 'The segments with damaged batches that await repair. Without it, the scrubber finds them again.'],
   ['compacted-offset', 'log/compaction', false, 'yes', 'How far the log is compacted. Without it, the log is compacted again.'],
   ['removal-offset', 'log/compaction', false, 'yes', 'How far tombstones may have been removed, by which a restored follower is recognized.'],

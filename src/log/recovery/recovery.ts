@@ -9,8 +9,8 @@
  *                                      the peers can fill (damage/), or else the log does not open
  *
  * After a clean shutdown, recovery checks the file sizes and the batches after the last index entry. After a crash it
- * also checks every batch after the last producer snapshot below the recovery point. All other batches are checked when
- * they are first read (Segment#verify).
+ * also checks every batch after the last producer snapshot below the recovery point, and the ends of the closed segments
+ * that the segment list lacks. All other batches are checked when they are first read (Segment#verify).
  *
  * A batch counts as intact only if its offset follows the previous batch, and the Raft control entries give that offset
  * the same epoch. So batches that a truncation has left behind do not count as part of the log.
@@ -26,6 +26,7 @@ import { ControlLog } from '../state/control-log.ts'
 import { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import { Producers } from '../state/producers.ts'
 import { type DurableEnd, RecoveryPoint } from '../state/recovery-point.ts'
+import { readSegmentList } from '../state/segment-list.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
 import { requireControlLog, requireRecoveryPoint } from './missing-files.ts'
 import {
@@ -101,12 +102,13 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
     files,
     directory,
     settings,
-    fileNames,
+    fileNames: new Set(fileNames),
     controlEntries,
     durableEnd,
     syncedOffset,
     storedAppendMs: recoveryPoint?.storedAppendMs ?? null,
     clean,
+    listed: clean === null && fileNames.includes(names.segmentListName) ? readSegmentList(context) : [],
     allowsHoles: context.allowsHoles === true,
     producers,
     snapshots,
@@ -230,7 +232,7 @@ function repair(
       continue
     }
     const segment = segments.add(found.baseOffset, found)
-    segment.index.trim()
+    found.index?.trim()
     if (found.isScanned) scanned.push(segment)
     if (found.fileBytes === segment.bytes) continue
     const { bytes, endOffset, file } = segment
@@ -245,7 +247,7 @@ function repair(
     file.truncate(bytes)
   }
   for (const baseOffset of checked.detached) setAside(context, baseOffset, end)
-  for (const segment of segments.list.slice(0, -1)) if (scanned.includes(segment)) segment.seal()
+  for (const segment of scanned) if (segment !== segments.last) segment.seal()
   if (controlLog.tornBytes > 0) {
     reportTornTail(`${directory}/${names.journalName}`, controlLog.bytes, controlLog.tornBytes, end, '')
     controlLog.removeTornTail()

@@ -27,6 +27,7 @@ import type { ControlEntries } from '../state/control-entries.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import type { ProducerEntry, Producers } from '../state/producers.ts'
 import type { DurableEnd } from '../state/recovery-point.ts'
+import type { ListedSegment } from '../state/segment-list.ts'
 import { endOfCompleteWrite } from './torn-writes.ts'
 
 export interface CheckedSegment extends SegmentContent {
@@ -57,7 +58,7 @@ export interface CheckResult {
 
 export interface SegmentCheckerOptions extends Pick<LogContext, 'disk' | 'files' | 'directory' | 'settings'> {
   /** The names of all files in the directory. */
-  readonly fileNames: readonly string[]
+  readonly fileNames: ReadonlySet<string>
   readonly controlEntries: ControlEntries
   /** The end that the intact part must reach; null if it is not known. */
   readonly durableEnd: DurableEnd | null
@@ -66,6 +67,8 @@ export interface SegmentCheckerOptions extends Pick<LogContext, 'disk' | 'files'
   /** When the broker last appended to the log, as of `durableEnd`; null if it is not known. */
   readonly storedAppendMs: number | null
   readonly clean: CleanState | null
+  /** The entries of the segment list, which may be outdated. */
+  readonly listed: readonly ListedSegment[]
   /** See `OpenLogOptions.allowsHoles`. */
   readonly allowsHoles: boolean
   /** The producer states, which the checker updates as it reads batches. */
@@ -75,11 +78,15 @@ export interface SegmentCheckerOptions extends Pick<LogContext, 'disk' | 'files'
 
 export class SegmentChecker {
   readonly #options: SegmentCheckerOptions
+  readonly #inMarker: ReadonlyMap<number, CleanSegment>
+  readonly #inList: ReadonlyMap<number, ListedSegment>
   /** The offset up to which the producer states include the log. */
   #producersOffset = 0
 
   constructor(options: SegmentCheckerOptions) {
     this.#options = options
+    this.#inMarker = new Map(options.clean?.segments.map((segment) => [segment.baseOffset, segment]))
+    this.#inList = new Map(options.listed.map((segment) => [segment.baseOffset, segment]))
   }
 
   /** @throws Faulted 'bytes' when the intact part ends below `durableEnd` */
@@ -104,6 +111,7 @@ export class SegmentChecker {
       const next = baseOffsets[index + 1]
       const segment =
         this.#closedInMarker(baseOffset, next) ??
+        this.#closedInList(baseOffset, next) ??
         this.#withAppendTime(await this.#checkSegment(baseOffset, next), next)
       segments.push(segment)
       end = segment.totals.endOffset
@@ -137,7 +145,7 @@ export class SegmentChecker {
   #gapAt(offset: number): string {
     const { fileNames, controlEntries } = this.#options
     const path = this.#path(offset)
-    if (fileNames.includes(offsetName(offset, segmentSuffixes.batches))) return `${path} is empty`
+    if (fileNames.has(offsetName(offset, segmentSuffixes.batches))) return `${path} is empty`
     return offset === controlEntries.base.offset
       ? `the first segment is missing (${path}, or an earlier one that holds this offset)`
       : `${path} is missing, or the segment before it is truncated`
@@ -154,7 +162,7 @@ export class SegmentChecker {
 
   /** A closed segment that the clean marker describes. It needs no I/O, and a start may find a great many. */
   #closedInMarker(baseOffset: number, nextBase: number | undefined): CheckedSegment | null {
-    const known = this.#options.clean?.segments.find((segment) => segment.baseOffset === baseOffset)
+    const known = this.#inMarker.get(baseOffset)
     if (known === undefined || nextBase === undefined || known.endOffset > this.#producersOffset) return null
     return unscanned(
       baseOffset,
@@ -164,9 +172,26 @@ export class SegmentChecker {
     )
   }
 
+  /** A closed and synced segment that still matches its entry in the segment list. It needs no read. */
+  #closedInList(baseOffset: number, nextBase: number | undefined): CheckedSegment | null {
+    const { controlEntries, fileNames, syncedOffset } = this.#options
+    const listed = this.#inList.get(baseOffset)
+    if (listed === undefined) return null
+    const { endOffset, lastEpoch, bytes, maxTimestamp, lastAppendMs } = listed
+    const isUnchanged =
+      endOffset === nextBase &&
+      endOffset <= Math.min(syncedOffset, this.#producersOffset) &&
+      lastEpoch === controlEntries.epochAt(endOffset - 1) &&
+      fileNames.has(offsetName(baseOffset, segmentSuffixes.index)) &&
+      bytes === this.#stat(baseOffset).bytes
+    if (!isUnchanged) return null
+    const totals = new SegmentTotals(endOffset, bytes, maxTimestamp)
+    return unscanned(baseOffset, totals, { firstAppendMs: lastAppendMs, lastAppendMs }, null)
+  }
+
   async #checkSegment(baseOffset: number, nextBase: number | undefined): Promise<CheckedSegment> {
-    const { clean, durableEnd, syncedOffset } = this.#options
-    const known = clean?.segments.find((segment) => segment.baseOffset === baseOffset)
+    const { durableEnd, syncedOffset } = this.#options
+    const known = this.#inMarker.get(baseOffset)
     const expectedEnd = known?.endOffset ?? nextBase
     const isDurable =
       known !== undefined || (nextBase !== undefined && durableEnd !== null && nextBase <= durableEnd.offset)
@@ -239,7 +264,7 @@ export class SegmentChecker {
     check: (file: File, index: SegmentIndex) => Promise<CheckedSegment | null>,
   ): Promise<CheckedSegment | null> {
     const { files, fileNames } = this.#options
-    if (!fileNames.includes(offsetName(baseOffset, segmentSuffixes.index))) return null
+    if (!fileNames.has(offsetName(baseOffset, segmentSuffixes.index))) return null
     const file = files.open(this.#path(baseOffset), 'read')
     const index = new SegmentIndex(
       files.open(this.#path(baseOffset, 'index'), 'create', 'control'),

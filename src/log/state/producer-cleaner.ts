@@ -7,6 +7,7 @@
  * @see docs/internals/durability.md
  */
 import { Faulted } from '../../base/errors.ts'
+import { nextTurn } from '../../io/waiting.ts'
 import type { DirectoryUsage } from '../directory-usage.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { UnwrittenTail } from '../tail/tail.ts'
@@ -16,6 +17,8 @@ import type { ProducerSnapshot } from './producer-snapshots.ts'
 const statesMin = 64
 const bytesMin = 4096
 const retryMs = 60_000
+/** The first round after a start measures every snapshot, and yields to the event loop after this many. */
+const filesPerTurn = 64
 
 /** A file is rewritten only if it loses half of its states, so that gradual expiry causes few rewrites. */
 const isWorthRewriting = (states: number, kept: number): boolean => states - kept >= Math.max(statesMin, kept)
@@ -75,15 +78,21 @@ export class ProducerCleaner {
   }
 
   async #runRound(): Promise<void> {
-    const { snapshots, producers, diskQueue, cleanMarker } = this.#parts
+    const { snapshots, producers, diskQueue, cleanMarker, context } = this.#parts
     const anchor = this.#anchor
     const states = producers.size
     // The clean marker holds the states too. The checkpointer writes a new one.
     if (this.#hasShrunk) diskQueue.guardSync(() => cleanMarker.remove())
     if (snapshots.lastOffset > 0 && this.#usage.overheadBytes > 0) {
-      // Each file has its own turn in the queue, so that the syncs of producers run in between.
-      for (const offset of snapshots.largeBetween(this.#cleanedAnchor, this.#boundOffset, bytesMin))
-        await diskQueue.enqueue(() => diskQueue.guard(() => this.#cleanSnapshot(offset)))
+      for (const [at, offset] of snapshots
+        .offsetsBetween(this.#cleanedAnchor, this.#boundOffset + 1)
+        .entries()) {
+        if (at % filesPerTurn === filesPerTurn - 1) await nextTurn(context.clock)
+        if (!this.#mayWrite) return
+        // Each file has its own turn in the queue, so that the syncs of producers run in between.
+        if (snapshots.bytesAt(offset) >= bytesMin)
+          await diskQueue.enqueue(() => diskQueue.guard(() => this.#cleanSnapshot(offset)))
+      }
     }
     if (!this.#mayWrite) return
     this.#cleanedAnchor = anchor

@@ -136,12 +136,9 @@ export class ProducerSnapshots {
     return null
   }
 
-  /** The offsets of the snapshots in [from, to] whose files have at least `bytesMin` bytes. @throws Faulted */
-  largeBetween(from: number, to: number, bytesMin: number): number[] {
-    return this.#offsets.filter(
-      (offset) =>
-        offset >= from && offset <= to && (this.#log.disk.stat(this.#path(offset))?.size ?? 0) >= bytesMin,
-    )
+  /** The size of the snapshot's file; 0 if there is none. @throws Faulted */
+  bytesAt(offset: number): number {
+    return this.#log.disk.stat(this.#path(offset))?.size ?? 0
   }
 
   /** The offsets of the snapshots in [from, to). */
@@ -368,7 +365,7 @@ export class ProducerSnapshots {
   }
 
   #read(offset: number): ProducerSnapshot | null {
-    if (!this.#offsets.includes(offset)) return null
+    if (this.offsetsBetween(offset, offset + 1).length === 0) return null
     const snapshot = decodeSnapshot(readCheckedFile(this.#log, this.#path(offset)), this.#log.directory)
     // After a power loss, a file that came from the reserve may have its earlier content.
     return snapshot?.offset === offset ? snapshot : null

@@ -87,6 +87,8 @@ export const featureLevels = {
   snapshotNames: 8,
   /** A conditional append may pass records of other keys. Every later leader must tell a retry how far to search. */
   keyConflicts: 8,
+  /** The file `segments`, with which a start after a crash skips a log's closed segments. */
+  segmentLists: 8,
   /** Every broker reports its damage and its disk plan, so `cluster status` says when a report is missing. */
   storageReports: 8,
   /** Brokers compare their latencies, and the controller records which of them are degraded. */

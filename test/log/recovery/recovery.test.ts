@@ -271,9 +271,10 @@ t.test('a log with missing or foreign files does not open', async (t) => {
   await refused('the end of a sealed segment', ({ bench, bases }) =>
     bench.disk.damage(at(bases, 2), (bytes) => bytes.subarray(0, -1)),
   )
-  // After a clean close only the sizes of these files are compared.
+  // With a clean marker or a segment list, only the sizes of these files are compared.
   await refused('the end of a sealed segment, changed', ({ bench, bases }) => {
     bench.mount.remove(`${directory}/clean`)
+    bench.mount.remove(`${directory}/segments`)
 
     bench.disk.damage(at(bases, 2), (bytes) => bytes.fill(9, bytes.length - 9))
   })
