@@ -7,6 +7,7 @@
 import type { Acl, AclFilter } from '../../src/protocol/acl.ts'
 import type { JobCounts } from '../../src/protocol/apis/describe-jobs.ts'
 import type { BrokerStorage } from '../../src/protocol/apis/describe-storage.ts'
+import type { BrokerVitals } from '../../src/protocol/apis/describe-vitals.ts'
 import type { CommittedOffset, PartitionOffset, Position } from '../base/offsets.ts'
 import { checkOptions } from '../base/options.ts'
 import type { TopicPartition } from '../base/partition.ts'
@@ -51,6 +52,7 @@ import { describeRetention, type PartitionRetention, type RetentionOptions } fro
 import * as topics from './admin-topics.ts'
 import * as transactions from './admin-transactions.ts'
 import * as users from './admin-users.ts'
+import { describeVitals } from './admin-vitals.ts'
 import { type DecommissionOptions, decommission } from './decommission.ts'
 import * as descriptions from './group-descriptions.ts'
 import { jobCounts } from './job-counts.ts'
@@ -441,6 +443,14 @@ export class Admin {
    */
   describeStorage(): Promise<BrokerStorage[]> {
     return this.#run('describeStorage', describeStorage)
+  }
+
+  /**
+   * Describes each broker's latencies, and why it is slow or degraded.
+   * @throws UnsupportedVersion at other brokers than those of lograft 0.9 or later
+   */
+  describeVitals(): Promise<BrokerVitals[]> {
+    return this.#run('describeVitals', describeVitals)
   }
 
   /** Has the controller move all replicas off a broker and keep new ones away. `describeBalancer` shows the progress. */

@@ -43,7 +43,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $value }} partitions have replicas that are not in sync'
-          description: They tolerate fewer failures, so do not restart other brokers. `lograft cluster status` shows which broker is behind.
+          description: They tolerate fewer failures, so do not restart other brokers. `lograft cluster status` shows which broker is behind, and whether a slow leader is the cause.
       - alert: LograftPartitionsOffline
         expr: lograft_partitions_offline > 0
         for: 1m
@@ -96,7 +96,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A replica of {{ $labels.topic }} is {{ $value }} records behind
-          description: Its broker is down or too slow. The topic survives fewer failures until it has caught up.
+          description: Its broker is down, or it or the leader is too slow; `lograft cluster status` says which. The topic survives fewer failures until it has caught up.
       - alert: LograftCopyStale
         expr: min by (job, source, state) (lograft_copy_age_seconds{state!="agreed"}) > 60
         for: 2m
@@ -118,6 +118,38 @@ groups:
         annotations:
           summary: The lag of {{ $labels.group }} lacks {{ $value }} partitions of {{ $labels.topic }}
           description: No leader responds for them. Check that their brokers are running and can be reached.
+      - alert: LograftBrokerSlow
+        expr: lograft_broker_slow > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is slow because of its {{ $labels.cause }}'
+          description: The clients of the partitions that it leads wait longer. `lograft cluster status` compares the latencies of the brokers.
+      - alert: LograftBrokerDegraded
+        expr: lograft_broker_degraded{cause!="operator"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has given up its partitions because of its {{ $labels.cause }}'
+          description: The other brokers carry its load. It may look well only because it is idle; its event broker.degraded has the measurement.
+      - alert: LograftDiskSlow
+        # This also fires if all disks are slow. A hung disk adds nothing to the histogram, and a single broker has no gauge.
+        expr: >-
+          max without (of) (lograft_broker_latency_seconds{of="sync"}) > 0.5
+          or rate(lograft_disk_sync_duration_seconds_sum[2m]) / rate(lograft_disk_sync_duration_seconds_count[2m]) > 0.5
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A sync on {{ $labels.instance }} takes {{ $value | humanizeDuration }}'
+          description: Producers with acks=all wait if a majority of the replicas is this slow. Check the device and its limits on IOPS and throughput.
+      - alert: LograftProduceSlow
+        # This names no broker, because a healthy leader also waits for slow followers.
+        expr: max(histogram_quantile(0.5, rate(lograft_request_duration_seconds_bucket{api="Produce"}[2m])) > 0.5)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The median Produce request to some partitions takes {{ $value | humanizeDuration }}'
+          description: If `lograft cluster status` names no slow broker, the whole cluster is overloaded.
       - alert: LograftEventLoopDelay
         expr: lograft_event_loop_delay_seconds{quantile="0.99"} > 0.1
         for: 5m

@@ -19,6 +19,7 @@ import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import type { Controller } from './controller/controller.ts'
 import type { MigrationFence } from './controller/migration-fence.ts'
 import type { ProducerIds } from './controller/producer-ids.ts'
+import type { VitalsSurvey } from './degradation/vitals-survey.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
 import type { FetchSessions } from './fetch/fetch-sessions.ts'
@@ -56,6 +57,7 @@ export interface Broker {
   readonly features: Pick<FeatureLevels, 'level' | 'maxLevel'>
   readonly finalization: Pick<Finalization, 'finalize'>
   readonly balancer: Pick<Balancer, 'describe' | 'controllerTarget'>
+  readonly vitals: Pick<VitalsSurvey, 'gather' | 'of'>
   /** Whether a broker, which may be this one, is out of disk space. */
   isOutOfSpace(nodeId: number): boolean
   readonly coordinators: Coordinators

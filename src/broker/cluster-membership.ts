@@ -31,6 +31,7 @@ import { ClusterQuorum, type ClusterQuorumDescription } from './controller/clust
 import { Commands } from './controller/commands.ts'
 import { serveControllerCalls } from './controller/controller-calls.ts'
 import { DegradationMonitor, type Meters } from './degradation/degradation-monitor.ts'
+import { VitalsSurvey } from './degradation/vitals-survey.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
 import { FullDisks } from './health/full-disks.ts'
@@ -101,6 +102,7 @@ export class ClusterMembership {
   readonly finalization: Finalization
   readonly fullDisks: FullDisks
   readonly degradation: DegradationMonitor
+  readonly vitals: VitalsSurvey
   readonly conditions: BrokerConditions
   readonly leadership: LeadershipTransfers
   readonly readiness: ReadinessMonitor
@@ -160,6 +162,7 @@ export class ClusterMembership {
       onEvent,
     })
     this.#hungDisk = new HungDisk({ clock, disk: options.deadlineDisk, settings, host, calls, onEvent })
+    this.vitals = new VitalsSurvey({ nodeId, image, host, peers, degradation })
     this.conditions = new BrokerConditions({ nodeId, clock, partitions, leaders, peers, degradation })
     this.leadership = new LeadershipTransfers({
       nodeId, clock, settings, partitions, clusterReplica: replica, leaders, host, degradation, calls, onEvent,

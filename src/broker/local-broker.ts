@@ -467,6 +467,10 @@ export class LocalBroker implements Broker {
     return this.membership.finalization
   }
 
+  get vitals(): Broker['vitals'] {
+    return this.membership.vitals
+  }
+
   get balancer(): Broker['balancer'] {
     return this.membership.balancer
   }

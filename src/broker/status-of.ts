@@ -30,6 +30,7 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
     compaction: () => broker.logCleaner.totals,
     clockSkews: () => broker.agreedClock.skews,
     wal: () => broker.replicas.walMetrics,
+    vitals: () => broker.vitals.of(broker.nodeId),
     copies: () =>
       broker.image.copies.summarize(broker.world.clock.now()).filter(({ state }) => !isLive(state)),
     damage: () => broker.membership.storageHealth.damage(),

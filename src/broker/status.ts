@@ -5,6 +5,7 @@ import type { DenialCount } from '../machines/security/authorizer.ts'
 import type { ShareProgress } from '../machines/share-state/state.ts'
 import type { TopicJobs } from '../protocol/apis/describe-jobs.ts'
 import type { BrokerStorage } from '../protocol/apis/describe-storage.ts'
+import type { BrokerVitals } from '../protocol/apis/describe-vitals.ts'
 import type { CopySummary } from '../protocol/migrations.ts'
 import type { PartitionProblem } from './health/partition-problems.ts'
 import type { CompactionTotals } from './partitions/compaction-totals.ts'
@@ -183,6 +184,7 @@ export interface ClusterReports {
   /** Asks the coordinator of a share group. @throws Refused */
   nextJobs(groupId: string, topicIds: readonly string[]): Promise<JobList>
   storage(): Promise<Gathered<BrokerStorage>>
+  vitals(): Promise<BrokerVitals[]>
   loads(): Promise<Gathered<LoadReport>>
   deliveries(groupId: string, topicIds: readonly string[]): Promise<Gathered<DeliveryReport>>
   readonly history: ClusterHistory
@@ -222,6 +224,7 @@ export interface BrokerStatus {
   clockSkews(): readonly { readonly nodeId: number; readonly skewMs: number }[]
   compaction(): CompactionTotals
   wal(): WalMetrics
+  vitals(): BrokerVitals
   damage(): BrokerStorage['damage']
   withoutMajority(): BrokerStorage['withoutMajority']
   /** See `Scrubber.ageMs`. */

@@ -15,6 +15,7 @@ import { describeClusterHandler } from './cluster/describe-cluster.ts'
 import { describeLogDirsHandler } from './cluster/describe-log-dirs.ts'
 import { describeQuorumHandler } from './cluster/describe-quorum.ts'
 import { describeStorageHandler } from './cluster/describe-storage.ts'
+import { describeVitalsHandler } from './cluster/describe-vitals.ts'
 import { drainBrokerHandler } from './cluster/drain-broker.ts'
 import { electLeadersHandler } from './cluster/elect-leaders.ts'
 import { listPartitionReassignmentsHandler } from './cluster/list-partition-reassignments.ts'
@@ -113,6 +114,7 @@ export const apiHandlers: readonly ApiHandler[] = [
   describeQuorumHandler,
   describeBalancerHandler,
   describeStorageHandler,
+  describeVitalsHandler,
   drainBrokerHandler,
   unregisterBrokerHandler,
   updateFeaturesHandler,

@@ -68,6 +68,8 @@ interface Open {
   readonly sinceMs: number
   /** When the last answered ping was sent. The handshake counts as the first. */
   aliveAtMs: number
+  /** How long that ping has taken. */
+  roundTripMs: number
 }
 
 export class OutboundConnection implements ChannelOwner {
@@ -111,6 +113,11 @@ export class OutboundConnection implements ChannelOwner {
   }
   get awaitsPong(): boolean {
     return this.#open !== null && this.#pingSentMs !== null
+  }
+  /** The duration of the last ping, or the age of an unanswered one if that is more; null while not open. */
+  get roundTripMs(): number | null {
+    const nowMs = this.#options.world.clock.monotonic()
+    return this.#open && Math.max(this.#open.roundTripMs, nowMs - (this.#pingSentMs ?? nowMs))
   }
   get hasChannel(): boolean {
     return this.#channel !== null
@@ -315,6 +322,7 @@ export class OutboundConnection implements ChannelOwner {
         encoder: new MessageEncoder(result.version),
         sinceMs,
         aliveAtMs: this.#attemptSinceMs,
+        roundTripMs: 0,
       }
       this.#options.owner.connectionOpened(result)
     } catch (error) {
@@ -329,6 +337,7 @@ export class OutboundConnection implements ChannelOwner {
     const kind = reader.int8('kind of frame')
     if (kind === frameKinds.pong) {
       open.aliveAtMs = this.#pingSentMs ?? open.aliveAtMs
+      open.roundTripMs = this.#options.world.clock.monotonic() - open.aliveAtMs
       this.#pingSentMs = null
     } else if (kind === frameKinds.response) this.#calls.onResponse(reader, open.result.version)
     else reader.fail('a response of unknown kind', String(kind))

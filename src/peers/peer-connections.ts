@@ -48,6 +48,14 @@ export interface PeerConnectionsOptions {
   readonly events: EventLimiter<PeerEvent>
 }
 
+/** How promptly a peer responds. */
+export interface Responsiveness {
+  /** The round trip of a ping that queues behind the records for the peer; null without a connection. */
+  readonly roundTripMs: number | null
+  /** Whether its host accepts connections on which the process then says nothing. */
+  readonly isSilent: boolean
+}
+
 /** Requests up to this size are sent on the control connection. */
 const smallBytesMax = 4096
 
@@ -64,6 +72,7 @@ export class PeerConnections implements OutboundConnectionOwner {
   #toldAddress: PeerAddress | null = null
   #hasDropped = false
   #isConnected = false
+  #isSilent = false
   #disconnectedAtMs: number
   #onClosed: (() => void) | null = null
   /** The total number of messages to this peer that were dropped. */
@@ -95,6 +104,9 @@ export class PeerConnections implements OutboundConnectionOwner {
   /** Whether the peer is disconnected, or has yet to answer a ping. */
   get isSuspect(): boolean {
     return !this.#control.isOpen || this.#control.awaitsPong
+  }
+  get responsiveness(): Responsiveness {
+    return { roundTripMs: this.#data.roundTripMs, isSilent: this.#isSilent && !this.#control.isOpen }
   }
   get waitingBytes(): number {
     return this.#control.waitingBytes + this.#data.waitingBytes
@@ -199,6 +211,7 @@ export class PeerConnections implements OutboundConnectionOwner {
     // Whatever has broken one connection may have left the other half-open.
     this.probe()
     if (kind === 'control') this.#wasMissed = true
+    if (kind === 'control') this.#isSilent = closed.isSilent
     if (kind === 'control' && closed.wasOpen) this.forwarded.closeAll(closed.reason)
     if (closed.isRefused) owner.connectionRefused(id)
     const wasConnected = this.#isConnected

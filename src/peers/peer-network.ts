@@ -49,7 +49,7 @@ import { beginForwarded, type Forwarding, type ForwardingTarget } from './forwar
 import type { PeerRequestHandler } from './inbound-connection.ts'
 import { KnownPeers, type Peer, type Registrations } from './known-peers.ts'
 import { type LocalDirectory, type LocalLevels, LocalPeer } from './local-peer.ts'
-import { PeerConnections, type PeerConnectionsOwner } from './peer-connections.ts'
+import { PeerConnections, type PeerConnectionsOwner, type Responsiveness } from './peer-connections.ts'
 import { eventIntervalMs, type PeerEvent } from './peer-event.ts'
 import type { PeerInbox } from './peer-inbox.ts'
 import { PeerListener, type PeerListenerOwner } from './peer-listener.ts'
@@ -269,6 +269,10 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
   /** The time since the peer was last connected, or since it became known; Infinity for an unknown one. */
   disconnectedMs(nodeId: number): number {
     return this.#connections.get(nodeId)?.disconnectedMs ?? Number.POSITIVE_INFINITY
+  }
+
+  responsivenessOf(nodeId: number): Responsiveness | undefined {
+    return this.#connections.get(nodeId)?.responsiveness
   }
 
   /** The disk by which the peer is recognised; null while it is unknown. */

@@ -137,6 +137,11 @@ export function isLeaving(condition: BrokerCondition): boolean {
   return ranks[condition] >= ranks.degraded
 }
 
+/** Whether an operator can make a broker in this condition the leader. */
+export function acceptsRequests(condition: BrokerCondition): boolean {
+  return ranks[condition] <= ranks[worstAccepted.requested]
+}
+
 function accepts({ broker, condition }: InSyncVoter, { to, reason }: LeadershipOffer): boolean {
   return broker === to && ranks[condition] <= ranks[worstAccepted[reason]]
 }

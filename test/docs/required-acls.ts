@@ -46,6 +46,7 @@ export const requiredAcls: Readonly<Record<string, string>> = {
   ReportMigration: 'ClusterAction on the cluster, and Write on each topic that becomes a copy',
   PromoteTopics: 'Alter on the cluster',
   DescribeStorage: 'Describe on the cluster',
+  DescribeVitals: 'Describe on the cluster',
   DescribeCopies: 'Describe on the cluster',
   DrainBroker: 'Alter on the cluster',
   ElectLeaders: 'Alter on the cluster',

@@ -11,6 +11,7 @@ import type { LogView } from '../../log/log.ts'
 import { clusterChanges } from '../../machines/cluster/changes.ts'
 import type { ClusterState, RegisteredBroker } from '../../machines/cluster/state.ts'
 import type { Peer } from '../../peers/known-peers.ts'
+import type { Responsiveness } from '../../peers/peer-connections.ts'
 import type { PeerNetwork } from '../../peers/peer-network.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -152,6 +153,10 @@ export class ClusterPeers {
   introduce(brokers: readonly Peer[]): void {
     for (const broker of brokers) if (this.isStranger(broker.id)) this.#introduced.set(broker.id, broker)
     this.reconcile()
+  }
+
+  responsivenessOf(id: number): Responsiveness | undefined {
+    return this.#options.network?.responsivenessOf(id)
   }
 
   absence(id: number): Absence {

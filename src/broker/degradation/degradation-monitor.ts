@@ -1,4 +1,4 @@
-/** Samples this broker's vitals, lets degradation.ts judge them, and has the controller record the result. */
+/** Samples this broker's vitals, lets degradation.ts and diagnosis.ts judge them, and has the controller record a demotion. */
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { hostOf } from '../../base/hosts.ts'
@@ -26,7 +26,8 @@ import {
   probationMsMin,
   verdictOf,
 } from './degradation.ts'
-import { PeerProbes } from './peer-probes.ts'
+import { nextDiagnosis, noDiagnosis } from './diagnosis.ts'
+import { PeerProbes, type VitalsReport } from './peer-probes.ts'
 import { SampleWindow, sampleMs, type Vitals } from './vitals.ts'
 
 /** What the process measures beneath the broker. */
@@ -45,7 +46,7 @@ export interface DegradationMonitorOptions {
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
   readonly host: Pick<ReplicaHost, 'neighbors' | 'hasSlowDisk'>
-  readonly peers: Pick<ClusterPeers, 'isAlive' | 'absence'>
+  readonly peers: Pick<ClusterPeers, 'isAlive' | 'absence' | 'responsivenessOf'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly commands: Pick<Commands, 'execute'>
   readonly onEvent: (event: BrokerEvent) => void
@@ -65,7 +66,10 @@ export class DegradationMonitor {
   readonly #timerDelays = new SampleWindow()
   readonly #cpuShares = new SampleWindow()
   readonly #syncs = new SampleWindow()
+  readonly #roundTrips = new SampleWindow()
+  readonly #worstRoundTrips = new SampleWindow()
   #trend = noTrend
+  #diagnosis = noDiagnosis
   /** For how long `host.hasSlowDisk` has been set. */
   #slowDiskMs = 0
   /** The cause that the last event has named. */
@@ -73,15 +77,25 @@ export class DegradationMonitor {
   #isRecording = false
 
   constructor(options: DegradationMonitorOptions) {
-    const { world, calls, host } = options
+    const { world, calls } = options
     this.#options = options
     this.#scope = new TaskScope(world.clock)
     this.#probes = new PeerProbes(world.clock, calls)
-    calls.serve(peerCalls.vitals, () => ({ vitals: this.vitals, hasSlowDisk: host.hasSlowDisk }))
+    calls.serve(peerCalls.vitals, () => this.#report)
   }
 
   get vitals(): Vitals {
-    return { cpu: this.#timerDelays.median, disk: this.#syncs.median, link: this.#probes.linkMs }
+    return {
+      cpu: this.#timerDelays.median,
+      disk: this.#syncs.median,
+      link: this.#probes.linkMs,
+      roundTrip: this.#roundTrips.median,
+    }
+  }
+
+  /** Returns this broker's report, or the recent one of a peer. */
+  reportOf(id: number): VitalsReport | undefined {
+    return id === this.#options.nodeId ? this.#report : this.#probes.reportOf(id)
   }
 
   causeOf(id: number): DegradationCause | null {
@@ -94,7 +108,7 @@ export class DegradationMonitor {
   }
 
   async refresh(ids: Iterable<number>): Promise<void> {
-    if (this.#isEnabled) await Promise.all(Array.from(ids, (id) => this.#probes.ask(id)))
+    await Promise.all(Array.from(ids, (id) => this.#probes.ask(id)))
   }
 
   start(): void {
@@ -108,6 +122,11 @@ export class DegradationMonitor {
 
   async stop(): Promise<void> {
     await this.#scope.close()
+  }
+
+  get #report(): VitalsReport {
+    const { cause = null, evidence = null } = this.#diagnosis.slowness ?? {}
+    return { vitals: this.vitals, hasSlowDisk: this.#options.host.hasSlowDisk, slowCause: cause, evidence }
   }
 
   get #isEnabled(): boolean {
@@ -124,15 +143,15 @@ export class DegradationMonitor {
       this.#cpuShares.add((meters.cpuMs() - cpuMs) / elapsedMs)
       // A suspended process has observed nothing, so its pause counts neither for nor against it.
       const observedMs = Math.min(elapsedMs, 3 * sampleMs)
-      this.#sampleDisk(observedMs)
-      this.#judge(this.#observe(observedMs))
+      const syncMs = meters.takeSyncMs()
+      this.#sampleDisk(observedMs, syncMs)
+      this.#judge(this.#observe(observedMs, syncMs ?? 0))
       this.#scheduleSample(count + 1)
     })
   }
 
-  #sampleDisk(elapsedMs: number): void {
-    const { nodeId, meters, host } = this.#options
-    const syncMs = meters.takeSyncMs()
+  #sampleDisk(elapsedMs: number, syncMs: number | null): void {
+    const { nodeId, host } = this.#options
     this.#syncs.add(syncMs)
     this.#slowDiskMs = host.hasSlowDisk ? this.#slowDiskMs + elapsedMs : 0
     if (this.causeOf(nodeId) === 'disk') host.hasSlowDisk = true
@@ -157,10 +176,13 @@ export class DegradationMonitor {
     }
   }
 
-  #observe(elapsedMs: number): Observation {
-    const { nodeId, settings, image } = this.#options
-    const ids = this.#isEnabled && settings.get(setting) !== 'never' ? this.#choosePeers() : []
+  #observe(elapsedMs: number, lastSyncMs: number): Observation {
+    const { nodeId, settings, image, peers } = this.#options
+    const ids = this.#choosePeers()
     this.#probes.probe(ids)
+    const roundTrips = ids.flatMap((id) => peers.responsivenessOf(id)?.roundTripMs ?? [])
+    this.#roundTrips.add(roundTrips.length === 0 ? null : Math.min(...roundTrips))
+    this.#worstRoundTrips.add(roundTrips.length === 0 ? null : Math.max(...roundTrips))
     const observed = (id: number, vitals: Vitals) => ({ vitals, isDemoted: isAutomatic(this.causeOf(id)) })
     return {
       elapsedMs,
@@ -171,6 +193,8 @@ export class DegradationMonitor {
       }),
       isAnyDemoted: demotedBrokers(image).some(({ id }) => id === nodeId || this.#runsElsewhere(id)),
       cpuShare: this.#cpuShares.median,
+      lastSyncMs,
+      worstRoundTripMs: this.#worstRoundTrips.median,
       slowSyncMs: settings.get('lograft.slow.leader.ms'),
     }
   }
@@ -195,6 +219,7 @@ export class DegradationMonitor {
   #judge(observation: Observation): void {
     const cause = this.causeOf(this.#options.nodeId)
     this.#trend = nextTrend(this.#trend, observation)
+    this.#diagnosis = nextDiagnosis(this.#diagnosis, observation)
     if (cause !== this.#reported) {
       if (isAutomatic(this.#reported)) this.#trend = afterRecovery(this.#trend)
       this.#reported = cause

@@ -14,13 +14,15 @@ const symptoms = ['cpu', 'disk', 'link'] as const
 export type Symptom = (typeof symptoms)[number]
 
 /** How many times worse than every peer is "far worse". */
-const factors: Vitals = { cpu: 8, disk: 4, link: 8 }
+export const outlierFactors: Vitals = { cpu: 8, disk: 4, link: 8, roundTrip: 4 }
+/** Below these, clients notice too little. A round trip around half the globe stays below its limit. */
+export const vitalLimits: Vitals = { cpu: 25, disk: 200, link: 15, roundTrip: 400 }
 /** Of two brokers, neither can tell which of them has the bad link. */
 export const peersMin = 2
 /** An event loop that uses this share of a core is late because of its work, which would move with the partitions. */
-const busyShare = 1 / 3
+export const busyShare = 1 / 3
 /** This exceeds the window of the vitals, so that one bad moment has left the window before it can demote. */
-const demotionMs = 12_000
+export const demotionMs = 12_000
 export const probationMsMin = 60_000
 const probationMsMax = 3_600_000
 /** This outlasts the default interval after which partitions return to their preferred leader. */
@@ -40,6 +42,10 @@ export interface Observation {
   readonly isAnyDemoted: boolean
   /** The share of one core that the event loop has used. */
   readonly cpuShare: number
+  /** The latest sample of `Vitals.disk`; 0 for an idle disk. */
+  readonly lastSyncMs: number
+  /** As `Vitals.roundTrip`, but to the worst peer. */
+  readonly worstRoundTripMs: number
   /** `lograft.slow.leader.ms`; 0 means that no disk is slow. */
   readonly slowSyncMs: number
 }
@@ -82,9 +88,8 @@ export function verdictOf(trend: Trend, observation: Observation): Symptom | 're
   return trend.slowMs >= demotionMs && trend.heldMs === 0 ? outlierOf(observation) : null
 }
 
-/** Below these, clients notice too little to justify a demotion. */
 function limitsOf({ slowSyncMs }: Observation): Vitals {
-  return { cpu: 25, disk: slowSyncMs === 0 ? Infinity : slowSyncMs, link: 15 }
+  return { ...vitalLimits, disk: slowSyncMs === 0 ? Infinity : slowSyncMs }
 }
 
 function symptomOf({ vitals }: Observed, observation: Observation): Symptom | null {
@@ -100,7 +105,7 @@ function outlierOf(observation: Observation): Symptom | null {
   const isFarBetter = (peer: Observed): boolean =>
     symptomOf(peer, observation) === null &&
     peer.vitals[symptom] !== unmeasured &&
-    peer.vitals[symptom] * factors[symptom] <= own.vitals[symptom]
+    peer.vitals[symptom] * outlierFactors[symptom] <= own.vitals[symptom]
   return peers.every(isFarBetter) ? symptom : null
 }
 

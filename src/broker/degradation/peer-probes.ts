@@ -6,7 +6,7 @@ import type { PeerCalls } from '../cluster/peer-calls.ts'
 import { peersMin } from './degradation.ts'
 import { SampleWindow, unmeasured } from './vitals.ts'
 
-type Report = ReturnType<typeof peerCalls.vitals.decodeResponse>
+export type VitalsReport = ReturnType<typeof peerCalls.vitals.decodeResponse>
 
 interface Link {
   readonly roundTrips: SampleWindow
@@ -14,12 +14,14 @@ interface Link {
 }
 
 const reportExpiryMs = 5000
+/** A probe outlasts the queue of a congested link, because the reports that cross it show whose fault it is. */
+const probeTimeoutMs = 10_000
 
 export class PeerProbes {
   readonly #clock: Pick<Clock, 'monotonic'>
   readonly #calls: Pick<PeerCalls, 'call'>
   readonly #links = new Map<number, Link>()
-  readonly #reports = new Map<number, { readonly report: Report; readonly atMs: number }>()
+  readonly #reports = new Map<number, { readonly report: VitalsReport; readonly atMs: number }>()
 
   constructor(clock: Pick<Clock, 'monotonic'>, calls: Pick<PeerCalls, 'call'>) {
     this.#clock = clock
@@ -33,7 +35,7 @@ export class PeerProbes {
   }
 
   /** Returns a peer's last report, unless it has expired. */
-  reportOf(id: number): Report | undefined {
+  reportOf(id: number): VitalsReport | undefined {
     const known = this.#reports.get(id)
     return known !== undefined && this.#clock.monotonic() - known.atMs < reportExpiryMs
       ? known.report
@@ -51,9 +53,9 @@ export class PeerProbes {
   }
 
   /** Fetches a peer's report. One that does not respond is left without a report. */
-  async ask(id: number): Promise<void> {
+  async ask(id: number, timeoutMs = peerCalls.vitals.timeoutMs): Promise<void> {
     try {
-      const report = await this.#calls.call(id, peerCalls.vitals, {})
+      const report = await this.#calls.call(id, peerCalls.vitals, {}, timeoutMs)
       this.#reports.set(id, { report, atMs: this.#clock.monotonic() })
     } catch (error) {
       if (!(error instanceof Refused)) throw error
@@ -63,7 +65,7 @@ export class PeerProbes {
   async #time(id: number, link: Link): Promise<void> {
     const sentMs = this.#clock.monotonic()
     link.isProbing = true
-    await this.ask(id)
+    await this.ask(id, probeTimeoutMs)
     link.isProbing = false
     link.roundTrips.add(this.#clock.monotonic() - sentMs)
   }

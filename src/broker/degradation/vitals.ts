@@ -8,6 +8,8 @@ export interface Vitals {
   readonly disk: number
   /** The mean time that a round trip loses to spikes, such as retransmissions, on the way to the best peer. */
   readonly link: number
+  /** The median round trip to the best peer, including the wait behind the records that are sent to it. */
+  readonly roundTrip: number
 }
 
 export const unmeasured = -1

@@ -7,6 +7,7 @@ import { TaskScope } from '../../io/task-scope.ts'
 import { checkEnabled, isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { BrokerStorage } from '../../protocol/apis/describe-storage.ts'
+import type { BrokerVitals } from '../../protocol/apis/describe-vitals.ts'
 import { jobCalls } from '../../protocol/peer/job-calls.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
@@ -133,6 +134,10 @@ export class BrokerReports implements ClusterReports {
 
   storage(): Promise<Gathered<BrokerStorage>> {
     return gatherStorage(this.#broker)
+  }
+
+  vitals(): Promise<BrokerVitals[]> {
+    return this.#broker.vitals.gather()
   }
 
   loads(): Promise<Gathered<LoadReport>> {

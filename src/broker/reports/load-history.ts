@@ -52,10 +52,12 @@ function pointBetween(previous: Reading, reading: Reading): LoadPoint {
   })
   const rateOf = (counter: 'recordsIn' | 'bytesIn' | 'bytesOut') =>
     (1000 * sumOf(changes, ({ before, after }) => after[counter] - before[counter])) / elapsedMs
-  const countsOf = (histogram: 'produceDurations' | 'syncDurations') =>
+  const countsOf = (histogram: 'produceDurations' | 'syncDurations', brokers = changes) =>
     [...durationBounds, Number.POSITIVE_INFINITY].map((_, i) =>
-      sumOf(changes, ({ before, after }) => (after[histogram][i] ?? 0) - (before[histogram][i] ?? 0)),
+      sumOf(brokers, ({ before, after }) => (after[histogram][i] ?? 0) - (before[histogram][i] ?? 0)),
     )
+  // A slow disk completes few syncs, which would vanish in a histogram of all brokers.
+  const syncP99s = changes.flatMap((one) => quantileMs(countsOf('syncDurations', [one]), 0.99) ?? [])
   const hasSameBrokers = changes.length === Math.max(previous.loads.length, reading.loads.length)
   return {
     timeMs: reading.timeMs,
@@ -64,7 +66,7 @@ function pointBetween(previous: Reading, reading: Reading): LoadPoint {
     bytesOutPerSecond: rateOf('bytesOut'),
     produceP50Ms: quantileMs(countsOf('produceDurations'), 0.5),
     produceP99Ms: quantileMs(countsOf('produceDurations'), 0.99),
-    syncP99Ms: quantileMs(countsOf('syncDurations'), 0.99),
+    syncP99Ms: syncP99s.length === 0 ? null : Math.max(...syncP99s),
     lag: reading.lag,
     isLoadPartial: reading.isLoadPartial || !hasSameBrokers,
     isLagPartial: reading.isLagPartial,

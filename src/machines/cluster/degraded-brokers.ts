@@ -9,14 +9,14 @@ import type { ClusterCommand } from './commands.ts'
 import { checkEnabled } from './features.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 
-const causes = ['cpu', 'disk', 'link', 'operator'] as const
-export type DegradationCause = (typeof causes)[number]
+export const degradationCauses = ['cpu', 'disk', 'link', 'operator'] as const
+export type DegradationCause = (typeof degradationCauses)[number]
 
 /** Returns null for a broker that is not degraded. */
 export function degradationOf(
   broker: Pick<RegisteredBroker, 'degradedBy'> | undefined,
 ): DegradationCause | null {
-  return causes.find((cause) => cause === broker?.degradedBy) ?? null
+  return degradationCauses.find((cause) => cause === broker?.degradedBy) ?? null
 }
 
 /** The brokers that were demoted automatically. */

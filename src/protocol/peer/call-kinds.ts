@@ -120,7 +120,13 @@ export const peerCalls = {
     kind: 127,
     timeoutMs: 2000,
     request: {},
-    response: { vitals: struct({ cpu: float64, disk: float64, link: float64 }), hasSlowDisk: bool },
+    response: {
+      vitals: struct({ cpu: float64, disk: float64, link: float64, roundTrip: float64 }),
+      hasSlowDisk: bool,
+      /** Why the broker finds itself slow (broker/degradation/diagnosis.ts); both are null if it does not. */
+      slowCause: string.nullable,
+      evidence: string.nullable,
+    },
   }),
 
   /** From a broker whose disk hangs, to its neighbors: whether theirs works (broker/health/hung-disk.ts). */

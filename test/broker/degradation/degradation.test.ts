@@ -6,19 +6,28 @@ import {
   type Observation,
   verdictOf,
 } from '../../../src/broker/degradation/degradation.ts'
+import { nextDiagnosis, noDiagnosis } from '../../../src/broker/degradation/diagnosis.ts'
 import { SampleWindow, unmeasured, type Vitals } from '../../../src/broker/degradation/vitals.ts'
 import { degradeBroker, demotedBrokers } from '../../../src/machines/cluster/degraded-brokers.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { emptyClusterState } from '../../../src/machines/cluster/state.ts'
 
 const broker = (vitals: Partial<Vitals> = {}, isDemoted = false) => ({
-  vitals: { cpu: 1, disk: 5, link: 0, ...vitals },
+  vitals: { cpu: 1, disk: 5, link: 0, roundTrip: 1, ...vitals },
   isDemoted,
 })
 
+const usual = {
+  elapsedMs: 1000,
+  isAnyDemoted: false,
+  cpuShare: 0.1,
+  lastSyncMs: 0,
+  worstRoundTripMs: 1,
+  slowSyncMs: 200,
+}
+
 /** The first verdict under a constant observation, and after how many seconds it came. */
 function judge(seen: Partial<Observation>, from = noTrend): string {
-  const usual = { elapsedMs: 1000, isAnyDemoted: false, cpuShare: 0.1, slowSyncMs: 200 }
   const observation = { ...usual, own: broker(), peers: [broker(), broker()], ...seen }
   for (let seconds = 1, trend = from; seconds < 1000; seconds++) {
     trend = nextTrend(trend, observation)
@@ -97,4 +106,33 @@ t.test('the controller lets one host be demoted, and any be degraded by an opera
   t.same(degrade(2, 'link', [0, 1]), [2])
   state.finalizedLevel = 7
   t.throws(() => degrade(2, ''), { code: 'UNSUPPORTED_VERSION' })
+})
+
+function diagnose(seen: Partial<Observation>, seconds = 12, from = noDiagnosis) {
+  const observation = { ...usual, own: broker(), peers: [broker(), broker()], ...seen }
+  return Array.from({ length: seconds }, () => observation).reduce(nextDiagnosis, from)
+}
+
+t.test('a broker names itself as slow also where it may not be demoted', async (t) => {
+  const causeOf = (seen: Partial<Observation>) => diagnose(seen).slowness?.cause
+  const own = broker({ disk: 300 })
+  t.equal(causeOf({ own, peers: [own, broker()], isAnyDemoted: true }), 'disk')
+  t.equal(causeOf({ own, peers: [broker({ disk: unmeasured })], slowSyncMs: 0 }), 'disk')
+  t.equal(causeOf({ lastSyncMs: 6000, peers: [] }), 'disk')
+  t.equal(causeOf({ own: broker({ cpu: 300, disk: 300, roundTrip: 500 }) }), 'cpu')
+  t.equal(causeOf({ own: broker({ cpu: 300 }), cpuShare: 0.9 }), 'load')
+  t.equal(causeOf({ own: broker({ roundTrip: 900 }) }), 'link')
+  t.equal(causeOf({ own: broker({ roundTrip: 110 }), worstRoundTripMs: 3000 }), 'link')
+})
+
+t.test('distance, slow peers, a slow cluster and a bad moment make no broker slow', async (t) => {
+  const waiting = broker({ roundTrip: 900, link: 50 })
+  const slow = broker({ cpu: 300, disk: 300 })
+  t.same(diagnose({ own: broker({ roundTrip: 300 }), worstRoundTripMs: 450 }), noDiagnosis)
+  t.same(diagnose({ worstRoundTripMs: 3000 }), noDiagnosis)
+  for (const peers of [[], [waiting], [slow, slow]]) t.same(diagnose({ own: waiting, peers }), noDiagnosis)
+  t.same(diagnose({ own: slow, peers: [slow, slow] }), noDiagnosis)
+  t.equal(diagnose({ own: slow }, 11).slowness, null)
+  t.equal(diagnose({}, 11, diagnose({ own: slow })).slowness?.cause, 'cpu', 'nor does a good moment clear it')
+  t.same(diagnose({}, 12, diagnose({ own: slow })), noDiagnosis)
 })

@@ -51,6 +51,11 @@ class Scene {
     return this.cluster.events.filter(({ event }) => event === 'broker.degraded')
   }
 
+  /** Why each broker is slow, as an operator learns it. */
+  async slowCauses(): Promise<(string | null)[]> {
+    return (await this.admin.describeVitals()).map(({ slowCause }) => slowCause)
+  }
+
   async setMode(broker: string, mode: string | null): Promise<void> {
     await this.admin.alterConfigs({ type: 'broker', name: broker }, { 'lograft.broker.degraded': mode })
     await this.cluster.pass(7000)
@@ -67,14 +72,11 @@ class Scene {
   }
 
   /** Writes to the first partition only. */
-  write(seconds: number): Promise<void> {
+  write(seconds: number, value = 'x'): Promise<void> {
     return this.cluster.withClient(async (client) => {
       const producer = client.producer()
       for (let n = 0; n < 5 * seconds; n++)
-        await Promise.all([
-          producer.send({ topic: 'orders', partition: 0, value: 'x' }),
-          this.cluster.pass(200),
-        ])
+        await Promise.all([producer.send({ topic: 'orders', partition: 0, value }), this.cluster.pass(200)])
     })
   }
 }
@@ -83,6 +85,7 @@ t.test('a starved broker gives up everything, and returns a minute after it is w
   Scene.run(async (scene) => {
     await scene.starve([1], 28)
     t.match(scene.demotions, [{ node: 1, cause: 'cpu' }])
+    t.same(await scene.slowCauses(), ['cpu', null, null])
     t.not((await scene.admin.describeQuorum()).leader, 1)
     await scene.cluster.pass(50_000)
     t.ok(await scene.isSpread())
@@ -112,6 +115,7 @@ t.test('with demotion turned off, a busy partition still leaves a slow disk for 
     t.same(scene.demotions, [])
     t.equal(scene.cluster.eventsOf(1, 'replica.leader.slow').length, 1)
     t.equal((await scene.led())[0], 5)
+    t.same(await scene.slowCauses(), ['disk', null, null])
   }),
 )
 
@@ -119,6 +123,7 @@ t.test('nothing moves when all brokers are starved, or were suspended', (t) =>
   Scene.run(async (scene) => {
     const { cluster } = scene
     await scene.starve([1, 2, 3], 30)
+    t.same(await scene.slowCauses(), [null, null, null])
     for (const machine of cluster.machines) machine.pause()
     await cluster.pass(60_000)
     for (const machine of cluster.machines) machine.resume()
@@ -134,6 +139,7 @@ t.test('a distant broker keeps leading until its link stalls again and again', (
     const others = ['n2', 'n3']
     for (const to of others) cluster.net.shape('n1', to, { delayMs: 100, jitterMs: 30 })
     await cluster.pass(35_000)
+    t.same(await scene.slowCauses(), [null, null, null])
     t.same(scene.demotions, [])
     for (const to of others) cluster.net.shape('n1', to, { delayMs: 1, jitterMs: 0 })
     for (let round = 0; round < 45; round++) {
@@ -141,6 +147,7 @@ t.test('a distant broker keeps leading until its link stalls again and again', (
       await cluster.pass(650)
     }
     t.match(scene.demotions, [{ node: 1, cause: 'link' }])
+    t.same(await scene.slowCauses(), ['link', null, null])
   }),
 )
 
@@ -179,5 +186,29 @@ t.test('an operator sets and clears the state, which survives a restart and yiel
     await scene.write(1)
     const [first = 0, , third = 0] = await scene.led()
     t.equal(first + third, 6, 'degraded brokers vote, and lead if no other can')
+  }),
+)
+
+t.test('a narrow uplink is blamed on the leader, and not on the followers that it keeps behind', (t) =>
+  Scene.run(async (scene) => {
+    for (const to of ['n2', 'n3']) scene.cluster.net.shape('n1', to, { bytesPerMs: 10 })
+    await scene.write(4, 'x'.repeat(15_000))
+    t.same(await scene.slowCauses(), ['link', null, null])
+  }),
+)
+
+t.test('a hung disk is named although no sync ends, and a frozen broker is told from a stopped one', (t) =>
+  Scene.run(async (scene) => {
+    const { cluster, admin } = scene
+    cluster.machine(2).syncMaxMs = 100_000_000
+    await scene.write(20)
+    t.same(await scene.slowCauses(), [null, 'disk', null])
+    t.match((await admin.describeVitals())[1]?.explanation, /^broker 2 is slow: a sync has waited \d+ s/)
+    cluster.machine(2).pause()
+    await cluster.pass(10_000)
+    t.same(await scene.slowCauses(), [null, 'frozen', null])
+    cluster.machine(2).kill()
+    await cluster.pass(5000)
+    t.match((await admin.describeVitals())[1], { slowCause: null, acceptsLeadership: false, syncMs: -1 })
   }),
 )

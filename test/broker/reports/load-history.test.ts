@@ -59,3 +59,14 @@ t.test('the history is bounded, and marks the point after a stall', async (t) =>
   t.equal(readAt(2000, load(1, 2000)).length, 901)
   t.hasStrict(readAt(2600, load(1, 9000)).slice(-2), [{ isAfterGap: false }, { isAfterGap: true }])
 })
+
+t.test('the few syncs of a slow disk do not vanish among those of a fast one', async (t) => {
+  const readAt = newHistory()
+  readAt(0, load(1, 0), load(2, 0))
+  const [point] = readAt(
+    1,
+    load(1, 0, { syncDurations: [1000] }),
+    load(2, 0, { syncDurations: [0, 0, 0, 0, 1] }),
+  )
+  t.ok((point?.syncP99Ms ?? 0) > 5)
+})

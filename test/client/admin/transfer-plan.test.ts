@@ -38,3 +38,15 @@ t.test('leadership is transferred to the in-sync replicas that lead fewest parti
   t.equal(given.notTransferable.length, 2, 'partitions without an in-sync replica on broker 2')
   t.strictSame(planTransfers(topics, 9), { transfers: [], notTransferable: [] })
 })
+
+t.test('a slow or degraded broker is the last choice, and a stopping one is none', async (t) => {
+  const topics = [topic('a', [1, [1, 2, 3], [1, 2, 3]], [1, [1, 2, 3], [1, 2, 3]], [1, [1, 2], [1, 2]])]
+  const well = { nodeId: 2, acceptsLeadership: true, slowCause: null, degradedBy: null }
+  const targets = (vitals: object, to: number | null = null) =>
+    planTransfers(topics, 1, to, [{ ...well, ...vitals }]).transfers.map((one) => one.to)
+  t.same(targets({}), [2, 3, 2])
+  t.same(targets({ degradedBy: 'operator' }), [3, 3, 2])
+  t.same(targets({ slowCause: 'link' }), [3, 3, 2])
+  t.same(targets({ acceptsLeadership: false }), [3, 3])
+  t.same(targets({ degradedBy: 'disk' }, 2), [2, 2, 2], "an operator's choice wins")
+})

@@ -42,6 +42,7 @@ import { DescribeStorage } from '../../../src/protocol/apis/describe-storage.ts'
 import { DescribeTopicPartitions } from '../../../src/protocol/apis/describe-topic-partitions.ts'
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { DescribeUserScramCredentials } from '../../../src/protocol/apis/describe-user-scram-credentials.ts'
+import { DescribeVitals } from '../../../src/protocol/apis/describe-vitals.ts'
 import { DiscardHistories } from '../../../src/protocol/apis/discard-histories.ts'
 import { DiscardSnapshot } from '../../../src/protocol/apis/discard-snapshot.ts'
 import { DrainBroker } from '../../../src/protocol/apis/drain-broker.ts'
@@ -297,6 +298,7 @@ export const accessCases: readonly AccessCase[] = [
   })),
   of(PromoteTopics, () => ({ topics: [], isEverything: false, isUndo: false })),
   of(DescribeStorage, () => ({})),
+  of(DescribeVitals, () => ({})),
   of(DescribeCopies, () => ({})),
   of(DescribeBalancer, () => ({})),
   of(DrainBroker, () => ({ brokerId: 77, isDraining: true })),

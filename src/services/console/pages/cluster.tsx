@@ -9,6 +9,7 @@ import { Table } from '../ui/table.tsx'
 import { Count, Size, Text } from '../ui/text.tsx'
 import { DiskSpace, useBrokers } from './broker.tsx'
 import { FullBrokers } from './full-brokers.tsx'
+import { Latencies, SlownessBadges } from './latencies.tsx'
 import { failoverPollMs, Leadership } from './leadership.tsx'
 
 const polled = { pollMs: defaultPollMs }
@@ -67,6 +68,7 @@ export function ClusterPage() {
                           {isReachable ? 'Up' : 'Unreachable'}
                         </Badge>
                         {nodeId === controllerId && <Badge tone="info">Controller</Badge>}
+                        <SlownessBadges broker={statsOf(nodeId)} />
                         {(statsOf(nodeId)?.damagedReplicas ?? 0) > 0 && <Badge tone="bad">Damaged</Badge>}
                         {registered(nodeId)?.isDraining === true && (
                           <Badge tone="warning">
@@ -131,6 +133,7 @@ export function ClusterPage() {
                 ]}
               />
             </Card>
+            <Latencies brokers={stats?.brokers ?? []} />
             <Leadership brokers={brokers} />
             <Card title="Balancer">
               <Loaded query={balancer}>{(value) => <Balancer {...value} />}</Loaded>

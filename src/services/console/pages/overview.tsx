@@ -94,6 +94,10 @@ function healthOf({
       text: `Unrepaired damage: ${damaged.join(', ')}. “lograft cluster status” has the details.`,
       link: linkTo('cluster'),
     },
+    ...brokers.map(
+      ({ explanation }) =>
+        explanation !== null && { text: `${explanation.replace(/^b/, 'B')}.`, link: linkTo('cluster') },
+    ),
     unreachable.length > 0 && {
       text: `${plural(unreachable.length, 'broker')} cannot be reached: ${unreachable.map(({ nodeId }) => nodeId).join(', ')}.`,
       link: linkTo('cluster'),
@@ -168,7 +172,7 @@ function Charts({ history }: Pick<ClusterStats, 'history'>) {
         series={[
           series('p50', 'produceP50Ms'),
           series('p99', 'produceP99Ms'),
-          series('Sync p99', 'syncP99Ms'),
+          series('Slowest sync p99', 'syncP99Ms'),
         ]}
         format={formatDuration}
       />

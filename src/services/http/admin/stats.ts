@@ -21,6 +21,7 @@ import {
   type TopicOffsets,
 } from './topic-offsets.ts'
 import { topicListing, withCleanupPolicies } from './topics.ts'
+import { vitalsFieldsOf } from './vitals-fields.ts'
 
 /** Adds the routes. Totals use `brokerClient`, which may describe every topic, so they are the same for all callers. */
 export function statsRoutes(
@@ -36,7 +37,7 @@ export function statsRoutes(
     ])
     const offsets = await offsetsOf(consumedBy(groups.items, topics), reports, brokerClient)
     const lag = sumOf(groups.items, (group) => sumOf(lagsOf(group, offsets), (one) => one ?? 0))
-    const [loads, storage] = await Promise.all([reports.loads(), reports.storage()])
+    const [loads, storage, vitals] = await Promise.all([reports.loads(), reports.storage(), reports.vitals()])
     const partitions = topics.flatMap((topic) => topic.partitions)
     const nodeIds = [...loads.items.map(({ nodeId }) => nodeId), ...loads.unreported].sort((a, b) => a - b)
     return {
@@ -48,6 +49,7 @@ export function statsRoutes(
           isReachable: status.isAlive(nodeId),
           isOutOfSpace: status.isOutOfSpace(nodeId),
           damagedReplicas: storage.items.find((one) => one.nodeId === nodeId)?.damage.length ?? null,
+          ...vitalsFieldsOf(vitals, nodeId),
           replicas: partitions.filter(({ replicas }) => replicas.includes(nodeId)).length,
           leaders: partitions.filter(({ leader }) => leader === nodeId).length,
           bytes: load?.logBytes ?? null,

@@ -11,6 +11,7 @@ import { exposition, gauge, type Metric } from './metric.ts'
 import { shareGroupMetrics } from './share-metrics.ts'
 import { tierMetrics } from './tier-metrics.ts'
 import { TopicSeries, type TopicTotals, topicMetrics } from './topic-metrics.ts'
+import { vitalsMetrics } from './vitals-metrics.ts'
 
 export interface ClusterHealth {
   readonly unhealthy: ReturnType<BrokerStatus['unhealthyPartitions']>
@@ -76,7 +77,7 @@ type Scrape = HttpContext &
 
 /** All metrics, grouped by the heading under which docs/reference/metrics.md lists them. */
 export const metricSections: Readonly<Record<string, readonly Metric<Scrape>[]>> = {
-  Health: [...healthMetrics, outOfSpaceMetric, ...repairMetrics],
+  Health: [...healthMetrics, outOfSpaceMetric, ...repairMetrics, ...vitalsMetrics],
   Requests: requestMetrics,
   Topics: topicMetrics,
   Groups: groupMetrics,

@@ -2,7 +2,15 @@
 import { type TSchema, Type } from '@sinclair/typebox'
 import { GroupTypeName, groupIdentity, unreportedBrokers } from './groups.ts'
 import { operations } from './operation.ts'
-import { int32From, listFilter, nullableInteger, nullableNumber, oneOfStrings, strict } from './schemas.ts'
+import {
+  int32From,
+  listFilter,
+  nullableInteger,
+  nullableNumber,
+  nullableString,
+  oneOfStrings,
+  strict,
+} from './schemas.ts'
 import { TopicListing } from './topics.ts'
 
 const rates = {
@@ -17,7 +25,7 @@ const Point = Type.Object(
     ...rates,
     produceP50Ms: nullableNumber({ description: 'estimated from a histogram; null without requests' }),
     produceP99Ms: nullableNumber(),
-    syncP99Ms: nullableNumber({ description: 'of syncs to disk; null without syncs' }),
+    syncP99Ms: nullableNumber({ description: 'of syncs on the slowest broker; null without syncs' }),
     lag: Type.Integer({ description: 'records, over all groups' }),
     isLoadPartial: Type.Boolean({
       description: 'the rates and latencies lack a broker that may have served clients',
@@ -45,6 +53,17 @@ const ClusterStats = Type.Object({
       damagedReplicas: nullableInteger({
         description: 'that are not repaired yet; null when it has not reported',
       }),
+      slowCause: nullableString({ description: 'cpu, load, disk, link or frozen; null unless it is slow' }),
+      degradedBy: nullableString({ description: 'cpu, disk, link or operator; null unless it is degraded' }),
+      explanation: nullableString({ description: 'why it is slow or degraded, as a sentence' }),
+      loopDelayMs: nullableNumber({
+        description: 'median of the last 10 s; null if unknown, like the next three',
+      }),
+      syncMs: nullableNumber({ description: 'median; a sync that has not ended counts with its age' }),
+      roundTripMs: nullableNumber({
+        description: 'median on its best link, including the wait behind records',
+      }),
+      spikeMs: nullableNumber({ description: 'mean time that a round trip loses, as to lost packets' }),
       replicas: Type.Integer(),
       leaders: Type.Integer(),
       bytes: nullableInteger({ description: 'of its replicas; null when it has not reported' }),

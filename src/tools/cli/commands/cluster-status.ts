@@ -3,6 +3,7 @@
 import {
   type BalancerDescription,
   type BrokerStorage,
+  type BrokerVitals,
   type ClientOptions,
   type ClusterDescription,
   type FeatureDescription,
@@ -28,6 +29,7 @@ import { countSpace, hasProblem, type PartitionProblem } from '../../../broker/h
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
 import { featureLevels } from '../../../machines/cluster/features.ts'
 import { nullIfRefused } from '../../../services/http/admin/full-brokers.ts'
+import { vitalsFieldsOf } from '../../../services/http/admin/vitals-fields.ts'
 import { copyLines, describeCopies } from '../copies.ts'
 import { CommandError } from '../errors.ts'
 import { findFailingUploads, printFailingUploads } from '../failing-uploads.ts'
@@ -40,6 +42,7 @@ import {
   replicationConfigsOf,
   throttledTopicsOf,
 } from '../replication-configs.ts'
+import { printSlowBrokers, slownessProblemsOf } from '../slow-brokers.ts'
 import { printStorageProblems, storageProblemsOf } from '../storage-problems.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { findUnconfirmedLeaders } from '../unconfirmed-leaders.ts'
@@ -71,15 +74,17 @@ function waitingLogger(): Logger {
 async function reportStatus(connections: Cluster, options: ClientOptions, flags: StatusFlags): Promise<void> {
   const admin = new Admin(connections, {})
   const controller = new Admin(connections, { timeoutMs: controllerTimeoutMs })
+  const reports = new Admin(connections, { timeoutMs: reportsTimeoutMs })
   // Reach a broker first, or the short waits for the controller would end while the cluster is still starting.
   const cluster = await admin.describeCluster()
-  const [topics, quorum, reassignments, features, balancer, storage] = await Promise.all([
+  const [topics, quorum, reassignments, features, balancer, storage, vitals] = await Promise.all([
     admin.listTopics({ internal: true }),
     nullIfUnavailable(controller.describeQuorum()),
     nullIfUnavailable(controller.listPartitionReassignments()),
     nullIfUnavailable(controller.describeFeatures()),
     nullIfUnavailable(controller.describeBalancer()),
-    nullIfRefused(new Admin(connections, { timeoutMs: storageTimeoutMs }).describeStorage()),
+    nullIfRefused(reports.describeStorage()),
+    nullIfRefused(reports.describeVitals()),
   ])
   const feature = findFeatureLevel(features ?? [])
   const configs = await replicationConfigsOf(
@@ -100,6 +105,7 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
     configs,
     balancer,
     storage: storage ?? [],
+    vitals: vitals ?? [],
   })
   const problems = problemsOf(status)
   const tiered = topics.filter(({ name }) => configs.get(name)?.isTiered)
@@ -125,7 +131,7 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
 /** The wait for the controller: longer than an election, but short, so that a lost majority is reported quickly. */
 const controllerTimeoutMs = 1_500
 /** Longer than a broker waits for the reports of the others. */
-const storageTimeoutMs = 5_000
+const reportsTimeoutMs = 5_000
 
 /** Resolves with null when the controller is unavailable or lacks the API, as Kafka before 3.3 does DescribeQuorum. */
 async function nullIfUnavailable<T>(response: Promise<T>): Promise<T | null> {
@@ -150,6 +156,7 @@ interface Observed {
   /** null for Apache Kafka and for earlier releases. */
   readonly balancer: BalancerDescription | null
   readonly storage: readonly BrokerStorage[]
+  readonly vitals: readonly BrokerVitals[]
 }
 
 type Status = ReturnType<typeof toStatus>
@@ -164,6 +171,7 @@ function toStatus({
   configs,
   balancer,
   storage,
+  vitals,
 }: Observed) {
   const partitions = partitionsOf(topics).map(({ topic, partition, leader, replicas, inSync }) => ({
     topic,
@@ -206,6 +214,9 @@ function toStatus({
     ]),
   )
   const removing = new Map(reassignments.map((move) => [partitionName(move), move.removing]))
+  const behindOn = (id: number) => partitions.filter((p) => p.replicas.includes(id) && !p.inSync.includes(id))
+  const isSlow = (id: number | null) => vitals.some((one) => one.nodeId === id && one.slowCause !== null)
+  const isWell = (id: number) => known.has(id) && !full.has(id) && !isSlow(id)
   return {
     clusterId: cluster.clusterId,
     controllerId: nullIfUnknown(controller),
@@ -223,7 +234,9 @@ function toStatus({
       leads: partitions.filter(({ leader }) => leader === nodeId).length,
       preferred: partitions.filter(({ replicas }) => replicas[0] === nodeId).length,
       hosts: partitions.filter(({ replicas }) => replicas.includes(nodeId)).length,
-      behind: partitions.filter((p) => p.replicas.includes(nodeId) && !p.inSync.includes(nodeId)).length,
+      behind: behindOn(nodeId).length,
+      behindSlowLeader: isWell(nodeId) ? behindOn(nodeId).filter(({ leader }) => isSlow(leader)).length : 0,
+      ...vitalsFieldsOf(vitals, nodeId),
     })),
     quorum: quorum === null ? null : toQuorumStatus(quorum),
     topics: topics.length,
@@ -273,6 +286,7 @@ function problemsOf({
     ...brokers
       .filter(({ isOutOfSpace }) => isOutOfSpace)
       .map(({ nodeId }) => `broker ${nodeId} is out of disk space`),
+    ...slownessProblemsOf(brokers),
     ...controllersWithoutVote.map((nodeId) => `controller ${nodeId} has no vote yet`),
     ...some(leaderless, 'without a leader'),
     ...some(underReplicated, 'under-replicated'),
@@ -351,6 +365,7 @@ async function printStatus(status: Status): Promise<void> {
       row.behind,
     ]),
   )
+  await printSlowBrokers(status.brokers)
   if (status.quorum !== null) await printQuorum(status.quorum)
   await printHosts(status)
   await printStorageProblems(status, rowsMax)

@@ -1,6 +1,7 @@
 /** `lograft cluster transfer-leadership` */
 import type { Admin, LeaderTransfer } from '../../../../client/client.ts'
 import { partitionName, planTransfers, type TransferPlan } from '../../../../client/internal.ts'
+import { nullIfRefused } from '../../../services/http/admin/full-brokers.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count } from '../format.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
@@ -23,7 +24,12 @@ export function runClusterTransferLeadership(
     }
     return withClient(flags, async (client) => {
       const admin = client.admin()
-      return transfer(admin, planTransfers(await admin.listTopics({ internal: true }), from, to), flags)
+      const vitals = (await nullIfRefused(admin.describeVitals())) ?? []
+      return transfer(
+        admin,
+        planTransfers(await admin.listTopics({ internal: true }), from, to, vitals),
+        flags,
+      )
     })
   }
   if (partition === undefined) throw new UsageError(`transfer-leadership needs a partition of topic ${topic}`)
@@ -96,6 +102,7 @@ async function transfer(
   }
   throw new CommandError(
     `broker ${flags.from} still leads ${count(notTransferable.length, 'partition')}: ` +
-      'start the brokers that have the other replicas, or reassign partitions with a single replica',
+      'start the brokers that have the other replicas, or reassign partitions with a single replica. ' +
+      'Replicas on a broker that is stopping or out of disk space do not count',
   )
 }

@@ -20,7 +20,7 @@ A cluster is healthy when it has a controller, no broker is down, and every part
 and all replicas in sync, at least min.insync.replicas. No partition may have two replicas on one
 host, and no host two controllers. A replica that a reassignment is still copying does not count,
 nor does min.insync.replicas of a topic whose configs you may not describe. A new or replaced
-controller must have its vote.
+controller must have its vote. No broker may be slow or degraded because of its CPU, disk or link.
 
 --check also asks each leader, and counts a partition as without a leader unless that one confirms.`,
     )
@@ -62,7 +62,8 @@ stop a reassignment.`,
       'after',
       `
 The new leader must be an in-sync replica. It also becomes the preferred leader, because the
-cluster would otherwise soon transfer the leadership back.`,
+cluster would otherwise soon transfer the leadership back. Without --to, a slow or degraded broker
+gets only what no other can take, and one that is stopping or out of disk space gets nothing.`,
     )
     .action(async (topic, index, options) =>
       (await import('../commands/cluster-transfer-leadership.ts')).runClusterTransferLeadership(

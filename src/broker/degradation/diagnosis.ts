@@ -1,0 +1,78 @@
+/**
+ * Decides whether a broker tells operators that it is slow, and why. Nothing moves because of it, so it also names what
+ * degradation.ts leaves alone: a second slow broker, a busy event loop, a saturated link, and any cause while demotion
+ * is off. A broker only ever names itself, because a slow one sees all its peers as late.
+ */
+import { busyShare, demotionMs, type Observation, outlierFactors, vitalLimits } from './degradation.ts'
+import { unmeasured, type Vitals } from './vitals.ts'
+
+export const slowCauses = ['cpu', 'load', 'disk', 'link'] as const
+
+export interface Slowness {
+  readonly cause: (typeof slowCauses)[number]
+  /** The measurement behind the cause, in words. */
+  readonly evidence: string
+}
+
+export interface Diagnosis {
+  /** Rises with the time in which the broker is slow, and falls with any other. */
+  readonly slowMs: number
+  /** It is set when `slowMs` reaches `demotionMs`, and cleared at 0, so that an alert does not flap. */
+  readonly slowness: Slowness | null
+}
+
+export const noDiagnosis: Diagnosis = { slowMs: 0, slowness: null }
+/** A sync of this age needs no comparison with peers. */
+const hungMs = 5000
+/** A round trip on the best link that shows a queue, given a backlog on a different link. */
+const queuedMs = 25
+
+export function nextDiagnosis(previous: Diagnosis, observation: Observation): Diagnosis {
+  const found = slownessOf(observation)
+  const changeMs = found === null ? -observation.elapsedMs : observation.elapsedMs
+  const slowMs = Math.min(previous.slowMs + changeMs, demotionMs)
+  if (slowMs <= 0) return noDiagnosis
+  return { slowMs, slowness: slowMs === demotionMs ? found : previous.slowness }
+}
+
+function slownessOf(observation: Observation): Slowness | null {
+  const { own, peers, cpuShare, lastSyncMs, worstRoundTripMs, slowSyncMs } = observation
+  // On a narrow uplink one connection may keep up at the cost of another. Distance cannot explain such a difference.
+  const hasBacklog =
+    worstRoundTripMs >= Math.max(vitalLimits.roundTrip, own.vitals.roundTrip * outlierFactors.roundTrip)
+  const limits = {
+    ...vitalLimits,
+    disk: slowSyncMs || vitalLimits.disk,
+    ...(hasBacklog && { roundTrip: queuedMs }),
+  }
+  const others = peers.map(({ vitals }) => vitals)
+  const ms = (vital: keyof Vitals): string => `${Math.round(own.vitals[vital])} ms`
+  const farBetterIn = (vital: keyof Vitals) => (peer: Vitals) =>
+    own.vitals[vital] >= Math.max(limits[vital], peer[vital] * outlierFactors[vital]) &&
+    // Idle disks are unmeasured, and must not hide a slow one that has the only replica of a busy partition.
+    (peer[vital] !== unmeasured || vital === 'disk')
+
+  if (lastSyncMs >= hungMs)
+    return { cause: 'disk', evidence: `a sync has waited ${Math.round(lastSyncMs / 1000)} s for its disk` }
+  if (others.some(farBetterIn('cpu')))
+    return cpuShare >= busyShare
+      ? { cause: 'load', evidence: `its event loop is busy, and runs ${ms('cpu')} late` }
+      : { cause: 'cpu', evidence: `its event loop gets too little CPU time, and runs ${ms('cpu')} late` }
+  if (others.some(farBetterIn('disk')))
+    return { cause: 'disk', evidence: `its disk takes ${ms('disk')} to sync` }
+
+  // A round trip depends on both ends. It is this broker's fault only if each peer is prompt and has a better link.
+  const isPrompt = ({ cpu, disk }: Vitals): boolean => cpu < limits.cpu && disk < limits.disk
+  if (others.length === 0 || ![own.vitals, ...others].every(isPrompt)) return null
+  if (others.every(farBetterIn('roundTrip')))
+    return {
+      cause: 'link',
+      evidence: `its network link is congested, and a round trip takes ${ms('roundTrip')}`,
+    }
+  if (others.every(farBetterIn('link')))
+    return {
+      cause: 'link',
+      evidence: `its network link stalls or loses packets, which adds ${ms('link')} to a round trip`,
+    }
+  return null
+}

@@ -1,0 +1,71 @@
+/** Describes the vitals of the brokers to operators: for DescribeVitals, the HTTP API and the metrics. */
+import { degradationOf } from '../../machines/cluster/degraded-brokers.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { BrokerVitals } from '../../protocol/apis/describe-vitals.ts'
+import { acceptsRequests } from '../../replica/leader-choice.ts'
+import type { ReplicaHost } from '../../replica/replica-host.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { DegradationMonitor } from './degradation-monitor.ts'
+import { unmeasured } from './vitals.ts'
+
+export interface VitalsSurveyOptions {
+  readonly nodeId: number
+  readonly image: Readonly<ClusterState>
+  readonly host: Pick<ReplicaHost, 'conditionOf'>
+  readonly peers: Pick<ClusterPeers, 'isAlive' | 'responsivenessOf'>
+  readonly degradation: Pick<DegradationMonitor, 'refresh' | 'reportOf'>
+}
+
+const frozenEvidence = 'its host accepts connections, but the process does not respond'
+const resources = { cpu: 'CPU', disk: 'disk', link: 'network link' }
+
+export class VitalsSurvey {
+  readonly #options: VitalsSurveyOptions
+
+  constructor(options: VitalsSurveyOptions) {
+    this.#options = options
+  }
+
+  /** Asks all brokers. One that responds too late is described by its last report, if that is recent. */
+  async gather(): Promise<BrokerVitals[]> {
+    const { image, peers, degradation } = this.#options
+    const ids = [...image.brokers.keys()].sort((a, b) => a - b)
+    await degradation.refresh(ids.filter((id) => peers.isAlive(id)))
+    return ids.map((id) => this.of(id))
+  }
+
+  /** Describes a broker without asking it. */
+  of(nodeId: number): BrokerVitals {
+    const { image, host, degradation } = this.#options
+    const report = degradation.reportOf(nodeId)
+    const isFrozen = this.#isFrozen(nodeId)
+    const degradedBy = degradationOf(image.brokers.get(nodeId))
+    const findings: string[] = []
+    if (isFrozen) findings.push(`is frozen: ${frozenEvidence}`)
+    else if (report?.evidence) findings.push(`is slow: ${report.evidence}`)
+    if (degradedBy === 'operator') findings.push('is degraded by lograft.broker.degraded=always')
+    else if (degradedBy !== null)
+      findings.push(`is degraded until its ${resources[degradedBy]} has been well for a while`)
+    return {
+      nodeId,
+      slowCause: isFrozen ? 'frozen' : (report?.slowCause ?? null),
+      degradedBy,
+      explanation: findings.length === 0 ? null : `broker ${nodeId} ${findings.join('; it ')}`,
+      acceptsLeadership: acceptsRequests(host.conditionOf(nodeId)),
+      loopDelayMs: report?.vitals.cpu ?? unmeasured,
+      syncMs: report?.vitals.disk ?? unmeasured,
+      roundTripMs: report?.vitals.roundTrip ?? unmeasured,
+      spikeMs: report?.vitals.link ?? unmeasured,
+    }
+  }
+
+  /** A frozen broker cannot name itself. This one does so only if it is well itself, and reaches a different peer. */
+  #isFrozen(id: number): boolean {
+    const { nodeId, image, peers, degradation } = this.#options
+    return (
+      peers.responsivenessOf(id)?.isSilent === true &&
+      degradation.reportOf(nodeId)?.slowCause === null &&
+      [...image.brokers.keys()].some((other) => other !== nodeId && peers.isAlive(other))
+    )
+  }
+}
