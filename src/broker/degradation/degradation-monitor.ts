@@ -45,7 +45,7 @@ export interface DegradationMonitorOptions {
   readonly meters: Meters
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
-  readonly host: Pick<ReplicaHost, 'neighbors' | 'hasSlowDisk'>
+  readonly host: Pick<ReplicaHost, 'neighbors' | 'hasSlowDisk' | 'diskHang'>
   readonly peers: Pick<ClusterPeers, 'isAlive' | 'absence' | 'responsivenessOf'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly commands: Pick<Commands, 'execute'>
@@ -72,6 +72,8 @@ export class DegradationMonitor {
   #diagnosis = noDiagnosis
   /** For how long `host.hasSlowDisk` has been set. */
   #slowDiskMs = 0
+  /** For how long `host.diskHang` has been set. */
+  #hungMs = 0
   /** The cause that the last event has named. */
   #reported: DegradationCause | null = null
   #isRecording = false
@@ -143,11 +145,18 @@ export class DegradationMonitor {
       this.#cpuShares.add((meters.cpuMs() - cpuMs) / elapsedMs)
       // A suspended process has observed nothing, so its pause counts neither for nor against it.
       const observedMs = Math.min(elapsedMs, 3 * sampleMs)
-      const syncMs = meters.takeSyncMs()
+      const syncMs = this.#takeSyncMs(observedMs)
       this.#sampleDisk(observedMs, syncMs)
       this.#judge(this.#observe(observedMs, syncMs ?? 0))
       this.#scheduleSample(count + 1)
     })
+  }
+
+  /** A write that hangs never gets as far as its sync, so the age of the hang stands in for that. */
+  #takeSyncMs(elapsedMs: number): number | null {
+    const { meters, host } = this.#options
+    this.#hungMs = host.diskHang === null ? 0 : this.#hungMs + elapsedMs
+    return meters.takeSyncMs() ?? (this.#hungMs || null)
   }
 
   #sampleDisk(elapsedMs: number, syncMs: number | null): void {

@@ -53,7 +53,7 @@ function slownessOf(observation: Observation): Slowness | null {
     (peer[vital] !== unmeasured || vital === 'disk')
 
   if (lastSyncMs >= hungMs)
-    return { cause: 'disk', evidence: `a sync has waited ${Math.round(lastSyncMs / 1000)} s for its disk` }
+    return { cause: 'disk', evidence: `it has waited ${Math.round(lastSyncMs / 1000)} s for its disk` }
   if (others.some(farBetterIn('cpu')))
     return cpuShare >= busyShare
       ? { cause: 'load', evidence: `its event loop is busy, and runs ${ms('cpu')} late` }

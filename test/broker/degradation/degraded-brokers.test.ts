@@ -203,7 +203,7 @@ t.test('a hung disk is named although no sync ends, and a frozen broker is told 
     cluster.machine(2).syncMaxMs = 100_000_000
     await scene.write(20)
     t.same(await scene.slowCauses(), [null, 'disk', null])
-    t.match((await admin.describeVitals())[1]?.explanation, /^broker 2 is slow: a sync has waited \d+ s/)
+    t.match((await admin.describeVitals())[1]?.explanation, /^broker 2 is slow: it has waited \d+ s/)
     cluster.machine(2).pause()
     await cluster.pass(10_000)
     t.same(await scene.slowCauses(), [null, 'frozen', null])
