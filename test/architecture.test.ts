@@ -207,6 +207,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/services/http/admin/retention-preview.ts',
     'src/services/http/admin/space-advice.ts',
     'src/services/http/admin/space-needs.ts',
+    'src/services/http/admin/vitals-fields.ts',
     'src/services/http/operations/emptying-obstacle.ts',
     'src/services/http/operations/retention-holds.ts',
     'src/services/http/records/field-filter.ts',

@@ -3,10 +3,9 @@
  * degradation.ts leaves alone: a second slow broker, a busy event loop, a saturated link, and any cause while demotion
  * is off. A broker only ever names itself, because a slow one sees all its peers as late.
  */
+import type { slowCauses } from '../../protocol/apis/describe-vitals.ts'
 import { busyShare, demotionMs, type Observation, outlierFactors, vitalLimits } from './degradation.ts'
 import { unmeasured, type Vitals } from './vitals.ts'
-
-export const slowCauses = ['cpu', 'load', 'disk', 'link'] as const
 
 export interface Slowness {
   readonly cause: (typeof slowCauses)[number]

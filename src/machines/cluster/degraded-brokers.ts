@@ -4,12 +4,12 @@
  */
 import { Refused } from '../../base/errors.ts'
 import { hostOf } from '../../base/hosts.ts'
+import { degradationCauses } from '../../protocol/apis/describe-vitals.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkEnabled } from './features.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 
-export const degradationCauses = ['cpu', 'disk', 'link', 'operator'] as const
 export type DegradationCause = (typeof degradationCauses)[number]
 
 /** Returns null for a broker that is not degraded. */

@@ -1,5 +1,9 @@
 import { api, array, bool, float64, int16, int32, string } from '../notation.ts'
 
+/** What a broker can find in itself. Only its peers can find it frozen. */
+export const slowCauses = ['cpu', 'load', 'disk', 'link'] as const
+export const degradationCauses = ['cpu', 'disk', 'link', 'operator'] as const
+
 /** How fast a broker is. Its latencies cover the last ten seconds, and are -1 if it has not measured or reported them. */
 export interface BrokerVitals {
   readonly nodeId: number

@@ -212,3 +212,18 @@ t.test('a hung disk is named although no sync ends, and a frozen broker is told 
     t.match((await admin.describeVitals())[1], { slowCause: null, acceptsLeadership: false, syncMs: -1 })
   }),
 )
+
+t.test('a frozen file system is named although no sync begins', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    cluster.machine(2).canHang = true
+    await cluster.start()
+    await cluster.createTopic('orders', 3)
+    await cluster.pass(5000)
+    const end = cluster.machine(2).hangDisk(1)
+    await cluster.produce('orders', ['a'])
+    await cluster.pass(25_000)
+    const vitals = await cluster.withClient((client) => client.admin().describeVitals())
+    t.has(vitals, [{ slowCause: null }, { slowCause: 'disk' }, { slowCause: null }])
+    end()
+  }),
+)

@@ -1,7 +1,5 @@
 /** The metrics of slow and degraded brokers. Each broker reports only itself. */
-import { slowCauses } from '../../../broker/degradation/diagnosis.ts'
-import { unmeasured } from '../../../broker/degradation/vitals.ts'
-import { degradationCauses } from '../../../machines/cluster/degraded-brokers.ts'
+import { degradationCauses, slowCauses } from '../../../protocol/apis/describe-vitals.ts'
 import type { HttpContext } from '../context.ts'
 import { gauge, type Metric, type Samples } from './metric.ts'
 
@@ -28,7 +26,7 @@ export const vitalsMetrics: readonly Metric<HttpContext>[] = [
     ({ status }) => {
       const { loopDelayMs, syncMs, roundTripMs, spikeMs } = status.vitals()
       return Object.entries({ loop: loopDelayMs, sync: syncMs, round_trip: roundTripMs, spikes: spikeMs })
-        .filter(([, ms]) => ms !== unmeasured)
+        .filter(([, ms]) => ms >= 0)
         .map(([of, ms]) => [{ of }, ms / 1000])
     },
   ),
