@@ -146,5 +146,6 @@ function useOwnTemporaryDirectory(): void {
   const directory = mkdtempSync(join(tmpdir(), 'lograft-bench-'))
   process.env.TMPDIR = directory
   process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
+  // The listeners stay, because a repeated signal would otherwise end the process before it has cleaned up.
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(1))
 }
