@@ -185,7 +185,7 @@ export class LogWriter {
     tail.queue.truncate(offset)
     positions.truncate(offset, position)
     durability.truncate({ position, offset })
-    diskQueue.guardSync(() => {
+    diskQueue.guardIndivisible(() => {
       let truncation = noFiles
       if (removesStaged) {
         cleanMarker.remove()

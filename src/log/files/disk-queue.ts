@@ -39,6 +39,20 @@ export class DiskQueue {
   }
 
   /**
+   * As `guardSync`, for a change that can be neither undone nor repeated. Even a shortage then stops the log, so that no
+   * half of the change reaches the files. The caller still gets the shortage, and may open the log again.
+   */
+  guardIndivisible(action: () => void): void {
+    try {
+      this.guardSync(action)
+    } catch (cause) {
+      if (cause instanceof OutOfResources)
+        this.#fault ??= new Faulted('disk', 'a change of the log was interrupted', { cause })
+      throw cause
+    }
+  }
+
+  /**
    * Runs an asynchronous disk operation, and records a disk fault if it fails. After an earlier fault it throws without
    * starting the operation. Call it only from a task passed to `enqueue`, so that operations do not overlap.
    */
