@@ -53,6 +53,7 @@ export type LeaderView = Readonly<
     | 'durableOf'
     | 'durableOn'
     | 'inSyncVoters'
+    | 'votersInContact'
     | 'inSyncReplicas'
     | 'replicas'
     | 'followerStatuses'
@@ -170,6 +171,15 @@ export class Leader<Entries> implements Role<Entries> {
   /** As `inSyncVoters`, with the members that do not vote. */
   inSyncReplicas(nowMs: number): readonly number[] {
     return this.replicas.filter((member) => this.#isInSync(member, nowMs))
+  }
+
+  /** The other voters that have responded within an election timeout, however far behind they are. */
+  votersInContact(nowMs: number): readonly number[] {
+    const { membership, settings } = this.#state
+    return membership.voters.filter((voter) => {
+      const { isQuiescent = false, contactMs = -Infinity } = this.#replication.progressOf(voter) ?? {}
+      return isQuiescent || nowMs - contactMs < settings.electionTimeoutMs
+    })
   }
 
   /** Returns the position up to which the leader counts a voter's log as durable when it decides what is committed. */

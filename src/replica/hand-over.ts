@@ -7,6 +7,7 @@ import { exponentialBackoff } from '../io/task-scope.ts'
 import {
   chooseLeader,
   isLeaving,
+  type LeaderFacts,
   type LeadershipOffer,
   type ReplicaDefect,
   type Transfer,
@@ -20,6 +21,10 @@ import type { VoterChanges } from './voter-changes.ts'
 const retryMs = 1000
 /** A degraded leader still serves, so transfers that keep failing would cost its clients more than it does. */
 const degradedRetryMs = exponentialBackoff(retryMs, 60_000)
+/** How long a leader with a hung disk keeps sending what it can. Records with acks=1 that it has not sent are then lost. */
+const hangPatienceMs = 1500
+
+const isResignation = (reason: Transfer['reason']): boolean => reason === 'stalled' || reason === 'hung'
 
 /** The transfers that a leader has started in one epoch. While it still leads, none of them has succeeded. */
 interface Attempts {
@@ -58,7 +63,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     const transfer = this.#choose(offer)
     if (transfer === null) return null
     // A stalled leader stores nothing while it waits, and the sender of a request sets its own pace.
-    if (transfer.reason === 'stalled' || transfer.reason === 'requested') this.#start(transfer)
+    if (isResignation(transfer.reason) || transfer.reason === 'requested') this.#start(transfer)
     else {
       this.#offer = offer ?? this.#offer
       this.#context.host.transfers.add(this)
@@ -151,9 +156,22 @@ export class HandOver implements TurnWatcher, QueuedLeader {
           received: host.transfers.receivedBy(broker),
         }
       }),
+      survivors: this.#survivors(),
       offer: offer ?? this.#offer,
       defect,
     })
+  }
+
+  #survivors(): LeaderFacts['survivors'] {
+    const { raft, host } = this.#context
+    const [leader, hang] = [raft.leader, host.diskHang]
+    if (leader === null || hang === null || host.clock.monotonic() - hang.sinceMs < hangPatienceMs) return []
+    return leader
+      .votersInContact(host.nowMs())
+      .toSorted((a, b) => leader.durableOf(b) - leader.durableOf(a))
+      .map(brokerOf)
+      .filter((broker) => hang.workingPeers.has(broker))
+      .map((broker) => ({ broker, condition: host.conditionOf(broker) }))
   }
 
   #retryAtMs({ to, reason }: Transfer): number {
@@ -171,7 +189,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     const to = memberOn(raft.membership.voters, broker) ?? -1
     const nowMs = host.nowMs()
     // A transfer would wait for the entries that a stalled log cannot write, and so cannot send. None is acknowledged.
-    if (reason === 'stalled') context.step({ type: 'resign', to, nowMs })
+    if (isResignation(reason)) context.step({ type: 'resign', to, nowMs })
     else {
       // Do not wait for a new voter's copy, which may take hours. The next leader continues the change.
       if (raft.leader?.voterChange === 'waiting' && isLeaving(host.conditionOf(brokerOf(raft.id))))

@@ -1,9 +1,10 @@
 /**
  * Decides who should lead a partition. Raft elects any voter that has the committed log. That leader stays until the
- * first of these rules names an in-sync successor:
+ * first of these rules names a successor, which is in sync unless the rule says otherwise:
  *
  *     reason        when                                               successor
  *     stalled       the leader's log cannot be written                 the best that has the whole log
+ *     hung          the leader's disk has hung for a while             the longest log, even if it is not in sync
  *     requested     an operator or the balancer has named a broker     that broker, even if it is degraded
  *     stopping      the leader's broker stops                          the best
  *     quarantined   the leader's replica is about to be set aside      the best
@@ -13,6 +14,10 @@
  *     fasterDisk    a voter syncs far faster (slow-leader.ts)          that voter
  *     preferred     the periodic check finds another first replica     that replica, unless it is suspect
  *     joined        the first replica has just become a voter          that replica, once its broker has caught up
+ *
+ * The best successor is the one to which the fewest transfers have failed, and then the one in the best condition. A
+ * leader that cannot store its vote in time (stalled, hung, or degraded with a slow disk) leaves only if the others are a
+ * majority. A degraded broker that was requested is pinned: the last four rules skip it until it recovers.
  *
  * Transfers end, because a leader leaves only for a broker in a better condition, and no automatic offer is accepted
  * for a broker that would have to leave again. hand-over.ts gathers the facts, and transfer-queue.ts sets the pace.
@@ -66,6 +71,7 @@ export interface Transfer {
     | LeadershipOffer['reason']
     | ReplicaDefect['reason']
     | 'stalled'
+    | 'hung'
     | 'stopping'
     | 'outOfSpace'
     | 'degraded'
@@ -96,6 +102,8 @@ export interface LeaderFacts {
   readonly voters: number
   /** In the order of the voters, which breaks ties. */
   readonly successors: readonly InSyncVoter[]
+  /** Once its disk has hung for a while: the voters that respond and whose disks work, the longest log first. */
+  readonly survivors: readonly Pick<InSyncVoter, 'broker' | 'condition'>[]
   readonly offer: LeadershipOffer | null
   readonly defect: ReplicaDefect | null
 }
@@ -109,11 +117,13 @@ export function chooseLeader(facts: LeaderFacts): Transfer | null {
   const staying = betterThan('stopping')
   const withSpace = betterThan('outOfSpace')
   const accepted = offer !== null && successors.some((one) => accepts(one, offer)) ? offer : null
+  const fromHungDisk = toSurvivor(facts)
 
   if (facts.isStalled && isMajority(facts.mayUseReserve ? staying : withSpace)) {
     const complete = withSpace.filter(({ hasWholeLog }) => hasWholeLog)
-    return toBest(complete, 'stalled')
+    return toBest(complete, 'stalled') ?? fromHungDisk
   }
+  if (fromHungDisk !== null) return fromHungDisk
   if (accepted?.reason === 'requested') return accepted
   if (condition === 'stopping') return toBest(staying, condition)
   if (defect?.reason === 'quarantined') return toBest(staying, defect.reason)
@@ -144,6 +154,14 @@ export function acceptsRequests(condition: BrokerCondition): boolean {
 
 function accepts({ broker, condition }: InSyncVoter, { to, reason }: LeadershipOffer): boolean {
   return broker === to && ranks[condition] <= ranks[worstAccepted[reason]]
+}
+
+/** A hung disk may refuse the reads that would bring a follower up to date, so waiting for that might never end. */
+function toSurvivor({ survivors, voters }: LeaderFacts): Transfer | null {
+  const able = survivors.filter(({ condition }) => ranks[condition] < ranks.outOfSpace)
+  return able[0] !== undefined && able.length >= majority(voters)
+    ? { to: able[0].broker, reason: 'hung' }
+    : null
 }
 
 /** Tries each successor in turn, the fittest first, and spreads a broker's partitions among equally fit ones. */

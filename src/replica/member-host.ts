@@ -26,6 +26,7 @@ export interface FollowerThrottle {
 }
 
 export interface DiskHang {
+  readonly sinceMs: number
   /** The brokers that have said since the hang began that their own disks work. Only these may take over. */
   readonly workingPeers: Set<number>
 }

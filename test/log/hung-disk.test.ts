@@ -4,7 +4,16 @@ import { DiskHung } from '../../src/base/errors.ts'
 import { DeadlineDisk } from '../../src/io/deadline-disk.ts'
 import { FilePool } from '../../src/log/files/file-pool.ts'
 import { HangingDisk } from '../support/hanging-disk.ts'
-import { append, Bench, directory, flush, openOn, readAll, startEpoch, votersControlEntry } from './fixture.ts'
+import {
+  append,
+  Bench,
+  directory,
+  flush,
+  openOn,
+  readAll,
+  startEpoch,
+  votersControlEntry,
+} from './fixture.ts'
 
 /** Opens the log on a disk that hangs once `device.callsLeft` is used up. */
 async function openHanging(bench: Bench) {

@@ -22,6 +22,7 @@ function choose(condition: BrokerCondition, successors: InSyncVoter[], more: Par
     isPinned: false,
     mayUseReserve: false,
     voters: 3,
+    survivors: [],
     offer: null,
     defect: null,
   }
@@ -137,4 +138,12 @@ t.test('a replica that is set aside leaves for the best broker that is not stopp
   const more = { defect: { reason: 'quarantined' }, isPinned: true } as const
   t.equal(choose('degraded', [successor(1, 'outOfSpace'), successor(2, 'healthy')], more)?.to, 2)
   t.equal(choose('degraded', [successor(1, 'stopping'), successor(2, 'outOfSpace')], more)?.to, 2)
+})
+
+t.test('a leader leaves a hung disk for the longest log, if the survivors can elect it', async (t) => {
+  const behind = [2, 1].map((broker) => successor(broker, 'healthy', { hasWholeLog: false }))
+  for (const inSync of [[], behind])
+    t.same(choose('healthy', inSync, { isStalled: true, survivors: behind }), { to: 2, reason: 'hung' })
+  const survivors = [successor(1, 'healthy'), successor(2, 'outOfSpace')]
+  t.equal(choose('healthy', [], { isStalled: true, survivors }), null)
 })

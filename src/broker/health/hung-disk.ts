@@ -56,7 +56,7 @@ export class HungDisk {
     const { clock, host, onEvent } = this.#options
     if (host.diskHang !== null) return
     const sinceMs = clock.monotonic()
-    host.diskHang = { workingPeers: new Set() }
+    host.diskHang = { sinceMs, workingPeers: new Set() }
     this.#scope.setTimer(0, () => {
       const message =
         'the disk does not respond: brokers with a working disk take over the partitions that they can, and the rest reject or delay requests. Check the disk'

@@ -72,3 +72,22 @@ for (const [kind, blockingShare] of [
     }),
   )
 }
+
+t.test('a leader leaves its hung disk although a follower has yet to catch up', (t) =>
+  withCluster(async (cluster) => {
+    await cluster.produce('orders', ['a'])
+    const leader = (await cluster.leaderNamedBy(1, 'orders')) ?? -1
+    const lagging = (leader % 3) + 1
+    await cluster.stop(lagging)
+    await cluster.produce('orders', ['b'])
+    await cluster.pass(3000)
+    // No read is served from the page cache, so the leader cannot send the missing record.
+    cluster.machine(leader).hangDisk(Infinity)
+    void cluster.start(lagging)
+    await cluster.until(
+      async () => ![leader, -1].includes((await cluster.leaderNamedBy(leader, 'orders')) ?? -1),
+    )
+    await cluster.produce('orders', ['c'])
+    t.same(await cluster.consume('orders'), ['0 a', '1 b', '2 c'])
+  }),
+)
