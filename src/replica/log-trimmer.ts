@@ -6,7 +6,7 @@
  * this replica. A restart applies the entries again, which completes any interrupted deletion.
  */
 import { assert } from '../base/assert.ts'
-import { Refused } from '../base/errors.ts'
+import { OutOfResources, Refused } from '../base/errors.ts'
 import { SegmentDamaged } from '../log/segment/segment.ts'
 import { isAheadOfManifest, localStartOf, logStartOf, type ManifestChange } from '../log/state/manifest.ts'
 import { isSingleVoter } from '../raft/membership.ts'
@@ -34,7 +34,7 @@ type Driver = Pick<RaftDriver, 'highWatermark' | 'proposeControlEntry' | 'storeH
  * request. After the timeout, the caller can go on to free space in other logs.
  */
 const spaceTimeoutMs = 3000
-/** The pause after a deletion has met a damaged batch. Each attempt reads the disk on the event loop. */
+/** The pause after a deletion has met a damaged batch or a shortage. Each attempt reads the disk on the event loop. */
 const damageRetryMs = 1000
 /** How long a request waits for the repair of that batch. */
 const damageTimeoutMs = 10_000
@@ -237,7 +237,8 @@ export class LogTrimmer implements TurnWatcher {
       this.#driver.storeHighWatermark()
       await log.advanceLogStart(offset)
     } catch (error) {
-      if (error instanceof SegmentDamaged && log.fault === null) this.#postpone(error)
+      const isTemporary = error instanceof SegmentDamaged || error instanceof OutOfResources
+      if (isTemporary && log.fault === null) this.#postpone(error)
       else context.fail(error)
       return
     }
@@ -248,12 +249,15 @@ export class LogTrimmer implements TurnWatcher {
     context.watchTurns(this)
   }
 
-  /** Damage hides where the first remaining batch begins. The log is unchanged, so the deletion waits for its repair. */
-  #postpone(damage: SegmentDamaged): void {
+  /** Damage or a shortage hides where the first remaining batch begins. The log is unchanged, so the deletion waits. */
+  #postpone(obstacle: SegmentDamaged | OutOfResources): void {
     const context = this.#context
     const nowMs = context.host.nowMs()
-    context.log.onCorruption(damage)
-    const reason = 'the deletion ends at a damaged batch, and takes effect when that batch is repaired'
+    const isDamaged = obstacle instanceof SegmentDamaged
+    if (isDamaged) context.log.onCorruption(obstacle)
+    const reason = isDamaged
+      ? 'the deletion ends at a damaged batch, and takes effect when that batch is repaired'
+      : 'the deletion takes effect when the log can be read again'
     this.#settleDone()
     this.#settle(
       ({ sinceMs }) => nowMs - sinceMs >= damageTimeoutMs,
