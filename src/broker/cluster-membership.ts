@@ -132,7 +132,7 @@ export class ClusterMembership {
 
     // Reaching the other brokers and the controller.
     const peers = new ClusterPeers({ nodeId, network, voters, dataDirectory, image, replica, calls })
-    const commands = new Commands({ nodeId, clock, clusterLog, peers, calls })
+    const commands = new Commands({ nodeId, clock, clusterLog, peers, calls, host })
 
     // Joining the cluster.
     const admission = new Admission({

@@ -13,6 +13,7 @@ import type { ForwardedCommand } from '../../machines/cluster/command-codec.ts'
 import type { ClusterReplies } from '../../machines/cluster/commands.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
+import type { MemberHost } from '../../replica/member-host.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { ClusterLog } from './cluster-log.ts'
@@ -25,6 +26,7 @@ export interface CommandsOptions {
   readonly clusterLog: ClusterLog
   readonly peers: Pick<ClusterPeers, 'isAlone' | 'controllers'>
   readonly calls: Pick<PeerCalls, 'call'>
+  readonly host: Pick<MemberHost, 'diskHang'>
 }
 
 type CommandOf<T extends ForwardedCommand['type']> = Extract<ForwardedCommand, { type: T }>
@@ -42,6 +44,9 @@ const notRepeatable: readonly ForwardedCommand['type'][] = [
   'createPartitions',
   'retireBroker',
 ]
+
+/** Commands with which a broker describes itself, so that no client's permissions are involved. */
+const selfReports: readonly ForwardedCommand['type'][] = ['registerBroker', 'degradeBroker']
 
 export class Commands {
   readonly #options: CommandsOptions
@@ -62,6 +67,7 @@ export class Commands {
     timeoutMs = commandTimeoutMs,
   ): Promise<ClusterReplies[T]> {
     const { clock, clusterLog, peers } = this.#options
+    if (!selfReports.includes(command.type)) this.#checkImageIsCurrent()
     const endMs = clock.monotonic() + timeoutMs
     return await this.#scope.retryOnError(
       retryMs,
@@ -97,12 +103,22 @@ export class Commands {
    * @throws Refused as `Controller.unregisterBroker`
    */
   async unregisterBroker(id: number): Promise<void> {
+    this.#checkImageIsCurrent()
     const { offset } = await this.#ask(peerCalls.unregister, { id })
     await this.#whenApplied(offset)
   }
 
   close(): void {
     this.#scope.cancel()
+  }
+
+  /**
+   * The controller trusts this broker to have authorized a command. While the disk hangs and others continue, the image
+   * may lack the removal of a user or an ACL. Waiting would not help, because the request is not authorized again.
+   */
+  #checkImageIsCurrent(): void {
+    if ((this.#options.host.diskHang?.workingPeers.size ?? 0) > 0)
+      throw new Refused('NOT_CONTROLLER', 'the disk of this broker does not respond: use a different broker')
   }
 
   async #attempt<T extends ForwardedCommand['type']>(

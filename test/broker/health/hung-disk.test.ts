@@ -1,12 +1,20 @@
 // @slow
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
+import { onTopic } from '../../../src/protocol/acl.ts'
+import { DeleteTopics } from '../../../src/protocol/apis/delete-topics.ts'
+import { WireClient } from '../../sim/wire-client.ts'
+import { port } from '../../support/machine.ts'
+import type { SettingValues } from '../../support/settings.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 
 const settings = { 'lograft.heartbeat.ms': 150, 'lograft.election.timeout.ms': 1500 }
 
-function withCluster(scenario: (cluster: SimulatedCluster, client: Client) => Promise<void>): Promise<void> {
-  return SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+function withCluster(
+  scenario: (cluster: SimulatedCluster, client: Client) => Promise<void>,
+  more: SettingValues = {},
+): Promise<void> {
+  return SimulatedCluster.run({ brokers: 3, settings: { ...settings, ...more } }, async (cluster) => {
     for (const id of [1, 2, 3]) cluster.machine(id).canHang = true
     await cluster.start()
     await cluster.createTopic('orders', 3)
@@ -90,4 +98,43 @@ t.test('a leader leaves its hung disk although a follower has yet to catch up', 
     await cluster.produce('orders', ['c'])
     t.same(await cluster.consume('orders'), ['0 a', '1 b', '2 c'])
   }),
+)
+
+t.test('a shortage postpones a deletion of records, and leaves the replica online', (t) =>
+  withCluster(async (cluster, client) => {
+    await cluster.produce('orders', ['a', 'b', 'c'])
+    await cluster.pass(2000)
+    // A lack of descriptors is a shortage like a hang, but can be limited to reads.
+    for (const machine of cluster.machines)
+      machine.onDisk = ({ kind }) => (kind === 'read' ? { code: 'EMFILE' } : undefined)
+    const deleted = client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: 1 }])
+    await cluster.pass(500)
+    for (const machine of cluster.machines) machine.onDisk = null
+    await deleted
+    cluster.assertNoAlarm(t)
+    t.same(await cluster.consume('orders'), ['1 b', '2 c'])
+  }),
+)
+
+const withAcls = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'allow.everyone.if.no.acl.found': true,
+}
+
+t.test('a broker with a hung disk forwards no change that its outdated ACLs allow', (t) =>
+  withCluster(async (cluster, client) => {
+    const { clock, net } = cluster
+    const hung = cluster.machine(((await client.admin().describeQuorum()).leader % 3) + 1)
+    const end = hung.hangDisk(1)
+    await cluster.pass(3000)
+    const rule = { principal: 'User:*', host: '*', patternType: 'Literal', permissionType: 'Allow' } as const
+    await client.admin().createAcls([{ ...rule, ...onTopic('Read', 'orders') }])
+
+    const wire = new WireClient({ net: net.at('client'), clock, host: hung.host, port, timeoutMs: 1000 })
+    const response = await wire.ask(DeleteTopics, { topicNames: ['orders'], topics: [], timeoutMs: 1000 }, 5)
+    t.match(response?.responses, [{ errorMessage: /disk of this broker does not respond/ }])
+    end()
+    await cluster.pass(1000)
+    t.not(await cluster.leaderNamedBy(hung.nodeId, 'orders'), undefined, 'the topic remains')
+  }, withAcls),
 )
