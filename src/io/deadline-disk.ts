@@ -52,6 +52,10 @@ export class DeadlineDisk extends ForwardingDisk {
     this.#dataDir = dataDir
   }
 
+  override get hasWaitLimit(): boolean {
+    return this.#watch !== null
+  }
+
   get progress(): DiskProgress {
     if (this.#overdue !== null || this.#ticksWithoutProgress >= hungTicks) return 'hung'
     return this.#ticksWithoutProgress >= lateTicks ? 'late' : 'working'
@@ -76,6 +80,9 @@ export class DeadlineDisk extends ForwardingDisk {
       this.callNow('open', path, () => super.open(path, mode)),
       this,
     )
+  }
+  override overwrite(path: string, bytes: Buffer, position: number): boolean {
+    return this.callNow('write', path, () => super.overwrite(path, bytes, position))
   }
   override mkdir(path: string): void {
     this.callNow('mkdir', path, () => super.mkdir(path))

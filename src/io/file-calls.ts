@@ -6,7 +6,7 @@ import * as fs from 'node:fs'
 import { dirname } from 'node:path'
 import { closeDescriptor } from './close-descriptor.ts'
 
-const { O_NOATIME = 0, O_RDONLY } = fs.constants
+const { O_CREAT, O_NOATIME = 0, O_RDONLY, O_WRONLY } = fs.constants
 
 /** Files from this size on are freed on the thread pool. Removing a smaller one takes less than a millisecond. */
 export const largeBytes = 4 * 1024 * 1024
@@ -18,6 +18,8 @@ export function fileCalls(data: Buffer) {
     close: (fd: number) => fs.closeSync(fd),
     read: (fd: number, length: number, position: number) => fs.readSync(fd, data, 0, length, position),
     write: (fd: number, length: number, position: number) => fs.writeSync(fd, data, 0, length, position),
+    overwrite: (path: string, length: number, position: number) =>
+      overwrite(path, data.subarray(0, length), position),
     truncate,
     stat,
     list: (path: string) => fs.readdirSync(path),
@@ -35,6 +37,20 @@ function open(path: string, flags: number): number {
     // Only a file's owner may use the flag.
     if (O_NOATIME === 0 || (error as NodeJS.ErrnoException).code !== 'EPERM') throw error
     return fs.openSync(path, flags, 0o644)
+  }
+}
+
+/** Returns false after any failure, which the separate calls then report, or overcome with the disk reserve. */
+function overwrite(path: string, bytes: Buffer, position: number): boolean {
+  try {
+    const fd = open(path, O_WRONLY | O_CREAT)
+    try {
+      return fs.writeSync(fd, bytes, 0, bytes.length, position) === bytes.length
+    } finally {
+      fs.closeSync(fd)
+    }
+  } catch {
+    return false
   }
 }
 

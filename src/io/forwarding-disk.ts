@@ -10,6 +10,12 @@ export class ForwardingDisk implements Disk {
     this.#disk = disk
   }
 
+  get hasWaitLimit(): boolean {
+    return this.#disk.hasWaitLimit === true
+  }
+  overwrite(path: string, bytes: Buffer, position: number): boolean {
+    return this.#disk.overwrite?.(path, bytes, position) === true
+  }
   open(path: string, mode: 'read' | 'write' | 'create'): File {
     return this.#disk.open(path, mode)
   }

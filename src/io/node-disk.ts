@@ -61,6 +61,15 @@ export class NodeDisk implements Disk {
     })
   }
 
+  overwrite(path: string, bytes: Buffer, position: number): boolean {
+    const { data } = this.#caller
+    if (data === null || bytes.length > data.length) return false
+    return attempt(`write ${path}`, () => {
+      this.#caller.checkIdle()
+      return this.#caller.call('overwrite', path, bytes.copy(data), position)
+    })
+  }
+
   mkdir(path: string): void {
     attempt(`mkdir ${path}`, () => this.#caller.call('mkdir', path))
   }

@@ -130,6 +130,10 @@ export interface Disk {
    * throws DiskHung unless it is `close`. Until `poll` has reported its end, the caller may only read.
    */
   limitWaits?(limitMs: number): WaitLimit
+  /** Whether that limit is in force, so that each synchronous change waits for another thread. */
+  readonly hasWaitLimit?: boolean
+  /** Does `open` with 'create', a small `write` and `close` in one call. Returns false if the caller has to use those. */
+  overwrite?(path: string, bytes: Buffer, position: number): boolean
 }
 
 export interface WaitLimit {

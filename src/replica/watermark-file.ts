@@ -49,7 +49,8 @@ export class WatermarkFile {
     slot.writeUInt32BE(crc32c(slot.subarray(4)), 0)
     const file = this.#files.open(this.#path, 'create', 'control')
     try {
-      file.write([slot], this.#slot * slotSize)
+      const at = this.#slot * slotSize
+      if (this.#disk.overwrite?.(this.#path, slot, at) !== true) file.write([slot], at)
     } catch (error) {
       if (error instanceof OutOfResources) return
       throw error

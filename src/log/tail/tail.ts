@@ -405,6 +405,8 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   }
 
   get #poolBytesMin(): number {
+    // With a wait limit, a synchronous write takes a trip to a thread too, and holds the event loop meanwhile.
+    if (this.#parts.context.disk.hasWaitLimit === true) return 0
     return this.#parts.context.settings().threadPoolWriteBytesMin ?? Infinity
   }
 

@@ -4,10 +4,10 @@
  *
  * - it has collected a chunk,
  * - the ring needs the space of its oldest batch, or
- * - that batch is about a second old, so that the files of a running broker are never far behind.
+ * - that batch is a few seconds old at most, so that the files of a running broker are never far behind.
  */
 import { Deque } from '../../base/deque.ts'
-import type { Clock, Timer } from '../../io/world.ts'
+import type { Clock, Disk, Timer } from '../../io/world.ts'
 import type { Region, Ring } from './ring.ts'
 
 const chunkBytesMax = 262_144
@@ -18,6 +18,8 @@ const chunkBytesMax = 262_144
 const crowdedShare = 5 / 8
 /** A batch is flushed after one or two of these intervals. */
 const ageIntervalMs = 500
+/** With a wait limit even small flushes use the thread pool. They cost several times as much, so they are rarer. */
+const pooledAgeIntervalMs = 4000
 /** The limits for flushes in progress. Commit rounds queue behind them in the thread pool. */
 const flushesMax = { crowded: 64, aged: 8 }
 
@@ -41,6 +43,7 @@ export class Flusher {
   unflushedBytes = 0
   readonly #ring: Ring
   readonly #clock: Pick<Clock, 'setTimer' | 'soon'>
+  readonly #disk: Pick<Disk, 'hasWaitLimit'>
   /** Oldest first. */
   readonly #holds = new Deque<RingHold>()
   #flushes = 0
@@ -49,7 +52,8 @@ export class Flusher {
   /** The head of the ring an interval ago. */
   #agedHead = 0
 
-  constructor(ring: Ring, clock: Pick<Clock, 'setTimer' | 'soon'>) {
+  constructor(ring: Ring, clock: Pick<Clock, 'setTimer' | 'soon'>, disk: Pick<Disk, 'hasWaitLimit'> = {}) {
+    this.#disk = disk
     this.#ring = ring
     this.#clock = clock
     this.chunkBytes = Math.min(chunkBytesMax, ring.bytes / 16)
@@ -109,7 +113,8 @@ export class Flusher {
 
   #startInterval(): Timer {
     const { head } = this.#ring
-    return this.#clock.setTimer(ageIntervalMs, () => {
+    const intervalMs = this.#disk.hasWaitLimit === true ? pooledAgeIntervalMs : ageIntervalMs
+    return this.#clock.setTimer(intervalMs, () => {
       this.#agedHead = head
       this.check()
       this.#timer = this.#holds.size > 0 ? this.#startInterval() : null

@@ -24,7 +24,7 @@ export interface Region {
 
 export interface RingWorld {
   readonly buffers: Pick<BufferPool, 'freed'>
-  readonly disk: Pick<Disk, 'allocateAligned'>
+  readonly disk: Pick<Disk, 'allocateAligned' | 'hasWaitLimit'>
 }
 
 const pagesMin = 8

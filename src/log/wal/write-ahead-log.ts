@@ -97,7 +97,7 @@ export class WriteAheadLog {
   constructor(options: WriteAheadLogOptions) {
     this.#options = options
     this.#ring = new Ring(options.ringBytes, options)
-    this.flusher = new Flusher(this.#ring, options.clock)
+    this.flusher = new Flusher(this.#ring, options.clock, options.disk)
   }
 
   get metrics(): WalMetrics {
