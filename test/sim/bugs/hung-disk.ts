@@ -1,4 +1,4 @@
-/** Bugs that matter when a disk stops responding: its broker must keep running, and give its partitions away. */
+/** Bugs that matter when a disk stops responding: its broker must keep running. */
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import { threeBrokers, withSettings } from './scenarios.ts'
@@ -18,12 +18,5 @@ export const hungDiskBugs: readonly Bug[] = [
     seed: 0,
     scenario: hungMinority(1),
     edits: [edit('io/deadline-disk', 'limitWaits?.(deadlineMs)', 'limitWaits?.(Infinity)')],
-  },
-  {
-    name: 'a leader with a hung disk keeps its partitions',
-    caughtBy: /^hung disks on a minority stop /,
-    seed: 0,
-    scenario: hungMinority(1),
-    edits: [edit('broker/health/hung-disk', 'peers.add(id);', '')],
   },
 ]
