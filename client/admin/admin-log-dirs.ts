@@ -23,7 +23,7 @@ export function allLogDirs(cluster: Cluster): Promise<LogDir[]> {
 }
 
 async function requestLogDirs(cluster: Cluster, nodeId: number): Promise<LogDir[]> {
-  const response = await cluster.request(nodeId, DescribeLogDirs, { topics: null })
+  const response = await cluster.request(nodeId, DescribeLogDirs, { topics: null, wantsDiskBytes: true })
   expectNoError(response.errorCode, `log dirs of broker ${nodeId}`)
   return response.results.map((row) => {
     expectNoError(row.errorCode, `log dir ${row.logDir} of broker ${nodeId}`)

@@ -159,7 +159,10 @@ t.test('producer states count as size, and leave the disk of an idle partition',
   ] as const) {
     await node.clock.advance(100_000)
     t.ok(stored() > min && stored() < max, `${stored()} bytes are stored`)
-    const { results } = await node.ask(DescribeLogDirs, { topics: [{ topic: 'events', partitions: [0] }] })
+    const { results } = await node.ask(DescribeLogDirs, {
+      topics: [{ topic: 'events', partitions: [0] }],
+      wantsDiskBytes: true,
+    })
     const unreported = stored() - (results[0]?.topics[0]?.partitions[0]?.partitionSize ?? 0)
     t.ok(unreported >= 0 && unreported < 16_384, `${unreported} bytes are not reported`)
   }

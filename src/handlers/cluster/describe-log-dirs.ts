@@ -24,7 +24,7 @@ export const describeLogDirsHandler = handler(
       }
     }
     const held = [...topics].filter(([, partitions]) => partitions.length > 0)
-    return { errorCode: 0, results: [describe(broker, held)] }
+    return { errorCode: 0, results: [describe(broker, held, request.wantsDiskBytes)] }
   },
 )
 
@@ -34,7 +34,11 @@ function here(broker: Broker, topic: string, indexes: Iterable<number>): Partiti
   return [...indexes].flatMap((index) => broker.partition(id, index) ?? [])
 }
 
-function describe(broker: Broker, held: readonly (readonly [string, readonly Partition[]])[]) {
+function describe(
+  broker: Broker,
+  held: readonly (readonly [string, readonly Partition[]])[],
+  wantsDiskBytes: boolean,
+) {
   return {
     errorCode: 0,
     logDir: broker.dataDir,
@@ -42,7 +46,7 @@ function describe(broker: Broker, held: readonly (readonly [string, readonly Par
       name,
       partitions: partitions.map(({ index, replica }) => ({
         partitionIndex: index,
-        partitionSize: replica.log.diskBytes,
+        partitionSize: wantsDiskBytes ? replica.log.diskBytes : replica.log.sizeBytes,
         offsetLag: Math.max(0, replica.highWatermark - replica.log.end),
         isFutureKey: false,
       })),

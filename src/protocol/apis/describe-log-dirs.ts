@@ -16,6 +16,8 @@ export const DescribeLogDirs = api({
       topic: string,
       partitions: array(int32),
     }).nullable,
+    /** This extension of lograft makes `partitionSize` count all files. In Kafka it counts only the segments. */
+    wantsDiskBytes: bool.since(2).or(false).tag(10_000).ignorable,
   },
   response: {
     throttleTimeMs: int32.or(0),
