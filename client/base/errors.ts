@@ -256,7 +256,9 @@ export class RecordTooLarge extends KafkaError {
 /** @internal The application's partitioner has thrown `cause`. */
 export class PartitionerFailed extends KafkaError {
   constructor(cause: unknown) {
-    super('UNKNOWN_SERVER_ERROR', messageOf(cause), { cause })
+    const advice =
+      'correct the partitioner; to make transform wait instead, throw a KafkaError with retriable: true'
+    super('UNKNOWN_SERVER_ERROR', messageOf(cause), { cause, advice })
   }
 }
 

@@ -2,7 +2,7 @@
  * Decides what `transform` changes after a failed attempt, so that the next one can end differently. Each partition has
  * its own record, because the successes of the others say nothing about its batches.
  */
-import { type ErrorCode, type KafkaError, TransactionAborted } from '../base/errors.ts'
+import { type ErrorCode, KafkaError, PartitionerFailed, TransactionAborted } from '../base/errors.ts'
 
 /**
  * What to do after a batch has failed:
@@ -24,6 +24,8 @@ export interface Attempt {
 const repeatsMin = 5
 /** Retries last at least this long, because a slow database or a full buffer can look like a bad batch for a while. */
 const repeatMsMin = 120_000
+/** A partitioner that keeps throwing has a bug, which the application should learn of without a long delay. */
+const partitionerRetriesMax = 2
 
 const ofRebalance = new Set<ErrorCode>([
   'REBALANCE_IN_PROGRESS',
@@ -63,7 +65,13 @@ export class BatchRetries {
     if (records >= this.#recordsMax && timeShare < 0.25) this.#recordsMax *= 2
   }
 
-  /** @param error a retriable one */
+  mayRetry(error: unknown): error is KafkaError {
+    if (error instanceof TransactionAborted && error.cause instanceof PartitionerFailed)
+      return this.#repeats < partitionerRetriesMax
+    return error instanceof KafkaError && error.retriable
+  }
+
+  /** @param error one that `mayRetry` accepts */
   failed({ records, timeShare, startedAt, endedAt }: Attempt, error: KafkaError): Remedy {
     const cause = error instanceof TransactionAborted ? error.cause : error
     const { code, retriable } = cause

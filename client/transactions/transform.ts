@@ -84,7 +84,7 @@ export async function transformBatches(
         history.succeeded(attempt())
         return true
       } catch (error) {
-        if (!isRetriable(error)) throw error
+        if (!history.mayRetry(error)) throw error
         const failed = attempt()
         const remedy = history.failed(failed, error)
         const why = failed.timeShare >= 1 ? `, because it took more than ${batchMsMax} ms` : ''

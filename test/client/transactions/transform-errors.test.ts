@@ -1,7 +1,7 @@
 // @slow
-/** The errors that `transform` reports without a retry. transform-retries.test.ts has the others. */
+/** The errors that `transform` reports at once, or nearly so. transform-retries.test.ts has the others. */
 import t from 'tap'
-import { NotKafka, TransactionAborted } from '../../../client/base/errors.ts'
+import { KafkaError, NotKafka, TransactionAborted } from '../../../client/base/errors.ts'
 import type { Transaction } from '../../../client/client.ts'
 import { failure } from '../failure.ts'
 import { simulated } from '../simulated.ts'
@@ -19,20 +19,13 @@ t.test('an error that no retry can cure ends the first attempt', async (t) => {
       ['INVALID_TIMESTAMP', sending({ timestamp: Date.now() * 1000 })],
       ['INVALID_TOPIC_EXCEPTION', sending({ topic: 'bills eu' })],
       ['INVALID_TOPIC_EXCEPTION', sending({ topic: '__consumer_offsets' })],
-      ['UNKNOWN_SERVER_ERROR', sending({ key: 'unknown tenant' })],
       [
         'OFFSET_METADATA_TOO_LARGE',
         (transaction) => transaction.commitOffsets({ groupId: 'other', offsets }),
       ],
     ]
     const consumer = client.consumer({ topics: ['jobs'], groupId: 'g', from: 'beginning', autoCommit: false })
-    const producer = client.producer({
-      transactionalId: 'id',
-      partitioner({ key }) {
-        if (`${key}` === 'unknown tenant') throw new Error('the tenant has no partition')
-        return null
-      },
-    })
+    const producer = client.producer({ transactionalId: 'id' })
     for (const [code, mistake] of mistakes) {
       let attempts = 0
       const transformed = producer.transform(consumer, (_, transaction) => {
@@ -47,4 +40,40 @@ t.test('an error that no retry can cure ends the first attempt', async (t) => {
 t.test('a garbled response is retried, although it has the code of an invalid request', async (t) => {
   const cause = new NotKafka('proxy:9092', 'it sent a response without a request')
   t.match(new TransactionAborted(cause), { code: 'INVALID_REQUEST', retriable: true })
+})
+
+t.test('a partitioner may fail briefly, and for longer only with a retriable error', async (t) => {
+  await simulated({ topics: ['jobs', 'bills'] }, async ({ client, cluster, send }) => {
+    await send(1)
+    const transform = (groupId: string, error: Error, times: number) => {
+      let calls = 0
+      const partitioner = () => {
+        if (calls++ < times) throw error
+        return null
+      }
+      const consumer = client.consumer({
+        topics: ['jobs'],
+        groupId,
+        from: 'beginning',
+        autoCommit: false,
+        stopAtEnd: true,
+      })
+      return client
+        .producer({ transactionalId: groupId, partitioner })
+        .transform(consumer, (_, transaction) => void transaction.send({ topic: 'bills', value: groupId }))
+    }
+    const error = new Error('the tenant has no partition')
+    await transform('brief', error, 2)
+    t.match(await failure(transform('lasting', error, 3)), {
+      name: 'TransactionAborted',
+      code: 'UNKNOWN_SERVER_ERROR',
+      retriable: false,
+      advice: /retriable: true/,
+    })
+    await transform('retriable', new KafkaError('UNKNOWN_SERVER_ERROR', 'loading', { retriable: true }), 8)
+    t.strictSame(
+      (await cluster.records('bills')).map(({ value }) => `${value}`),
+      ['brief', 'retriable'],
+    )
+  })
 })
