@@ -48,7 +48,8 @@ export class PartitionState implements RestoredState {
     const from = await this.restoreNewest(cluster)
     cluster.settings.logger.warn(
       { ...partition, position },
-      `consumer: offset ${position} of ${partitionName(partition)} was trimmed, so it has restored the snapshot at offset ${from}`,
+      `consumer: offset ${position} of ${partitionName(partition)} was trimmed, so it has restored the snapshot at offset ${from}. ` +
+        "If `restore` only adds to the state, keys that were deleted meanwhile remain: clear the partition's state in `restore` first",
     )
     return from
   }

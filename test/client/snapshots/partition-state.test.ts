@@ -38,6 +38,7 @@ t.test('run restores again only after its handler has finished, and warns of it'
   })
   t.match(steps.join(), /^0,(\d,)*nine,9$/)
   t.match(warnings.join(), /was trimmed, so it has restored the snapshot at offset 9/)
+  t.match(warnings.join(), /deleted meanwhile remain: clear the partition's state/)
 })
 
 t.test('a snapshot that is replaced while it is read is followed by the next', async (t) => {

@@ -123,6 +123,17 @@ t.test('a program that repeats a timer after it is ready is a service', async (t
   t.strictSame(value, services)
 })
 
+t.test('a job that looks like a poller is told the risk, and a cure that works', async (t) => {
+  const { warnings } = await outcomeOf('chain.cjs')
+  t.match(warnings, [/If it is a job, it repeats its work.*Pass ready: 'exit' for a job/])
+  const { value } = await simulate(quiet, async ({ start, sleep }) => {
+    const job = await start('job', path('chain.cjs'), { ready: 'exit' })
+    await sleep('6s')
+    return job.starts
+  })
+  t.equal(value, 1)
+})
+
 t.test('a job whose loop of sleeps ends by itself stays down', async (t) => {
   t.match((await outcomeOf('batches.cjs')).value, { starts: 1, isRunning: false })
 })

@@ -350,8 +350,11 @@ export class ProgramLife {
     if (!hasBeenReady) return true
     if (lives.some(({ hasServed }) => hasServed)) return false
     const isJob = !hasBeenCalled && !this.#actsAsService
+    const outcome = isJob
+      ? 'stays down. If it is a service, its remaining work is never done'
+      : 'is restarted. If it is a job, it repeats its work and sends its records again'
     this.#runtime.differences.warn(
-      `Instance '${name}' has exited with 0 after it was ready, and ${isJob ? 'stays down' : 'is restarted'}. ` +
+      `Instance '${name}' has exited with 0 after it was ready, and ${outcome}. ` +
         "Pass ready: 'exit' for a job, or ready: () => true for a service.",
     )
     return isJob

@@ -94,7 +94,7 @@ async function* readState({ file, allowEmpty = false }: SaveFlags): AsyncGenerat
   }
   if (bytes > 0 || allowEmpty || file === devNull) return
   throw new CommandError(
-    `${file === '-' ? 'stdin' : file} is empty, so no snapshot was saved. If the state really has no bytes, pass --allow-empty`,
+    `${file === '-' ? 'stdin' : file} is empty, so no snapshot was saved. It would replace the records with an empty state. If the state really has no bytes, pass --allow-empty`,
   )
 }
 

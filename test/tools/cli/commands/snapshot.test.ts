@@ -122,7 +122,7 @@ t.test('an empty state needs a flag, and can be discarded within the undo period
   const place = ['ledger', '--partition', '0']
   const save = ['snapshot', 'save', ...place, '--offset', '2', '--file', state]
   writeFileSync(state, '')
-  await fails(t, 1, /is empty, so no snapshot was saved/, ...save)
+  await fails(t, 1, /is empty, so no snapshot was saved.*replace the records.*--allow-empty/, ...save)
   await run(...save, '--allow-empty')
   t.match(
     (await run('topic', 'retention', 'ledger')).stdout,
