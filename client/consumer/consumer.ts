@@ -562,6 +562,17 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     )
   }
 
+  /**
+   * An idle member may keep the partitions that this consumer is meant to read. With `stopAtEnd`, this consumer would
+   * then finish without records before `abandonedMs` has passed.
+   */
+  #warnOfIdleMembers(): void {
+    for (const other of this.#cluster.closeables.first) {
+      if (!(other instanceof Consumer) || other.#settings.groupId !== this.#settings.groupId) continue
+      if (other.#idle !== null && other.#member !== null) other.#warnOfIdling()
+    }
+  }
+
   #loopResumed(): void {
     this.#idle?.timer?.cancel()
     this.#idle = null
@@ -577,6 +588,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     if (this.#hasStarted) this.#delivery.fetcher.resume()
     else this.#committer.start()
     if (this.#member !== null) {
+      if (!this.#hasStarted) this.#warnOfIdleMembers()
       this.#membership ??= this.#member.run().finally(() => {
         this.#membership = null
       })

@@ -87,6 +87,21 @@ t.test('a consumer that must keep something after its loop warns once', async (t
   })
 })
 
+t.test('a forgotten member is reported as soon as its successor joins the group', async (t) => {
+  await simulated({}, async ({ client, send, sleep, logged }) => {
+    await send(3)
+    await valuesOf(client.consumer({ ...whole, groupId: 'billing' }))
+    const unrelated = client.consumer({ ...whole, groupId: 'shipping' })
+    await valuesOf(unrelated)
+    await unrelated.close()
+    t.strictSame(logged, [])
+    const successor = valuesOf(client.consumer({ ...whole, groupId: 'billing' }))
+    await sleep(1)
+    t.match(logged, [/other members of group billing cannot read: close\(\)/])
+    await successor
+  })
+})
+
 t.test('a client warns once of a producer for each record', async (t) => {
   await simulated({}, async ({ client, logged }) => {
     for (let n = 0; n < 2_500; n++) client.producer()

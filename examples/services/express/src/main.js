@@ -14,7 +14,11 @@ await consumer.run({
 })
 const server = express().use(routes).listen(PORT)
 
-process.once('SIGTERM', async () => {
+let isStopping = false
+process.on('SIGTERM', async () => {
+  // Under npm, the signal can arrive twice.
+  if (isStopping) return
+  isStopping = true
   server.close()
   await Promise.all([consumer.disconnect(), producer.disconnect()])
   await pool.end()
