@@ -16,6 +16,10 @@ t.test('the marks of a file decide its tier', async (t) => {
   t.throws(() => testFileOf('a', '// @slwo\n'), /a has the mark @slwo: the marks are needs/)
 })
 
+t.test("CI tests the lz4 addon, whose failure the codec's fallback would hide", async (t) => {
+  t.match(findTests(['test/records/native-lz4.test.ts']), [{ tier: 'ci' }])
+})
+
 t.test('a file that is named runs in any tier', async (t) => {
   t.match(findTests(['build/test/wire/go.test.js'], ['fast']), [{ path: 'test/wire/go.test.ts' }])
   t.throws(() => findTests(['test/absent']), /there is no test file or directory test\/absent/)
