@@ -255,6 +255,7 @@ export const eventCatalog = {
     'http.restricted': ['warn', 'HTTP serves only the health probes.', '[Configure HTTP access](security.md#who-is-served).'],
     'http.insecure': ['warn', 'Anonymous HTTP callers can do everything on an exposed or secured broker, or HTTP receives credentials without TLS.', 'See [HTTP security](security.md).'],
     'http.failed': ['error', 'The HTTP application could not be loaded, or a request failed because of a bug.', 'Report it with the stack trace.'],
+    'http.request': ['info', 'An HTTP request has ended. It is logged only with [`lograft.http.request.log`](operations.md#the-http-request-log).'],
     'http.tail.ended': ['info, warn', 'A live tail ended with an error, or because of a shutdown or expired credentials.'],
     'http.client': ['debug, info, warn, error', 'A message from the Kafka client that serves HTTP requests.'],
     'registry.client': ['debug, info, warn, error', 'A message from the Kafka client that reads and writes `_schemas`.'],

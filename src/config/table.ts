@@ -363,6 +363,11 @@ export const table = {
     '',
     "The host names under which HTTP is served without authentication, besides localhost and the broker's own. Set it behind a proxy or a DNS alias; * accepts every name. The broker's own are its advertised hosts, loopback addresses, off loopback any IP address, and on a wildcard address the machine's name. Any port is accepted.",
   ),
+  'lograft.http.request.log': boolean(
+    false,
+    'Whether HTTP requests other than health probes are logged, as the event http.request at level info. Headers, query strings and bodies are never logged.',
+    { scope: 'dynamic', since: 8 },
+  ),
   'lograft.http.tls': text(
     'auto',
     'Whether HTTP uses TLS: true, false, or auto for when the listener whose host it shares does, or listener.name.http.ssl.* is set.',

@@ -21,7 +21,7 @@ A broker writes its events to stderr: as text on a terminal, and otherwise as on
 - Build alerts on \`event\`, which is stable across releases. The text in \`msg\` may change.
 - \`level\` is 20 for debug, 30 for info, 40 for warn and 50 for error. \`LOGRAFT_LOG_LEVEL\` sets the lowest level that is written; the default is \`info\`.
 - Events that could flood the log are rate-limited. The next one that is written has the number of dropped ones in \`suppressed\`.
-- \`lograft_events_total\` counts events by name ([metrics](metrics.md)). An [embedded cluster](../testing.md) passes them to \`onEvent\`.
+- \`lograft_events_total\` counts events by name ([metrics](metrics.md)). An [embedded cluster](../testing.md) passes them to \`logger\` and \`onEvent\`.
 
 ${sections.join('\n')}`
 }

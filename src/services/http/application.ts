@@ -42,6 +42,7 @@ import { produceRoute } from './records/produce-route.ts'
 import { readRoutes } from './records/read-routes.ts'
 import { withoutContextPath } from './registry/context-paths.ts'
 import { registryRoutes } from './registry/routes.ts'
+import { logHttpRequest } from './request-log.ts'
 import { routeCompilers, validationError } from './route-compilers.ts'
 import { serve } from './serve.ts'
 import { HttpShutdown } from './shutdown.ts'
@@ -120,7 +121,11 @@ export async function httpApplication(
   await nextTurn(clock)
   await app.ready()
   return {
-    listener: (request, response) => app.routing(request, response),
+    listener: (request, response) => {
+      if (security.exposure.settings.get('lograft.http.request.log'))
+        logHttpRequest(context, request, response)
+      app.routing(request, response)
+    },
     shutdown,
     close: async () => {
       await app.close()

@@ -7,7 +7,7 @@
  *
  * These are the same brokers that `lograft start` runs. They listen on 127.0.0.1 and serve when
  * `startCluster` resolves. Data is kept in memory and lost when the cluster stops, unless `dataDir` is given.
- * Nothing is logged unless `onEvent` is given. Several clusters in one process are independent of each other.
+ * Nothing is logged unless `logger` is given. Several clusters in one process are independent of each other.
  * After `stop` nothing keeps the process alive.
  *
  *   cluster.ts                    composes the kit on a platform (platform.ts): this machine, or a simulation

@@ -7,7 +7,7 @@ import { checkArguments } from './check-options.ts'
 import { runMaintenance } from './cluster-clock.ts'
 import { type ClusterNode, peerPort } from './cluster-node.ts'
 import type { KitContext } from './kit-context.ts'
-import { brokerSettings, type ClusterOptions } from './options.ts'
+import { brokerSettings, type ClusterOptions, deliverEvent } from './options.ts'
 import { peerHostOf } from './platform.ts'
 import { type TimeoutOptions, timeoutChecks } from './waits.ts'
 
@@ -58,7 +58,7 @@ export class Lifecycle {
 
   /** Resolves when the broker serves. */
   async #start(node: ClusterNode, isWithAll: boolean): Promise<void> {
-    const { port, httpPort, http = httpPort !== undefined, onEvent } = this.#options
+    const { port, httpPort, http = httpPort !== undefined } = this.#options
     const { nodes } = this.#context.view
     const { nodeId } = node
     const voters = nodes
@@ -69,7 +69,7 @@ export class Lifecycle {
       port: port ?? 0,
       reservesPorts: isWithAll && node.running !== null,
       settings: brokerSettings(this.#options, { votesAtStart: isWithAll ? 1 : 0 }),
-      onEvent: (event) => onEvent?.(event, nodeId),
+      onEvent: (event) => deliverEvent(this.#options, event, nodeId),
       http: http ? { port: httpPort ? httpPort + nodeId - 1 : 0 } : undefined,
       ...(nodes.length > 1 && { voters }),
     })

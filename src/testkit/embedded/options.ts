@@ -5,6 +5,7 @@ import type { Knobs } from '../../config/knobs.ts'
 import { Settings } from '../../config/settings.ts'
 import type { World } from '../../io/world.ts'
 import { type Check, checkArguments, is, required } from './check-options.ts'
+import { checkLogger, type EventLogger, logBrokerEvent } from './event-logger.ts'
 import type { ObservedEvent } from './observed-event.ts'
 import { checkSecurity, type SecurityOptions } from './security/security-options.ts'
 
@@ -77,6 +78,11 @@ export interface ClusterOptions {
   readonly tieredStorage?: boolean | undefined
   /** Receives the events of all brokers, from 'debug' to 'error'. */
   readonly onEvent?: ((event: ObservedEvent, nodeId: number) => void) | undefined
+  /**
+   * A pino logger, or any object with its `debug`, `info`, `warn` and `error`. It gets the events of all brokers, with
+   * the broker's id in the field `node`. If it throws, the line is dropped.
+   */
+  readonly logger?: EventLogger | undefined
   /** Replaces Node's clock, disk, network or randomness. */
   readonly world?: Partial<World> | undefined
 }
@@ -108,6 +114,7 @@ export function checkClusterOptions(method: string, options: ClusterOptions): vo
     security: checkSecurity,
     tieredStorage: is.flag,
     onEvent: is.callback,
+    logger: checkLogger,
     world: is.options<World>({
       clock: unchecked,
       disk: unchecked,
@@ -139,6 +146,16 @@ export function checkClusterOptions(method: string, options: ClusterOptions): vo
   if (internal !== undefined)
     throw new TypeError(`${method}: topic '${internal}' is internal: the broker creates it itself`)
   if (repeated !== undefined) throw new TypeError(`${method}: topics names '${repeated}' twice`)
+}
+
+/** Passes a broker's event to the options `logger` and `onEvent`. */
+export function deliverEvent(
+  { logger, onEvent }: Pick<ClusterOptions, 'logger' | 'onEvent'>,
+  event: ObservedEvent,
+  nodeId: number,
+): void {
+  if (logger !== undefined) logBrokerEvent(logger, event, nodeId)
+  onEvent?.(event, nodeId)
 }
 
 export function initialTopics({ topics = [] }: ClusterOptions): TopicOptions[] {

@@ -1,6 +1,7 @@
 import { checkArguments, is } from '../embedded/check-options.ts'
 import { type Duration, millisecondsOf } from '../embedded/duration.ts'
-import { type ClusterOptions, checkClusterOptions } from '../embedded/options.ts'
+import { checkLogger } from '../embedded/event-logger.ts'
+import { type ClusterOptions, checkClusterOptions, deliverEvent } from '../embedded/options.ts'
 import {
   checkScheduledFault,
   type FaultKind,
@@ -9,7 +10,7 @@ import {
 } from './faults/scheduled-fault.ts'
 
 export interface SimulateOptions
-  extends Pick<ClusterOptions, 'topics' | 'file' | 'settings' | 'tieredStorage' | 'onEvent'> {
+  extends Pick<ClusterOptions, 'topics' | 'file' | 'settings' | 'tieredStorage' | 'onEvent' | 'logger'> {
   /** The seed, or the first of several; 1 by default. */
   readonly seed?: number | undefined
   /** How many consecutive seeds to run. */
@@ -57,6 +58,7 @@ export function checkSimulateOptions(options: SimulateOptions, scenario: unknown
     http: checkedBelow,
     tieredStorage: checkedBelow,
     onEvent: is.callback,
+    logger: checkLogger,
   })
   checkClusterOptions('simulate', clusterOptionsOf(options))
   const { faults = [], nodes = nodesDefault } = options
@@ -75,7 +77,7 @@ export function isExact(faults: SimulateOptions['faults']): faults is readonly S
 }
 
 export function clusterOptionsOf(options: SimulateOptions): ClusterOptions {
-  const { nodes = nodesDefault, topics, file, http = true, tieredStorage, onEvent } = options
+  const { nodes = nodesDefault, topics, file, http = true, tieredStorage } = options
   const settings = {
     // The shortened waits of `startCluster` would only cost more messages here. Naming one of the election settings
     // restores the defaults of both.
@@ -86,7 +88,7 @@ export function clusterOptionsOf(options: SimulateOptions): ClusterOptions {
   }
   return {
     ...{ nodes, topics, file, settings, http, tieredStorage, emptyFetchWaitMs: Infinity },
-    onEvent: (event, nodeId) => event.event === 'http.insecure' || onEvent?.(event, nodeId),
+    onEvent: (event, nodeId) => event.event === 'http.insecure' || deliverEvent(options, event, nodeId),
   }
 }
 

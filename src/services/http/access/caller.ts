@@ -1,5 +1,6 @@
 /** The sender of one request: who it is, what it may do, and its Kafka client. */
 
+import type { IncomingMessage } from 'node:http'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { RequestOrigin } from '../../../base/request-origin.ts'
 import type { Permissions } from '../../../machines/security/authorizer.ts'
@@ -8,6 +9,7 @@ import type { GatewayClient } from '../../gateway/gateway-client.ts'
 import type { CallerClients, ClientLease } from '../caller-clients.ts'
 import type { HttpContext } from '../context.ts'
 import { HttpProblem } from '../problem.ts'
+import { onResponseEnd } from '../response-end.ts'
 import { type HttpAuthentication, type HttpIdentity, unauthenticated } from './authentication.ts'
 import { permissionText } from './route-access.ts'
 
@@ -106,28 +108,21 @@ export class HttpCaller {
     if (this.#lease !== null) return this.#lease
     const lease = this.#environment.clients.lease(this.#origin)
     this.#lease = lease
-    const { raw, request } = this.#reply
-    const { socket } = request.raw
-    // A pipelined response that is still queued gets no `close` event, so the socket is watched too.
-    const release = (): void => {
-      raw.off('close', release)
-      socket.off('close', release)
-      lease.release()
-    }
-    if (raw.destroyed || socket.destroyed) release()
-    else for (const emitter of [raw, socket]) emitter.once('close', release)
+    onResponseEnd(this.#reply.raw, () => lease.release())
     return lease
   }
 }
 
-const callers = new WeakMap<FastifyRequest, HttpCaller>()
+const callers = new WeakMap<IncomingMessage, HttpCaller>()
 
 export const setCaller = (request: FastifyRequest, caller: HttpCaller): void =>
-  void callers.set(request, caller)
+  void callers.set(request.raw, caller)
+
+export const findCaller = (request: IncomingMessage): HttpCaller | undefined => callers.get(request)
 
 /** Returns the authenticated caller of a request. It throws on a public route, which has none. */
 export function callerOf(request: FastifyRequest): HttpCaller {
-  const caller = callers.get(request)
+  const caller = callers.get(request.raw)
   if (caller === undefined) throw new Error(`${request.routeOptions.url} does not authenticate its requests`)
   return caller
 }

@@ -1,0 +1,23 @@
+/** Writes the brokers' events to the application's logger, with the fields that `lograft start` logs. */
+import { ofType } from './check-options.ts'
+import type { ObservedEvent } from './observed-event.ts'
+
+export type EventLogger = Readonly<Record<ObservedEvent['level'], (details: object, message: string) => void>>
+
+export const checkLogger = ofType('an object with the functions debug, info, warn and error', (logger) =>
+  ['debug', 'info', 'warn', 'error'].every(
+    (level) => typeof Reflect.get(Object(logger), level) === 'function',
+  ),
+)
+
+export function logBrokerEvent(
+  logger: EventLogger,
+  { level, message, ...details }: ObservedEvent,
+  node: number,
+): void {
+  try {
+    logger[level]({ node, ...details }, message)
+  } catch {
+    // A logger whose destination is closed must not fail the broker's work.
+  }
+}
