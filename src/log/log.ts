@@ -281,6 +281,8 @@ export interface Patch extends CompactionState {
   readonly batches: Buffer
   /** The epoch of the peer's last entry. For a replica that was set aside, that of its last compacted batch. */
   readonly lastEpoch: number
+  /** The offset after that entry. The peer has removed values only in favor of records below it. */
+  readonly historyEnd: number
   /** The peer knows the outcome of every transaction below this offset. */
   readonly stableOffset: number
   readonly aborted: readonly AbortedTransaction[]

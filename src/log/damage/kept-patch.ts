@@ -25,6 +25,7 @@ export async function readKeptPatch(disk: Disk, directory: string, request: Patc
   return {
     batches: Buffer.concat(collector.batches),
     lastEpoch: await epochOf(disk, segments, cleanOffset - 1),
+    historyEnd: cleanOffset,
     cleanOffset,
     removalOffset: readCleanerOffset(log, removalOffsetName),
     stableOffset: collector.stableOffset,

@@ -23,6 +23,8 @@ export async function readPatch(log: LogView, request: PatchRequest): Promise<Pa
   return {
     batches: bytes.subarray(0, end),
     lastEpoch: log.lastEpoch,
+    // The clean offset is too low during a round of compaction, and after an interrupted one.
+    historyEnd: log.end,
     cleanOffset: Math.min(cleanOffset, log.cleanOffset),
     removalOffset: log.removalOffset,
     ...transactions,

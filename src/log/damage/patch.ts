@@ -13,6 +13,7 @@ export const patchBytesMax = 16 * 1024 * 1024
 export const noPatch: Patch = {
   batches: Buffer.alloc(0),
   lastEpoch: 0,
+  historyEnd: 0,
   cleanOffset: 0,
   removalOffset: 0,
   stableOffset: 0,
@@ -71,11 +72,11 @@ export function agreeOnRemovals(a: CompactionState, b: CompactionState, offset: 
  * backup, a peer with an older epoch may have compacted records that are lost.
  */
 export function sharesHistory(
-  { lastEpoch, cleanOffset }: Patch,
+  { lastEpoch, historyEnd }: Patch,
   { controlEntries, end }: { readonly controlEntries: ControlEntries; readonly end: number },
 ): boolean {
   if (lastEpoch >= controlEntries.lastEpoch) return true
-  return cleanOffset <= end && controlEntries.epochOf(cleanOffset - 1) === lastEpoch
+  return historyEnd <= end && controlEntries.epochOf(historyEnd - 1) === lastEpoch
 }
 
 /** Whether compaction has removed records from this batch. */

@@ -462,6 +462,7 @@ export const peerCalls = {
     response: {
       state: int8,
       lastEpoch: int32,
+      historyEnd: int64,
       cleanOffset: int64,
       removalOffset: int64,
       stableOffset: int64,

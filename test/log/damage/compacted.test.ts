@@ -1,5 +1,6 @@
 /** Patches between replicas that have compacted differently bring back no deleted key and no aborted record. */
 import t from 'tap'
+import { writeCleanerOffset } from '../../../src/log/compaction/cleaner-offset.ts'
 import { readKeptPatch } from '../../../src/log/damage/kept-patch.ts'
 import { readPatch } from '../../../src/log/damage/patch-reader.ts'
 import type { PatchSource } from '../../../src/log/log.ts'
@@ -230,3 +231,21 @@ t.test('a transactional batch counts as unchanged only if the damaged bytes show
     t.match(await copy.log.repair.patch([keptCopy], copy.log.end), { isUnavailable: copy === compacted })
   }
 })
+
+t.test(
+  'a value is not given up that an interrupted round has removed in favor of a lost history',
+  async (t) => {
+    const lost = await KeyedLog.open(new Bench())
+    lost.append([['a', '1']])
+    const restored = await copyOf(lost.log)
+    restored.log.appendControlEntry({ kind: 'epochStart', leaderId: 2 }, 100)
+    lost.append([['a', '2']])
+    await flush(lost.log)
+    await compact(lost, 0)
+    // A round stores its clean offset only after it has replaced the segments.
+    await lost.log.close()
+    writeCleanerOffset({ disk: lost.bench.mount, files: lost.bench.files, directory: lost.log.directory }, 1)
+    flip(restored, 0)
+    t.match(await patch(restored.log, await lost.bench.open()), { bytes: 0, isUnavailable: true })
+  },
+)
