@@ -47,9 +47,9 @@ export class ChunkedBuffer {
 
   /** Appends the buffers without a copy: they must not change until they have been sent. */
   spliceBuffers(list: readonly (Buffer | Placeholder)[]): void {
-    this.closeChunk()
     for (const buffer of list) {
       if (buffer.length === 0) continue
+      this.closeChunk()
       this.chunks.push(buffer)
       this.chunksSize += buffer.length
     }

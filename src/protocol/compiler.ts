@@ -266,10 +266,11 @@ class EncoderEmitter extends Emitter {
         continue
       }
       body.push(`let ${local(name)} = o.${name}`)
+      if (field.presence.tag !== null) continue
       if (field.presence.isOmittable) {
         body.push(`if (${local(name)} === undefined) ${local(name)} = ${this.defaultOf(field)}`)
       }
-      if (field.presence.tag === null) body.push(this.write(field, local(name), at))
+      body.push(this.write(field, local(name), at))
     }
     if (this.target.isFlexible) body.push(...this.writeTags(shape, path))
     return this.define('w, o', body)
@@ -286,7 +287,8 @@ class EncoderEmitter extends Emitter {
     if (tagged.length === 0) return ['w.uvarint(0)']
     const body = ['let n = 0']
     for (const [name, field, tag] of tagged) {
-      body.push(`const has${tag} = ${this.isNotDefault(field, local(name))}`, `if (has${tag}) n++`)
+      const isSet = `${local(name)} !== undefined && ${this.isNotDefault(field, local(name))}`
+      body.push(`const has${tag} = ${isSet}`, `if (has${tag}) n++`)
     }
     body.push('w.uvarint(n)')
     for (const [name, field, tag] of tagged) {

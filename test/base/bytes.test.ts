@@ -215,9 +215,18 @@ t.test('a sized part is intact when its size needs more space than the slab has 
   new Writer()
   const writer = new Writer()
   writer.raw(Buffer.alloc(65_536 - 1 - part.length))
-  writer.spliceBuffers([])
+  writer.spliceBuffers([Buffer.alloc(1)])
   const mark = writer.beginSized()
   writer.raw(part)
   writer.endSized(mark)
-  t.strictSame(writer.toBuffer().subarray(65_536 - 1 - part.length), expected)
+  t.strictSame(writer.toBuffer().subarray(65_536 - part.length), expected)
+})
+
+t.test('empty lists of buffers do not split a message into chunks', async (t) => {
+  const writer = new Writer()
+  for (let partition = 0; partition < 100; partition++) {
+    writer.int32(partition)
+    writer.spliceBuffers([])
+  }
+  t.equal(writer.finish().length, 1)
 })
