@@ -84,7 +84,6 @@ export class Heartbeats<Entries> {
     const sentMs = this.#sentMs
     for (const progress of this.#replication.followers) {
       const peer = progress.id
-      progress.wasNotified = false
       if (!this.#isConfirming && (progress.isQuiescent || nowMs < progress.nextHeartbeatMs)) continue
       progress.sampleEnd(log.end, nowMs)
       const isIdle = progress.isIdle(log.end, highWatermark)

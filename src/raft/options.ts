@@ -84,8 +84,8 @@ export interface RaftSettings {
   /** Lets this member vote at once after a start, without waiting an election timeout. Set if no leader can exist. */
   readonly votesAtStart?: boolean
   /**
-   * Makes the leader tell each follower about new commits at most once per heartbeat interval, instead of after every
-   * commit. Use this option if consumers do not read from followers. It is ignored if `announcesEachCommit` is set.
+   * Leaves it to the next append or heartbeat to tell followers of a commit. Use this option if consumers do not read
+   * from followers. It is ignored if `announcesEachCommit` is set.
    */
   readonly limitsCommitNotifications?: boolean
   /** The approximate size of one append. */

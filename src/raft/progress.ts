@@ -49,8 +49,6 @@ export class Progress {
   isReading = false
   /** The newest high watermark that the follower was sent. */
   sentHighWatermark = -1
-  /** Whether the follower was sent a commit notification since the last round of heartbeats. */
-  wasNotified = false
   /** While the follower's broker is unreachable: when the next heartbeat is due. Else -Infinity. */
   nextHeartbeatMs = -Infinity
 

@@ -166,8 +166,8 @@ export class Replication<Entries> {
    */
   sendPending(nowMs: number): void {
     const { log, settings, epoch, highWatermark, announcesEachCommit } = this.#state
-    const announces = announcesEachCommit || highWatermark === log.end
-    const limitsNotifications = !announcesEachCommit && settings.limitsCommitNotifications === true
+    const announces =
+      announcesEachCommit || (highWatermark === log.end && settings.limitsCommitNotifications !== true)
     for (const progress of this.#followers) {
       const to = progress.id
       if (!progress.isIdle(log.end, highWatermark))
@@ -181,8 +181,6 @@ export class Replication<Entries> {
         progress.isReading = true
         this.#state.output.read({ to, from: progress.next, bytesMax: settings.appendBytesMax, epoch })
       } else if (progress.sentHighWatermark < highWatermark && announces) {
-        if (limitsNotifications && progress.wasNotified) continue
-        progress.wasNotified = true
         progress.sentHighWatermark = highWatermark
         this.#state.send(to, { type: 'commitNotification', epoch, highWatermark })
       }

@@ -76,7 +76,10 @@ export interface HostOptions {
 }
 
 export interface OpenOptions
-  extends Pick<RaftOptions<LogEntries>, 'divergedEpoch' | 'isNonElectable' | 'mayStartOver'>,
+  extends Pick<
+      RaftOptions<LogEntries>,
+      'announcesEachCommit' | 'divergedEpoch' | 'isNonElectable' | 'mayStartOver'
+    >,
     Partial<Pick<RestoreGuardOptions, 'isRestarted' | 'epochFloor'>> {
   /** The name of the replica, which is the same on every member of the quorum. */
   readonly name: string
@@ -218,7 +221,7 @@ export class ReplicaHost implements MemberHost {
       mayLoseCommitted: settings.flushMessages > 1,
       isNonElectable: options.isNonElectable ?? false,
       neverCampaigns: log.lacksProducerStates,
-      announcesEachCommit: hasMachine,
+      announcesEachCommit: options.announcesEachCommit ?? false,
       divergedEpoch: options.divergedEpoch ?? 0,
       mayStartOver: options.mayStartOver ?? false,
       shouldPutOffElection: () =>

@@ -78,6 +78,27 @@ t.test('followers learn of the last commit although its notification was suppres
   )
 })
 
+t.test('a record in a quiet group takes one append and one heartbeat for each follower', async (t) => {
+  for (const hasMachine of [false, true]) {
+    const cluster = new Cluster(3, { limitsCommitNotifications: true })
+    cluster.hasMachine = hasMachine
+    const { leader } = await idle(cluster)
+    cluster.sent.clear()
+    propose(leader, [], 'alone')
+    await cluster.clock.advance(1000)
+    t.same(Object.fromEntries(cluster.sent), {
+      appendRequest: 2,
+      appendReply: 2,
+      heartbeatRequest: 2,
+      heartbeatReply: 2,
+    })
+    t.same(
+      cluster.members.map(({ highWatermark }) => highWatermark),
+      [61, 61, 61],
+    )
+  }
+})
+
 t.test('a quiescent leader hands over when its broker runs out of space', async (t) => {
   const { cluster, leader, id } = await idle()
   for (const { host } of cluster.brokers) host.setOutOfSpace(id, true)

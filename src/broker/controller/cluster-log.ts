@@ -137,6 +137,7 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
     isOnlyReplica: isOnlyController(dataDirectory),
     settings: clusterLogSettings(settings),
     hasMachine: true,
+    announcesEachCommit: true,
     purpose: 'metadata',
   })
   replica.onChange(reportFault(options))

@@ -86,6 +86,8 @@ export interface ReplicaOptions {
   readonly settings: TopicSettings
   /** Whether the log holds the changes of a replicated state machine. It is then trimmed only below an image. */
   readonly hasMachine: boolean
+  /** See `RaftOptions`. */
+  readonly announcesEachCommit?: boolean
   /** See `OpenLogOptions`. */
   readonly purpose?: WritePurpose
   /** See `OpenLogOptions`. */
@@ -248,6 +250,7 @@ export class LocalReplicas {
         voters: mayStartOver ? options.members : options.founders,
         diskOf: options.diskOf,
         hasMachine,
+        announcesEachCommit: options.announcesEachCommit ?? false,
         requiredFiles: standings.requiredFiles(directoryName),
         isNonElectable: standing.kind === 'standIn',
         divergedEpoch: standing.kind === 'standIn' ? standing.divergedEpoch : 0,
