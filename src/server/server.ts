@@ -355,6 +355,7 @@ export class Server {
     this.#connections.delete(connection)
     this.#counts[arrival]--
     this.#broker.purgatory.abandon(connection.id)
+    this.#broker.fetchSessions.implicit.drop(connection.id)
     this.#broker.shareGroups.connectionClosed(connection.id)
     if (arrival === 'accepted') this.#clientLeft(connection.origin)
     if (this.#connections.size === 0) this.#whenEmpty.resolveAll()

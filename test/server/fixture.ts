@@ -4,6 +4,7 @@ import { Reader } from '../../src/base/bytes.ts'
 import type { BrokerEvent } from '../../src/base/event.ts'
 import { Writer } from '../../src/base/writer.ts'
 import type { Broker } from '../../src/broker/broker.ts'
+import { FetchSessions } from '../../src/broker/fetch/fetch-sessions.ts'
 import { Purgatory } from '../../src/broker/partitions/purgatory.ts'
 import type { ApiHandler } from '../../src/handlers/handler.ts'
 import { LoopBudget } from '../../src/io/loop-budget.ts'
@@ -61,6 +62,7 @@ export async function startServer(
     image,
     features: { level: newestLevel, maxLevel: newestLevel },
     purgatory: new Purgatory(world.clock, loopBudget, held.knobs),
+    fetchSessions: new FetchSessions({ clock: world.clock, random: nodeWorld().random }, held),
     shareGroups: { connectionClosed: () => {} },
     event: (event: BrokerEvent) => void events.push(event),
   } as unknown as Broker

@@ -335,7 +335,7 @@ t.test('fetches that wait are abandoned when their connection closes', async (t)
   const parked: string[] = []
   const waits = handler(ListGroups, unrestricted, async (_, { broker, connection }): Promise<NoResponse> => {
     const maxWaitMs = 60_000
-    parked.push(await broker.purgatory.park({ connection, maxWaitMs, partitions: [], isDue: () => false }))
+    parked.push(await broker.purgatory.park({ connection, maxWaitMs }))
     return noResponse
   })
   const { client, clock } = await startServer([waits])

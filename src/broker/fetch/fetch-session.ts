@@ -4,7 +4,7 @@
  * A partition is *pending* or *idle*. An idle one has no error and no records for the consumer, which knows its
  * offsets, and it is watched: any change makes it pending. A fetch looks at the pending partitions only.
  *
- * A request without a session gets one that ends with its response.
+ * A request without a session gets one too, which its client does not know of (implicit-sessions.ts).
  */
 
 import { type Fetch, nextSessionEpoch } from '../../protocol/apis/fetch.ts'
@@ -49,11 +49,13 @@ export interface ActiveFetch {
 export class SessionEntry implements PartitionWatcher {
   /** The offsets that the consumer was last sent; null when the next response must include this partition. */
   reported: ReportedOffsets | null = null
+  /** The session's epoch at the last `replace` that listed this partition. */
+  listedEpoch = 0
   #watched: Watchable | null = null
 
   constructor(
     readonly session: FetchSession,
-    readonly topic: TopicToFetch,
+    readonly topic: SessionTopic,
     public requested: PartitionToFetch,
   ) {}
 
@@ -121,17 +123,45 @@ export class FetchSession {
 
   /** Adds or changes the partitions that a request lists. */
   update(topics: FetchRequest['topics']): void {
-    for (const { topic, topicId, partitions } of topics) {
-      if (partitions.length === 0) continue
-      if (topic.length > topicNameLengthMax) this.isCacheable = false
-      const key = this.#keyOf({ topic, topicId })
-      const known = this.#topics.get(key) ?? { topic, topicId, partitions: new Map() }
-      this.#topics.set(key, known)
-      for (const requested of partitions) this.#put(known, requested)
+    for (const listed of topics) {
+      if (listed.partitions.length === 0) continue
+      const topic = this.#addTopic(listed)
+      for (const requested of listed.partitions) this.#put(topic, requested)
     }
   }
 
-  #put(topic: SessionTopic, requested: PartitionToFetch): void {
+  /**
+   * Makes the session hold exactly the partitions of a full request, and returns them in the request's order, each once.
+   * An idle partition stays idle if the request asks the same of it as before.
+   */
+  replace(topics: FetchRequest['topics']): SessionEntry[] {
+    const entries: SessionEntry[] = []
+    this.advanceEpoch()
+    for (const listed of topics) {
+      if (listed.partitions.length === 0) continue
+      const topic = this.#addTopic(listed)
+      for (const requested of listed.partitions) {
+        let entry = topic.partitions.get(requested.partition)
+        if (entry === undefined || !asksTheSame(entry.requested, requested))
+          entry = this.#put(topic, requested)
+        if (entry.listedEpoch !== this.epoch) entries.push(entry)
+        entry.listedEpoch = this.epoch
+      }
+    }
+    if (entries.length < this.#size)
+      for (const entry of this.partitions()) if (entry.listedEpoch !== this.epoch) this.#remove(entry)
+    return entries
+  }
+
+  #addTopic({ topic, topicId }: TopicToFetch): SessionTopic {
+    if (topic.length > topicNameLengthMax) this.isCacheable = false
+    const key = this.#keyOf({ topic, topicId })
+    const known = this.#topics.get(key) ?? { topic, topicId, partitions: new Map() }
+    this.#topics.set(key, known)
+    return known
+  }
+
+  #put(topic: SessionTopic, requested: PartitionToFetch): SessionEntry {
     let entry = topic.partitions.get(requested.partition)
     if (entry === undefined) {
       entry = new SessionEntry(this, topic, requested)
@@ -141,23 +171,27 @@ export class FetchSession {
     entry.requested = requested
     this.#bytesMax += entry.bytesMax
     this.#pending.add(entry)
+    return entry
   }
 
   forget(topics: FetchRequest['forgottenTopicsData']): void {
     for (const forgotten of topics) {
-      const key = this.#keyOf(forgotten)
-      const partitions = this.#topics.get(key)?.partitions
+      const partitions = this.#topics.get(this.#keyOf(forgotten))?.partitions
       for (const index of forgotten.partitions) {
         const entry = partitions?.get(index)
-        if (entry === undefined) continue
-        entry.watch(null)
-        partitions?.delete(index)
-        this.#pending.delete(entry)
-        this.#size--
-        this.#bytesMax -= entry.bytesMax
+        if (entry !== undefined) this.#remove(entry)
       }
-      if (partitions?.size === 0) this.#topics.delete(key)
     }
+  }
+
+  #remove(entry: SessionEntry): void {
+    const { topic, requested } = entry
+    entry.watch(null)
+    topic.partitions.delete(requested.partition)
+    if (topic.partitions.size === 0) this.#topics.delete(this.#keyOf(topic))
+    this.#pending.delete(entry)
+    this.#size--
+    this.#bytesMax -= entry.bytesMax
   }
 
   #keyOf({ topic, topicId }: TopicToFetch): string {
@@ -208,4 +242,13 @@ export class FetchSession {
     for (const entry of this.partitions()) entry.watch(null)
     this.#fetch?.sessionClosed()
   }
+}
+
+function asksTheSame(one: PartitionToFetch, other: PartitionToFetch): boolean {
+  return (
+    one.fetchOffset === other.fetchOffset &&
+    one.currentLeaderEpoch === other.currentLeaderEpoch &&
+    one.lastFetchedEpoch === other.lastFetchedEpoch &&
+    one.partitionMaxBytes === other.partitionMaxBytes
+  )
 }

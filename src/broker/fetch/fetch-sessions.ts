@@ -8,6 +8,7 @@ import type { MemoryUse } from '../../config/memory-budget.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { World } from '../../io/world.ts'
 import type { FetchSession } from './fetch-session.ts'
+import { ImplicitSessions } from './implicit-sessions.ts'
 import type { FetchSessionMetrics } from './session-metrics.ts'
 
 export const noSessionId = 0
@@ -32,6 +33,8 @@ interface Slot {
 }
 
 export class FetchSessions {
+  /** Implicit sessions use only the memory that the others leave free, so the metrics do not count them. */
+  readonly implicit: ImplicitSessions = new ImplicitSessions(() => this.#partitionsMax - this.#partitions)
   readonly #world: Pick<World, 'clock' | 'random'>
   readonly #settings: Settings
   /** By id, the least recently used first. */
@@ -151,6 +154,7 @@ export class FetchSessions {
   #insert(slot: Slot): void {
     this.#slots.set(slot.id, slot)
     this.#partitions += slot.size
+    this.implicit.evictExcess()
   }
 
   #remove(slot: Slot): void {

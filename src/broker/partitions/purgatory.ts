@@ -2,31 +2,22 @@
  * Holds fetches until there is enough to read or they time out; Kafka calls this a purgatory too. Only fetches wait
  * here: a produce request waits for its quorum (`replica.onCommitted`), and a joining member for its group.
  *
- * When a partition changes, its waiting fetches recount only that partition. With a thousand fetches of a thousand
- * partitions each, one change therefore costs a thousand checks, not a million.
- *
  * Each fetch has its own timer instead of a slot in a timer wheel, because that is cheaper on Node: timers of the same
  * duration share a list, and setting and cancelling one costs 0.3 us.
  */
 import type { Knobs } from '../../config/knobs.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { Clock, Timer } from '../../io/world.ts'
-import type { Partition, PartitionWatcher } from './partition.ts'
 
 /** Why a fetch has stopped waiting. 'abandoned' means that its connection is closed, so it needs no response. */
 export type WakeReason = 'due' | 'timeout' | 'abandoned'
 
-interface HasPartition {
-  readonly partition: Pick<Partition, 'watch' | 'unwatch'>
-}
-
-export interface DelayedFetch<Part extends HasPartition> {
+export interface DelayedFetch {
   /** The id of the client's connection, for `abandon`. */
   readonly connection: string
   readonly maxWaitMs: number
-  readonly partitions: readonly Part[]
-  /** Whether the response is due, now that this partition of the fetch has changed. */
-  isDue(part: Part): boolean
+  /** Begins to watch for records, and returns the function that ends it. `onDue` must not be called before that return. */
+  watch?(onDue: () => void): () => void
 }
 
 export class Purgatory {
@@ -34,7 +25,7 @@ export class Purgatory {
   readonly #loopBudget: LoopBudget
   readonly #limits: Pick<Knobs, 'fetchesParkedMax' | 'fetchesWokenMax'>
   /** The waiting fetches, by connection. */
-  readonly #parked = new Map<string, Set<Parked>>()
+  readonly #parked = new Map<string, Set<ParkedFetch>>()
   #size = 0
   #isClosed = false
   /** Fetches that are due, and are deferred to a later turn of the event loop. */
@@ -59,7 +50,7 @@ export class Purgatory {
   }
 
   /** Parks a fetch until it is due. Resolves with 'timeout' at once when the purgatory is full or closed. */
-  park<Part extends HasPartition>(fetch: DelayedFetch<Part>): Promise<WakeReason> {
+  park(fetch: DelayedFetch): Promise<WakeReason> {
     if (this.#isClosed || this.#size >= this.#limits.fetchesParkedMax) return Promise.resolve('timeout')
     return new Promise((resolve) => {
       const parked = new ParkedFetch(fetch, this, this.#clock, resolve)
@@ -105,7 +96,7 @@ export class Purgatory {
   }
 
   /** Called by a fetch that has woken. */
-  remove(parked: Parked): void {
+  remove(parked: ParkedFetch): void {
     const others = this.#parked.get(parked.connection)
     others?.delete(parked)
     if (others?.size === 0) this.#parked.delete(parked.connection)
@@ -113,67 +104,46 @@ export class Purgatory {
   }
 }
 
-interface Parked {
+class ParkedFetch {
   readonly connection: string
-  wake(reason: WakeReason): void
-}
-
-class ParkedFetch<Part extends HasPartition> implements Parked {
-  readonly #fetch: DelayedFetch<Part>
   readonly #purgatory: Purgatory
   readonly #resolve: (reason: WakeReason) => void
-  readonly #watches: Watch<Part>[]
+  readonly #unwatch: (() => void) | undefined
   readonly #timer: Timer
-  #isDue = false
-  #isAwake = false
+  #state: 'waiting' | 'due' | 'awake' = 'waiting'
 
   constructor(
-    fetch: DelayedFetch<Part>,
+    fetch: DelayedFetch,
     purgatory: Purgatory,
     clock: Clock,
     resolve: (reason: WakeReason) => void,
   ) {
-    this.#fetch = fetch
+    this.connection = fetch.connection
     this.#purgatory = purgatory
     this.#resolve = resolve
-    this.#watches = fetch.partitions.map((part) => new Watch(part, this))
-    for (const watch of this.#watches) watch.part.partition.watch(watch)
+    this.#unwatch = fetch.watch?.(() => this.#wakeInTurn('due'))
     this.#timer = clock.setTimer(fetch.maxWaitMs, () => this.#wakeInTurn('timeout'))
   }
 
-  get connection(): string {
-    return this.#fetch.connection
-  }
-
-  partitionChanged(part: Part): void {
-    if (!this.#isDue && this.#fetch.isDue(part)) this.#wakeInTurn('due')
-  }
-
   #wakeInTurn(reason: WakeReason): void {
-    if (this.#isDue) return
-    this.#isDue = true
+    if (this.#state !== 'waiting') return
+    this.#enter('due')
     this.#purgatory.wakeInTurn(() => this.wake(reason))
   }
 
   /** Ends the wait. Calls after the first do nothing. */
   wake(reason: WakeReason): void {
-    if (this.#isAwake) return
-    this.#isAwake = this.#isDue = true
-    this.#timer.cancel()
-    for (const watch of this.#watches) watch.part.partition.unwatch(watch)
+    if (this.#state === 'awake') return
+    this.#enter('awake')
     this.#purgatory.remove(this)
     this.#resolve(reason)
   }
-}
 
-/** Watches one partition on behalf of a waiting fetch. */
-class Watch<Part extends HasPartition> implements PartitionWatcher {
-  constructor(
-    readonly part: Part,
-    readonly parked: ParkedFetch<Part>,
-  ) {}
-
-  partitionChanged(): void {
-    this.parked.partitionChanged(this.part)
+  #enter(state: 'due' | 'awake'): void {
+    if (this.#state === 'waiting') {
+      this.#timer.cancel()
+      this.#unwatch?.()
+    }
+    this.#state = state
   }
 }

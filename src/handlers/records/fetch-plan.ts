@@ -7,7 +7,6 @@ import type {
   SessionEntry,
   TopicToFetch,
 } from '../../broker/fetch/fetch-session.ts'
-import type { PartitionWatcher } from '../../broker/partitions/partition.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { Fetch } from '../../protocol/apis/fetch.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
@@ -28,18 +27,18 @@ export class FetchPlan implements ActiveFetch {
   #isUrgent = false
   /** Time has passed since the statuses of all pending partitions were determined. */
   #hasWaited = false
-  /** The purgatory's watcher, while the request waits. */
-  #watcher: PartitionWatcher | null = null
+  /** What the request waits for, while it is in the purgatory. */
+  #waiting: { readonly minBytes: number; readonly onDue: () => void } | null = null
 
   /** Begins a fetch in the session. The caller must call `session.endFetch()`. */
   constructor(request: RequestOf<typeof Fetch>, context: RequestContext, session: FetchSession) {
     this.#request = request
     this.#context = context
     this.#session = session
-    const { broker, listener, clientHost } = context
+    const { broker, listener, clientHost, version } = context
     const { isolationLevel, rackId } = request
     session.beginFetch(this, {
-      request: `${isolationLevel} ${listener} ${clientHost} ${rackId}`,
+      request: `${version} ${isolationLevel} ${listener} ${clientHost} ${rackId}`,
       acls: broker.image.acls.version,
     })
     for (const entry of session.pending) this.#update(entry)
@@ -69,8 +68,12 @@ export class FetchPlan implements ActiveFetch {
     const woken = await broker.purgatory.park({
       connection,
       maxWaitMs,
-      partitions: [{ partition: this }],
-      isDue: () => this.isDue(minBytes),
+      watch: (onDue) => {
+        this.#waiting = { minBytes, onDue }
+        return () => {
+          this.#waiting = null
+        }
+      },
     })
     this.#hasWaited = true
     return woken !== 'abandoned' && !this.#session.isClosed
@@ -86,22 +89,15 @@ export class FetchPlan implements ActiveFetch {
     this.#hasWaited = true
   }
 
-  /** Called by the purgatory, which watches the plan in place of all its partitions. */
-  watch(watcher: PartitionWatcher): void {
-    this.#watcher = watcher
-  }
-  unwatch(): void {
-    this.#watcher = null
-  }
-
+  /** Recounts only this partition, so that a change costs the same however many partitions the fetch has. */
   partitionChanged(entry: SessionEntry): void {
     this.#update(entry)
-    this.#watcher?.partitionChanged()
+    if (this.#waiting !== null && this.isDue(this.#waiting.minBytes)) this.#waiting.onDue()
   }
 
   sessionClosed(): void {
     this.#isUrgent = true
-    this.#watcher?.partitionChanged()
+    this.#waiting?.onDue()
   }
 
   #update(entry: SessionEntry): FetchStatus {

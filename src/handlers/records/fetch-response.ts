@@ -12,6 +12,7 @@ import type {
   SessionEntry,
   TopicToFetch,
 } from '../../broker/fetch/fetch-session.ts'
+import { usesImplicitSession } from '../../broker/fetch/implicit-sessions.ts'
 import { noReadReplica } from '../../broker/fetch/replica-selector.ts'
 import { wasEvicted } from '../../broker/partitions/both-tiers.ts'
 import { isSkipped, joinEmptyBatches } from '../../broker/partitions/consumer-read.ts'
@@ -63,7 +64,7 @@ interface Records {
   nextOffset: number
 }
 
-interface Read {
+export interface FetchedTopics {
   readonly responses: readonly {
     readonly topic: string
     readonly topicId: string
@@ -93,6 +94,9 @@ const partBytes = 2 * 1024 * 1024
 const nearlyFullShare = 1 / 4
 /** A generous estimate of the heap that a deferred extent takes, with its pins. */
 const extentHeapBytes = 4096
+
+const unknownOffsets: ReportedOffsets = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 }
+const none: readonly never[] = []
 
 export class FetchResponse {
   readonly #context: RequestContext
@@ -126,43 +130,44 @@ export class FetchResponse {
     this.#context = context
     this.#plan = plan
     this.#isolation = isolationOf(request)
-    this.#mayHaveSession = request.sessionEpoch !== fetchSessionEpoch.none
+    this.#mayHaveSession = request.sessionEpoch !== fetchSessionEpoch.none || usesImplicitSession(request)
   }
 
   /**
    * Reads the partitions in order, up to the limits. The first batch of the first partition with
    * records is returned whatever the limits are: otherwise a larger batch would stop its consumer forever
    * (KIP-74).
+   * @param listed the partitions that the response must have, in order. By default it has those with news.
    */
-  async read(session: FetchSession): Promise<Read> {
+  async read(session: FetchSession, listed?: readonly SessionEntry[]): Promise<FetchedTopics> {
     try {
-      return await this.#readPending(session)
+      for (const entry of listed ?? [...session.pending]) {
+        const { requested, reported } = entry
+        if (reported !== null && !session.pending.has(entry)) {
+          this.#add(entry.topic, emptyResponse(requested.partition, this.#isolation, reported))
+          continue
+        }
+        const status = this.#plan.statusOf(entry)
+        const response = emptyResponse(requested.partition, this.#isolation, unknownOffsets)
+        const partition = this.#prepare(status, response)
+        let bytes = 0
+        if (partition !== null && status.availableBytes === 0) {
+          if (this.#mayHaveSession && !status.isDownloading) session.markIdle(entry, partition)
+        } else if (partition !== null && (this.#bytesLeft > 0 || this.#bytes === 0)) {
+          bytes = await this.#readPartition(partition, requested, response, status.availableBytes)
+          this.#plan.timePassed()
+          this.#bytes += bytes
+          if (bytes > 0) session.markServed(entry)
+        }
+        const isUrgent = status.isUrgent || response.errorCode !== 0
+        if (listed !== undefined || isUrgent || bytes > 0 || !haveSameOffsets(reported, response))
+          this.#report(entry, response, isUrgent)
+      }
     } catch (error) {
       this.#deferred.clear()
       throw error
     } finally {
       for (const pinned of this.#pinned) if (!this.#deferred.has(pinned)) pinned.release()
-    }
-  }
-
-  async #readPending(session: FetchSession): Promise<Read> {
-    for (const entry of [...session.pending]) {
-      const { requested } = entry
-      const status = this.#plan.statusOf(entry)
-      const response = emptyResponse(requested.partition, this.#isolation)
-      const partition = this.#prepare(status, response)
-      let bytes = 0
-      if (partition !== null && status.availableBytes === 0) {
-        if (this.#mayHaveSession && !status.isDownloading) session.markIdle(entry, partition)
-      } else if (partition !== null && (this.#bytesLeft > 0 || this.#bytes === 0)) {
-        bytes = await this.#readPartition(partition, requested, response, status.availableBytes)
-        this.#plan.timePassed()
-        this.#bytes += bytes
-        if (bytes > 0) session.markServed(entry)
-      }
-      const isUrgent = status.isUrgent || response.errorCode !== 0
-      if (isUrgent || bytes > 0 || !haveSameOffsets(entry.reported, response))
-        this.#add(entry, response, isUrgent)
     }
     const responses = this.#topics.map(([{ topic, topicId }, partitions]) => ({
       topic,
@@ -172,14 +177,18 @@ export class FetchResponse {
     return { responses, nodeEndpoints: this.#hints?.endpoints ?? [] }
   }
 
-  #add(entry: SessionEntry, response: PartitionResponse, isUrgent: boolean): void {
+  #report(entry: SessionEntry, response: PartitionResponse, isUrgent: boolean): void {
     const { highWatermark, lastStableOffset, logStartOffset } = response
     // After an error, forget the reported offsets, so that the next response lists the partition and shows that the
     // error is over.
     entry.reported = isUrgent ? null : { highWatermark, lastStableOffset, logStartOffset }
+    this.#add(entry.topic, response)
+  }
+
+  #add(topic: TopicToFetch, response: PartitionResponse): void {
     const last = this.#topics.at(-1)
-    if (last?.[0] === entry.topic) last[1].push(response)
-    else this.#topics.push([entry.topic, [response]])
+    if (last?.[0] === topic) last[1].push(response)
+    else this.#topics.push([topic, [response]])
   }
 
   /** Fills in all fields but the records. Returns the partition if the client may read it. */
@@ -394,17 +403,21 @@ function haveSameOffsets(reported: ReportedOffsets | null, current: ReportedOffs
   )
 }
 
-function emptyResponse(partitionIndex: number, isolation: IsolationLevel): PartitionResponse {
+function emptyResponse(
+  partitionIndex: number,
+  isolation: IsolationLevel,
+  { highWatermark, lastStableOffset, logStartOffset }: ReportedOffsets,
+): PartitionResponse {
   return {
     partitionIndex,
     errorCode: 0,
-    highWatermark: -1,
-    lastStableOffset: -1,
-    logStartOffset: -1,
+    highWatermark,
+    lastStableOffset,
+    logStartOffset,
     divergingEpoch: undefined,
     currentLeader: undefined,
-    abortedTransactions: isolation === 'read_committed' ? [] : null,
+    abortedTransactions: isolation === 'read_committed' ? none : null,
     preferredReadReplica: noReadReplica,
-    records: [],
+    records: none,
   }
 }

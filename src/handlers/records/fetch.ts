@@ -7,14 +7,15 @@
  * in its session, and so does its response (KIP-227).
  */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
-import { FetchSession } from '../../broker/fetch/fetch-session.ts'
+import { FetchSession, type SessionEntry } from '../../broker/fetch/fetch-session.ts'
 import { noSessionId } from '../../broker/fetch/fetch-sessions.ts'
+import { usesImplicitSession } from '../../broker/fetch/implicit-sessions.ts'
 import { Fetch, fetchSessionEpoch, isFullFetch } from '../../protocol/apis/fetch.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type NoResponse, noResponse, type RequestContext } from '../handler.ts'
 import { fetchAccess } from './access.ts'
 import { FetchPlan } from './fetch-plan.ts'
-import { FetchResponse } from './fetch-response.ts'
+import { type FetchedTopics, FetchResponse } from './fetch-response.ts'
 
 type Request = RequestOf<typeof Fetch>
 type Response = ResponseInput<typeof Fetch>
@@ -25,11 +26,21 @@ export const fetchHandler = handler(Fetch, fetchAccess, (request, context) =>
   isFullFetch(request) ? fetchFull(request, context) : fetchIncremental(request, context),
 )
 
-async function fetchFull(request: Request, context: RequestContext): Promise<Response | NoResponse> {
-  const { broker, principal, version } = context
-  broker.fetchSessions.close(request.sessionId, principal)
+function fetchFull(request: Request, context: RequestContext): Response | Promise<Response | NoResponse> {
+  context.broker.fetchSessions.close(request.sessionId, context.principal)
   const quotaBytes = context.quota.admitFetch()
   if (quotaBytes === null) return withoutPartitions('NONE')
+  return usesImplicitSession(request)
+    ? fetchInImplicitSession(request, context, quotaBytes)
+    : fetchInNewSession(request, context, quotaBytes)
+}
+
+async function fetchInNewSession(
+  request: Request,
+  context: RequestContext,
+  quotaBytes: number,
+): Promise<Response | NoResponse> {
+  const { broker, principal, version } = context
   const session = new FetchSession(principal, version >= topicIdsSince)
   session.update(request.topics)
   let sessionId = noSessionId
@@ -41,6 +52,29 @@ async function fetchFull(request: Request, context: RequestContext): Promise<Res
     return { errorCode: 0, sessionId, ...read }
   } finally {
     if (sessionId === noSessionId) session.close()
+  }
+}
+
+async function fetchInImplicitSession(
+  request: Request,
+  context: RequestContext,
+  quotaBytes: number,
+): Promise<Response | NoResponse> {
+  const { broker, connection, principal, version } = context
+  const { implicit } = broker.fetchSessions
+  const usesTopicIds = version >= topicIdsSince
+  let session = implicit.take(connection)
+  if (session === undefined || session.principal !== principal || session.usesTopicIds !== usesTopicIds) {
+    session?.close()
+    session = new FetchSession(principal, usesTopicIds)
+  }
+  let read: FetchedTopics | null = null
+  try {
+    read = await serve(request, context, session, quotaBytes, session.replace(request.topics))
+    return read === null ? noResponse : { errorCode: 0, sessionId: noSessionId, ...read }
+  } finally {
+    if (read === null) session.close()
+    else implicit.keep(connection, session)
   }
 }
 
@@ -75,8 +109,17 @@ async function fetchIncremental(request: Request, context: RequestContext): Prom
   return noResponse
 }
 
-/** Resolves with null when the connection or the session was closed during the wait. */
-async function serve(request: Request, context: RequestContext, session: FetchSession, quotaBytes: number) {
+/**
+ * Resolves with null when the connection or the session was closed during the wait.
+ * @param listed see `FetchResponse.read`
+ */
+async function serve(
+  request: Request,
+  context: RequestContext,
+  session: FetchSession,
+  quotaBytes: number,
+  listed?: readonly SessionEntry[],
+) {
   const { settings } = context.broker
   const { maxWaitMs } = request
   const limit = Math.min(request.maxBytes, settings.get('fetch.max.bytes'), quotaBytes)
@@ -100,7 +143,7 @@ async function serve(request: Request, context: RequestContext, session: FetchSe
     const granted = context.reserve(needed)
     const heldBytes = Math.min(granted < needed ? granted : heldMax, shortage?.windowBytes ?? Infinity)
     const limits = { bytes: limit, heldBytes, shortage }
-    return await new FetchResponse(request, context, plan, limits).read(session)
+    return await new FetchResponse(request, context, plan, limits).read(session, listed)
   } finally {
     session.endFetch()
   }

@@ -144,12 +144,20 @@ export class ShareFetchPlan {
       return 'due'
     }
     for (const { partition } of this.#sources) partition.unclaim(this)
-    return await broker.purgatory.park({
-      connection,
-      maxWaitMs,
-      partitions: this.#sources,
-      isDue: (source) => this.#isDue(source),
-    })
+    return await broker.purgatory.park({ connection, maxWaitMs, watch: (onDue) => this.#watch(onDue) })
+  }
+
+  #watch(onDue: () => void): () => void {
+    const watchers = this.#sources.map((source) => ({
+      partition: source.partition,
+      partitionChanged: () => {
+        if (this.#isDue(source)) onDue()
+      },
+    }))
+    for (const watcher of watchers) watcher.partition.watch(watcher)
+    return () => {
+      for (const watcher of watchers) watcher.partition.unwatch(watcher)
+    }
   }
 
   async #acquire(confirm: () => Promise<unknown>): Promise<Acquired[]> {

@@ -55,12 +55,7 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
   } catch (error) {
     // Delay this error as if the request had waited for records, as Kafka does, because clients retry at once.
     if (error instanceof Refused && error.code === 'SHARE_SESSION_LIMIT_REACHED' && request.maxWaitMs > 0)
-      await purgatory.park({
-        connection: context.connection,
-        maxWaitMs: request.maxWaitMs,
-        partitions: [],
-        isDue: () => false,
-      })
+      await purgatory.park({ connection: context.connection, maxWaitMs: request.maxWaitMs })
     throw error
   }
   const isLast = epoch === shareSessionEpoch.close

@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { Partition, PartitionWatcher } from '../../../src/broker/partitions/partition.ts'
+import type { PartitionWatcher } from '../../../src/broker/partitions/partition.ts'
 import { Purgatory, type WakeReason } from '../../../src/broker/partitions/purgatory.ts'
 import { LoopBudget } from '../../../src/io/loop-budget.ts'
 import { VirtualClock } from '../../../src/testkit/world/virtual-clock.ts'
@@ -28,8 +28,14 @@ function begin(limits: { parked?: number; woken?: number } = {}) {
   })
   const woken: string[] = []
   const park = (connection: string, isDue = () => true): Promise<WakeReason> => {
-    const parts = partitions.map((partition) => ({ partition: partition as unknown as Partition }))
-    const parked = purgatory.park({ connection, maxWaitMs: 500, partitions: parts, isDue })
+    const watch = (onDue: () => void) => {
+      const watcher = { partitionChanged: () => void (isDue() && onDue()) }
+      for (const partition of partitions) partition.watch(watcher)
+      return () => {
+        for (const partition of partitions) partition.unwatch(watcher)
+      }
+    }
+    const parked = purgatory.park({ connection, maxWaitMs: 500, watch })
     void parked.then((reason) => woken.push(`${connection} ${reason}`))
     return parked
   }

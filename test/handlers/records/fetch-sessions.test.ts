@@ -12,7 +12,7 @@ import type { SettingValues } from '../../support/settings.ts'
 import { batchOf, startHandlers } from '../fixture.ts'
 import { entryOf } from '../security/quota-cases.ts'
 import { grant, startSecured } from '../security/secured.ts'
-import { SessionClient } from './session-client.ts'
+import { type FetchOptions, SessionClient } from './session-client.ts'
 
 function onFakes(settings: SettingValues = {}) {
   const fixture = startHandlers({ settings })
@@ -36,8 +36,9 @@ async function onNode(t: Test) {
 const both = { 'events-0': 0, 'events-1': 0 }
 const forever = { maxWaitMs: 3_600_000 }
 
-t.test('an incremental fetch does no work for 1,000 idle partitions', async (t) => {
-  const { broker, partitions, session } = onFakes()
+/** A broker with 1,000 partitions, which counts what fetches do with them. */
+function counted(settings: SettingValues = {}) {
+  const { broker, partitions, session, connect } = onFakes(settings)
   const work = { lookups: 0, authorizations: 0, watches: 0, reads: 0 }
   class Counted extends Partition {
     override watch(...args: Parameters<Partition['watch']>): void {
@@ -80,7 +81,13 @@ t.test('an incremental fetch does no work for 1,000 idle partitions', async (t) 
     Object.assign(work, { lookups: 0, authorizations: 0, watches: 0, reads: 0 })
     return done
   }
-  t.equal((await session.fetch(Object.fromEntries([...hosted.keys()].map((name) => [name, 0])))).length, 1000)
+  const all = Object.fromEntries([...hosted.keys()].map((name) => [name, 0]))
+  return { broker, session, connect, replicas, all, takeWork }
+}
+
+t.test('an incremental fetch does no work for 1,000 idle partitions', async (t) => {
+  const { session, replicas, all, takeWork } = counted()
+  t.equal((await session.fetch(all)).length, 1000)
   t.same(takeWork(), { lookups: 1000, authorizations: 200, watches: 1000, reads: 1000 }, 'the full request')
 
   t.same(await session.fetch(), [])
@@ -98,6 +105,72 @@ t.test('an incremental fetch does no work for 1,000 idle partitions', async (t) 
 
   t.same(await session.fetch({ 't42-7': 1 }), [])
   t.same(takeWork(), { lookups: 1, authorizations: 1, watches: 0, reads: 1 })
+})
+
+const implicit = { sessionEpoch: -1, maxWaitMs: 500, minBytes: 0 }
+
+t.test('a repeated fetch without a session does not look at 1,000 idle partitions', async (t) => {
+  const { session, replicas, all, takeWork } = counted()
+  const rows = await session.fetch(all, implicit)
+  t.has(takeWork(), { lookups: 1000, watches: 1000, reads: 1000 })
+  const reversed = Object.fromEntries(Object.entries(all).reverse())
+  t.same(await session.fetch(reversed, implicit), [...rows].reverse(), 'all, in the order of the request')
+  t.same(takeWork(), { lookups: 0, authorizations: 100, watches: 0, reads: 0 })
+
+  const waiting = session.fetch(all, { ...implicit, minBytes: 1 })
+  await turns()
+  write(replicas.get('t42-7'), 'x')
+  t.same(
+    await waiting,
+    [...rows].map((row) => (row.startsWith('t42-7') ? 't42-7 0/1/1 x' : row)),
+  )
+  t.has(takeWork(), { lookups: 2, watches: 0, reads: 2 })
+})
+
+t.test('an implicit session gives its memory to a real one', async (t) => {
+  const { broker, session, connect, all, takeWork } = counted({
+    'lograft.fetch.session.partitions.max': 1500,
+  })
+  await session.fetch(all, implicit)
+  await connect().fetch(all)
+  t.same(broker.fetchSessions.metrics, { sessions: 1, partitions: 1000, evictions: 0, declined: 0 })
+  takeWork()
+  for (const message of ['evicted', 'and not kept again']) {
+    t.equal((await session.fetch(all, implicit)).length, 1000)
+    t.equal(takeWork().lookups, 1000, message)
+  }
+})
+
+t.test('an implicit session never changes a response', async (t) => {
+  const { session, replicas, partitions } = onFakes()
+  const compare = async (message: string, offsets: Record<string, number>, options: FetchOptions = {}) => {
+    const expected = await session.fetch(offsets, { ...implicit, ...options, maxWaitMs: 0 })
+    for (const round of [1, 2])
+      t.same(await session.fetch(offsets, { ...implicit, ...options }), expected, `${message}, ${round}`)
+  }
+  const ends = { 'events-0': 1, 'events-1': 1 }
+  await compare('empty', both)
+  await compare('a partition less', { 'events-0': 0 })
+  write(replicas[1], 'b')
+  await compare('records in that partition', { 'events-0': 0 })
+  write(replicas[0], 'a')
+  await compare('records between two requests', both)
+  await compare('the first partition fills the response', both, { maxBytes: 1 })
+  await compare('the other order', { 'events-1': 0, 'events-0': 0 }, { maxBytes: 1 })
+  await compare('at the end', ends)
+  await compare('a seek', { 'events-0': 0, 'events-1': 9 })
+  await compare('a partition twice, and unknown ones', {
+    ...ends,
+    'events-01': 1,
+    'events-7': 0,
+    'other-0': 0,
+  })
+  await compare('a later epoch', ends, { leaderEpoch: 99 })
+  await compare('no error any more', ends)
+  replicas[0].resign(2, 9)
+  partitions[1].close()
+  await compare('a lost leadership and a closed partition', ends)
+  await compare('no partitions', {})
 })
 
 t.test('records are returned until the client moves on, and partitions come and go', async (t) => {
