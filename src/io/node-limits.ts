@@ -48,10 +48,14 @@ export function heapLimit(): number {
   return Math.min(heapFlagBytes() ?? Infinity, getHeapStatistics().heap_size_limit, memoryLimit())
 }
 
+/** The flags with which Node was started, from its command line and from NODE_OPTIONS. */
+export function givenNodeFlags(): string {
+  return [process.env.NODE_OPTIONS ?? '', ...process.execArgv].join(' ')
+}
+
 /** The heap that --max-old-space-size asks for; null without that flag. */
 export function heapFlagBytes(): number | null {
-  const flags = [process.env.NODE_OPTIONS ?? '', ...process.execArgv].join(' ')
-  const megabytes = Number([...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1])
+  const megabytes = Number([...givenNodeFlags().matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1])
   return megabytes * 2 ** 20 || null
 }
 

@@ -1,8 +1,9 @@
 /** What `lograft start --brokers` and `lograft dev` need to run several brokers as child processes. */
 import { type AddressInfo, createServer, type Server } from 'node:net'
-import { heapFlagBytes, heapLimit, memoryLimit } from '../../../io/node-limits.ts'
+import { givenNodeFlags, heapFlagBytes, heapLimit, memoryLimit } from '../../../io/node-limits.ts'
 import { threadFile } from '../../../io/package-files.ts'
 import { type ChildBroker, type ForkOptions, forkBroker } from '../../supervisor/child-broker.ts'
+import { initialHeapFlags } from '../../supervisor/heap-flags.ts'
 import { brokerMemoryBytesMin } from '../../supervisor/layout.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import type { BrokerOptions } from '../start-options.ts'
@@ -14,13 +15,15 @@ export function forkConfiguredBroker(
   { brokers, logLevel }: Pick<BrokerLaunch, 'brokers' | 'logLevel'>,
   scrapeHost?: ForkOptions<BrokerLaunch>['scrapeHost'],
 ): ChildBroker {
+  const isOfHost = scrapeHost !== undefined
+  const heap = { memoryBytes: memoryLimit() / brokers, heapBytes: heapLimit(), nodeFlags: givenNodeFlags() }
   return forkBroker<BrokerLaunch>({
     program: threadFile('tools/cli/start/host-broker.js'),
-    nodeFlags: [...process.execArgv, ...heapFlags(brokers)],
+    nodeFlags: [...process.execArgv, ...heapFlags(brokers), ...(isOfHost ? initialHeapFlags(heap) : [])],
     launch: {
       options: { ...options, settings: options.settings.snapshot() },
       brokers,
-      isOfHost: scrapeHost !== undefined,
+      isOfHost,
       logLevel,
     },
     scrapeHost: scrapeHost ?? (async () => []),
