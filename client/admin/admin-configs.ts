@@ -167,7 +167,8 @@ export async function alterConfigs(
   const plain = plainConfigs(changes)
   checkChangeOptions(cluster, 'alterConfigs', options, ['validateOnly'])
   await retryFailedItems(cluster, `settings of ${resource.type} ${resource.name}`, [resource], async () => {
-    const response = await cluster.request(targetOf(resource), IncrementalAlterConfigs, {
+    const target = await targetOfChange(cluster, resource, Object.keys(plain))
+    const response = await cluster.request(target, IncrementalAlterConfigs, {
       resources: [
         {
           resourceType: resourceTypes[resource.type],
@@ -194,6 +195,18 @@ export async function numericConfig(
 ): Promise<number | null> {
   const entries = await cluster.bestEffort((brief) => describeConfigs(brief, resource, [name]))
   return Number(entries?.[0]?.value) || null
+}
+
+/** Any broker can change lograft.broker.degraded for one that is down. */
+async function targetOfChange(
+  cluster: Cluster,
+  resource: ConfigResource,
+  names: readonly string[],
+): Promise<RequestTarget> {
+  const target = targetOf(resource)
+  if (target === 'any' || names.join() !== 'lograft.broker.degraded') return target
+  const { brokers } = await cluster.metadata.fetch([], false)
+  return brokers.some(({ nodeId }) => nodeId === target) ? target : 'any'
 }
 
 /** Only the broker itself knows its own configs. */

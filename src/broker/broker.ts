@@ -100,7 +100,9 @@ export interface Broker {
   readonly controllers: readonly number[]
   /** Describes the quorum of the metadata log. @throws Refused NOT_CONTROLLER while it has no leader */
   describeQuorum(): Promise<ClusterQuorumDescription>
-  /** Whether this broker is connected to another one. */
+  /** Whether this broker refuses clients, because its disk hangs (health/fenced-brokers.ts). */
+  readonly isFenced: boolean
+  /** Whether clients can be sent to a broker: it is this one, or is connected to it and not fenced. */
   isAlive(nodeId: number): boolean
   /** How long a broker that is not alive has been disconnected, and whether it announced its stop. */
   absence(nodeId: number): Absence

@@ -34,6 +34,7 @@ import { DegradationMonitor, type Meters } from './degradation/degradation-monit
 import { VitalsSurvey } from './degradation/vitals-survey.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
+import { FencedBrokers } from './health/fenced-brokers.ts'
 import { FullDisks } from './health/full-disks.ts'
 import { HungDisk } from './health/hung-disk.ts'
 import { StorageHealth } from './health/storage-health.ts'
@@ -100,6 +101,7 @@ export class ClusterMembership {
   readonly introductions: Introductions
   readonly balancer: Balancer
   readonly finalization: Finalization
+  readonly fenced: FencedBrokers
   readonly fullDisks: FullDisks
   readonly degradation: DegradationMonitor
   readonly vitals: VitalsSurvey
@@ -155,14 +157,17 @@ export class ClusterMembership {
     })
 
     // The replicas on this broker, and their leadership.
+    const fenced = new FencedBrokers({ nodeId, clock, image, calls })
     const fullDisks = new FullDisks({ nodeId, clock, image, space, host, partitions, calls })
     this.#broadcast = new LeadershipBroadcast({ nodeId, clock, leaders, partitions, peers, calls, onEvent })
     const degradation = new DegradationMonitor({
       nodeId, world, dataDir: options.dataDir, meters: options.meters, settings, image, host, peers, calls, commands,
       onEvent,
     })
-    this.#hungDisk = new HungDisk({ clock, disk: options.deadlineDisk, settings, host, calls, onEvent })
-    this.vitals = new VitalsSurvey({ nodeId, image, host, peers, degradation })
+    this.#hungDisk = new HungDisk({
+      nodeId, clock, disk: options.deadlineDisk, settings, host, peers, fenced, calls, onEvent,
+    })
+    this.vitals = new VitalsSurvey({ nodeId, image, host, peers, fenced, degradation })
     this.conditions = new BrokerConditions({ nodeId, clock, partitions, leaders, peers, degradation })
     this.leadership = new LeadershipTransfers({
       nodeId, clock, settings, partitions, clusterReplica: replica, leaders, host, degradation, calls, onEvent,
@@ -181,7 +186,8 @@ export class ClusterMembership {
       onEvent,
     })
     this.readiness = new ReadinessMonitor({
-      nodeId, clock, settings, image, clusterLog, partitions, leaders, peers, reconciler, quorum, fullDisks, onEvent,
+      nodeId, clock, settings, image, clusterLog, partitions, leaders, peers, reconciler, quorum, fullDisks, fenced,
+      onEvent,
     })
     this.hostReadiness = new HostReadiness({
       nodeId, clock, settings, image, own: this.readiness, peers, calls, onEvent,
@@ -213,6 +219,7 @@ export class ClusterMembership {
     this.commands = commands
     this.admission = admission
     this.finalization = finalization
+    this.fenced = fenced
     this.fullDisks = fullDisks
     this.degradation = degradation
     this.reconciler = reconciler

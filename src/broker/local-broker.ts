@@ -222,7 +222,7 @@ export class LocalBroker implements Broker {
       nodeId,
       throttle: new ReplicationThrottle({ nodeId, clock, settings, image, leaders }),
       outbox: peerOutbox(() => network),
-      isConnected: (id) => broker?.isAlive(id) === true,
+      isConnected: (id) => broker?.membership.peers.isAlive(id) === true,
       conditionOf: (id) => broker?.membership.conditions.of(id),
       runOf: (id) => network?.latestRunOf(id),
       settings: hostSettings(settings),
@@ -237,7 +237,7 @@ export class LocalBroker implements Broker {
       features,
       image,
       onEvent,
-      hasController: () => broker?.isAlive(broker.controllerId) === true,
+      hasController: () => broker?.membership.peers.isAlive(broker.controllerId) === true,
       onConnected: (id) => {
         broker?.agreedClock.peerConnected(id)
         broker?.membership.peerConnected(id)
@@ -366,7 +366,7 @@ export class LocalBroker implements Broker {
     const { commands, peers, leadership, reconciler } = membership
     const controller = new ClusterController({
       clusterLog, image, clock, random: world.random, leaders, settings, topics: reconciler, membership, commands, peers,
-      leadership, fullDisks: membership.fullDisks, controllers: known.map(({ id }) => id),
+      leadership, fenced: membership.fenced, fullDisks: membership.fullDisks, controllers: known.map(({ id }) => id),
     })
     this.calls = calls
     this.membership = membership
@@ -436,7 +436,7 @@ export class LocalBroker implements Broker {
     this.removalOffsets = removalOffsets
     this.agreedClock = new AgreedClock({
       nodeId, world, dataDir, settings, calls, onEvent,
-      neighbors: () => [...opened.host.neighbors()].filter((id) => this.isAlive(id)),
+      neighbors: () => [...opened.host.neighbors()].filter((id) => this.membership.peers.isAlive(id)),
     })
     this.retention = new Retention({
       clock, agreedClock: this.agreedClock, loopBudget, settings, image, partitions, queueHolds: this.#queueHolds, onEvent,
@@ -604,11 +604,16 @@ export class LocalBroker implements Broker {
   }
 
   absence(nodeId: number): Absence {
-    return this.membership.peers.absence(nodeId)
+    return this.membership.fenced.absence(nodeId) ?? this.membership.peers.absence(nodeId)
   }
 
   isAlive(nodeId: number): boolean {
-    return this.membership.peers.isAlive(nodeId)
+    const { peers, fenced } = this.membership
+    return nodeId === this.nodeId || (peers.isAlive(nodeId) && !fenced.has(nodeId))
+  }
+
+  get isFenced(): boolean {
+    return this.membership.fenced.has(this.nodeId)
   }
 
   isOutOfSpace(nodeId: number): boolean {

@@ -343,6 +343,7 @@ export class Server {
 
   #socketRefusal(): string | null {
     if (this.#isClosing) return 'the broker is stopping'
+    if (this.#broker.isFenced) return 'the disk does not respond, so clients must use the other brokers'
     const open =
       this.#counts.accepted + this.#counts.forwarded + this.#waiting.size + this.#connectionRate.size
     if (open < this.#context.limits.descriptorsMax) return null
@@ -378,7 +379,11 @@ export class Server {
   #arm(): Timer {
     return this.#context.clock.setTimer(this.#checkMs, () => {
       const nowMs = this.#context.clock.monotonic()
-      for (const connection of this.#connections.keys()) connection.check(nowMs)
+      for (const [connection, arrival] of this.#connections) {
+        // A fenced broker does not wait for the requests in progress, because they may be waiting for its disk.
+        if (this.#broker.isFenced && arrival !== 'local') connection.destroy()
+        else connection.check(nowMs)
+      }
       this.#waiting.check(nowMs)
       // Retry the waiting connections, because max.connections may have been raised.
       this.#serveWaiting()

@@ -19,6 +19,7 @@ import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { Leaders } from '../cluster/leaders.ts'
+import type { FencedBrokers } from '../health/fenced-brokers.ts'
 import type { FullDisks } from '../health/full-disks.ts'
 import { groupsTopicName, isInternalTopic, transactionsTopicName } from '../partitions/internal-topics.ts'
 import { checkSchemasTopicConfigs, refuseForSchemasTopic } from '../partitions/schemas-topic.ts'
@@ -41,6 +42,7 @@ export interface ClusterControllerOptions {
   readonly membership: Pick<Controller, 'unregisterBroker' | 'drainBroker'>
   readonly commands: Pick<Commands, 'execute' | 'catchUp'>
   readonly peers: Pick<ClusterPeers, 'isAlive'>
+  readonly fenced: Pick<FencedBrokers, 'has'>
   readonly fullDisks: Pick<FullDisks, 'has'>
   readonly leadership: Pick<Controller, 'transferLeadership'>
   /** The ids of the controllers that the cluster began with. */
@@ -298,10 +300,10 @@ export class ClusterController implements Controller {
     }
   }
 
-  /** Returns the disconnected and the full brokers. They get new replicas only when there are not enough others. */
+  /** Returns the disconnected, fenced and full brokers. They get new replicas only when there are not enough others. */
   #unreachable(): number[] {
-    const { image, peers, fullDisks } = this.#options
-    return [...image.brokers.keys()].filter((id) => !peers.isAlive(id) || fullDisks.has(id))
+    const { image, peers, fenced, fullDisks } = this.#options
+    return [...image.brokers.keys()].filter((id) => !peers.isAlive(id) || fenced.has(id) || fullDisks.has(id))
   }
 
   get partitionsUse(): MemoryUse {

@@ -5,6 +5,7 @@ import type { BrokerVitals } from '../../protocol/apis/describe-vitals.ts'
 import { acceptsRequests } from '../../replica/leader-choice.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { FencedBrokers } from '../health/fenced-brokers.ts'
 import type { DegradationMonitor } from './degradation-monitor.ts'
 import { unmeasured } from './vitals.ts'
 
@@ -13,6 +14,7 @@ export interface VitalsSurveyOptions {
   readonly image: Readonly<ClusterState>
   readonly host: Pick<ReplicaHost, 'conditionOf'>
   readonly peers: Pick<ClusterPeers, 'isAlive' | 'responsivenessOf'>
+  readonly fenced: Pick<FencedBrokers, 'has'>
   readonly degradation: Pick<DegradationMonitor, 'refresh' | 'reportOf'>
 }
 
@@ -36,22 +38,25 @@ export class VitalsSurvey {
 
   /** Describes a broker without asking it. */
   of(nodeId: number): BrokerVitals {
-    const { image, host, degradation } = this.#options
+    const { image, host, fenced, degradation } = this.#options
     const report = degradation.reportOf(nodeId)
     const isFrozen = this.#isFrozen(nodeId)
-    const degradedBy = degradationOf(image.brokers.get(nodeId))
+    const isFenced = fenced.has(nodeId)
+    // A fenced broker cannot apply the record of its own demotion, so the images disagree about that.
+    const degradedBy = isFenced ? 'disk' : degradationOf(image.brokers.get(nodeId))
     const findings: string[] = []
     if (isFrozen) findings.push(`is frozen: ${frozenEvidence}`)
     else if (report?.evidence) findings.push(`is slow: ${report.evidence}`)
-    if (degradedBy === 'operator') findings.push('is degraded by lograft.broker.degraded=always')
+    if (isFenced) findings.push('refuses clients, because its disk does not respond')
+    else if (degradedBy === 'operator') findings.push('is degraded by lograft.broker.degraded=always')
     else if (degradedBy !== null)
       findings.push(`is degraded until its ${resources[degradedBy]} has been well for a while`)
     return {
       nodeId,
-      slowCause: isFrozen ? 'frozen' : (report?.slowCause ?? null),
+      slowCause: isFrozen ? 'frozen' : isFenced ? 'disk' : (report?.slowCause ?? null),
       degradedBy,
       explanation: findings.length === 0 ? null : `broker ${nodeId} ${findings.join('; it ')}`,
-      acceptsLeadership: acceptsRequests(host.conditionOf(nodeId)),
+      acceptsLeadership: !isFenced && acceptsRequests(host.conditionOf(nodeId)),
       loopDelayMs: report?.vitals.cpu ?? unmeasured,
       syncMs: report?.vitals.disk ?? unmeasured,
       roundTripMs: report?.vitals.roundTrip ?? unmeasured,

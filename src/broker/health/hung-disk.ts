@@ -1,6 +1,7 @@
 /**
  * Gives this broker's partitions away while its disk hangs (io/deadline-disk.ts). That needs no write here, and no
  * controller. The broker first asks its neighbors about their disks, so that nothing moves when all of them hang.
+ * If the hang lasts, the broker fences itself (fenced-brokers.ts).
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -11,14 +12,19 @@ import type { Clock } from '../../io/world.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { FencedBrokers } from './fenced-brokers.ts'
 
 export interface HungDiskOptions {
+  readonly nodeId: number
   readonly clock: Clock
   /** Absent where the world's disk has no deadline. */
   readonly disk: DeadlineDisk | undefined
   readonly settings: Settings
   readonly host: Pick<ReplicaHost, 'neighbors' | 'hasSlowDisk' | 'diskHang' | 'clientReads' | 'reviewLeaders'>
+  readonly peers: Pick<ClusterPeers, 'controllers'>
+  readonly fenced: Pick<FencedBrokers, 'has' | 'announce'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -26,6 +32,8 @@ export interface HungDiskOptions {
 /** A write may wait 300 ms for the write-back of a healthy disk. */
 const deadlineMsMin = 500
 const checkMs = 250
+/** In election timeouts: how long the broker keeps its clients, so that it can direct them to the new leaders. */
+const handOverTimeouts = 2
 
 export class HungDisk {
   readonly #options: HungDiskOptions
@@ -66,16 +74,28 @@ export class HungDisk {
   }
 
   #check(disk: DeadlineDisk, sinceMs: number): void {
-    const { clock, host, onEvent } = this.#options
+    const { nodeId, clock, host, peers, fenced, onEvent } = this.#options
     if (disk.progress !== 'hung') {
       host.diskHang = null
+      if (fenced.has(nodeId)) fenced.announce(false)
       const message = `the disk responds again, ${Math.round(clock.monotonic() - sinceMs)} ms after it was found hung`
       onEvent({ level: 'info', event: 'disk.hung.ended', message })
       return
     }
     host.clientReads.abandonAll()
-    for (const id of host.neighbors()) if (!this.#asked.has(id)) void this.#ask(disk, id)
+    if (fenced.has(nodeId) || this.#isLeftBehind(sinceMs)) fenced.announce(true)
+    for (const id of new Set([...host.neighbors(), ...peers.controllers()]))
+      if (id !== nodeId && !this.#asked.has(id)) void this.#ask(disk, id)
     this.#scope.setTimer(checkMs, () => this.#check(disk, sinceMs))
+  }
+
+  /** Whether the hand-over has had its time, and the controllers can change the metadata without this broker. */
+  #isLeftBehind(sinceMs: number): boolean {
+    const { clock, settings, host, peers } = this.#options
+    const controllers = peers.controllers()
+    const working = controllers.filter((id) => host.diskHang?.workingPeers.has(id))
+    const handOverMs = handOverTimeouts * settings.get('lograft.election.timeout.ms')
+    return clock.monotonic() - sinceMs >= handOverMs && working.length > controllers.length / 2
   }
 
   async #ask(disk: DeadlineDisk, id: number): Promise<void> {

@@ -10,6 +10,7 @@ import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { ClusterLog } from '../controller/cluster-log.ts'
 import type { ClusterQuorum } from '../controller/cluster-quorum.ts'
+import type { FencedBrokers } from '../health/fenced-brokers.ts'
 import type { FullDisks } from '../health/full-disks.ts'
 import { sweepMs as publicationMs } from '../leaders/leadership-broadcast.ts'
 import { keyOf } from '../partitions/partition-table.ts'
@@ -24,6 +25,7 @@ export interface ReadinessMonitorOptions extends ReplicaFacts {
   readonly clusterLog: Pick<ClusterLog, 'replica'>
   readonly reconciler: Pick<Reconciler, 'hosted' | 'isRepairing'>
   readonly quorum: Pick<ClusterQuorum, 'isSettled'>
+  readonly fenced: Pick<FencedBrokers, 'has'>
   readonly fullDisks: Pick<FullDisks, 'has'>
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -133,6 +135,8 @@ export class ReadinessMonitor {
   #readinessWith(blocking: readonly Lapse[]): Readiness {
     if (this.#options.clusterLog.replica.fault !== null)
       return { isReady: false, status: "this broker's replica of the metadata log has failed" }
+    if (this.#options.fenced.has(this.#options.nodeId))
+      return { isReady: false, status: 'the disk does not respond' }
     // A full disk alone leaves the broker in service, because clients must reach it to read and to delete.
     const isFull = this.#options.fullDisks.has(this.#options.nodeId)
     if (blocking.length === 0)

@@ -89,7 +89,7 @@ async function alter(
       } else if (type === resourceType.group) {
         await alterGroup(broker, resourceName, alteration())
       } else {
-        const change = { broker: brokerNameOf(resource, broker), ...alteration() }
+        const change = { broker: alteredBroker(resource, broker, alteration), ...alteration() }
         checkStores(broker, change)
         await broker.controller.alterBrokerConfigs(change)
       }
@@ -97,6 +97,21 @@ async function alter(
     },
     (error) => ({ ...resourceFields, ...error }),
   )
+}
+
+/**
+ * As in Kafka, a broker validates its own settings. The exception is lograft.broker.degraded, which any broker accepts,
+ * because operators need it for one that is sick or down.
+ */
+function alteredBroker(resource: Resource, broker: Broker, alteration: () => Alteration): string {
+  const { resourceType: type, resourceName: id } = resource
+  if (type !== resourceType.broker || !/^(0|[1-9]\d*)$/.test(id)) return brokerNameOf(resource, broker)
+  const { set, remove, replace } = alteration()
+  if (replace || [...set.keys(), ...remove].join() !== 'lograft.broker.degraded')
+    return brokerNameOf(resource, broker)
+  if (!broker.image.brokers.has(Number(id)))
+    throw new Refused('BROKER_ID_NOT_REGISTERED', `broker ${id} is not registered`)
+  return id
 }
 
 async function alterGroup(broker: Broker, groupId: string, alteration: Alteration): Promise<void> {

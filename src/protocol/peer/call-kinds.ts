@@ -131,6 +131,8 @@ export const peerCalls = {
 
   /** From a broker whose disk hangs, to its neighbors: whether theirs works (broker/health/hung-disk.ts). */
   diskProgress: peerCall({ kind: 139, timeoutMs: 2000, request: {}, response: { isWorking: bool } }),
+  /** To all brokers: whether the sender refuses clients (broker/health/fenced-brokers.ts). */
+  fenced: peerCall({ kind: 141, timeoutMs: 2000, request: { isFenced: bool } }),
 
   /** To the other brokers of the sender's host: whether the receiver itself is ready. */
   readiness: peerCall({ kind: 112, timeoutMs: 2000, request: {}, response: { isReady: bool } }),

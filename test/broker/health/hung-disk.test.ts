@@ -2,7 +2,9 @@
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
 import { onTopic } from '../../../src/protocol/acl.ts'
+import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { DeleteTopics } from '../../../src/protocol/apis/delete-topics.ts'
+import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { WireClient } from '../../sim/wire-client.ts'
 import { port } from '../../support/machine.ts'
 import type { SettingValues } from '../../support/settings.ts'
@@ -48,7 +50,10 @@ for (const [kind, blockingShare] of [
         }
         t.ok(longestMs < 4000, `${longestMs} ms with broker ${id}`)
         const others = [1, 2, 3].filter((other) => other !== id)
-        t.ok(others.includes((await cluster.leaderNamedBy(id, 'orders')) ?? -1), 'it names the new leader')
+        t.ok(
+          others.includes((await cluster.leaderNamedBy((id % 3) + 1, 'orders')) ?? -1),
+          'it is not the leader',
+        )
         t.ok(others.includes((await client.admin().describeQuorum()).leader), 'it is not the controller')
         const values = (await cluster.consume('orders')).map((line) => line.split(' ')[1])
         t.same(values, sent)
@@ -137,4 +142,61 @@ t.test('a broker with a hung disk forwards no change that its outdated ACLs allo
     await cluster.pass(1000)
     t.not(await cluster.leaderNamedBy(hung.nodeId, 'orders'), undefined, 'the topic remains')
   }, withAcls),
+)
+
+t.test('clients see a broker with a hung disk as stopped, until the disk responds', (t) =>
+  withCluster(async (cluster, client) => {
+    const admin = client.admin()
+    const { clock, net } = cluster
+    const hung = cluster.machine(2)
+    const wire = new WireClient({ net: net.at('client'), clock, host: hung.host, port, timeoutMs: 1000 })
+    const askForId = () => wire.ask(InitProducerId, { transactionalId: null, transactionTimeoutMs: 0 }, 1)
+    const listed = async () => (await admin.describeCluster()).brokers.map(({ nodeId }) => nodeId)
+    await wire.ask(ApiVersions, {}, 0)
+    const end = hung.hangDisk(1)
+    await cluster.pass(7000)
+
+    // After any error code, librdkafka would ask the same broker again.
+    t.notOk(await askForId(), 'an open connection is closed')
+    t.notOk(await askForId(), 'a new one is refused')
+    t.same(await listed(), [1, 3])
+    await admin.createTopics([{ name: 'single', partitions: 3, replicationFactor: 1 }])
+    const [single] = await admin.describeTopics(['single'])
+    t.same([...new Set(single?.partitions.flatMap(({ replicas }) => replicas))].sort(), [1, 3])
+    t.match((await admin.describeVitals())[1], { degradedBy: 'disk', explanation: /disk does not respond/ })
+    t.match(hung.broker?.readiness(), { isReady: false, status: /disk does not respond/ })
+    await admin.alterConfigs({ type: 'broker', name: '2' }, { 'lograft.broker.degraded': 'always' })
+
+    end()
+    await cluster.pass(500)
+    t.same(await listed(), [1, 2, 3])
+    t.match(await askForId(), { errorCode: 0 })
+    await cluster.until(async () => (await admin.describeVitals())[1]?.degradedBy === 'operator')
+  }),
+)
+
+t.test('no broker is fenced while most controllers hang, because the metadata cannot change', (t) =>
+  withCluster(async (cluster) => {
+    const ends = [1, 2].map((id) => cluster.machine(id).hangDisk(1))
+    await cluster.pass(7000)
+    for (const id of [1, 2]) t.not(await cluster.leaderNamedBy(id, 'orders'), undefined)
+    for (const end of ends) end()
+  }),
+)
+
+t.test('lograft.broker.degraded can be set and cleared for a broker that is down', (t) =>
+  withCluster(async (cluster, client) => {
+    const setting = 'lograft.broker.degraded'
+    const alter = (name: string, value: string | null) =>
+      client.admin().alterConfigs({ type: 'broker', name }, { [setting]: value })
+    for (const value of ['always', null]) {
+      await cluster.stop(2)
+      await alter('2', value)
+      await cluster.start(2)
+      t.match(await client.admin().describeConfigs({ type: 'broker', name: '2' }, [setting]), [
+        { value: value ?? 'auto' },
+      ])
+    }
+    t.match(await alter('9', 'always').catch((error: unknown) => error), { code: 'BROKER_ID_NOT_REGISTERED' })
+  }),
 )

@@ -1,6 +1,8 @@
 /** `lograft cluster transfer-leadership` */
+
 import type { Admin, LeaderTransfer } from '../../../../client/client.ts'
 import { partitionName, planTransfers, type TransferPlan } from '../../../../client/internal.ts'
+import type { BrokerVitals } from '../../../protocol/apis/describe-vitals.ts'
 import { nullIfRefused } from '../../../services/http/admin/full-brokers.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count } from '../format.ts'
@@ -25,6 +27,7 @@ export function runClusterTransferLeadership(
     return withClient(flags, async (client) => {
       const admin = client.admin()
       const vitals = (await nullIfRefused(admin.describeVitals())) ?? []
+      if (to !== from) checkSuccessor(vitals, to)
       return transfer(
         admin,
         planTransfers(await admin.listTopics({ internal: true }), from, to, vitals),
@@ -41,9 +44,17 @@ export function runClusterTransferLeadership(
   if (to === null) throw new UsageError('transfer-leadership needs --to')
   return withClient(flags, async (client) => {
     const admin = client.admin()
+    checkSuccessor((await nullIfRefused(admin.describeVitals())) ?? [], to)
     const planned = await planTransfer(admin, topic, partition, to)
     return transfer(admin, { transfers: [planned], notTransferable: [] }, flags)
   })
+}
+
+/** @throws CommandError with the cluster's diagnosis of a sick broker that accepts no leadership */
+function checkSuccessor(vitals: readonly BrokerVitals[], to: number | null): void {
+  const successor = vitals.find(({ nodeId }) => nodeId === to)
+  if (successor?.acceptsLeadership === false && successor.slowCause !== null)
+    throw new CommandError(`broker ${to} cannot lead now: ${successor.explanation}`)
 }
 
 /** @throws CommandError when the broker cannot lead the partition */
