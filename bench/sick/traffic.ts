@@ -21,10 +21,11 @@ export class SteadyTraffic {
 
   constructor(bootstrap: string, group: string) {
     const argsOf = (library: SteadyLibrary) => [bootstrap, library, `${steadyPartitions}`, group]
-    const quiet = '-Dorg.slf4j.simpleLogger.log.org.apache.kafka=error'
+    // JVMs in different PID namespaces can have the same id, and then warn on stdout that their counters' file is locked.
+    const quiet = ['-Dorg.slf4j.simpleLogger.log.org.apache.kafka=error', '-XX:-UsePerfData']
     this.#group = group
     this.#programs = {
-      Java: new LineProgram('java', [quiet, ...kafkaJars.javaArguments(javaSource, argsOf('Java'))]),
+      Java: new LineProgram('java', [...quiet, ...kafkaJars.javaArguments(javaSource, argsOf('Java'))]),
       librdkafka: startLibrdkafka('sick/steady_load.py', argsOf('librdkafka')),
     }
   }
