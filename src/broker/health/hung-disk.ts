@@ -3,17 +3,19 @@
  * controller. The broker first asks its neighbors about their disks, so that nothing moves when all of them hang.
  * If the hang lasts, the broker fences itself (fenced-brokers.ts).
  */
-import { Refused } from '../../base/errors.ts'
+import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { DeadlineDisk } from '../../io/deadline-disk.ts'
 import { TaskScope } from '../../io/task-scope.ts'
+import { withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { Commands } from '../controller/commands.ts'
 import type { FencedBrokers } from './fenced-brokers.ts'
 
 export interface HungDiskOptions {
@@ -26,6 +28,7 @@ export interface HungDiskOptions {
   readonly peers: Pick<ClusterPeers, 'controllers'>
   readonly fenced: Pick<FencedBrokers, 'has' | 'announce'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
+  readonly commands: Pick<Commands, 'catchUp'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -34,6 +37,8 @@ const deadlineMsMin = 500
 const checkMs = 250
 /** In election timeouts: how long the broker keeps its clients, so that it can direct them to the new leaders. */
 const handOverTimeouts = 2
+/** An attempt to catch up must end before the last announcement of the fence expires. */
+const catchUpMsMax = 2000
 
 export class HungDisk {
   readonly #options: HungDiskOptions
@@ -77,16 +82,38 @@ export class HungDisk {
     const { nodeId, clock, host, peers, fenced, onEvent } = this.#options
     if (disk.progress !== 'hung') {
       host.diskHang = null
-      if (fenced.has(nodeId)) fenced.announce(false)
       const message = `the disk responds again, ${Math.round(clock.monotonic() - sinceMs)} ms after it was found hung`
       onEvent({ level: 'info', event: 'disk.hung.ended', message })
       return
     }
     host.clientReads.abandonAll()
-    if (fenced.has(nodeId) || this.#isLeftBehind(sinceMs)) fenced.announce(true)
     for (const id of new Set([...host.neighbors(), ...peers.controllers()]))
       if (id !== nodeId && !this.#asked.has(id)) void this.#ask(disk, id)
     this.#scope.setTimer(checkMs, () => this.#check(disk, sinceMs))
+    if (!fenced.has(nodeId) && this.#isLeftBehind(sinceMs)) void this.#fence()
+  }
+
+  /** Keeps the broker fenced until its disk responds and it has applied the metadata that it has missed. */
+  async #fence(): Promise<void> {
+    const { host, fenced } = this.#options
+    fenced.announce(true)
+    const isCurrent = host.diskHang === null && (await this.#catchUp())
+    if (this.#scope.isCancelled) return
+    if (isCurrent) fenced.announce(false)
+    else this.#scope.setTimer(checkMs, () => void this.#fence())
+  }
+
+  /** Resolves with whether the image has caught up with the active controller in time. */
+  async #catchUp(): Promise<boolean> {
+    const { clock, commands } = this.#options
+    const attempt: Promise<boolean> = commands.catchUp().then(
+      () => true,
+      (error: unknown) => {
+        if (error instanceof Refused || error instanceof Faulted) return false
+        throw error
+      },
+    )
+    return await withTimeout(clock, attempt, catchUpMsMax, () => false)
   }
 
   /** Whether the hand-over has had its time, and the controllers can change the metadata without this broker. */

@@ -1,7 +1,8 @@
 // @slow
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
-import { onTopic } from '../../../src/protocol/acl.ts'
+import { errorCode } from '../../../src/base/error-codes.ts'
+import { onCluster, onTopic } from '../../../src/protocol/acl.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { DeleteTopics } from '../../../src/protocol/apis/delete-topics.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
@@ -199,4 +200,25 @@ t.test('lograft.broker.degraded can be set and cleared for a broker that is down
     }
     t.match(await alter('9', 'always').catch((error: unknown) => error), { code: 'BROKER_ID_NOT_REGISTERED' })
   }),
+)
+
+t.test('the fence lasts until the broker has the ACLs that it has missed', (t) =>
+  withCluster(async (cluster, client) => {
+    const { clock, net } = cluster
+    const hung = cluster.machine(((await client.admin().describeQuorum()).leader % 3) + 1)
+    const end = hung.hangDisk(1)
+    await cluster.pass(7000)
+    const rule = { principal: 'User:*', host: '*', patternType: 'Literal', permissionType: 'Allow' } as const
+    await client.admin().createAcls([
+      { ...rule, ...onTopic('Read', 'orders') },
+      { ...rule, ...onCluster('Describe') },
+    ])
+    hung.syncMaxMs = 400
+    end()
+
+    const wire = new WireClient({ net: net.at('client'), clock, host: hung.host, port, timeoutMs: 5000 })
+    while (!(await wire.ask(ApiVersions, {}, 0))) await cluster.pass(1)
+    const response = await wire.ask(DeleteTopics, { topicNames: ['orders'], topics: [], timeoutMs: 4000 }, 5)
+    t.match(response?.responses, [{ errorCode: errorCode('TOPIC_AUTHORIZATION_FAILED') }])
+  }, withAcls),
 )
