@@ -14,6 +14,7 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
   return {
     nodeId: broker.nodeId,
     readiness: () => broker.membership.hostReadiness.current,
+    isFenced: () => broker.isFenced,
     controllerId: () => (broker.isAlive(broker.controllerId) ? broker.controllerId : -1),
     isAlive: (nodeId) => broker.isAlive(nodeId),
     isOutOfSpace: (nodeId) => broker.isOutOfSpace(nodeId),

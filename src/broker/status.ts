@@ -207,6 +207,8 @@ export interface HostStatus {
 export interface BrokerStatus {
   readonly nodeId: number
   readiness(): Readiness
+  /** See `Broker.isFenced`. */
+  isFenced(): boolean
   /** The id of the active controller; -1 while it is not known. */
   controllerId(): number
   /** Whether this broker is connected to another one. */

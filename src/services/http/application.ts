@@ -80,12 +80,17 @@ export async function httpApplication(
     schemaErrorFormatter: validationError,
     schemaController: { compilersFactory: routeCompilers(context.clock) },
   })
-  const { clock, authorizer, onEvent } = context
+  const { clock, authorizer, status, onEvent } = context
   const { policy } = security
   const clients = new CallerClients(clock, (origin) => newHttpClient(gateway, context, origin))
   const brokerClient = newBrokerClient(gateway, context)
   const authentication = new HttpAuthentication(context, security)
-  guard(app, security, { clock, authorizer, authentication, clients }, new HttpConnections(context, sockets))
+  guard(
+    app,
+    security,
+    { clock, authorizer, status, authentication, clients },
+    new HttpConnections(context, sockets),
+  )
   await app.register(swagger, openApiOptions(policy))
   await nextTurn(clock)
   parseJsonBodies(app)

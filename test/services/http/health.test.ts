@@ -1,6 +1,7 @@
 /** The probes in each phase of a broker's life. */
 import { subscribe } from 'node:diagnostics_channel'
 import t from 'tap'
+import { apiHandlers } from '../../../src/handlers/table.ts'
 import { nodeWorld } from '../../../src/io/node-world.ts'
 import { freePort } from '../../support/ports.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
@@ -95,4 +96,37 @@ t.test('probes do not load the routes', async (t) => {
     [200, 200, 0],
   )
   t.strictSame([await statusOf(url, '/health/%72eady'), loads], [200, 1], 'unless their path needs decoding')
+})
+
+t.test('a fenced broker serves only probes and metrics, and ends its live tails', async (t) => {
+  const brokers = await RealTimeCluster.start(t, 0, { controllers: 0 })
+  let setFenced = (_isFenced: boolean): void => {}
+  const broker = await brokers.start(1, {
+    http: { port: 0 },
+    peerPort: null,
+    embedding: {
+      handlers: apiHandlers,
+      serving: () => {},
+      opened: (local) => {
+        setFenced = (isFenced) => local.membership.fenced.announce(isFenced)
+      },
+    },
+  })
+  const url = broker.http ?? ''
+  await send(url, 'POST', '/api/topics', { body: { name: 'orders' } })
+  const headers = { accept: 'text/event-stream' }
+  const tail = await fetch(`${url}/api/topics/orders/records`, {
+    headers,
+    signal: AbortSignal.timeout(10_000),
+  })
+
+  setFenced(true)
+  const refusal = { status: 503, text: /disk/ }
+  for (const path of ['/api/topics', '/api/session', '/subjects', '/console/', '/health/ready'])
+    t.match(await send(url, 'GET', path), refusal, path)
+  for (const path of ['/health/live', '/metrics']) t.equal(await statusOf(url, path), 200, path)
+  t.match(await tail.text(), /event: problem\ndata: .*disk/)
+
+  setFenced(false)
+  t.equal(await statusOf(url, '/api/topics'), 200)
 })

@@ -13,13 +13,21 @@ import { onResponseEnd } from '../response-end.ts'
 import { type HttpAuthentication, type HttpIdentity, unauthenticated } from './authentication.ts'
 import { permissionText } from './route-access.ts'
 
-export interface CallerEnvironment extends Pick<HttpContext, 'clock' | 'authorizer'> {
+export interface CallerEnvironment extends Pick<HttpContext, 'clock' | 'authorizer' | 'status'> {
   readonly authentication: HttpAuthentication
   readonly clients: CallerClients
 }
 
 /** How long a live tail may outlast a deleted user, a changed password or a sign-out. */
 const recheckMs = 1000
+
+/** @throws HttpProblem 503 while the broker is fenced, because it may have missed the removal of a user or an ACL */
+export function refuseWhileFenced({ status }: Pick<HttpContext, 'status'>): void {
+  if (!status.isFenced()) return
+  const detail =
+    "this broker's disk stopped responding, so its users and ACLs may be outdated: use another broker"
+  throw new HttpProblem(503, 'Broker fenced', detail, 'BROKER_NOT_AVAILABLE')
+}
 
 export class HttpCaller {
   readonly identity: HttpIdentity
@@ -70,14 +78,15 @@ export class HttpCaller {
     )
   }
 
-  /** Checks expiry and permission again during a long response, such as a live tail. @throws HttpProblem 401 or 403 */
+  /** Checks expiry and permission again during a long response, such as a live tail. @throws HttpProblem 401, 403, 503 */
   requireStill(permission: Permission): void {
+    refuseWhileFenced(this.#environment)
     if (this.#remainingMs() <= 0) throw unauthenticated('the credentials have expired: authenticate again')
     this.require(permission)
   }
 
   /**
-   * Rejects with a 401 or 403 once the credentials or the permission no longer hold. Resolves when the response ends.
+   * Rejects as `requireStill` once the credentials or the permission no longer hold. Resolves when the response ends.
    */
   async watch(permission: Permission): Promise<void> {
     const { clock, authentication } = this.#environment

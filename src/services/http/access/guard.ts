@@ -2,7 +2,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { HttpProblem } from '../problem.ts'
 import { requireAdministrator } from './administrators.ts'
-import { type CallerEnvironment, HttpCaller, setCaller } from './caller.ts'
+import { type CallerEnvironment, HttpCaller, refuseWhileFenced, setCaller } from './caller.ts'
 import { type HttpConnections, remoteAddressOf } from './connections.ts'
 import { protectiveHeaders, refuseCrossSite } from './cross-site.ts'
 import type { HttpPolicy } from './policy.ts'
@@ -36,6 +36,8 @@ export function guard(
       throw new HttpProblem(403, 'HTTP access is not configured', detail)
     }
     refuseCrossSite(request)
+    // Operators need the metrics to diagnose a fenced broker.
+    if (request.routeOptions.url !== '/metrics') refuseWhileFenced(environment)
     if (access === 'public') return
     const caller = await authenticate(request, reply)
     setCaller(request, caller)
