@@ -5,6 +5,7 @@ import { encodeAclFilter } from '../../../src/protocol/acl-codes.ts'
 import { AlterClientQuotas } from '../../../src/protocol/apis/alter-client-quotas.ts'
 import { DeleteAcls } from '../../../src/protocol/apis/delete-acls.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
+import { zeroUuid } from '../../../src/protocol/notation.ts'
 import { FakeReplica } from '../../broker/fake-replica.ts'
 import { turns } from '../../server/world.ts'
 import { Node, type NodeClient } from '../../support/node.ts'
@@ -438,4 +439,19 @@ t.test('a throttled fetch returns nothing, and its changes to the session count'
   const response = session.fetch()
   await node.clock.advance(session.throttleTimeMs + 1)
   t.same(await response, ['a-1 0/1/1 y'])
+})
+
+t.test('an implicit session learns of a re-created topic and of a revoked permission', async (t) => {
+  const { admin, as } = await startSecured(t)
+  await admin.createTopic('a')
+  await grant(admin, { resourceName: 'a' })
+  const session = sessionOf(await as('ann'))
+  t.same(await session.fetch({ 'a-0': 0 }, implicit), ['a-0 0/0/0'])
+  await admin.deleteTopic({ name: 'a', topicId: zeroUuid })
+  await admin.createTopic('a')
+  await admin.produce('a', ['new'])
+  t.same(await session.fetch({ 'a-0': 0 }, implicit), ['a-0 0/1/1 new'])
+  t.same(await session.fetch({ 'a-0': 1 }, implicit), ['a-0 0/1/1'])
+  await admin.ask(DeleteAcls, { filters: [encodeAclFilter({ resourceName: 'a' })] })
+  t.same(await session.fetch({ 'a-0': 1 }, implicit), ['a-0 TOPIC_AUTHORIZATION_FAILED'])
 })

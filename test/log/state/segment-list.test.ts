@@ -1,5 +1,6 @@
 /** The cost of a start and of a roll does not follow the number of segments, and an outdated list misleads no start. */
 import t from 'tap'
+import { segmentSuffixes } from '../../../src/log/files/names.ts'
 import type { Log } from '../../../src/log/log.ts'
 import { compactionOptions } from '../compaction/keyed-log.ts'
 import { append, Bench, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
@@ -97,4 +98,15 @@ t.test('a start does without a damaged list, and notices a listed segment that i
   bench.kill()
   bench.disk.damage(segmentPath(2), (bytes) => bytes.subarray(0, 100))
   await t.rejects(bench.open(), { message: /Damage below the durable end/ })
+})
+
+t.test('a listed segment is readable although a crash has torn its index', async (t) => {
+  const { bench, log } = await logWith(12)
+  const records = await readAll(log)
+  bench.kill()
+  const indexPath = (offset: number) => segmentPath(offset).replace(/\.\w+$/, segmentSuffixes.index)
+  bench.disk.damage(indexPath(2), (bytes) => bytes.subarray(0, 0))
+  bench.disk.damage(indexPath(3), (bytes) => bytes.subarray(0, 5))
+  bench.disk.damage(indexPath(4), (bytes) => bytes.fill(0))
+  t.strictSame(await readAll(await bench.open()), records)
 })
