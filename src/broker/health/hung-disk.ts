@@ -15,7 +15,6 @@ import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
-import type { Commands } from '../controller/commands.ts'
 import type { FencedBrokers } from './fenced-brokers.ts'
 
 export interface HungDiskOptions {
@@ -28,7 +27,8 @@ export interface HungDiskOptions {
   readonly peers: Pick<ClusterPeers, 'controllers'>
   readonly fenced: Pick<FencedBrokers, 'has' | 'announce'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
-  readonly commands: Pick<Commands, 'catchUp'>
+  /** See `Commands.catchUp`. */
+  readonly commands: { catchUp(): Promise<void> }
   readonly onEvent: (event: BrokerEvent) => void
 }
 
