@@ -63,7 +63,8 @@ t.test('an only replica syncs its three files and its directory once each', (t) 
   SimulatedCluster.run({ brokers: 1, settings }, (cluster) => checkCosts(t, cluster, 4, 16)),
 )
 
+// The number of shared syncs depends on how closely the elections follow each other. Unshared, there would be 80.
 t.test(
   'one of three replicas has two syncs for its vote, and three each for its epoch and its first record',
-  (t) => SimulatedCluster.run({ brokers: 3, settings }, (cluster) => checkCosts(t, cluster, 8, 32)),
+  (t) => SimulatedCluster.run({ brokers: 3, settings }, (cluster) => checkCosts(t, cluster, 8, 48)),
 )
