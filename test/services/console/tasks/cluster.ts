@@ -42,8 +42,8 @@ export function clusterTasks(t: Test, context: TaskContext): void {
     await using client = new Client({ bootstrap: cluster.bootstrap })
     await client.admin().createTopics([{ name: 'orders', partitions: 1 }])
     const producer = client.producer()
-    // A topic that is smaller than the missing 32 MiB gets no command.
-    for (let n = 0; n < 40; n++) await producer.send({ topic: 'orders', value: 'x'.repeat(900_000) })
+    // A topic gets no command if it is smaller than the missing 32 MiB and the space that the logs have claimed.
+    for (let n = 0; n < 46; n++) await producer.send({ topic: 'orders', value: 'x'.repeat(900_000) })
     cluster.faults.fillDisk()
     const tab = await openTab(t, { ...context, url: cluster.brokers[0]?.http ?? '' })
     await tab.go('overview')
