@@ -1,7 +1,7 @@
 /**
  * Decides whether a broker tells operators that it is slow, and why. Nothing moves because of it, so it also names what
  * degradation.ts leaves alone: a second slow broker, a busy event loop, a saturated link, and any cause while demotion
- * is off. A broker only ever names itself, because a slow one sees all its peers as late.
+ * is off. Each broker diagnoses only itself, because to a slow broker all its healthy peers seem slow.
  */
 import type { slowCauses } from '../../protocol/apis/describe-vitals.ts'
 import { busyShare, demotionMs, type Observation, outlierFactors, vitalLimits } from './degradation.ts'
@@ -60,7 +60,8 @@ function slownessOf(observation: Observation): Slowness | null {
   if (others.some(farBetterIn('disk')))
     return { cause: 'disk', evidence: `its disk takes ${ms('disk')} to sync` }
 
-  // A round trip depends on both ends. It is this broker's fault only if each peer is prompt and has a better link.
+  // A round trip depends on both ends. It is this broker's fault only if no peer has a slow CPU or disk,
+  // and each has a better link.
   const isPrompt = ({ cpu, disk }: Vitals): boolean => cpu < limits.cpu && disk < limits.disk
   if (others.length === 0 || ![own.vitals, ...others].every(isPrompt)) return null
   if (others.every(farBetterIn('roundTrip')))

@@ -36,7 +36,7 @@ export class VitalsSurvey {
     return ids.map((id) => this.of(id))
   }
 
-  /** Describes a broker without asking it. */
+  /** Returns a broker's latencies and state from its last report and the metadata, without a call to it. */
   of(nodeId: number): BrokerVitals {
     const { image, host, fenced, degradation } = this.#options
     const report = degradation.reportOf(nodeId)
