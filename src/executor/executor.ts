@@ -229,10 +229,10 @@ export class Executor<
     return this.#state.onApplied(listener)
   }
 
-  /** Resolves when all changes below `offset` are committed and applied; rejects when the executor ends. */
-  async whenApplied(offset: number): Promise<void> {
+  /** Resolves with whether all changes below `offset` are committed and applied in time; rejects when the executor ends. */
+  async whenApplied(offset: number, timeoutMs: number): Promise<boolean> {
     if (this.#isOver) throw this.#refusal()
-    await this.#state.whenNotified(offset)
+    return await this.#state.whenNotified(offset, this.#options.clock, timeoutMs)
   }
 
   /** Refuses all waiting callers. The replica stays open. */

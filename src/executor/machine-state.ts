@@ -5,6 +5,7 @@
  */
 import { Faulted, Refused } from '../base/errors.ts'
 import type { Steps } from '../base/steps.ts'
+import type { Clock, Timer } from '../io/world.ts'
 import type { Images, LogView } from '../log/log.ts'
 import type { Machine } from '../machines/machine.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -26,6 +27,13 @@ type ReplayedMachine<State, Change> = Pick<
   'name' | 'empty' | 'apply' | 'changes' | 'image'
 >
 
+interface Waiter {
+  readonly offset: number
+  readonly resolve: (isReached: boolean) => void
+  readonly reject: (error: unknown) => void
+  readonly timer: Timer
+}
+
 export class MachineState<State, Change> {
   value: State
   readonly #machine: ReplayedMachine<State, Change>
@@ -34,7 +42,7 @@ export class MachineState<State, Change> {
   readonly #listeners = new Set<(change: Change, state: Readonly<State>) => void>()
   readonly #follower: StateFollower<State, Change> | undefined
   /** Callers that wait until listeners were told of every change below an offset. */
-  #waiting: { readonly offset: number; readonly settle: (error: unknown) => void }[] = []
+  readonly #waiting = new Set<Waiter>()
   #applied = 0
   #notified = 0
 
@@ -104,18 +112,20 @@ export class MachineState<State, Change> {
   }
 
   /**
-   * Resolves when listeners were told of every change below `offset`; rejects with the
+   * Resolves with whether listeners were told of every change below `offset` in time; rejects with the
    * error given to `rejectAll`.
    */
-  whenNotified(offset: number): Promise<void> {
-    if (offset <= this.#notified) return Promise.resolve()
+  whenNotified(offset: number, clock: Pick<Clock, 'setTimer'>, timeoutMs: number): Promise<boolean> {
+    if (offset <= this.#notified) return Promise.resolve(true)
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ offset, settle: (error) => (error === null ? resolve() : reject(error)) })
+      const timer = clock.setTimer(timeoutMs, () => this.#dequeue(waiter).resolve(false))
+      const waiter: Waiter = { offset, resolve, reject, timer }
+      this.#waiting.add(waiter)
     })
   }
 
   rejectAll(error: unknown): void {
-    for (const { settle } of this.#waiting.splice(0)) settle(error)
+    for (const waiter of this.#waiting) this.#dequeue(waiter).reject(error)
   }
 
   /**
@@ -151,10 +161,14 @@ export class MachineState<State, Change> {
 
   #resolveWaiting(): void {
     this.#notified = Math.max(this.#notified, this.#applied)
-    if (this.#waiting.length === 0) return
-    const reached = this.#waiting.filter(({ offset }) => offset <= this.#notified)
-    this.#waiting = this.#waiting.filter(({ offset }) => offset > this.#notified)
-    for (const { settle } of reached) settle(null)
+    for (const waiter of this.#waiting)
+      if (waiter.offset <= this.#notified) this.#dequeue(waiter).resolve(true)
+  }
+
+  #dequeue(waiter: Waiter): Waiter {
+    this.#waiting.delete(waiter)
+    waiter.timer.cancel()
+    return waiter
   }
 
   /**

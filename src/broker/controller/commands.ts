@@ -7,7 +7,6 @@
  */
 import { Refused } from '../../base/errors.ts'
 import { TaskScope } from '../../io/task-scope.ts'
-import { withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ForwardedCommand } from '../../machines/cluster/command-codec.ts'
 import type { ClusterReplies } from '../../machines/cluster/commands.ts'
@@ -157,13 +156,11 @@ export class Commands {
 
   /** Resolves when this broker has applied all changes below `offset`. */
   async #whenApplied(offset: number): Promise<void> {
-    const { clock, clusterLog } = this.#options
-    await withTimeout(clock, clusterLog.executor.whenApplied(offset), commandTimeoutMs, () => {
-      throw new Refused(
-        'REQUEST_TIMED_OUT',
-        'the controller has committed the change, but this broker has not applied it yet',
-      )
-    })
+    if (await this.#options.clusterLog.executor.whenApplied(offset, commandTimeoutMs)) return
+    throw new Refused(
+      'REQUEST_TIMED_OUT',
+      'the controller has committed the change, but this broker has not applied it yet',
+    )
   }
 }
 

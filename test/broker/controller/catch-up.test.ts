@@ -13,7 +13,7 @@ import { linkedCalls } from '../cluster/linked-calls.ts'
 function start(nodeId: number, isReplaced: boolean) {
   const awaited: number[] = []
   const logOf = (id: number) => ({
-    executor: { isReady: id === 1, whenApplied: async (offset: number) => void awaited.push(offset) },
+    executor: { isReady: id === 1, whenApplied: async (offset: number) => awaited.push(offset) > 0 },
     replica: {
       leaderId: 1,
       highWatermark: id === 1 ? 12 : 3,
