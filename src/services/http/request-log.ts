@@ -32,7 +32,10 @@ export function logHttpRequest(
   })
 }
 
-/** Removes the query, and the authority of an absolute URL, which can hold a password. */
+/** Removes what can hold a password: the query, an absolute URL's authority, and the userinfo of a URL in the path. */
 function pathOf({ url = '/' }: IncomingMessage): string {
-  return url.replace(/^\w+:\/\/[^/?#]*|[?#].*/g, '').slice(0, pathLengthMax)
+  return url
+    .replace(/^\w+:\/\/[^/?#]*|[?#].*/g, '')
+    .replace(/\/\/[^/]*@/g, '//')
+    .slice(0, pathLengthMax)
 }

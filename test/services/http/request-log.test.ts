@@ -75,3 +75,15 @@ t.test('the log is off by default, and needs no restart', async (t) => {
   await send(url, 'GET', '/api/topics')
   t.match(await atLeast(1), [{ req: { url: '/api/topics' } }])
 })
+
+t.test('the password of a URL that was mistaken for a path is not logged', async (t) => {
+  const { onEvent, atLeast } = requestLog()
+  const cluster = await clusterFor(t, { http: true, settings: { 'lograft.http.request.log': true }, onEvent })
+  for (const path of ['//ada:secret@host/api', '/http://ada:se@cret@host/api', '//subjects/ada@host'])
+    await once(request(cluster.brokers[0]?.http ?? '', { agent: false, path }).end(), 'close')
+  t.match(await atLeast(3), [
+    { req: { url: '//host/api' } },
+    { req: { url: '/http://host/api' } },
+    { req: { url: '//subjects/ada@host' } },
+  ])
+})
