@@ -14,7 +14,7 @@ export interface ClientLease {
 
 interface Entry {
   readonly client: GatewayClient
-  leases: number
+  readonly leases: Set<ClientLease>
   /** The timer that closes the client. It runs while there is no lease. */
   expiry: Timer | null
 }
@@ -48,15 +48,16 @@ export class CallerClients {
     if (throttledMs > throttleWaitMaxMs) throw new QuotaExceeded(origin.principal, throttledMs)
     this.#entries.delete(key)
     this.#entries.set(key, entry)
-    entry.leases++
     entry.expiry?.cancel()
-    return {
+    const lease: ClientLease = {
       client: entry.client,
       release: () => {
-        if (--entry.leases > 0 || this.#isClosed) return
+        if (!entry.leases.delete(lease) || entry.leases.size > 0 || this.#isClosed) return
         entry.expiry = this.#clock.setTimer(clientIdleMs, () => this.#remove(key, entry))
       },
     }
+    entry.leases.add(lease)
+    return lease
   }
 
   async close(): Promise<void> {
@@ -67,14 +68,14 @@ export class CallerClients {
 
   #newEntry(origin: RequestOrigin): Entry {
     if (this.#entries.size >= callerClientsMax) {
-      const idle = [...this.#entries].find(([, { leases }]) => leases === 0)
+      const idle = [...this.#entries].find(([, { leases }]) => leases.size === 0)
       if (idle === undefined) {
         const detail = `requests of ${callerClientsMax} other users or addresses are in progress: try again`
         throw new HttpProblem(503, 'Too many callers', detail)
       }
       this.#remove(...idle)
     }
-    return { client: this.#create(origin), leases: 0, expiry: null }
+    return { client: this.#create(origin), leases: new Set(), expiry: null }
   }
 
   #remove(key: string, { client, expiry }: Entry): void {

@@ -3,6 +3,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify'
 import { KafkaError } from '../../../client/client.ts'
 import { CancellationScope } from '../../../client/internal.ts'
 import type { Clock } from '../../io/world.ts'
+import { onResponseEnd } from './response-end.ts'
 
 export class HttpShutdown {
   /** Cancelled when the shutdown begins. For responses that would never end by themselves. */
@@ -12,8 +13,8 @@ export class HttpShutdown {
   constructor(app: FastifyInstance, clock: Clock) {
     this.scope = new CancellationScope(clock)
     app.addHook('preHandler', (_, reply, done) => {
-      if (!reply.raw.destroyed) this.#pending.add(reply)
-      reply.raw.once('close', () => this.#pending.delete(reply))
+      this.#pending.add(reply)
+      onResponseEnd(reply.raw, () => this.#pending.delete(reply))
       done()
     })
   }

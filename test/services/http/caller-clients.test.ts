@@ -45,3 +45,13 @@ t.test('at the limit, a new caller displaces an idle client or is refused', asyn
   lease('User:new')
   t.strictSame(closed, ['User:7'])
 })
+
+t.test('a lease that is released twice does not close the client of a later request', async (t) => {
+  const { clock, closed, lease } = start()
+  const first = lease('User:alice')
+  first.release()
+  first.release()
+  lease('User:alice')
+  await clock.advance(2 * clientIdleMs)
+  t.strictSame(closed, [])
+})

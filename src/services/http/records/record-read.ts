@@ -6,6 +6,7 @@ import { callerOf } from '../access/caller.ts'
 import type { HttpContext } from '../context.ts'
 import type { ReadQuery, RecordQuery } from '../operations/records.ts'
 import { HttpProblem } from '../problem.ts'
+import { onResponseEnd } from '../response-end.ts'
 import { CallerSchemas } from './caller-schemas.ts'
 import { parseCursor } from './cursor.ts'
 import { parseFilter } from './field-filter.ts'
@@ -40,10 +41,7 @@ export async function withTopicAs<Result>(
   const caller = callerOf(request)
   const scope = new CancellationScope(clock)
   const cancel = (): void => scope.cancel(new KafkaError('NETWORK_EXCEPTION', 'the client has disconnected'))
-  const { socket } = request.raw
-  // A pipelined response that is still queued gets no `close` event, so the socket is watched too.
-  socket.once('close', cancel)
-  if (socket.destroyed || reply.raw.destroyed) cancel()
+  onResponseEnd(reply.raw, cancel)
   try {
     const reader = await caller.client.openTopic(topic, query.isolation, scope)
     const scanner = new Scanner(
@@ -55,7 +53,6 @@ export async function withTopicAs<Result>(
     )
     return await read({ reader, scanner, clock })
   } finally {
-    socket.off('close', cancel)
     cancel()
   }
 }
