@@ -2,7 +2,9 @@
 import { ofType } from './check-options.ts'
 import type { ObservedEvent } from './observed-event.ts'
 
-export type EventLogger = Readonly<Record<ObservedEvent['level'], (details: object, message: string) => void>>
+export type EventLogger = Readonly<
+  Record<ObservedEvent['level'], (details: object, message: string) => unknown>
+>
 
 export const checkLogger = ofType('an object with the functions debug, info, warn and error', (logger) =>
   ['debug', 'info', 'warn', 'error'].every(
@@ -10,13 +12,13 @@ export const checkLogger = ofType('an object with the functions debug, info, war
   ),
 )
 
-export function logBrokerEvent(
+export async function logBrokerEvent(
   logger: EventLogger,
   { level, message, ...details }: ObservedEvent,
   node: number,
-): void {
+): Promise<void> {
   try {
-    logger[level]({ node, ...details }, message)
+    await logger[level]({ node, ...details }, message)
   } catch {
     // A logger whose destination is closed must not fail the broker's work.
   }

@@ -154,7 +154,7 @@ export function deliverEvent(
   event: ObservedEvent,
   nodeId: number,
 ): void {
-  if (logger !== undefined) logBrokerEvent(logger, event, nodeId)
+  if (logger !== undefined) void logBrokerEvent(logger, event, nodeId)
   onEvent?.(event, nodeId)
 }
 

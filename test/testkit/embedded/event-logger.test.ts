@@ -45,3 +45,10 @@ t.test('a logger that throws stops no broker, and one without a level is refused
     await t.rejects(async () => await simulate({ logger }, async () => {}), refusal)
   }
 })
+
+t.test('an asynchronous logger that fails causes no unhandled rejection', async (t) => {
+  const fail = (): unknown => Promise.reject(new Error('the stream is closed'))
+  const logger = { debug: fail, info: fail, warn: fail, error: fail }
+  const cluster = await clusterFor(t, { topics: ['orders'], logger })
+  t.strictSame(await cluster.records('orders'), [])
+})
