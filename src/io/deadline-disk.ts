@@ -14,7 +14,7 @@ import { Deque } from '../base/deque.ts'
 import { DiskHung, Faulted, messageOf } from '../base/errors.ts'
 import { ForwardingDisk } from './forwarding-disk.ts'
 import { WaitList } from './waiting.ts'
-import type { Clock, Disk, File, RawSocket, RemoveOptions, Timer, WaitLimit } from './world.ts'
+import type { Clock, Disk, File, RawSocket, RemoveOptions, SmallWrite, Timer, WaitLimit } from './world.ts'
 
 /**
  * 'late': the thread pool has calls, and has completed none for a third of the deadline. 'hung': it has completed none
@@ -81,8 +81,8 @@ export class DeadlineDisk extends ForwardingDisk {
       this,
     )
   }
-  override overwrite(path: string, bytes: Buffer, position: number): boolean {
-    return this.callNow('write', path, () => super.overwrite(path, bytes, position))
+  override overwrite(writes: readonly SmallWrite[]): boolean {
+    return this.callNow('write', 'small files', () => super.overwrite(writes))
   }
   override mkdir(path: string): void {
     this.callNow('mkdir', path, () => super.mkdir(path))

@@ -11,6 +11,12 @@ const { O_CREAT, O_NOATIME = 0, O_RDONLY, O_WRONLY } = fs.constants
 /** Files from this size on are freed on the thread pool. Removing a smaller one takes less than a millisecond. */
 export const largeBytes = 4 * 1024 * 1024
 
+interface EncodedWrite {
+  readonly path: string
+  readonly hex: string
+  readonly position: number
+}
+
 /** @param data the memory that `read` fills and `write` writes */
 export function fileCalls(data: Buffer) {
   return {
@@ -18,8 +24,8 @@ export function fileCalls(data: Buffer) {
     close: (fd: number) => fs.closeSync(fd),
     read: (fd: number, length: number, position: number) => fs.readSync(fd, data, 0, length, position),
     write: (fd: number, length: number, position: number) => fs.writeSync(fd, data, 0, length, position),
-    overwrite: (path: string, length: number, position: number) =>
-      overwrite(path, data.subarray(0, length), position),
+    overwrite: (writes: readonly EncodedWrite[]) =>
+      writes.every(({ path, hex, position }) => overwrite(path, Buffer.from(hex, 'hex'), position)),
     truncate,
     stat,
     list: (path: string) => fs.readdirSync(path),

@@ -1,5 +1,5 @@
 import { usedBytesOf } from './used-bytes.ts'
-import type { Disk, File, RemoveOptions } from './world.ts'
+import type { Disk, File, RemoveOptions, SmallWrite } from './world.ts'
 
 /** Passes every call on. A subclass overrides those that it changes. */
 export class ForwardingDisk implements Disk {
@@ -13,8 +13,8 @@ export class ForwardingDisk implements Disk {
   get hasWaitLimit(): boolean {
     return this.#disk.hasWaitLimit === true
   }
-  overwrite(path: string, bytes: Buffer, position: number): boolean {
-    return this.#disk.overwrite?.(path, bytes, position) === true
+  overwrite(writes: readonly SmallWrite[]): boolean {
+    return this.#disk.overwrite?.(writes) === true
   }
   open(path: string, mode: 'read' | 'write' | 'create'): File {
     return this.#disk.open(path, mode)

@@ -12,7 +12,7 @@ import { largeBytes } from './file-calls.ts'
 import { isForeignName } from './foreign-files.ts'
 import { lockFile } from './node-lock.ts'
 import { SendFile } from './send-file.ts'
-import type { Disk, File, RawSocket, WaitLimit } from './world.ts'
+import type { Disk, File, RawSocket, SmallWrite, WaitLimit } from './world.ts'
 
 const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants
 const flags = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT }
@@ -61,13 +61,14 @@ export class NodeDisk implements Disk {
     })
   }
 
-  overwrite(path: string, bytes: Buffer, position: number): boolean {
-    const { data } = this.#caller
-    if (data === null || bytes.length > data.length) return false
-    return attempt(`write ${path}`, () => {
-      this.#caller.checkIdle()
-      return this.#caller.call('overwrite', path, bytes.copy(data), position)
-    })
+  overwrite(writes: readonly SmallWrite[]): boolean {
+    if (this.#caller.data === null) return false
+    const encoded = writes.map(({ path, bytes, position }) => ({
+      path,
+      hex: bytes.toString('hex'),
+      position,
+    }))
+    return attempt('write small files', () => this.#caller.call('overwrite', encoded))
   }
 
   mkdir(path: string): void {

@@ -132,8 +132,14 @@ export interface Disk {
   limitWaits?(limitMs: number): WaitLimit
   /** Whether that limit is in force, so that each synchronous change waits for another thread. */
   readonly hasWaitLimit?: boolean
-  /** Does `open` with 'create', a small `write` and `close` in one call. Returns false if the caller has to use those. */
-  overwrite?(path: string, bytes: Buffer, position: number): boolean
+  /** Does `open` with 'create', `write` and `close` for several files in one call. Returns false if the caller has to use those. */
+  overwrite?(writes: readonly SmallWrite[]): boolean
+}
+
+export interface SmallWrite {
+  readonly path: string
+  readonly bytes: Buffer
+  readonly position: number
 }
 
 export interface WaitLimit {

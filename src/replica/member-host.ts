@@ -8,6 +8,7 @@ import type { LogEntries } from './log-entries.ts'
 import type { ReplicaEvent } from './replica-event.ts'
 import type { SyncQueue } from './sync-queue.ts'
 import type { TransferQueue } from './transfer-queue.ts'
+import type { WatermarkWriter } from './watermark-writer.ts'
 
 /**
  * Slows down replication to followers that are not in sync, so that a reassignment leaves the network to clients.
@@ -37,6 +38,7 @@ export interface MemberHost {
   readonly clientReads: PendingReads
   readonly syncs: SyncQueue
   readonly transfers: TransferQueue
+  readonly watermarks: WatermarkWriter
   readonly throttle: FollowerThrottle | null
   /** The brokers that are out of disk space, which may include this one. */
   readonly outOfSpace: ReadonlySet<number>

@@ -31,6 +31,7 @@ import type { ReplicaSpace } from './replica-space.ts'
 import { RequiredMajority } from './required-majority.ts'
 import { UncommittedBytes } from './uncommitted.ts'
 import type { WatermarkFile } from './watermark-file.ts'
+import type { Watermark } from './watermark-writer.ts'
 
 export interface DriverOptions {
   readonly hardStateFile: HardStateFile
@@ -39,9 +40,6 @@ export interface DriverOptions {
   readonly diskOf: ((broker: number) => string) | undefined
   readonly settings: ReplicaSettings
 }
-
-/** The shortest interval between two writes of the watermark file. A replica also writes the file when it closes. */
-const watermarkIntervalMs = 5000
 
 export class RaftDriver {
   readonly sync: LogSync
@@ -54,12 +52,12 @@ export class RaftDriver {
   readonly #raft: Raft<LogEntries>
   readonly #options: DriverOptions
   readonly #followerReads: FollowerReads
+  readonly #watermark: Watermark
   #highWatermark: number
   #status: Status
   /** The high watermark and the status that Raft has reported in this event-loop turn; -1 and null if unchanged. */
   #newHighWatermark = -1
   #newStatus: Status | null = null
-  #watermarkDueMs = -Infinity
 
   constructor(context: MemberContext, space: ReplicaSpace, options: DriverOptions) {
     const { log, raft } = context
@@ -72,6 +70,7 @@ export class RaftDriver {
     this.requiredMajority = new RequiredMajority(context)
     this.acknowledgements = new Acknowledgements(log, raft, this.requiredMajority)
     this.#followerReads = new FollowerReads(context, space, this.requiredMajority)
+    this.#watermark = { file: options.watermarkFile, replica: context, position: 0 }
     this.#highWatermark = log.offsetAt(raft.highWatermark)
     // Start with an epoch that no real status has, so that the first real status is reported as a change.
     this.#status = { ...raft.status, role: 'follower', epoch: -1, isReady: false }
@@ -148,14 +147,12 @@ export class RaftDriver {
   processReady(nowMs: number): boolean {
     try {
       this.#drainReady()
-      if (nowMs >= this.#watermarkDueMs) {
-        this.#watermarkDueMs = nowMs + watermarkIntervalMs
-        this.storeHighWatermark()
-      }
     } catch (error) {
       this.#context.fail(error)
       return false
     }
+    this.#watermark.position = this.#storablePosition
+    this.#context.host.watermarks.storeLater(this.#watermark)
     this.uncommitted.endTurn(this.#log.end)
     if (this.#newHighWatermark >= 0) this.#updateHighWatermark()
     // Update the status first, so that a replica that has just lost its leadership acknowledges no batches.
@@ -166,15 +163,16 @@ export class RaftDriver {
     return true
   }
 
-  /**
-   * Saves the high watermark to its file. A partition with one voter skips this, and so does a partition whose writes
-   * are not synced (`flush.messages` above 1).
-   * @throws Faulted if the file cannot be written
-   */
+  /** Saves the high watermark to its file at once. @throws Faulted if the file cannot be written */
   storeHighWatermark(): void {
+    this.#options.watermarkFile.store(this.#storablePosition)
+  }
+
+  /** The high watermark; 0 for a partition with one voter, or whose writes are not synced (`flush.messages` above 1). */
+  get #storablePosition(): number {
     const { membership, highWatermark } = this.#raft
-    if ((membership.voters.length > 1 || isJoint(membership)) && !this.sync.isWrittenDurable)
-      this.#options.watermarkFile.store(highWatermark)
+    const isReplicated = membership.voters.length > 1 || isJoint(membership)
+    return isReplicated && !this.sync.isWrittenDurable ? highWatermark : 0
   }
 
   /**

@@ -44,6 +44,7 @@ import { SyncQueue } from './sync-queue.ts'
 import { Ticker } from './ticker.ts'
 import { TransferQueue } from './transfer-queue.ts'
 import { WatermarkFile } from './watermark-file.ts'
+import { WatermarkWriter } from './watermark-writer.ts'
 
 /** The limits for the appends to one follower of one partition; see `RaftSettings`. */
 const defaultLimits = { appendBytesMax: 1_048_576, inflightBytesMax: 8_388_608, inflightAppendsMax: 64 }
@@ -129,6 +130,7 @@ export class ReplicaHost implements MemberHost {
   readonly clock: Clock
   readonly syncs: SyncQueue
   readonly transfers: TransferQueue
+  readonly watermarks: WatermarkWriter
   readonly throttle: FollowerThrottle | null
   readonly clientReads = new PendingReads()
   readonly outOfSpace = new Set<number>()
@@ -174,6 +176,7 @@ export class ReplicaHost implements MemberHost {
     this.clock = world.clock
     this.syncs = new SyncQueue(settings.syncsInFlightMax, world.clock)
     this.transfers = new TransferQueue(world.clock)
+    this.watermarks = new WatermarkWriter(world)
     this.#raftSettings = { ...defaultLimits, ...settings }
     this.#files = new FilePool({ disk: world.disk, openMax: hardStateFilesOpenMax })
     this.#earlyVotes = new EarlyVotes({ replicasMax: earlyVotesMax, keepMs: settings.electionTimeoutMs })
@@ -369,6 +372,7 @@ export class ReplicaHost implements MemberHost {
     this.transfers.close()
     await Promise.all([...this.#members.values()].map((member) => member.close()))
     this.#ticker.cancel()
+    this.watermarks.close()
     this.#delayedSyncs.close()
     this.#delayedReads.close()
   }

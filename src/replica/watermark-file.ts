@@ -11,7 +11,7 @@
 import { int64At, putInt64 } from '../base/big-endian.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { OutOfResources } from '../base/errors.ts'
-import type { Disk } from '../io/world.ts'
+import type { Disk, SmallWrite } from '../io/world.ts'
 import type { FilePool } from '../log/files/file-pool.ts'
 import { readHintFile } from '../log/files/whole-file.ts'
 
@@ -30,6 +30,10 @@ export class WatermarkFile {
     this.#path = `${options.directory}/watermark`
   }
 
+  get stored(): number {
+    return this.#stored
+  }
+
   /** Returns the highest stored position; 0 when there is none. @throws Faulted when the disk fails */
   read(): number {
     const bytes = readHintFile({ disk: this.#disk, files: this.#files }, this.#path)
@@ -44,19 +48,28 @@ export class WatermarkFile {
   /** Stores nothing when the disk is full or no descriptor is left. @throws Faulted */
   store(position: number): void {
     if (position <= this.#stored) return
-    const slot = Buffer.alloc(slotSize)
-    putInt64(slot, 4, position)
-    slot.writeUInt32BE(crc32c(slot.subarray(4)), 0)
+    const write = this.writeFor(position)
     const file = this.#files.open(this.#path, 'create', 'control')
     try {
-      const at = this.#slot * slotSize
-      if (this.#disk.overwrite?.(this.#path, slot, at) !== true) file.write([slot], at)
+      if (this.#disk.overwrite?.([write]) !== true) file.write([write.bytes], write.position)
     } catch (error) {
       if (error instanceof OutOfResources) return
       throw error
     } finally {
       file.close()
     }
+    this.markStored(position)
+  }
+
+  /** Returns the write that stores `position`. A caller that makes it must then call `markStored`. */
+  writeFor(position: number): SmallWrite {
+    const bytes = Buffer.allocUnsafe(slotSize)
+    putInt64(bytes, 4, position)
+    bytes.writeUInt32BE(crc32c(bytes, 0, 4), 0)
+    return { path: this.#path, bytes, position: this.#slot * slotSize }
+  }
+
+  markStored(position: number): void {
     this.#stored = position
     this.#slot = 1 - this.#slot
   }

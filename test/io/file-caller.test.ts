@@ -33,7 +33,7 @@ t.test('calls on the thread have the results and the errors of direct ones', asy
   file.close()
   disk.rename(file.path, `${root}/a/two`)
   t.same(disk.list(`${root}/a`), ['two', 'ü'])
-  t.ok(disk.overwrite(`${root}/hint`, Buffer.from('ab'), 1))
+  t.ok(disk.overwrite([{ path: `${root}/hint`, bytes: Buffer.from('ab'), position: 1 }]))
   t.equal(fs.readFileSync(`${root}/hint`, 'utf8'), '\0ab')
   disk.remove(`${root}/a/two`)
   await disk.syncFolder(`${root}/a`)

@@ -35,6 +35,17 @@ t.test(
   },
 )
 
+t.test('the last commit of a partition that has become quiet is stored too', async (t) => {
+  const cluster = new Cluster()
+  await cluster.open()
+  propose(await cluster.leader(), [], 'only')
+  await cluster.clock.advance(6000)
+  for (const id of cluster.ids) cluster.isolate(id)
+  for (const broker of cluster.brokers) broker.kill()
+  await cluster.open()
+  for (const member of cluster.members) t.equal(member.highWatermark, 1)
+})
+
 t.test('without a descriptor or room nothing is stored, and the next attempt succeeds', async (t) => {
   const simulated = new SimDisk()
   const disk = simulated.mount()
