@@ -35,8 +35,8 @@ export interface LoopDelayOptions {
   readonly onWindow: (window: LoopWindow) => void
 }
 
-/** A loop that works for a smaller share of the time counts as idle. */
-const idleShare = 0.1
+/** A loop that works for a smaller share of the time counts as idle. Most samples would have to wake it. */
+const idleShare = 0.4
 
 export class LoopDelay {
   readonly #options: LoopDelayOptions
