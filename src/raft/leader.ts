@@ -136,7 +136,7 @@ export class Leader<Entries> implements Role<Entries> {
 
   /** The members that receive the log. */
   get followers(): readonly number[] {
-    return this.#replication.followers.map(({ id }) => id)
+    return this.#replication.ids
   }
 
   /** The leader and its followers, whether they vote or not. */

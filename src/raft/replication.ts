@@ -13,6 +13,7 @@ export class Replication<Entries> {
   readonly #state: State<Entries>
   /** All members that receive the log, whether they vote or not. The leader is not among them. */
   #followers: readonly Progress[] = []
+  #ids: readonly number[] = []
 
   constructor(state: State<Entries>) {
     this.#state = state
@@ -20,6 +21,11 @@ export class Replication<Entries> {
 
   get followers(): readonly Progress[] {
     return this.#followers
+  }
+
+  /** The ids of the followers. It is the same array until they change. */
+  get ids(): readonly number[] {
+    return this.#ids
   }
 
   progressOf(peer: number): Progress | undefined {
@@ -33,13 +39,18 @@ export class Replication<Entries> {
     for (const peer of peers) {
       if (peer === id || this.progressOf(peer) !== undefined) continue
       const progress = new Progress(peer, log.end)
-      this.#followers = [...this.#followers, progress]
+      this.#setFollowers([...this.#followers, progress])
       this.#probe(peer, progress, nowMs)
     }
   }
 
   remove(peer: number): void {
-    this.#followers = this.#followers.filter(({ id }) => id !== peer)
+    this.#setFollowers(this.#followers.filter(({ id }) => id !== peer))
+  }
+
+  #setFollowers(followers: readonly Progress[]): void {
+    this.#followers = followers
+    this.#ids = followers.map(({ id }) => id)
   }
 
   /** Probes the follower from scratch, because it has lost entries that it had reported. */

@@ -63,12 +63,17 @@ export class BrokerHeartbeats implements PeerLiveness {
   readonly #peers = new Map<number, Peer>()
   #session: number
   #isSessionEnding = false
-  #dueMs = -Infinity
+  #sentMs = -Infinity
   #prunedMs = -Infinity
 
   constructor(options: BrokerHeartbeatsOptions) {
     this.#options = options
     this.#session = 1 + Math.floor(options.random.float() * (sessionMax - 1))
+  }
+
+  /** When the last heartbeats were sent. */
+  get sentMs(): number {
+    return this.#sentMs
   }
 
   get hasPeers(): boolean {
@@ -136,8 +141,8 @@ export class BrokerHeartbeats implements PeerLiveness {
   tick(nowMs: number): void {
     if (this.#isSessionEnding) this.#startSession()
     if (nowMs - this.#prunedMs >= pruneIntervalMs) this.#prune(nowMs)
-    const isDue = nowMs >= this.#dueMs
-    if (isDue) this.#dueMs = nowMs + this.#options.everyMs
+    const isDue = nowMs >= this.#sentMs + this.#options.everyMs
+    if (isDue) this.#sentMs = nowMs
     for (const [id, peer] of this.#peers) {
       if (peer.isSessionUp && !this.#isHeard(peer, nowMs)) this.#sessionDown(id, peer)
       if (isDue) {
@@ -155,7 +160,7 @@ export class BrokerHeartbeats implements PeerLiveness {
   #startSession(): void {
     this.#isSessionEnding = false
     this.#session = (this.#session % sessionMax) + 1
-    this.#dueMs = -Infinity
+    this.#sentMs = -Infinity
     this.#options.listener.stepLiveness({ type: 'sessionEnded' })
   }
 

@@ -2,6 +2,7 @@
 import type { PendingReads } from '../io/pending-reads.ts'
 import type { Clock } from '../io/world.ts'
 import type { Message } from '../raft/message.ts'
+import type { RoleName } from '../raft/role.ts'
 import type { BacklogWindow } from './backlog-window.ts'
 import type { BrokerCondition } from './leader-choice.ts'
 import type { LogEntries } from './log-entries.ts'
@@ -65,6 +66,8 @@ export interface MemberHost {
   post(from: HostedMember, to: number, message: Message<LogEntries>): void
   /** Tells the host that the member's `deadlineMs` may have changed. */
   deadlineChanged(member: HostedMember): void
+  /** Tells the host that a member's leader, followers or voters may have changed. */
+  peersChanged(): void
   /** Ends the broker's session, because the member cannot keep a quiesce promise; see broker-heartbeats.ts. */
   endSession(): void
   /** Unregisters a member that is closing. */
@@ -82,6 +85,7 @@ export type DueWork = 'nothing' | 'stageProposals' | 'processReady'
 export interface HostedMember {
   readonly name: string
   readonly member: number
+  readonly role: RoleName
   /** Only the host changes this. */
   due: DueWork
   /** When the member needs its next tick, in monotonic ms; Infinity for never. */

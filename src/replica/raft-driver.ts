@@ -58,6 +58,7 @@ export class RaftDriver {
   /** The high watermark and the status that Raft has reported in this event-loop turn; -1 and null if unchanged. */
   #newHighWatermark = -1
   #newStatus: Status | null = null
+  #followers: readonly number[] | undefined
 
   constructor(context: MemberContext, space: ReplicaSpace, options: DriverOptions) {
     const { log, raft } = context
@@ -155,6 +156,9 @@ export class RaftDriver {
     this.#context.host.watermarks.storeLater(this.#watermark)
     this.uncommitted.endTurn(this.#log.end)
     if (this.#newHighWatermark >= 0) this.#updateHighWatermark()
+    const followers = this.#raft.leader?.followers
+    if (this.#newStatus !== null || followers !== this.#followers) this.#context.host.peersChanged()
+    this.#followers = followers
     // Update the status first, so that a replica that has just lost its leadership acknowledges no batches.
     if (this.#newStatus !== null) this.#updateStatus(this.#newStatus)
     this.requiredMajority.check(nowMs)

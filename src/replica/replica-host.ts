@@ -164,7 +164,7 @@ export class ReplicaHost implements MemberHost {
   readonly #delayedSyncs: Deadlines<HostedMember>
   readonly #delayedReads: Deadlines<HostedMember>
   readonly #ticker: Ticker
-  /** The result of `neighbors`, until a member has been processed or removed. */
+  /** The result of `neighbors`, until `peersChanged`. */
   #neighbors: ReadonlySet<number> | null = null
   #isClosed = false
 
@@ -430,13 +430,17 @@ export class ReplicaHost implements MemberHost {
     this.#maybeStartTimer()
   }
 
+  peersChanged(): void {
+    this.#neighbors = null
+  }
+
   endSession(): void {
     this.#brokerHeartbeats.endSession()
   }
 
   remove(member: HostedMember): void {
     this.#members.delete(member.name)
-    this.#neighbors = null
+    this.peersChanged()
     this.#ticking.delete(member)
     this.#delayedSyncs.delete(member)
     this.#delayedReads.delete(member)
@@ -466,7 +470,6 @@ export class ReplicaHost implements MemberHost {
       throw error
     } finally {
       this.#isProcessing = false
-      this.#neighbors = null
       this.#sendAll()
     }
   }
@@ -491,10 +494,20 @@ export class ReplicaHost implements MemberHost {
     for (const member of this.#ticking) {
       const { deadlineMs } = member
       if (deadlineMs === Infinity) this.#ticking.delete(member)
-      else if (deadlineMs <= nowMs) member.tick(nowMs)
+      else if (deadlineMs <= nowMs && !this.#awaitsBrokerHeartbeat(member, nowMs)) member.tick(nowMs)
     }
     this.#ticker.endTick()
     this.#maybeStartTimer()
+  }
+
+  /**
+   * A leader that was quiescent has a deadline from before the last broker heartbeat. It waits for the next one, so that
+   * the heartbeats of all such leaders share a frame, unless the election timeout leaves no time for that.
+   */
+  #awaitsBrokerHeartbeat({ role, deadlineMs }: HostedMember, nowMs: number): boolean {
+    const { heartbeatMs, electionTimeoutMs } = this.#raftSettings
+    const { sentMs } = this.#brokerHeartbeats
+    return role === 'leader' && deadlineMs <= sentMs && sentMs < nowMs && heartbeatMs <= electionTimeoutMs / 8
   }
 }
 

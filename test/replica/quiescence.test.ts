@@ -31,6 +31,40 @@ const leaderOf = (members: readonly QuorumMember[]): QuorumMember => {
 const epochsOf = (all: readonly QuorumMember[][]): number[] =>
   all.flatMap((members) => members.map(({ epoch }) => epoch))
 
+t.test('quorums that wake at different times share the frames of their heartbeats', async (t) => {
+  const cluster = new Cluster(3, { tickMs: 50, heartbeatMs: 150, electionTimeoutMs: 1500 })
+  const leaders = (await quiet(cluster)).filter((_, at) => at % 3 === 0).map(leaderOf)
+  await cluster.clock.advance(5000)
+  const { frames } = cluster
+  const records = 60
+  for (let count = 0; count < records; count++) {
+    propose(leaders[count % leaders.length] as QuorumMember, [], 'a')
+    await cluster.clock.advance(50)
+  }
+  // Each follower exchanges an append, its reply and a commit notification for a record, and two frames for a round.
+  const rounds = (cluster.frames - frames - 6 * records) / 4
+  t.equal(rounds, records / 3)
+})
+
+t.test(
+  'records do not make the host search its members for neighbors, but a new observer does',
+  async (t) => {
+    const cluster = new Cluster()
+    const leader = leaderOf((await quiet(cluster))[0] ?? [])
+    const neighbors = () => cluster.brokers[0]?.host.neighbors()
+    const before = neighbors()
+    propose(leader, [], 'a')
+    await cluster.clock.advance(1000)
+    t.equal(neighbors(), before)
+    cluster.cut(1, 4)
+    for (const observers of [[4], []]) {
+      leader.observe(observers)
+      await cluster.clock.advance(1)
+      t.same(neighbors(), new Set([2, 3, ...observers]))
+    }
+  },
+)
+
 t.test('the slower follower stays in sync when a batch ends a long rest', async (t) => {
   const cluster = new Cluster()
   const leader = leaderOf((await quiet(cluster))[0] ?? [])
