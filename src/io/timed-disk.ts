@@ -1,6 +1,7 @@
 /** A disk that measures how long its syncs take: acks=all waits for them. */
 import type { DurationHistogram } from './duration-histogram.ts'
 import { ForwardingDisk } from './forwarding-disk.ts'
+import { ForwardingFile } from './forwarding-file.ts'
 import type { Clock, Disk, File } from './world.ts'
 
 export class TimedDisk extends ForwardingDisk {
@@ -20,13 +21,7 @@ export class TimedDisk extends ForwardingDisk {
 
   override open(path: string, mode: 'read' | 'write' | 'create'): File {
     const file = super.open(path, mode)
-    if (mode === 'read') return file
-    const sync = file.sync.bind(file)
-    file.sync = () => this.#time(sync)
-    const writeThrough = file.writeThrough?.bind(file)
-    if (writeThrough !== undefined)
-      file.writeThrough = (bytes, position) => this.#time(() => writeThrough(bytes, position))
-    return file
+    return mode === 'read' ? file : new TimedFile(file, this)
   }
 
   /** The mean time of the syncs since the last call. If none has ended, for how long the disk has hung; null if idle. */
@@ -37,20 +32,43 @@ export class TimedDisk extends ForwardingDisk {
     return this.#pending > 0 ? this.#clock.monotonic() - this.#progressMs : null
   }
 
-  /** @param sync resolves with false if it has done nothing */
-  async #time<Result>(sync: () => Promise<Result>): Promise<Result> {
+  /**
+   * Measures a sync that has just begun. The caller gets the same promise, so that it resumes no later.
+   * @param sync resolves with false if it has done nothing
+   */
+  time<Result>(sync: Promise<Result>): Promise<Result> {
     const beganMs = this.#clock.monotonic()
     if (this.#pending++ === 0) this.#progressMs = beganMs
-    try {
-      const result = await sync()
-      if (result === false) return result
-      this.#progressMs = this.#clock.monotonic()
-      this.#syncs.add(this.#progressMs - beganMs)
-      this.#recent.count++
-      this.#recent.totalMs += this.#progressMs - beganMs
-      return result
-    } finally {
-      this.#pending--
-    }
+    sync.then(
+      (result) => this.#ended(beganMs, result !== false),
+      () => this.#ended(beganMs, false),
+    )
+    return sync
+  }
+
+  #ended(beganMs: number, hasSynced: boolean): void {
+    this.#pending--
+    if (!hasSynced) return
+    this.#progressMs = this.#clock.monotonic()
+    this.#syncs.add(this.#progressMs - beganMs)
+    this.#recent.count++
+    this.#recent.totalMs += this.#progressMs - beganMs
+  }
+}
+
+class TimedFile extends ForwardingFile {
+  readonly #disk: TimedDisk
+
+  constructor(file: File, disk: TimedDisk) {
+    super(file)
+    this.#disk = disk
+  }
+
+  override sync(): Promise<void> {
+    return this.#disk.time(super.sync())
+  }
+
+  override writeThrough(bytes: Buffer, position: number): Promise<boolean> {
+    return this.#disk.time(super.writeThrough(bytes, position))
   }
 }

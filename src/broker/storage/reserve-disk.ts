@@ -5,7 +5,8 @@
  */
 import { sizeOf } from '../../base/bytes.ts'
 import { ForwardingDisk } from '../../io/forwarding-disk.ts'
-import type { File, RawSocket, WritePurpose } from '../../io/world.ts'
+import { ForwardingFile } from '../../io/forwarding-file.ts'
+import type { File, WritePurpose } from '../../io/world.ts'
 
 export interface ReserveSource {
   /**
@@ -42,59 +43,24 @@ export class ReserveDisk extends ForwardingDisk {
   }
 }
 
-class ReserveBackedFile implements File {
-  readonly path: string
-  readonly #file: File
+class ReserveBackedFile extends ForwardingFile {
   readonly #purpose: WritePurpose
   readonly #disk: ReserveDisk
 
   constructor(file: File, purpose: WritePurpose, disk: ReserveDisk) {
-    this.path = file.path
-    this.#file = file
+    super(file)
     this.#purpose = purpose
     this.#disk = disk
   }
 
-  write(buffers: readonly Buffer[], position: number): void {
-    const file = this.#file
+  override write(buffers: readonly Buffer[], position: number): void {
     try {
-      file.write(buffers, position)
+      super.write(buffers, position)
     } catch (error) {
       const { source } = this.#disk
       if (source === null) throw error
       // A closure in place of `bind` would allocate on every call.
-      source.retry(error, this.#purpose, sizeOf(buffers), file.write.bind(file, buffers, position))
+      source.retry(error, this.#purpose, sizeOf(buffers), super.write.bind(this, buffers, position))
     }
-  }
-
-  writeAsync(buffers: readonly Buffer[], position: number): Promise<void> {
-    return this.#file.writeAsync(buffers, position)
-  }
-  read(into: Buffer, position: number): number {
-    return this.#file.read(into, position)
-  }
-  readAsync(into: Buffer, position: number): Promise<number> {
-    return this.#file.readAsync(into, position)
-  }
-  prefetch(position: number, length: number): Promise<boolean> {
-    return this.#file.prefetch?.(position, length) ?? Promise.resolve(false)
-  }
-  sendTo(socket: RawSocket, position: number, length: number): number | null {
-    return this.#file.sendTo?.(socket, position, length) ?? null
-  }
-  sync(): Promise<void> {
-    return this.#file.sync()
-  }
-  writeThrough(bytes: Buffer, position: number): Promise<boolean> {
-    return this.#file.writeThrough?.(bytes, position) ?? Promise.resolve(false)
-  }
-  truncate(size: number): void {
-    this.#file.truncate(size)
-  }
-  size(): number {
-    return this.#file.size()
-  }
-  close(): void {
-    this.#file.close()
   }
 }
