@@ -46,7 +46,7 @@ export function putInt32(buffer: Buffer, at: number, value: number): void {
 
 /** @param value a safe integer. */
 export function putInt64(buffer: Buffer, at: number, value: number): void {
-  const high = Math.floor(value / two32)
-  putInt32(buffer, at, high)
-  putInt32(buffer, at + 4, (value - high * two32) | 0)
+  const low = value | 0
+  putInt32(buffer, at, low === value ? low >> 31 : Math.floor(value / two32))
+  putInt32(buffer, at + 4, low)
 }

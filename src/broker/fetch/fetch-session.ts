@@ -8,12 +8,13 @@
  */
 
 import { type Fetch, nextSessionEpoch } from '../../protocol/apis/fetch.ts'
-import type { RequestOf } from '../../protocol/notation.ts'
+import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { topicNameLengthMax } from '../../protocol/topic-name.ts'
 import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
 
 type FetchRequest = RequestOf<typeof Fetch>
 export type PartitionToFetch = FetchRequest['topics'][number]['partitions'][number]
+export type FetchedPartition = ResponseInput<typeof Fetch>['responses'][number]['partitions'][number]
 type Watchable = Pick<Partition, 'watch' | 'unwatch'>
 
 /** A topic in a fetch request. The version of the request decides whether the name or the id is set. */
@@ -47,8 +48,8 @@ export interface ActiveFetch {
 }
 
 export class SessionEntry implements PartitionWatcher {
-  /** The offsets that the consumer was last sent; null when the next response must include this partition. */
-  reported: ReportedOffsets | null = null
+  /** What the consumer was last sent, without the records; null when the next response must include this partition. */
+  reported: (FetchedPartition & ReportedOffsets) | null = null
   /** The session's epoch at the last `replace` that listed this partition. */
   listedEpoch = 0
   #watched: Watchable | null = null

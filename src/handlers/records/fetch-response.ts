@@ -6,6 +6,7 @@ import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import { serviceListeners } from '../../base/request-origin.ts'
 import type {
+  FetchedPartition,
   FetchSession,
   PartitionToFetch,
   ReportedOffsets,
@@ -68,7 +69,7 @@ export interface FetchedTopics {
   readonly responses: readonly {
     readonly topic: string
     readonly topicId: string
-    readonly partitions: readonly PartitionResponse[]
+    readonly partitions: readonly FetchedPartition[]
   }[]
   readonly nodeEndpoints: readonly NodeEndpoint[]
 }
@@ -105,7 +106,7 @@ export class FetchResponse {
   readonly #mayHaveSession: boolean
   #hints: LeaderHints | null = null
   /** The response's topics in the order of reading. As in Kafka, a topic may appear more than once. */
-  readonly #topics: [TopicToFetch, PartitionResponse[]][] = []
+  readonly #topics: [TopicToFetch, FetchedPartition[]][] = []
   /** Bytes read in this turn of the event loop. */
   #readBytes = 0
   readonly #limits: ResponseLimits
@@ -144,7 +145,7 @@ export class FetchResponse {
       for (const entry of listed ?? [...session.pending]) {
         const { requested, reported } = entry
         if (reported !== null && !session.pending.has(entry)) {
-          this.#add(entry.topic, emptyResponse(requested.partition, this.#isolation, reported))
+          this.#add(entry.topic, reported)
           continue
         }
         const status = this.#plan.statusOf(entry)
@@ -178,14 +179,13 @@ export class FetchResponse {
   }
 
   #report(entry: SessionEntry, response: PartitionResponse, isUrgent: boolean): void {
-    const { highWatermark, lastStableOffset, logStartOffset } = response
     // After an error, forget the reported offsets, so that the next response lists the partition and shows that the
     // error is over.
-    entry.reported = isUrgent ? null : { highWatermark, lastStableOffset, logStartOffset }
+    entry.reported = isUrgent ? null : emptyResponse(response.partitionIndex, this.#isolation, response)
     this.#add(entry.topic, response)
   }
 
-  #add(topic: TopicToFetch, response: PartitionResponse): void {
+  #add(topic: TopicToFetch, response: FetchedPartition): void {
     const last = this.#topics.at(-1)
     if (last?.[0] === topic) last[1].push(response)
     else this.#topics.push([topic, [response]])
