@@ -306,7 +306,7 @@ export class Executor<
     if (batch.bytes >= batchBytesTarget) this.#propose()
     if (this.#isEndOfTurnScheduled) return
     this.#isEndOfTurnScheduled = true
-    this.#options.clock.soon(() => this.#endTurn())
+    this.#replica.atEndOfTurn(() => this.#endTurn())
   }
 
   /** @throws Refused POLICY_VIOLATION when the state would outgrow its share of the heap */

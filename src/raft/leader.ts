@@ -56,6 +56,7 @@ export type LeaderView = Readonly<
     | 'votersInContact'
     | 'inSyncReplicas'
     | 'replicas'
+    | 'followers'
     | 'followerStatuses'
     | 'backlogEndOf'
   >

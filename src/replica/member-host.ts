@@ -58,6 +58,8 @@ export interface MemberHost {
    * event-loop turn.
    */
   markProposed(member: HostedMember): void
+  /** See `Replica.atEndOfTurn`. */
+  atEndOfTurn(callback: () => void): void
   /** Like `markDirty`, but after `delayMs` or a little later. Of several calls, the earliest time counts. */
   scheduleReady(member: HostedMember, delayMs: number): void
   /** Schedules a call of the member's `syncDue` after `delayMs`, or a little later. */

@@ -197,6 +197,10 @@ export class QuorumMember implements Replica, HostedMember {
     return proposed
   }
 
+  atEndOfTurn(callback: () => void): void {
+    this.#context.host.atEndOfTurn(callback)
+  }
+
   isBusy(bytes: number): boolean {
     if (!this.#isRunning || this.#raft.role !== 'leader') return false
     if (this.#acceptsProposals) return !this.#driver.uncommitted.accepts(bytes)

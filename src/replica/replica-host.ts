@@ -10,6 +10,7 @@
 
 import { assert } from '../base/assert.ts'
 import { retainAll } from '../base/buffer-pool.ts'
+import { Deque } from '../base/deque.ts'
 import { brokerOf, incarnationOf, memberOf } from '../base/member.ts'
 import { PendingReads } from '../io/pending-reads.ts'
 import type { Clock, Disk, Random } from '../io/world.ts'
@@ -154,6 +155,9 @@ export class ReplicaHost implements MemberHost {
   }
   /** Members to which something has happened in this turn. */
   #dirty: HostedMember[] = []
+  /** The callbacks of `atEndOfTurn`. */
+  readonly #proposers = new Deque<() => void>()
+  #isEndOfTurnScheduled = false
   #isProcessing = false
   /** The receive time for all messages of this event-loop turn, to save clock reads; -1 before the first message. */
   #receivedMs = -1
@@ -391,7 +395,12 @@ export class ReplicaHost implements MemberHost {
     if (member.due !== 'nothing') return
     member.due = 'stageProposals'
     this.#dirty.push(member)
-    if (this.#dirty.length === 1) this.clock.soon(this.#processDirty)
+    this.#scheduleEndOfTurn()
+  }
+
+  atEndOfTurn(callback: () => void): void {
+    this.#proposers.push(callback)
+    this.#scheduleEndOfTurn()
   }
 
   scheduleReady(member: HostedMember, delayMs: number): void {
@@ -450,8 +459,23 @@ export class ReplicaHost implements MemberHost {
     this.#options.onEvent(event)
   }
 
+  #scheduleEndOfTurn(): void {
+    if (!this.#isEndOfTurnScheduled) this.clock.soon(this.#endTurn)
+    this.#isEndOfTurnScheduled = true
+  }
+
+  readonly #endTurn = (): void => {
+    try {
+      for (let left = this.#proposers.size; left > 0; left--) this.#proposers.shift()?.()
+    } finally {
+      this.#isEndOfTurnScheduled = false
+      if (this.#proposers.size > 0) this.#scheduleEndOfTurn()
+      this.#processDirty()
+    }
+  }
+
   /** Each stage runs for all members before the next begins, so that its code stays in the processor's caches. */
-  readonly #processDirty = (): void => {
+  #processDirty(): void {
     const dirty = this.#dirty
     this.#dirty = []
     this.#receivedMs = -1

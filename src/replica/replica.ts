@@ -85,6 +85,8 @@ export interface Replica {
    * (too many uncommitted bytes)
    */
   propose(batch: Buffer): Proposed
+  /** Calls back at the end of this event-loop turn, in time for a proposal to be written and sent in the same turn. */
+  atEndOfTurn(callback: () => void): void
   /**
    * Whether this replica leads, but would briefly refuse a batch of this size: it is not ready yet, is transferring its
    * leadership, or has too many uncommitted bytes. `onChange` fires when such a wait ends. A leader that is waiting for

@@ -83,6 +83,10 @@ export class FakeReplica implements Replica {
     this.batches.push(bytes)
     return { baseOffset, endOffset: this.end, epoch: this.epoch }
   }
+  atEndOfTurn(callback: () => void): void {
+    setImmediate(callback)
+  }
+
   isBusy(bytes: number): boolean {
     const uncommitted = this.log.bytesBetween(this.highWatermark, this.end)
     return this.role === 'leader' && (!this.isReady || uncommitted + bytes > this.uncommittedBytesMax)
