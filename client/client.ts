@@ -312,6 +312,7 @@ export class Client {
   /**
    * Waits for the handlers and loops of consumers, flushes all producers, makes all consumers leave their groups, and
    * closes all connections. Loops, handlers and `rebalance.revoked` can still create and use producers during the wait.
+   * `timeoutMs` limits all of this. Without it, each consumer, table and producer has the default timeout of its own `close`.
    */
   close(options: { timeoutMs?: number } = {}): Promise<void> {
     this.#closing ??= this.#close(options)

@@ -165,7 +165,8 @@ export class Dispatcher implements Dispatch {
       settings.logger.warn(
         {},
         `consumer: handlers did not finish within ${Math.round(timeoutMs)} ms of a rebalance or close, so their ` +
-          'signals are aborted and their records will be delivered again; a handler that awaits close() waits for itself',
+          'signals are aborted and their records will be delivered again; they may be slow, or wait for a broker, ' +
+          'another service or close() itself',
       )
     })
     this.#drains.delete(check)

@@ -242,6 +242,7 @@ export class Producer {
     return transformBatches(this, consumer, work, {
       clock: this.#cluster.clock,
       transactionTimeoutMs: this.#settings.transactionTimeoutMs,
+      isProducerClosed: () => this.#isClosed,
       pause: (failures, error, what) => this.#pause(failures, error, what),
     })
   }

@@ -20,6 +20,7 @@ interface TransactionalProducer {
 interface TransformContext {
   readonly clock: Clock
   readonly transactionTimeoutMs: number
+  isProducerClosed(): boolean
   /** Reports the error, and waits before another attempt. */
   pause(failures: number, error: KafkaError, what: string): Promise<void>
 }
@@ -38,12 +39,21 @@ export async function transformBatches(
   const batchMsMax = Math.min(context.transactionTimeoutMs, consumer.itemMsMax)
   /** By partition name. */
   const retries = new Map<string, BatchRetries>()
+  const wasProducerOpen = !context.isProducerClosed()
   await consumer
     .outlastOutages(transformAll)
     .catch((error: unknown) => {
-      if (!(consumer.isClosing && isRetriable(error))) throw error
+      if (!isDueToShutdown(error)) throw error
     })
     .finally(() => consumer.loopEnded())
+
+  /** Closing the producer aborts the transaction of an unfinished batch, so whatever that batch does next fails. */
+  function isDueToShutdown(error: unknown): boolean {
+    if (!consumer.isClosing || !(error instanceof KafkaError)) return false
+    return (
+      error.retriable || (wasProducerOpen && (context.isProducerClosed() || error.code === 'CLIENT_CLOSED'))
+    )
+  }
 
   async function transformAll(): Promise<void> {
     // A predecessor may have left a transaction open: until that ends, its group does not tell where to start.
@@ -112,8 +122,6 @@ export async function transformBatches(
     return known
   }
 }
-
-const isRetriable = (error: unknown): error is KafkaError => error instanceof KafkaError && error.retriable
 
 function gaveUp(batch: ConsumerBatch, attempts: number, why: string, cause: KafkaError): KafkaError {
   const from = batch.records[0] === undefined ? '' : ` at offset ${batch.records[0].offset}`
