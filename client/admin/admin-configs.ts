@@ -56,7 +56,7 @@ export async function describeConfigs(
   names: readonly string[] | null,
 ): Promise<ConfigEntry[]> {
   let entries: ConfigEntry[] = []
-  await retryFailedItems(cluster, `settings of ${resource.type} ${resource.name}`, [resource], async () => {
+  await retryFailedItems(cluster, `settings of ${labelOf(resource)}`, [resource], async () => {
     const response = await cluster.request(targetOf(resource), DescribeConfigs, {
       resources: [
         {
@@ -76,7 +76,7 @@ export async function describeConfigs(
       isSensitive: row.isSensitive,
       source: sources[row.configSource] ?? 'unknown',
     }))
-    return [itemResult(resource, result, `${resource.type} ${resource.name}`)]
+    return [itemResult(resource, result, labelOf(resource))]
   })
   return entries
 }
@@ -166,7 +166,7 @@ export async function alterConfigs(
 ): Promise<void> {
   const plain = plainConfigs(changes)
   checkChangeOptions(cluster, 'alterConfigs', options, ['validateOnly'])
-  await retryFailedItems(cluster, `settings of ${resource.type} ${resource.name}`, [resource], async () => {
+  await retryFailedItems(cluster, `settings of ${labelOf(resource)}`, [resource], async () => {
     const target = await targetOfChange(cluster, resource, Object.keys(plain))
     const response = await cluster.request(target, IncrementalAlterConfigs, {
       resources: [
@@ -183,7 +183,7 @@ export async function alterConfigs(
       ],
       validateOnly: options.validateOnly ?? false,
     })
-    return [itemResult(resource, response.responses[0], `${resource.type} ${resource.name}`)]
+    return [itemResult(resource, response.responses[0], labelOf(resource))]
   })
 }
 
@@ -207,6 +207,10 @@ async function targetOfChange(
   if (target === 'any' || names.join() !== 'lograft.broker.degraded') return target
   const { brokers } = await cluster.metadata.fetch([], false)
   return brokers.some(({ nodeId }) => nodeId === target) ? target : 'any'
+}
+
+function labelOf({ type, name }: ConfigResource): string {
+  return type === 'broker' && name === '' ? 'all brokers' : `${type} ${name}`
 }
 
 /** Only the broker itself knows its own configs. */

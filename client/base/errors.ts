@@ -85,7 +85,7 @@ export class BrokerRefused extends KafkaError {
     code: ErrorName,
     readonly what: string,
     detail: string | null = null,
-    advice = errorMessages[code]?.advice ?? '',
+    advice = defaultAdvice(code, detail),
   ) {
     const message =
       detail?.replace(/\.$/, '') || errorMessages[code]?.message || 'the broker refused the request'
@@ -94,6 +94,11 @@ export class BrokerRefused extends KafkaError {
       advice,
     })
   }
+}
+
+/** A refusal at too low a feature level has no error code of its own, and its message already names the remedy. */
+function defaultAdvice(code: ErrorName, detail: string | null): string {
+  return detail?.includes('`lograft cluster upgrade`') ? '' : (errorMessages[code]?.advice ?? '')
 }
 
 /** A record names a partition that its topic does not have. */

@@ -160,8 +160,7 @@ export function namesUnsupported(what: string): KafkaError {
   return new BrokerRefused(
     'UNSUPPORTED_VERSION',
     what,
-    'names and kept history need feature level 8',
-    'upgrade all brokers, then run `lograft cluster upgrade`',
+    'names and kept history need feature level 8: upgrade all brokers, then run `lograft cluster upgrade`',
   )
 }
 

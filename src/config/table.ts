@@ -365,7 +365,7 @@ export const table = {
   ),
   'lograft.http.request.log': boolean(
     false,
-    'Whether HTTP requests other than health probes are logged, as the event http.request at level info. Headers, query strings and bodies are never logged.',
+    'Whether HTTP requests other than health probes are logged, as the event http.request at level info. Headers, query strings and bodies are never logged. A dynamic value needs feature level 8.',
     { scope: 'dynamic', since: 8 },
   ),
   'lograft.http.tls': text(
@@ -392,7 +392,7 @@ export const table = {
   ),
   'lograft.broker.degraded': text(
     'auto',
-    "When the broker is degraded, and so leads only what no other broker can: `auto` while its disk, CPU or link is far worse than its peers', `always`, or `never`.",
+    "When the broker is degraded, and so leads only what no other broker can: `auto` while its disk, CPU or link is far worse than its peers', `always`, or `never`. A dynamic value needs feature level 8.",
     { scope: 'dynamic', since: 8, oneOf: ['auto', 'always', 'never'] },
   ),
   'broker.session.timeout.ms': int(

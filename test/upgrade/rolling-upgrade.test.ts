@@ -162,7 +162,7 @@ for (const earlier of peerReleases) {
           const { stdout, stderr } = await upgrade(cluster)
           t.match(
             stdout + stderr,
-            /upgrade it first|level \d, the newest that its controller supports/,
+            /upgrade it first|level \d, the newest that its controller supports.*upgrade the remaining brokers/s,
             'mixed builds',
           )
         }

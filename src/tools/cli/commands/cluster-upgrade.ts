@@ -1,9 +1,10 @@
 /** `lograft cluster upgrade` */
 
 import { findFeatureLevel } from '../../../../client/internal.ts'
+import { newestLevel } from '../../../machines/cluster/features.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
-import { print, printJson } from '../terminal.ts'
+import { print, printJson, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
 export interface UpgradeFlags extends ClientFlags, ConfirmFlags {
@@ -24,6 +25,10 @@ export function runClusterUpgrade(flags: UpgradeFlags): Promise<void> {
     if (from < to && !dryRun)
       await confirmOnCluster(`finalize feature level ${to}, which rules out a rollback?`, flags)
     if (from < to) await admin.updateFeatures({ [name]: to }, { validateOnly: dryRun })
+    if (to < newestLevel)
+      printWarning(
+        `the controller runs an earlier release: for feature level ${newestLevel}, upgrade the remaining brokers, then run this command again`,
+      )
     if (flags.json === true) return printJson({ from, to, finalized: from === to || !dryRun })
     if (from === to)
       return print(`the cluster is at feature level ${to}, the newest that its controller supports`)
