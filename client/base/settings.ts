@@ -188,8 +188,8 @@ export function settingsOf(options: ClientOptions): ClientSettings {
 }
 
 /**
- * A logger must not fail the work that it reports on, so `fallback` gets the lines of a level that throws or is
- * missing.
+ * A logger must not fail the work that it reports on, so `fallback` gets the lines of a level that throws, rejects
+ * or is missing.
  * @throws InvalidArgument
  */
 function guardedLogger(logger: Logger, fallback: Logger): Logger {
@@ -198,7 +198,8 @@ function guardedLogger(logger: Logger, fallback: Logger): Logger {
     throw new InvalidArgument(`logger must have the functions ${levels.join(', ')}`)
   const guarded = (level: keyof Logger) => (details: object, message: string) => {
     try {
-      logger[level](details, message)
+      const result: unknown = logger[level](details, message)
+      if (result !== undefined) Promise.resolve(result).catch(() => fallback[level](details, message))
     } catch {
       fallback[level](details, message)
     }

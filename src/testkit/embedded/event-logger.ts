@@ -12,13 +12,22 @@ export const checkLogger = ofType('an object with the functions debug, info, war
   ),
 )
 
+const unchanged = (value: unknown): unknown => value
+
+/** The serializers of pino and fastify expect live requests and responses, and would drop the fields of plain ones. */
+function withoutHttpSerializers(logger: EventLogger): EventLogger {
+  if (!('child' in logger) || typeof logger.child !== 'function') return logger
+  return logger.child({}, { serializers: { req: unchanged, res: unchanged } }) as EventLogger
+}
+
 export async function logBrokerEvent(
   logger: EventLogger,
   { level, message, ...details }: ObservedEvent,
   node: number,
 ): Promise<void> {
   try {
-    await logger[level]({ node, ...details }, message)
+    const target = details.event === 'http.request' ? withoutHttpSerializers(logger) : logger
+    await target[level]({ node, ...details }, message)
   } catch {
     // A logger whose destination is closed must not fail the broker's work.
   }

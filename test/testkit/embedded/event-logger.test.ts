@@ -1,7 +1,9 @@
 // @slow
 import { pino } from 'pino'
 import t from 'tap'
+import { Client } from '../../../client/client.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import { logBrokerEvent } from '../../../src/testkit/embedded/event-logger.ts'
 import { simulate } from '../../../src/testkit/simulate/testing.ts'
 import { clusterFor } from './fixture.ts'
 
@@ -51,4 +53,23 @@ t.test('an asynchronous logger that fails causes no unhandled rejection', async 
   const logger = { debug: fail, info: fail, warn: fail, error: fail }
   const cluster = await clusterFor(t, { topics: ['orders'], logger })
   t.strictSame(await cluster.records('orders'), [])
+  const client = new Client({ bootstrap: cluster.bootstrap, logger })
+  await client.producer().send({ topic: 'orders', value: 'a' })
+  await client.close()
+  t.equal((await cluster.records('orders')).length, 1)
+})
+
+t.test("pino's standard serializers leave the fields of the request log intact", async (t) => {
+  const lines: unknown[] = []
+  const logger = pino(
+    { serializers: pino.stdSerializers },
+    { write: (line) => void lines.push(JSON.parse(line)) },
+  )
+  const fields = { req: { url: '/', remoteAddress: '127.0.0.1' }, res: { statusCode: 200 } }
+  await logBrokerEvent(
+    logger,
+    { level: 'info', event: 'http.request', message: 'request completed', ...fields },
+    1,
+  )
+  t.match(lines, [fields])
 })
