@@ -183,6 +183,21 @@ t.test('only acks=all requires min.insync.replicas', async (t) => {
   t.match(await produce(-1, 1), { errorCode: 0, baseOffset: 2 })
 })
 
+t.test('acks=all fails if a batch is committed by fewer voters than min.insync.replicas', async (t) => {
+  const { ask, replicas } = startHandlers({ configs: { 'min.insync.replicas': '2' } })
+  replicas[0].voters = [1, 2]
+  replicas[0].inSync = [1, 2]
+  const response = ask(Produce, 9, request(-1, { 0: batchOf(['a']) }))
+  await turns()
+  replicas[0].voters = [1]
+  replicas[0].commit()
+  t.match((await response)?.responses[0]?.partitionResponses[0], {
+    errorCode: errorCode('NOT_ENOUGH_REPLICAS_AFTER_APPEND'),
+    errorMessage: /stored on 1 replicas of events-0, and min.insync.replicas is 2/,
+  })
+  t.equal(replicas[0].end, 1, 'the batch stays in the log')
+})
+
 t.test('an error of one partition does not affect the others', async (t) => {
   const { ask, replicas, events } = startHandlers()
   const damaged = batchOf(['d'])
