@@ -36,7 +36,7 @@ export const requiredAcls: Readonly<Record<string, string>> = {
   DescribeJobs: 'Describe on the group; topics without Describe are omitted',
   DescribeLogDirs: 'Describe on the cluster',
   DescribeLogs: 'ClusterAction on the cluster',
-  DescribeProducers: 'Read on each topic, including those of a fetch session',
+  DescribeProducers: 'Read on each topic',
   DescribeQuorum: 'Describe on the cluster',
   DescribeRetention: 'Describe and DescribeConfigs on each topic',
   DescribeShareGroupOffsets: 'Describe on each group and each topic',
