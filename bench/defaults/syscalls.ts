@@ -5,9 +5,13 @@ import { text } from 'node:stream/consumers'
 
 const entries = (...calls: string[]) => calls.map((call) => `syscalls:sys_enter_${call}`)
 
+const directIo = 'iomap:iomap_dio_rw_begin'
+/** IOCB_DSYNC, which leaves out the scrubber's direct reads. */
+const durableOnly = ['--filter', 'ki_flags & 2']
+
 const events = {
   /** lograft's direct writes are durable, so each counts as a sync, too. */
-  syncs: [...entries('fsync', 'fdatasync', 'msync'), 'iomap:iomap_dio_rw_begin'],
+  syncs: [...entries('fsync', 'fdatasync', 'msync'), directIo],
   /** To files and sockets. */
   writes: entries('write', 'writev', 'pwrite64', 'pwritev'),
   syscalls: ['raw_syscalls:sys_enter'],
@@ -15,7 +19,8 @@ const events = {
 
 export type SyscallCounts = Readonly<Record<keyof typeof events, number>>
 
-const stat = ['stat', '-x', ',', '-e', Object.values(events).flat().join(',')]
+const flagsOf = (event: string) => ['-e', event, ...(event === directIo ? durableOnly : [])]
+const stat = ['stat', '-x', ',', ...Object.values(events).flat().flatMap(flagsOf)]
 
 /** Tracepoints need Linux, perf, and root or an equivalent permission. */
 export function canCountSyscalls(): boolean {

@@ -25,7 +25,7 @@ const cost = 'CPU µs/record'
 const recordsPerSecond = { measured: 100, warmUp: 1000 }
 const usualTurnSeconds = 10
 /** The first row of records has these turns, and warms the brokers for the others. */
-const coldWarmUpTurns = { max: 30, withoutJvm: 5 }
+const coldWarmUpTurns = { max: 30, withoutJvm: 10 }
 const growthMax = 1.3
 
 const records = (partitions: number): Row => ({
@@ -33,7 +33,7 @@ const records = (partitions: number): Row => ({
   title: `${recordsPerSecond.measured} records/s, ${partitions} partitions`,
   part: 'records',
   rounds: 3,
-  warmUpTurns: { max: 6, withoutJvm: 1 },
+  warmUpTurns: { max: 6, withoutJvm: 2 },
   targets: partitions === 48 ? [cpuAim(cost)] : [],
   open: (context) => openRecords(context, partitions),
 })
