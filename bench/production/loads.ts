@@ -38,9 +38,11 @@ export interface Load<R extends Report = Report> extends AsyncDisposable {
 
 const source = fileURLToPath(new URL('../../../bench/production/ProductionLoad.java', import.meta.url))
 const jvmFlags = ['-Xms1g', '-Xmx1g', '-XX:+UseSerialGC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error']
+/** Given a choice, a host's OpenSSL configuration can make Node demand a costlier key exchange than Kafka does. */
+const keyExchange = '-Djdk.tls.namedGroups=x25519'
 
 export class Loads implements AsyncDisposable {
-  readonly #program = new LineProgram('java', [...jvmFlags, '-cp', kafkaClassPath(), source])
+  readonly #program = new LineProgram('java', [...jvmFlags, keyExchange, '-cp', kafkaClassPath(), source])
   #opened = 0
 
   get cpuSeconds(): number {
