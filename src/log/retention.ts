@@ -70,6 +70,7 @@ export function segmentsOfBothTiers(log: LogView): readonly SegmentSummary[] {
  * deleted as long as at least `retentionBytes` remain. A segment is only deleted with all before it, and not
  * before consumers of both isolation levels can read it. The active segment may be deleted, too.
  *
+ * @param laterBytes the size of the rest of the log, if `segments` are only its oldest
  * @source org.apache.kafka.storage.internals.log.UnifiedLog#deleteOldSegments
  */
 export function decideRetention<Segment extends SegmentSummary & Partial<Pick<AgedSegment, 'agreedAgeMs'>>>(
@@ -77,8 +78,9 @@ export function decideRetention<Segment extends SegmentSummary & Partial<Pick<Ag
   { retentionMs, retentionBytes }: RetentionLimits,
   nowMs: number,
   ends: ReadableEnds,
+  laterBytes = 0,
 ): SegmentRetention<Segment>[] {
-  let excess = -retentionBytes
+  let excess = laterBytes - retentionBytes
   for (const segment of segments) excess += segment.bytes
   let isEarlierKept = false
   let earlierExpiresMs = Number.NEGATIVE_INFINITY
@@ -105,11 +107,15 @@ export function whyNeeded({ endOffset }: SegmentSummary, ends: ReadableEnds): Se
   return endOffset > (ends.unfinishedFrom ?? Infinity) ? 'unfinished jobs' : null
 }
 
+export function isRemoved({ rule, heldBy }: SegmentRetention): boolean {
+  return rule !== null && heldBy === null
+}
+
 /**
  * The log start offset that these decisions ask for: the end of the last segment to delete, or `start` if there
  * is none.
  */
 export function retentionStart(decisions: readonly SegmentRetention[], start: number): number {
-  const last = decisions.findLast(({ rule, heldBy }) => rule !== null && heldBy === null)
+  const last = decisions.findLast(isRemoved)
   return Math.max(start, last?.segment.endOffset ?? start)
 }

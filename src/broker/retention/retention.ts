@@ -16,6 +16,7 @@ import type { Clock } from '../../io/world.ts'
 import type { SegmentSummary } from '../../log/log.ts'
 import {
   decideRetention,
+  isRemoved,
   type RetentionLimits,
   retentionStart,
   segmentsOfBothTiers,
@@ -93,11 +94,13 @@ export class Retention extends BackgroundLoop {
    * Decides for each segment or object of a partition whether retention removes it. The schema registry's topic is exempt
    * from the limits, even from those that it inherits from the brokers.
    * @param segments those of both tiers, in which index objects may be replaced by what they list
+   * @param laterBytes see `decideRetention`
    */
   decide(
     partition: Partition,
     settings: TopicSettings = partition.settings,
     segments: readonly SegmentSummary[] = segmentsOfBothTiers(partition.replica.log),
+    laterBytes = 0,
   ): RetentionPlan {
     const effective = partition.topic.name === schemasTopicName ? unlimited : settings
     const { latestMs: nowMs, aged } = this.timeOf(partition)
@@ -107,7 +110,7 @@ export class Retention extends BackgroundLoop {
       nowMs,
       limits: effective,
       ends,
-      decisions: decideRetention(segments.map(aged), effective, nowMs, ends),
+      decisions: decideRetention(segments.map(aged), effective, nowMs, ends, laterBytes),
     }
   }
 
@@ -208,7 +211,7 @@ export class Retention extends BackgroundLoop {
     const { partition } = watched
     const { log, maintenance } = partition.replica
     maintenance.maybeRoll()
-    const plan = this.decide(partition)
+    const plan = this.#decideFromOldest(partition)
     if (plan.decisions.some(({ heldBy }) => heldBy === 'clocks')) agreedClock.reportJump()
     const to = Math.max(retentionStart(plan.decisions, partition.start), startInsideSegment(partition, plan))
     if (to > partition.start) return await this.#delete(watched, to)
@@ -218,6 +221,14 @@ export class Retention extends BackgroundLoop {
     if (isHidden) maintainObjects(partition)
     const isPolled = isHidden || plan.decisions[0]?.heldBy === 'unfinished jobs'
     this.#checks.set(watched, Math.min(untilExpiryMs(plan), isPolled ? retryMs : Infinity))
+  }
+
+  /** While the oldest segment stays, all do. Most checks therefore need no decision about the others. */
+  #decideFromOldest(partition: Partition): RetentionPlan {
+    const segments = segmentsOfBothTiers(partition.replica.log)
+    const laterBytes = segments.reduce((sum, { bytes }) => sum + bytes, 0) - (segments[0]?.bytes ?? 0)
+    const plan = this.decide(partition, partition.settings, segments.slice(0, 1), laterBytes)
+    return plan.decisions.some(isRemoved) ? this.decide(partition) : plan
   }
 
   async #delete(watched: Watched, to: number): Promise<void> {

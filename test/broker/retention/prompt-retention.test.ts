@@ -1,5 +1,6 @@
 /** The upper bound of retention, and the settings that replace it. */
 import t from 'tap'
+import { SegmentAges } from '../../../src/broker/clocks/segment-ages.ts'
 import { logSettings } from '../../../src/broker/partitions/component-settings.ts'
 import { Settings } from '../../../src/config/settings.ts'
 import { topicSettings } from '../../../src/config/topic-settings.ts'
@@ -68,6 +69,22 @@ t.test('a segment.ms or a check interval that is set decides, and is named as th
     })
   }
 })
+
+t.test('a check that deletes nothing determines the age of the oldest segment alone', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 1, { 'segment.bytes': '1024', 'retention.bytes': '20000' })
+    const ages = t.capture(SegmentAges.prototype, 'of', SegmentAges.prototype.of)
+    const rollTimes = async (count: number) => {
+      for (let n = 0; n < count; n++) await cluster.produce('orders', ['x'.repeat(450)])
+      await cluster.pass(300)
+    }
+    await rollTimes(15)
+    t.same(new Set(ages().map(({ args: [segment] }) => segment.baseOffset)), new Set([0]))
+    await rollTimes(15)
+    t.equal(await startOf(cluster), 9, 'the later segments count towards the size')
+  }),
+)
 
 t.test('a topic from below level 6 keeps its schedule until it opts in', (t) =>
   SimulatedCluster.run({ brokers: 1, settings: { featureLevelMax: 5 } }, async (cluster) => {
