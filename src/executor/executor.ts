@@ -229,7 +229,10 @@ export class Executor<
     return this.#state.onApplied(listener)
   }
 
-  /** Resolves with whether all changes below `offset` are committed and applied in time; rejects when the executor ends. */
+  /**
+   * Resolves with true once all changes below `offset` are committed and applied, or with false after `timeoutMs`.
+   * Rejects when the executor ends.
+   */
   async whenApplied(offset: number, timeoutMs: number): Promise<boolean> {
     if (this.#isOver) throw this.#refusal()
     return await this.#state.whenNotified(offset, this.#options.clock, timeoutMs)

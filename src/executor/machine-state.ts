@@ -112,8 +112,8 @@ export class MachineState<State, Change> {
   }
 
   /**
-   * Resolves with whether listeners were told of every change below `offset` in time; rejects with the
-   * error given to `rejectAll`.
+   * Resolves with true once listeners were told of every change below `offset`, or with false after `timeoutMs`.
+   * Rejects with the error given to `rejectAll`.
    */
   whenNotified(offset: number, clock: Pick<Clock, 'setTimer'>, timeoutMs: number): Promise<boolean> {
     if (offset <= this.#notified) return Promise.resolve(true)

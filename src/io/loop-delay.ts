@@ -35,7 +35,7 @@ export interface LoopDelayOptions {
   readonly onWindow: (window: LoopWindow) => void
 }
 
-/** A loop that works for a smaller share of the time counts as idle. Most samples would have to wake it. */
+/** Below this CPU utilization the loop counts as idle and is sampled less often, because waking it costs CPU time. */
 const idleShare = 0.4
 
 export class LoopDelay {

@@ -33,7 +33,7 @@ export class TimedDisk extends ForwardingDisk {
   }
 
   /**
-   * Measures a sync that has just begun. The caller gets the same promise, so that it resumes no later.
+   * Measures a sync that has just begun. Returns `sync` itself, because a derived promise would delay the caller.
    * @param sync resolves with false if it has done nothing
    */
   time<Result>(sync: Promise<Result>): Promise<Result> {

@@ -132,7 +132,10 @@ export interface Disk {
   limitWaits?(limitMs: number): WaitLimit
   /** Whether that limit is in force, so that each synchronous change waits for another thread. */
   readonly hasWaitLimit?: boolean
-  /** Does `open` with 'create', `write` and `close` for several files in one call. Returns false if the caller has to use those. */
+  /**
+   * Opens or creates, writes and closes several files in one call. Returns false if that is unavailable or a write has
+   * failed; the caller must then write each file through `open`.
+   */
   overwrite?(writes: readonly SmallWrite[]): boolean
 }
 

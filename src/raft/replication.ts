@@ -23,7 +23,7 @@ export class Replication<Entries> {
     return this.#followers
   }
 
-  /** The ids of the followers. It is the same array until they change. */
+  /** The ids of the followers. The array is replaced only when they change, so callers can compare it by identity. */
   get ids(): readonly number[] {
     return this.#ids
   }

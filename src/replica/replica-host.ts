@@ -525,8 +525,9 @@ export class ReplicaHost implements MemberHost {
   }
 
   /**
-   * A leader that was quiescent has a deadline from before the last broker heartbeat. It waits for the next one, so that
-   * the heartbeats of all such leaders share a frame, unless the election timeout leaves no time for that.
+   * Whether to delay a leader's tick until the next broker heartbeat, so that all leaders that have just left quiescence
+   * send their heartbeats in one frame. Such a leader is recognized by its stale deadline, which precedes the last
+   * broker heartbeat. The delay of up to `heartbeatMs` is allowed only if it is small relative to the election timeout.
    */
   #awaitsBrokerHeartbeat({ role, deadlineMs }: HostedMember, nowMs: number): boolean {
     const { heartbeatMs, electionTimeoutMs } = this.#raftSettings

@@ -61,7 +61,7 @@ export class WatermarkFile {
     this.markStored(position)
   }
 
-  /** Returns the write that stores `position`. A caller that makes it must then call `markStored`. */
+  /** Returns the write that stores `position`. After performing the write, the caller must call `markStored`. */
   writeFor(position: number): SmallWrite {
     const bytes = Buffer.allocUnsafe(slotSize)
     putInt64(bytes, 4, position)

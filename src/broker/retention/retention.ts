@@ -223,7 +223,7 @@ export class Retention extends BackgroundLoop {
     this.#checks.set(watched, Math.min(untilExpiryMs(plan), isPolled ? retryMs : Infinity))
   }
 
-  /** While the oldest segment stays, all do. Most checks therefore need no decision about the others. */
+  /** Segments are deleted oldest first. If the oldest is kept, the plan therefore covers that segment alone. */
   #decideFromOldest(partition: Partition): RetentionPlan {
     const segments = segmentsOfBothTiers(partition.replica.log)
     const laterBytes = segments.reduce((sum, { bytes }) => sum + bytes, 0) - (segments[0]?.bytes ?? 0)
