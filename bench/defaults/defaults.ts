@@ -28,7 +28,8 @@ interface Connected extends Running {
 const warmUpTurnsMax = { 1: 20, 3: 50 }
 /** What V8 needs for most of its compiling, in the first workload of a cluster. */
 const nodeWarmUpSeconds = { 1: 8, 3: 24 }
-const countedTurnSeconds = 2
+/** The turn spans several checkpoints of the write-ahead log, each of which syncs every partition. */
+const countedTurnSeconds = 8
 const bareTurnSecondsMax = 2
 const quickTurnSeconds = 0.3
 const quickBacklogRecords = 20_000
@@ -104,7 +105,7 @@ async function measure(
   if (!workload.countsSyscalls || !canCountSyscalls()) return timed
   const samples: Record<string, readonly Sample[]> = { ...timed }
   for (const { name, cluster, session } of connected.filter((one) => one.name !== syncingKafka))
-    samples[name] = [...(timed[name] ?? []), await session.turn((load) => countedTurn(cluster, load))]
+    samples[name] = [...(timed[name] ?? []), await session.turn((load) => countedTurn(cluster, load, quick))]
   return samples
 }
 
@@ -139,8 +140,10 @@ async function bareTurn(brokers: number, roundBytes: number, seconds: number): P
 }
 
 /** Counting has its own turn, because tracepoints add a little to every system call on the machine. */
-async function countedTurn({ pids }: Cluster, load: Load): Promise<Sample> {
-  const [{ records, requests }, counts] = await countSyscalls(pids, () => load.run(countedTurnSeconds))
+async function countedTurn({ pids }: Cluster, load: Load, quick: boolean): Promise<Sample> {
+  const [{ records, requests }, counts] = await countSyscalls(pids, () =>
+    load.run(quick ? 1 : countedTurnSeconds),
+  )
   return Object.fromEntries(
     Object.entries({ records, ...counts }).map(([name, count]) => [`${name}/request`, count / requests]),
   )
