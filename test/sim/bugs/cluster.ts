@@ -24,7 +24,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a vote is not stored',
     caughtBy: violations.twoLeaders,
-    seed: 27,
+    seed: 11,
     scenario: threeBrokers(...votersCrash),
     edits: [
       edit(
