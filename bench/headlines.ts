@@ -34,7 +34,7 @@ export function headlines(): string {
 
 function cellsOf({ label, rows, unit, peer = 'Kafka' }: Headline): string[] {
   const runs = runsOf(rows)
-  if (caveatsOf(runs).includes('Kafka compiling')) throw new Error(`Kafka was not warm for '${label}'`)
+  if (caveatsOf(runs).includes('Kafka not warm')) throw new Error(`Kafka was not warm for '${label}'`)
   const figureOf = (contestant: string) => {
     const value = valueIn(runs, rows[0]?.metric ?? '', contestant)
     if (value === undefined) throw new Error(`'${label}' has no saved result for ${contestant}`)

@@ -14,7 +14,7 @@ const busyClientCoresMin = 0.8
 export const caveats = {
   'client-limited':
     'the client needed more CPU time than the brokers of at least one product, so the rate is not their capacity',
-  'Kafka compiling': `Kafka's compiler threads still used ${compilerPercentMax}% of its CPU time or more, which favors lograft`,
+  'Kafka not warm': `the JVM's compiler still used ${compilerPercentMax}% of Kafka's CPU time or more, which favors lograft`,
 }
 
 export type Caveat = keyof typeof caveats
@@ -26,7 +26,7 @@ export function caveatsOf(runs: readonly Run[]): Caveat[] {
     Math.max(busyClientCoresMin, median(diagnostics.brokerCores, name))
   const found: Caveat[] = []
   if (['lograft', 'Kafka'].some(isLimited)) found.push('client-limited')
-  if (median(diagnostics.compilerPercent, 'Kafka') >= compilerPercentMax) found.push('Kafka compiling')
+  if (median(diagnostics.compilerPercent, 'Kafka') >= compilerPercentMax) found.push('Kafka not warm')
   return found
 }
 

@@ -26,7 +26,7 @@ t.test('a row is marked if the client limits either product, or if Kafka compile
   t.strictSame(marksWith({ [clientCores]: 1.1, [brokerCores]: 0.7 }), ['client-limited'])
   t.strictSame(marksWith({ [clientCores]: 0.9, [brokerCores]: 1 }), [])
   t.strictSame(marksWith({ [clientCores]: 0.3, [brokerCores]: 0.2, [compilerPercent]: 4.9 }), [])
-  t.strictSame(marksWith({ [compilerPercent]: 5 }), ['Kafka compiling'])
+  t.strictSame(marksWith({ [compilerPercent]: 5 }), ['Kafka not warm'])
 })
 
 const turn = (rate: number, cpu: number) => ({ 'MB/s': rate, 'CPU s/GB': cpu })
@@ -47,7 +47,7 @@ t.test('a verdict compares with the other build, and with the targets', async (t
     "java-zstd: CPU s/GB is 1.25 of Kafka's: the requirement of 1.20 is MISSED",
     "java-zstd: MB/s is 1.25 of Kafka's: the aim of 1.00 is met",
     "java-zstd: CPU s/GB is 1.25 of Kafka's: the aim of 1.25 is met",
-    'java-zstd: Kafka compiling',
+    'java-zstd: Kafka not warm',
   ])
   t.match(verdictsOf(workloads, resultsWith([turn(50, 2), turn(50, 6)])).slice(0, 2), [
     /no worse/,
@@ -73,7 +73,7 @@ t.test('the bare disk is published only where a table names it', async (t) => {
 t.test('a published table has the marks, and omits the other build', async (t) => {
   const [head, , first] = markdownTable(rowsOf(workloads, resultsWith([turn(1, 1)]))).split('\n')
   t.equal(head, '| workload | metric | lograft | Kafka | ratio to Kafka |')
-  t.equal(first, '| Java producer, 100 partitions, zstd (Kafka compiling) | MB/s | 100 | 80 | 1.25 |')
+  t.equal(first, '| Java producer, 100 partitions, zstd (Kafka not warm) | MB/s | 100 | 80 | 1.25 |')
 })
 
 t.test('the parts make up a whole run, and an optional row runs only by name', async (t) => {
