@@ -2,7 +2,11 @@
 import { type Bug, edit } from './bug.ts'
 import { clusterWith, compacting, missedMarkers, missedTombstones } from './scenarios.ts'
 
-const ignoreOfflineReplicas = edit('broker/partitions/removal-offset', 'hold(nodeId, report);', 'continue;')
+const ignoreOfflineReplicas = [
+  edit('broker/partitions/removal-offset', 'hold(nodeId, report);', 'continue;'),
+  // A follower that learns the leader's removal offset would copy the log again, and so hide the bug.
+  edit('replica/log-summary', 'Math.min(log.removalOffset, log.end)', '0'),
+]
 
 export const compactionBugs: readonly Bug[] = [
   {
@@ -24,13 +28,13 @@ export const compactionBugs: readonly Bug[] = [
     caughtBy: /^table-resurrected:/,
     seed: 3,
     scenario: missedTombstones,
-    edits: [ignoreOfflineReplicas],
+    edits: ignoreOfflineReplicas,
   },
   {
     name: 'compaction removes transaction markers that an offline replica lacks',
     caughtBy: /^table-(aborted|lost):|is stable up to/,
-    seed: 9,
+    seed: 2,
     scenario: missedMarkers,
-    edits: [ignoreOfflineReplicas],
+    edits: ignoreOfflineReplicas,
   },
 ]
