@@ -36,13 +36,13 @@ t.test(
   },
 )
 
-t.test('the published results have no excess but the one that the manual names', async (t) => {
+t.test('the published results have no excess', async (t) => {
   const results = readResults('scale')
   t.strictSame(
     Object.keys(results),
     scale.scenarios.map(({ name }) => name),
   )
-  t.match(excessesIn(results), { length: 1, 0: /^start: controller: kB grows/ })
+  t.strictSame(excessesIn(results), [])
 })
 
 t.test('growth beyond the number of peers, and a wait that more than doubles, are named', async (t) => {
@@ -56,6 +56,15 @@ t.test('growth beyond the number of peers, and a wait that more than doubles, ar
     'rack: square grows 4.00 times from 3 brokers to 5 brokers',
     `rack: ${servingMetric} grows 2.50 times from 3 brokers to 9 brokers`,
   ])
+})
+
+t.test('connections are judged by the number of peers, whatever a smaller cluster had', async (t) => {
+  const samples = {
+    '3 brokers': [{ connections: 6 }],
+    '5 brokers': [{ connections: 16 }],
+    '9 brokers': [{ connections: 33 }],
+  }
+  t.strictSame(excessesIn({ rack: [runOf(samples)] }), ['rack: connections exceed 4 per peer with 9 brokers'])
 })
 
 t.test('frames are counted wherever the stream is cut', async (t) => {
