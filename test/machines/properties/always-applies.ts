@@ -8,7 +8,10 @@ import { Refused } from '../../../src/base/errors.ts'
 import { encodeDecision } from '../../../src/machines/encoded-decision.ts'
 import type { Machine } from '../../../src/machines/machine.ts'
 import fc from '../../support/fast-check.ts'
+import { testSeed } from '../../support/seed.ts'
 import { runs } from './hostile.ts'
+
+const extraSeedsMax = 30
 
 export interface Subject<
   State,
@@ -27,7 +30,7 @@ export interface Subject<
   replicated(state: Readonly<State>): unknown
   /** Throws if a broker could not work with the state. */
   check?(state: Readonly<State>): void
-  /** Every type of change. The histories must reach them all. */
+  /** The types of change that the histories must reach. */
   readonly changeTypes: readonly Change['type'][]
   readonly runs: number
 }
@@ -97,5 +100,9 @@ export function assertAlwaysApplies<
     }
   })
   fc.assert(property, runs(subject.runs))
-  t.same([...reached].sort(), [...subject.changeTypes].sort(), 'the histories reach every type of change')
+  // Whether the histories reach a rare change depends on the seed.
+  const missing = () => subject.changeTypes.filter((type) => !reached.has(type))
+  for (let extra = 1; extra <= extraSeedsMax && missing().length > 0; extra++)
+    fc.assert(property, { ...runs(subject.runs), seed: testSeed + extra })
+  t.same(missing(), [], 'the histories reach every type of change')
 }
