@@ -56,15 +56,17 @@ export async function checkState(site: Site): Promise<void> {
   const { snapshot } = log
   if (snapshot === null) return
   const restored: Entry[] = []
-  const consumer = site.client.snapshots.consumer({
-    topics: ['state'],
-    stopAtEnd: true,
-    async restore({ offset, content }) {
-      for await (const chunk of content) restored.push({ offset, value: String(chunk) })
-    },
-  })
-  if (snapshot.offset < log.start) await assert.rejects(consumer, NoOffset, 'partial state')
-  else await checkRead(await consumer, recordsFrom(log, snapshot.offset), snapshot.offset < intactFrom(log))
+  const restore = async ({ offset, content }: { offset: number; content: AsyncIterable<Buffer> }) => {
+    for await (const chunk of content) restored.push({ offset, value: String(chunk) })
+  }
+  const { snapshots } = site.client
+  const consumer = snapshots.consumer({ topics: ['state'], stopAtEnd: true, restore })
+  if (snapshot.offset < log.start) {
+    await assert.rejects(consumer, NoOffset, 'partial state')
+    // A consumer refuses a snapshot that the log does not continue, but the snapshot must stay readable.
+    const stored = await snapshots.restore({ topic: 'state', partition: 0 })
+    if (stored !== null) await restore(stored)
+  } else await checkRead(await consumer, recordsFrom(log, snapshot.offset), snapshot.offset < intactFrom(log))
   assert.equal(describe(restored), describe([snapshot]), 'wrong snapshot')
 }
 
