@@ -11,6 +11,8 @@ import { BrokerKiller } from './broker-killer.ts'
 import { collect, createContext, readAll } from './context.ts'
 import { contract } from './contract.ts'
 
+t.setTimeout(900_000)
+
 const cluster = await startProcessCluster({ count: 3 }, t)
 const watcher = new Client({ bootstrap: cluster.bootstrap, requestTimeoutMs: 3_000 })
 t.teardown(() => watcher.close())
