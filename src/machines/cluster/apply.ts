@@ -133,8 +133,10 @@ function rememberTiering(state: ClusterState, id: string): void {
 /** Gives the reassignments that are in progress their first revision, so that their leaders carry them out. */
 function beginLevel4(state: ClusterState): void {
   for (const topic of state.topics.all()) {
-    for (const index of topic.reassignments.keys())
-      state.topics.place(topic, index, { ...placementOf(topic, index), revision: 1 })
+    for (const [index, started] of topic.reassignments) {
+      const reassignment = { ...started, id: 0 }
+      state.topics.place(topic, index, { ...placementOf(topic, index), revision: 1, reassignment })
+    }
   }
 }
 

@@ -10,7 +10,7 @@ import {
 import { type ClusterState, historyOf } from '../../../src/machines/cluster/state.ts'
 import { ask, uuid } from './decisions.ts'
 
-function formed(brokers = 1): ClusterState {
+function formed(brokers = 1, firstMaxLevel = newestLevel): ClusterState {
   const state = cluster.empty()
   for (let id = 1; id <= brokers; id++) {
     ask(state, {
@@ -22,7 +22,7 @@ function formed(brokers = 1): ClusterState {
       rack: null,
       peerHost: '127.0.0.1',
       peerPort: 9191 + id,
-      maxLevel: newestLevel,
+      maxLevel: id === 1 ? firstMaxLevel : newestLevel,
       freshClusterId: uuid(100 + id),
     })
   }
@@ -350,6 +350,19 @@ t.test(
     t.match(ask(state, { type: 'retireBroker', id: 2 }), { refused: 'BROKER_ID_NOT_REGISTERED' })
   },
 )
+
+t.test('a reassignment that is in progress at level 4 exchanges its id for a revision', async (t) => {
+  const state = formed(2, 0)
+  ask(state, topic('orders', { replicationFactor: 2 }))
+  const orders = state.topics.byName('orders')
+  if (orders === undefined) throw new Error('the topic was not created')
+  ask(state, { type: 'reassignPartition', topicId: orders.id, index: 0, replicas: [2] })
+  t.equal(orders.reassignments.get(0)?.id, 1)
+  ask(state, { type: 'finalizeLevel', level: 4, absent: [1], validateOnly: false })
+  t.equal(orders.reassignments.get(0)?.id, 0, 'later placements are replicated without an id')
+  ask(state, { type: 'finishPlacement', topicId: orders.id, index: 0, revision: 1 })
+  t.same(orders.placements[0], [2])
+})
 
 t.test(
   'added partitions get the replication factor of their topic, also while it is being moved',
