@@ -18,17 +18,24 @@ const plans: Record<TargetName, readonly [number, readonly string[]]> = {
   'log-files': [20, ['started', 'refused', 'changed log']],
 }
 
+/** Whether the cases reach a rare outcome depends on the seed. */
+const roundsMax = 10
+
 t.setTimeout(600_000)
 
 for (const [target, [cases, outcomes]] of Object.entries(plans)) {
   t.test(`fuzzed ${target} cause no crash, hang or large allocation`, { timeout: 300_000 }, async (t) => {
-    const { finding, counts } = await runFuzz({
-      target: target as TargetName,
-      seed: testSeed + 2,
-      cases,
-      untilMs: Infinity,
-    })
-    t.equal(finding, null)
-    t.hasProps(counts, [...outcomes])
+    let missing = outcomes
+    for (let round = 0; round < roundsMax && missing.length > 0; round++) {
+      const { finding, counts } = await runFuzz({
+        target: target as TargetName,
+        seed: testSeed + 2 + round * cases,
+        cases,
+        untilMs: Infinity,
+      })
+      t.equal(finding, null)
+      missing = missing.filter((outcome) => !(outcome in counts))
+    }
+    t.same(missing, [], 'the cases reach every outcome')
   })
 }
