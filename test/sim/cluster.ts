@@ -71,7 +71,7 @@ export class Cluster extends Machines<VirtualClock> {
         if (plan.accident !== undefined) this.events.push({ ...event, node: nodeId })
         // The broker has survived an exception, which is a bug all the same.
         if (typeof event.stack === 'string') recorder.violate(`uncaught: ${event.stack}`)
-        if (isRestoreAlarm(event) && !mayHaveLostHistory(plan, stateChecker, event))
+        if (isRestoreAlarm(event) && !mayHaveLostHistory(plan, stateChecker, recorder, event))
           recorder.violate(`false alarm: n${nodeId} ${event.event} ${event.message}`)
         // A repair would hide that the broker itself has left a log without its image.
         if (!removesFiles && event.event === 'machine.failed' && event.message.includes('bytes: load '))

@@ -24,6 +24,8 @@ export class Recorder {
   readonly refusedForGood = new Set<string>()
   /** The epochs whose leader served reads while full disks kept it from committing, as '<quorum> <epoch>'. */
   readonly readOnlyEpochs = new Set<string>()
+  /** The partitions that have lost a majority of their disks, and so may have lost committed records. */
+  readonly startedOver = new Set<string>()
   readonly policies = new Map<string, Policy>()
   readonly copies: Copy[] = []
   readonly repeatable = new Set<string>()
@@ -68,6 +70,7 @@ export class Recorder {
 
   /** The partition may lose records now. Its history so far is checked on its own, under another key. */
   startOver(key: string): void {
+    this.startedOver.add(key)
     const holdsOffsets = key.startsWith('__consumer_offsets-')
     const isAffected = (one: Operation): boolean =>
       one.kind === 'commit' || one.kind === 'committed' ? holdsOffsets : one.key === key

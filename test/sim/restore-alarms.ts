@@ -1,6 +1,7 @@
 /** Without an accident, no broker may tell its operator that it suspects a restore. */
 import type { BrokerEvent } from '../../src/base/event.ts'
 import type { Plan } from './plan.ts'
+import type { Recorder } from './recorder.ts'
 import type { StateChecker } from './state-checker.ts'
 
 const restoreEvents = new Set([
@@ -21,9 +22,11 @@ export function isRestoreAlarm({ event, level }: BrokerEvent): boolean {
 export function mayHaveLostHistory(
   plan: Plan,
   checker: StateChecker,
-  { event, message }: BrokerEvent,
+  recorder: Recorder,
+  { event, message, partition }: BrokerEvent,
 ): boolean {
   if (checker.isRolledBack || checker.hasStartedOver || plan.disaster != null) return true
+  if (recorder.startedOver.has(String(partition))) return true
   // Below feature level 4 the cluster does not remember deleted topics.
   if (event === 'folder.orphan') return plan.startsAtPreviousLevel
   // A power failure may take committed records from a topic that is not synced.
