@@ -12,8 +12,8 @@ export async function recreatedTopics(
   t: Test,
   { address, admin, newTopic, fill }: ContractContext,
 ): Promise<void> {
-  // On a slow machine the topic may be missing for longer than the context's client waits for one.
-  const client = new Client({ bootstrap: address })
+  // A failover between the deletion and the creation can outlast the default wait for a missing topic.
+  const client = new Client({ bootstrap: address, topicTimeoutMs: 60_000 })
   t.teardown(() => client.close())
   async function recreate(topic: string, partitions: number): Promise<void> {
     await admin.deleteTopics([topic])

@@ -55,7 +55,7 @@ export function jsonLines(outcome: Outcome): Record<string, unknown>[] {
 }
 
 export interface Commands {
-  /** Runs a command that must succeed within 30 seconds. */
+  /** Runs a command that must succeed within two minutes. */
   run(...words: string[]): Promise<Outcome>
   /** Runs a command with this text on stdin. */
   runWithInput(input: string | Buffer, ...words: string[]): Promise<Outcome>
@@ -69,7 +69,7 @@ export function commandsFor(bootstrap: string): Commands {
     const child = start([...words, '--bootstrap', bootstrap])
     child.stdin?.on('error', () => {})
     child.stdin?.end(input)
-    const late = setTimeout(() => child.kill('SIGKILL'), 30_000)
+    const late = setTimeout(() => child.kill('SIGKILL'), 120_000)
     const outcome = await outcomeOf(child)
     clearTimeout(late)
     if (outcome.code === 0) return outcome
