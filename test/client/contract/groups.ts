@@ -1,6 +1,7 @@
 /** Consumer groups: commits, rebalances, and admin calls for offsets. */
 import { randomUUID } from 'node:crypto'
 import type { Test } from 'tap'
+import type { GroupOffset } from '../../../client/admin/admin-groups.ts'
 import type { ConsumerRecord } from '../../../client/base/record.ts'
 import { Client } from '../../../client/client.ts'
 import type { Consumer } from '../../../client/consumer/consumer.ts'
@@ -231,7 +232,12 @@ export async function groups(
     t.same(await committed(), ['0:5', '1:5'])
     await admin.resetOffsets(group, { to: 'end', partitions: [{ topic, partition: 0 }] })
     t.same(await committed(), ['0:10', '1:5'])
-    const lags = await admin.groupOffsets(await admin.describeGroup(group))
+    let lags: GroupOffset[] = []
+    // The end of a partition is unknown during an election.
+    await until('both partitions have a leader', async () => {
+      lags = await admin.groupOffsets(await admin.describeGroup(group))
+      return !hasFailures || lags.every(({ end }) => end >= 0)
+    })
     t.same(
       lags.map(({ partition, committed: at, end, lag }) => [partition, at, end, lag]),
       [
