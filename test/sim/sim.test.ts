@@ -55,3 +55,11 @@ if (modes.includes('jobs'))
       t.same(missing(), [])
     },
   )
+
+if (modes.includes('damage'))
+  t.test('no record is lost when damage hides the end of two logs of three', patience, async (t) => {
+    await runAll([{ seed: 11965497, mode: 'damage' }], (_, result) => {
+      t.same(findingsOf(result), [])
+      t.equal(new Map(result.counts).get('operator: loss accepted'), 1, 'this seed needs the operator')
+    })
+  })

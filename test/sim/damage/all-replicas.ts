@@ -1,7 +1,8 @@
 /**
  * Damages all replicas of the clients' topics at once, in waves and among other faults, but never the last intact copy of
- * a record. Without an operator, every file must become intact and every record readable. The later phases compare what
- * clients read, and what each replica holds, with what was written.
+ * a record. Every file must become intact and every record readable. An operator helps only where the majority needs
+ * a replica that cannot tell where its log ended. The later phases compare what clients read, and what each replica holds,
+ * with what was written.
  */
 import { verify } from '../../../src/log/recovery/verify.ts'
 import type { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
@@ -9,11 +10,17 @@ import type { DiskFault, DiskOperation } from '../../../src/testkit/world/sim-di
 import type { Machine } from '../../support/machine.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { pick, sleep } from '../context.ts'
+import { OnCall } from '../life-cycle/on-call.ts'
 import { boundsOf, type Placement, placements } from '../workloads/probes.ts'
 import { readBelow } from '../workloads/readers.ts'
 import { type DamageWavesPlan, lateCleanerBackoffMs } from './configs.ts'
 import { damageAt, Media, overlap, type StoredBatch } from './media.ts'
 import type { DamageParts } from './unfinished-replacements.ts'
+
+interface LostReplica {
+  readonly quorum: string
+  readonly node: number
+}
 
 /** How long the clients continue after the last wave, which lets the scrubber find it under load. */
 const aftermathMs = 1200
@@ -54,6 +61,9 @@ export class DamageWaves {
     await Promise.all(this.#faults)
     context.isStopping = true
     await phases.allServe()
+    const lost = this.#replicasWithHiddenEnd(placed)
+    for (const { quorum, node } of lost) injector.losses.addReplica(quorum, node)
+    if (lost.length > 0) await new OnCall({ ...this.#parts, expectsAllRecords: true }).run()
     await phases.eventually('the repair of the damage', () => this.#notRepaired())
     for (const tp of context.partitions) {
       await phases.eventually('the repaired records', async () => {
@@ -127,6 +137,20 @@ export class DamageWaves {
         ? fault.partition === topic && fault.atMs <= atMs && !fault.replicas.includes(node)
         : fault.kind === 'wipeDisk' && fault.node === node,
     )
+  }
+
+  /** Returns the replicas that a start had to set aside, because their votes could elect a leader that lacks records. */
+  #replicasWithHiddenEnd(placed: readonly Placement[]): LostReplica[] {
+    const quorums = placed.map(({ topicId, partition }) => `${topicId}-${partition}`)
+    return this.#parts.cluster.machines.flatMap(({ nodeId: node, disk, dataDir }) => {
+      const directory = `${dataDir}/damaged`
+      const copies = disk.find(directory) === null ? [] : disk.mount().list(directory)
+      const hidesEnd = (quorum: string): boolean =>
+        copies.some(
+          (name) => name.startsWith(`${quorum}.`) && this.#media.hidesEnd(disk, `${directory}/${name}`),
+        )
+      return quorums.filter(hidesEnd).map((quorum) => ({ quorum, node }))
+    })
   }
 
   #onMedium({ nodeId: node, disk }: Machine, operation: DiskOperation): DiskFault | undefined {

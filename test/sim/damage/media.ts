@@ -90,6 +90,24 @@ export class Media {
     return null
   }
 
+  /** Whether damage hides where a log ended: the headers after its last intact batch do not lead to the end of its bytes. */
+  hidesEnd(disk: SimDisk, directory: string): boolean {
+    const segment = segmentFiles(disk.mount(), directory).find((one) => one.nextBaseOffset === undefined)
+    if (segment === undefined) return false
+    const bytes = disk.bytesOf(segment.path)
+    let { to: at, endOffset } = this.#intactIn(disk, segment).at(-1) ?? {
+      to: 0,
+      endOffset: segment.baseOffset,
+    }
+    while (at + batch.batchHeaderSize <= bytes.length && !isZeros(bytes.subarray(at))) {
+      const size = batch.batchSize(bytes, at)
+      if (batch.baseOffset(bytes, at) !== endOffset || size < batch.batchHeaderSize) return true
+      endOffset = batch.nextOffset(bytes, at)
+      at += size
+    }
+    return at > bytes.length || !isZeros(bytes.subarray(at))
+  }
+
   /** A bad sector holds zeros until it is written again. */
   #unreadableIn(disk: SimDisk, path: string): Damage[] {
     return (this.#badSectors.get(disk.find(path)) ?? []).filter(

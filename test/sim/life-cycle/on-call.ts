@@ -1,5 +1,5 @@
 /**
- * Plays the operator of docs/recovery.md after the faults of a life-cycle run. The operator acts only where the lost
+ * Plays the operator of docs/recovery.md after the faults of a run. The operator acts only where the lost
  * replicas leave a partition without a majority, and any other partition has to settle by itself.
  *
  * The checks stay as strict as before, unless the lost replicas were a majority themselves. Then the history of that
@@ -24,6 +24,8 @@ export interface OnCallOptions {
   readonly cluster: Cluster
   readonly injector: Injector
   readonly phases: Phases
+  /** Keeps the checks strict even if a majority is lost, because the faults have left a copy of every record. */
+  readonly expectsAllRecords?: boolean
 }
 
 /** A partition that lacks a majority. */
@@ -64,7 +66,7 @@ export class OnCall {
   async #endOutages(): Promise<boolean> {
     const outages = await this.#awaitOutages()
     if (outages.length === 0) return false
-    for (const outage of outages) this.#allowLoss(outage)
+    if (this.#options.expectsAllRecords !== true) for (const outage of outages) this.#allowLoss(outage)
     if (outages.some((outage) => standInsFor(outage) === null)) await recoverCluster(this.#options)
     else await this.#acceptLosses(outages)
     await this.#options.phases.allServe()
