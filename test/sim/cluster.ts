@@ -78,7 +78,8 @@ export class Cluster extends Machines<VirtualClock> {
           recorder.violate(`n${nodeId} ${event.message}`)
         if (/^balancer\.(move|controller)/.test(event.event))
           recorder.count(`${event.event} ${event.reason ?? ''}`)
-        if (event.code === 'INVALID_TIMESTAMP') recorder.refusedForGood.add(String(event.partition))
+        if (event.code === 'INVALID_TIMESTAMP' || event.code === 'POLICY_VIOLATION')
+          recorder.refusedForGood.add(String(event.partition))
         // A broker that has forgotten a producer accepts its retries in any order.
         const isInOrder = clock.monotonic() < deliveryTimeoutMs && plan.expiry.producerMs === null
         if (isInOrder && !stateChecker.isRolledBack && isWrongGap(event, recorder))

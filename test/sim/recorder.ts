@@ -18,8 +18,8 @@ export class Recorder {
   readonly disruptions: number[] = []
   readonly unsynced = new Set<string>()
   /**
-   * Partitions whose producers have given up batches, because the clock of a broker was set back by more than
-   * their timestamps may be ahead.
+   * Partitions whose producers have given up batches, because a queue was full, or the clock of a broker was set back by
+   * more than their timestamps may be ahead.
    */
   readonly refusedForGood = new Set<string>()
   /** The epochs whose leader served reads while full disks kept it from committing, as '<quorum> <epoch>'. */
