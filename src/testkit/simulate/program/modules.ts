@@ -402,8 +402,11 @@ export class Modules {
       )
       return true
     }
-    const meta = Object.create(null, { main: { get: main, enumerable: hasMetaMain, configurable: true } })
-    return Object.assign(meta, file !== null && { dirname: dirname(file), filename: file }, { resolve, url })
+    // Node defines these properties in alphabetical order.
+    const meta: object = Object.create(null)
+    if (file !== null) Object.assign(meta, { dirname: dirname(file), filename: file })
+    Object.defineProperty(meta, 'main', { get: main, enumerable: hasMetaMain, configurable: true })
+    return Object.assign(meta, { resolve, url })
   }
 
   #namespaceOf(module: Importable): object {
