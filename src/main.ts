@@ -32,10 +32,8 @@ import { nodeDownload } from './io/node-download.ts'
 import { heapLimit, memoryLimit, openFilesLimit } from './io/node-limits.ts'
 import { nodeResolve } from './io/node-resolve.ts'
 import { nodeWorld } from './io/node-world.ts'
-import { threadFile } from './io/package-files.ts'
 import { isTestProcess } from './io/test-runner.ts'
 import { TimedDisk } from './io/timed-disk.ts'
-import { WorkerThread } from './io/worker-thread.ts'
 import { Workers } from './io/workers.ts'
 import type { Net, World } from './io/world.ts'
 import { PageCache } from './log/read/page-cache.ts'
@@ -277,7 +275,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
   const { nodeId, dataDir, host, settings, onEvent } = options
   const configured = listenersOf(options)
   const { knobs } = settings
-  const machine = options.world ?? nodeWorld()
+  const machine = options.world ?? nodeWorld(onEvent)
   const syncs = new DurationHistogram()
   const deadlineDisk = machine.disk.limitWaits && new DeadlineDisk(machine.disk, machine.clock, dataDir)
   const world = { ...machine, disk: new TimedDisk(deadlineDisk ?? machine.disk, machine.clock, syncs) }
@@ -324,10 +322,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     },
     logMemory: { ringBytes, pageCache, producers, indexes },
     schemas,
-    recompressionThread:
-      options.world === undefined
-        ? new WorkerThread(threadFile('records/recompression-thread.js'), 'lograft-compression')
-        : undefined,
+    recompressionThread: world.threads?.create('records/recompression-thread.js', 'lograft-compression'),
     validationThreads: options.world === undefined ? validationThreads({ cores, memoryBytes }, onEvent) : [],
     voters: options.voters ?? [],
     join: options.join ?? [],

@@ -22,7 +22,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   // Keystores, handshakes and principals of TLS, for all ports and for the command line.
   'src/security/tls': ['src/base', 'src/io', 'src/config'],
   'src/protocol': ['src/base'],
-  'src/records': ['src/base'],
+  'src/records': ['src/base', 'src/io/serve-thread.ts'],
   'src/raft': ['src/base'],
   'src/planner': ['src/base'],
   // Avro, Protobuf and JSON Schema, for the registry and the client's serdes.
@@ -230,6 +230,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   // One notation drives both ends.
   client: [
     'src/base',
+    'src/io/serve-thread.ts',
     'src/io/worker-thread.ts',
     'src/protocol',
     'src/records',
@@ -263,10 +264,7 @@ const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/protocol/scram.ts': ['node:crypto'],
   'src/server/spool-cipher.ts': ['node:crypto'],
   'src/records/gzip.ts': ['node:zlib'],
-  'src/records/recompression-thread.ts': ['node:worker_threads'],
-  'src/records/validation-thread.ts': ['node:worker_threads'],
   'src/records/zstd.ts': ['node:zlib'],
-  'client/base/compression-thread.ts': ['node:worker_threads'],
   'client/table/snapshot-content.ts': ['node:string_decoder'],
   'client/table/table-model.ts': ['node:util'],
   'src/records/zstd-wasm.ts': ['node:fs', 'node:module'],

@@ -2,7 +2,7 @@
  * The worker thread that compresses the records of one batch at a time (connection/compressor.ts). It returns null when
  * it cannot compress them.
  */
-import { parentPort } from 'node:worker_threads'
+import { serveThread } from '../../src/io/serve-thread.ts'
 import { type Codec, compress } from '../../src/records/codecs.ts'
 
 export interface CompressionTask {
@@ -15,7 +15,7 @@ export interface CompressionOutcome {
   readonly bytes: Uint8Array | null
 }
 
-parentPort?.on('message', ({ codec, level, bytes }: CompressionTask) => {
+serveThread<CompressionTask, CompressionOutcome>(({ codec, level, bytes }, respond) => {
   let outcome: CompressionOutcome = { bytes: null }
   try {
     const records = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -25,5 +25,5 @@ parentPort?.on('message', ({ codec, level, bytes }: CompressionTask) => {
   } catch {
     // The event loop then compresses the batch itself, and any error surfaces there.
   }
-  parentPort?.postMessage(outcome, outcome.bytes === null ? [] : [outcome.bytes.buffer as ArrayBuffer])
+  respond(outcome, outcome.bytes === null ? [] : [outcome.bytes.buffer as ArrayBuffer])
 })

@@ -38,12 +38,17 @@ export const nodeWorkerThreads: WorkerThreads = {
   max: Math.min(4, Math.max(1, availableParallelism() - 1)),
   start(events) {
     if (location === null) return null
+    let hasStarted = false
     const thread = new WorkerThread<CompressionTask, CompressionOutcome>(
       new URL('./compression-thread.js', location),
       'lograft-compression',
-      events.ended,
+      (cause) => {
+        thread.close()
+        if (hasStarted) events.ended(cause)
+      },
     )
-    if (!thread.start()) return null
+    hasStarted = thread.start()
+    if (!hasStarted) return null
     return {
       run(task) {
         void thread

@@ -22,6 +22,7 @@ export const eventCatalog = {
     'config.ignored': ['warn', 'A setting or environment variable is unknown or invalid, or has no effect on lograft.', 'Correct or remove it.'],
     'replica.selector.unknown': ['warn', '`replica.selector.class` names a class that lograft does not have, so consumers read from leaders.', 'See [fetching from followers](../operations.md#fetching-from-followers).'],
     'loop.stalled': ['warn', 'The event loop was blocked, so no request was served. The message says whether by work, the disk or a lack of CPU.', 'Check the disk and the CPU load.'],
+    'thread.failed': ['warn', 'A worker thread has not started or has ended. While there is none, the event loop does its work, which delays other requests. Without the thread for file calls, a hung disk blocks the broker.', "See the reason in the message. Check the broker's memory, its limits and Node's flags."],
     'host.broker.restarting': ['info, error', 'A broker under `--brokers` has crashed, hung, failed or was stopped, and its supervisor starts it again.', 'See the reason in the message, and the lines of that `node` before it.'],
     'host.broker.missing': ['warn', 'A broker that is registered on this host holds replicas and has been down for 20 s. The host is not ready.', 'Start it, if necessary with the former `--brokers`, or decommission it.'],
     'host.broker.removed': ['info, warn', 'A broker under `--brokers` has left the cluster.', 'Delete the `.removed` directory that the message names, and no other.'],

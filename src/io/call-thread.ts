@@ -1,9 +1,18 @@
 /** The program of the thread that makes the calls of a `FileCaller`. */
 import { workerData } from 'node:worker_threads'
 import { CallChannel, type CallOutcome, channelStates } from './call-channel.ts'
+import { type DescriptorProbe, isShared } from './descriptor-probe.ts'
 import { fileCalls } from './file-calls.ts'
 
-const channel = new CallChannel(workerData as SharedArrayBuffer)
+export interface CallThreadData {
+  readonly memory: SharedArrayBuffer
+  readonly probe: DescriptorProbe
+}
+
+const { memory, probe } = workerData as CallThreadData
+if (!isShared(probe)) throw new Error('the threads of this runtime do not share file descriptors')
+
+const channel = new CallChannel(memory)
 const calls = fileCalls(channel.data)
 
 function perform(): CallOutcome {

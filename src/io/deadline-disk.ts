@@ -61,9 +61,13 @@ export class DeadlineDisk extends ForwardingDisk {
     return this.#ticksWithoutProgress >= lateTicks ? 'late' : 'working'
   }
 
-  /** Until this call, all calls pass unchanged. @param onHung may be called in the middle of a call to the disk */
-  start(deadlineMs: number, onHung: () => void): void {
-    const limit = this.#disk.limitWaits?.(deadlineMs)
+  /**
+   * Until this call, all calls pass unchanged.
+   * @param onHung may be called in the middle of a call to the disk
+   * @param onFailure see `Disk.limitWaits`
+   */
+  start(deadlineMs: number, onHung: () => void, onFailure?: (cause: Error) => void): void {
+    const limit = this.#disk.limitWaits?.(deadlineMs, onFailure)
     if (limit !== undefined) this.#watch = { limit, tickMs: deadlineMs / ticksPerDeadline, onHung }
   }
 

@@ -4,7 +4,9 @@
  */
 import { DiskHung } from '../base/errors.ts'
 import { CallChannel, type CallOutcome, channelStates } from './call-channel.ts'
+import type { CallThreadData } from './call-thread.ts'
 import { closeDescriptor } from './close-descriptor.ts'
+import { openProbe } from './descriptor-probe.ts'
 import { fileCalls } from './file-calls.ts'
 import { threadFile } from './package-files.ts'
 import { startBlockingThread } from './worker-thread.ts'
@@ -28,13 +30,14 @@ export class FileCaller {
   }
 
   /** See `Disk.limitWaits`. */
-  limitWaits(limitMs: number): WaitLimit {
+  limitWaits(limitMs: number, onFailure: (cause: Error) => void = () => {}): WaitLimit {
     const channel = new CallChannel()
-    const stop = startBlockingThread(threadFile('io/call-thread.js'), 'lograft-files', channel.memory, () =>
-      channel.send(channelStates.unavailable, { error: { message: 'the thread for file calls has exited' } }),
-    )
     this.#channel = channel
     this.#limitMs = limitMs
+    const stop = startCallThread(channel, (cause) => {
+      channel.send(channelStates.unavailable, { error: { message: 'the thread for file calls has exited' } })
+      if (this.#channel === channel) onFailure(cause)
+    })
     return {
       poll: () => this.#poll(channel),
       lift: () => {
@@ -74,5 +77,19 @@ export class FileCaller {
       closeDescriptor(value)
     this.#overdue = null
     return error === undefined ? 'done' : Object.assign(new Error(), error)
+  }
+}
+
+/** The thread makes the channel available only after it has used a descriptor of this one. */
+function startCallThread({ memory }: CallChannel, onExit: (cause: Error) => void): () => void {
+  try {
+    const data: CallThreadData = { memory, probe: openProbe() }
+    return startBlockingThread(threadFile('io/call-thread.js'), 'lograft-files', data, (cause) => {
+      closeDescriptor(data.probe.fd)
+      onExit(cause)
+    })
+  } catch (error) {
+    onExit(error as Error)
+    return () => {}
   }
 }

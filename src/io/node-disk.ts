@@ -48,10 +48,10 @@ export class NodeDisk implements Disk {
   readonly #caller = new FileCaller()
   readonly isBusy = false
 
-  limitWaits(limitMs: number): WaitLimit {
+  limitWaits(limitMs: number, onFailure?: (cause: Error) => void): WaitLimit {
     // Reads need this addon from now on, and its file may be on the disk that will hang.
     SendFile.get()
-    return this.#caller.limitWaits(limitMs)
+    return this.#caller.limitWaits(limitMs, onFailure)
   }
 
   open(path: string, mode: 'read' | 'write' | 'create'): File {

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { BufferPool } from '../base/buffer-pool.ts'
+import type { BrokerEvent } from '../base/event.ts'
 import { NodeClock } from './node-clock.ts'
 import { NodeDisk } from './node-disk.ts'
 import { NodeNet } from './node-net.ts'
@@ -8,8 +9,11 @@ import { windowsDisk } from './windows-disk.ts'
 import { WorkerThread } from './worker-thread.ts'
 import type { Random, World } from './world.ts'
 
-/** The clock, disk, network and randomness of the machine. main.ts sets how much memory the buffers may keep. */
-export function nodeWorld(): World {
+/**
+ * The clock, disk, network and randomness of the machine. main.ts sets how much memory the buffers may keep.
+ * @param onEvent learns of threads that fail
+ */
+export function nodeWorld(onEvent: (event: BrokerEvent) => void = () => {}): World {
   const clock = new NodeClock()
   return {
     clock,
@@ -17,8 +21,18 @@ export function nodeWorld(): World {
     net: new NodeNet(),
     random: new NodeRandom(),
     buffers: new BufferPool({ bytesMax: 0, sizeMin: 0 }),
-    threads: { create: (path, name) => new WorkerThread(threadFile(path), name) },
+    threads: {
+      create: (path, name) =>
+        new WorkerThread(threadFile(path), name, (error) => onEvent(threadFailed(name, error))),
+    },
   }
+}
+
+function threadFailed(thread: string, error: Error): BrokerEvent {
+  const message =
+    `a worker thread (${thread}) has failed: ${error.message}. Until one runs again, its work is done on the event loop, ` +
+    "which delays other requests. If this repeats, check the broker's memory, its limits and Node's flags"
+  return { level: 'warn', event: 'thread.failed', message }
 }
 
 /** Math.random where only the distribution matters, the system's generator for values that must not be guessed. */

@@ -1,6 +1,6 @@
 /** The side of `Workers` that runs in a thread. */
-import { parentPort } from 'node:worker_threads'
 import { isError } from '../base/errors.ts'
+import { serveThread } from './serve-thread.ts'
 import { runTask, type TaskProgram, type TaskRequest, type TaskResponse } from './workers.ts'
 
 /** Smaller arrays are copied instead of transferred, because they may be slices of Node's shared Buffer pool. */
@@ -8,9 +8,12 @@ const transferBytesMin = 64 * 1024
 
 /** Serves a program's tasks. Large byte arrays in a result are transferred, so a task must not keep them. */
 export function serveTasks(program: TaskProgram): void {
-  const respond = (response: TaskResponse, transfer: ArrayBuffer[] = []): void =>
-    parentPort?.postMessage(response, transfer)
-  parentPort?.on('message', (request: TaskRequest) => {
+  // A program that cannot load ends the thread before it is ready, so its tasks run inline.
+  void program.load().then(() => serveLoaded(program))
+}
+
+function serveLoaded(program: TaskProgram): void {
+  serveThread<TaskRequest, TaskResponse>((request, respond) => {
     runTask(program, request)
       .then((output) => respond({ output }, transferable(output)))
       .catch((thrown: unknown) => {

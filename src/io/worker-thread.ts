@@ -1,44 +1,72 @@
 import { existsSync } from 'node:fs'
+import { clearTimeout, setTimeout } from 'node:timers'
 import { fileURLToPath } from 'node:url'
-import { type MessagePort, Worker } from 'node:worker_threads'
+import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
+import { isError } from '../base/errors.ts'
+import type { ThreadData, ThreadRequest, ThreadResponse } from './serve-thread.ts'
 import type { Thread } from './world.ts'
 
+/** How long tasks wait for a thread to load its program. It is well below the 30 s of a client's request timeout. */
+const defaultStartMsMax = 15_000
+
+interface StartedWorker {
+  readonly worker: Worker
+  readonly port: MessagePort
+  /**
+   * A 'late' worker has not loaded its program in time, and gets no tasks until it has. A 'proven' one has completed
+   * a task, so it is worth replacing.
+   */
+  state: 'new' | 'late' | 'proven'
+  /** Why the worker is ending. Its responses are then dropped, because they would let the next task go to it. */
+  ending: Error | null
+}
+
 /**
- * A worker thread that answers one message after the other. It starts with the first, and keeps the process alive
- * only while it works. A thread that fails is replaced with the next message, unless it has never answered one.
+ * A worker thread whose program calls `serveThread`. It starts with the first task, and keeps the process alive only
+ * while it works. A thread that fails is replaced with the next task, unless it has never completed one.
  */
 export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
   readonly #file: URL
   readonly #name: string
   readonly #onFailure: (error: Error) => void
-  #worker: Worker | null = null
+  readonly #startMsMax: number
+  #started: StartedWorker | null = null
   /** Whether the thread cannot be started, or was closed. */
   #isGone = false
-  /** The callbacks that wait for results, in the order of their tasks. */
-  #waiting: ((outcome: Outcome | null) => void)[] = []
+  /** The callbacks of the tasks in progress, by id. */
+  readonly #waiting = new Map<number, (outcome: Outcome | null) => void>()
+  #nextId = 0
 
-  constructor(file: URL, name: string, onFailure: (error: Error) => void = () => {}) {
+  /** @param onFailure is called when the thread cannot start, is late, or has ended without `close` */
+  constructor(
+    file: URL,
+    name: string,
+    onFailure: (error: Error) => void = () => {},
+    startMsMax = defaultStartMsMax,
+  ) {
     this.#file = file
     this.#name = name
     this.#onFailure = onFailure
+    this.#startMsMax = startMsMax
   }
 
-  /** The number of tasks in progress; Infinity when there will be no thread. */
+  /** The number of tasks in progress; Infinity while the thread accepts none. */
   get load(): number {
-    return this.#isGone ? Infinity : this.#waiting.length
+    return this.#isGone || this.#started?.state === 'late' ? Infinity : this.#waiting.size
   }
 
   /**
    * Runs a task on the thread. Resolves with null when the caller has to do the work itself: in an application that was
-   * bundled into one file, under Node's permission model, or when the thread dies during the task.
+   * bundled into one file, under Node's permission model, or when the thread is late or dies during the task.
    * @param transfer memory that the thread takes over
    */
   run(task: Task, transfer: readonly ArrayBuffer[]): Promise<Outcome | null> {
-    const worker = this.#start()
-    if (worker === null) return Promise.resolve(null)
-    worker.ref()
-    worker.postMessage(task, transfer)
-    return new Promise((resolve) => this.#waiting.push(resolve))
+    const started = this.#start()
+    if (started === null || started.state === 'late') return Promise.resolve(null)
+    const id = this.#nextId++
+    started.port.postMessage({ id, task } satisfies ThreadRequest<Task>, transfer)
+    started.worker.ref()
+    return new Promise((resolve) => this.#waiting.set(id, resolve))
   }
 
   /** Starts the thread ahead of its first task. Returns false when there is no thread, as for `run`. */
@@ -47,57 +75,100 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
   }
 
   abort(): void {
-    // Drop any response in flight, because it would let the next task go to the dying thread.
-    void this.#worker?.removeAllListeners('message').terminate()
+    this.#end(new Error('a task has taken too long'))
   }
 
   close(): void {
     this.#isGone = true
-    void this.#worker?.terminate()
+    this.#end(new Error('the thread was closed'))
   }
 
   /** As `close`, but the thread first completes its tasks. Their callers get null at once. */
   closeWhenIdle(): void {
     this.#isGone = true
-    for (const answer of this.#waiting) answer(null)
-    if (this.#waiting.length === 0) this.close()
+    for (const resolve of this.#waiting.values()) resolve(null)
+    this.#checkIdle()
   }
 
-  #start(): Worker | null {
-    if (this.#isGone || this.#worker !== null) return this.#isGone ? null : this.#worker
-    this.#isGone = !existsSync(fileURLToPath(this.#file))
+  #start(): StartedWorker | null {
     if (this.#isGone) return null
     try {
-      // Does not inherit execArgv, because flags such as --eval apply to the main thread only.
-      this.#worker = new Worker(this.#file, { name: this.#name, execArgv: [] })
-    } catch {
-      this.#isGone = true // thrown under `node --permission` without --allow-worker
-      return null
+      this.#started ??= this.#startWorker()
+    } catch (error) {
+      this.#isGone = true
+      this.#onFailure(asError(error))
     }
-    const worker = this.#worker
-    let hasAnswered = false
-    let failure = new Error('the thread has exited')
-    worker.on('message', (outcome: Outcome) => {
-      hasAnswered = true
-      this.#waiting.shift()?.(outcome)
-      if (this.#waiting.length > 0) return
-      if (this.#isGone) this.close()
-      else worker.unref()
+    return this.#started
+  }
+
+  /** @throws if the program is missing, and under `node --permission` without --allow-worker */
+  #startWorker(): StartedWorker {
+    const path = fileURLToPath(this.#file)
+    if (!existsSync(path)) throw new Error(`its program ${path} is missing`)
+    const { port1: port, port2: lograftPort } = new MessageChannel()
+    const worker = new Worker(this.#file, {
+      name: this.#name,
+      // The thread inherits no flags, because some, such as --eval, apply to the main thread only.
+      execArgv: [],
+      workerData: { lograftPort } satisfies ThreadData,
+      transferList: [lograftPort],
     })
+    const started: StartedWorker = { worker, port, state: 'new', ending: null }
+    const startTimer = setTimeout(() => {
+      started.state = 'late'
+      this.#fail(new Error(`it has not started within ${this.#startMsMax / 1000} s`))
+    }, this.#startMsMax).unref()
+    port.on('message', (response: ThreadResponse<Outcome>) => {
+      if (started.ending !== null) return
+      if (response === 'ready') {
+        clearTimeout(startTimer)
+        started.state = 'new'
+        return
+      }
+      started.state = 'proven'
+      this.#waiting.get(response.id)?.(response.outcome)
+      this.#waiting.delete(response.id)
+      this.#checkIdle()
+    })
+    port.on('messageerror', (error) => this.#end(error))
     worker.on('error', (error) => {
-      failure = error // 'exit' follows
+      started.ending ??= asError(error) // 'exit' follows
     })
     worker.on('exit', () => {
-      if (!this.#isGone) this.#onFailure(failure)
-      this.#isGone ||= !hasAnswered
-      this.#worker = null
-      const waiting = this.#waiting
-      this.#waiting = []
-      for (const answer of waiting) answer(null)
+      clearTimeout(startTimer)
+      port.close()
+      started.ending ??= new Error('the thread has exited')
+      this.#started = null
+      this.#fail(started.ending)
+      this.#isGone ||= started.state !== 'proven'
     })
-    return worker
+    port.unref()
+    worker.unref()
+    return started
+  }
+
+  #end(cause: Error): void {
+    const started = this.#started
+    if (started === null) return
+    started.ending ??= cause
+    void started.worker.terminate()
+  }
+
+  #fail(error: Error): void {
+    for (const resolve of this.#waiting.values()) resolve(null)
+    this.#waiting.clear()
+    this.#checkIdle()
+    if (!this.#isGone) this.#onFailure(error)
+  }
+
+  #checkIdle(): void {
+    if (this.#waiting.size > 0) return
+    if (this.#isGone) this.close()
+    else this.#started?.worker.unref()
   }
 }
+
+const asError = (thrown: unknown): Error => (isError(thrown) ? thrown : new Error(String(thrown)))
 
 /**
  * Runs a script for a caller that blocks while it waits, and so cannot use `WorkerThread`. The thread does not keep the
@@ -115,13 +186,13 @@ export function startScriptThread(source: string, workerData: { readonly port: M
 
 /**
  * Starts a program that serves a blocked caller through shared memory, and returns the function that ends it. The
- * descriptors that it opens outlive it. `onExit` is also called if it cannot start.
+ * descriptors that it opens outlive it. `onExit` is called once, also if it cannot start.
  */
 export function startBlockingThread(
   file: URL,
   name: string,
-  memory: SharedArrayBuffer,
-  onExit: () => void,
+  workerData: object,
+  onExit: (cause: Error) => void,
 ): () => void {
   try {
     const resourceLimits = { maxYoungGenerationSizeMb: 1 }
@@ -129,14 +200,18 @@ export function startBlockingThread(
       name,
       execArgv: [],
       env: {},
-      workerData: memory,
+      workerData,
       trackUnmanagedFds: false,
       resourceLimits,
     })
-    worker.on('error', onExit).on('exit', onExit).unref()
+    let cause = new Error('the thread has exited')
+    worker.on('error', (error) => {
+      cause = asError(error) // 'exit' follows
+    })
+    worker.on('exit', () => onExit(cause)).unref()
     return () => void worker.terminate()
-  } catch {
-    onExit()
+  } catch (error) {
+    onExit(asError(error))
     return () => {}
   }
 }

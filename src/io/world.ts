@@ -128,8 +128,9 @@ export interface Disk {
   /**
    * From now on, a synchronous call that takes longer than `limitMs` is *overdue*: it continues in the background, and
    * throws DiskHung unless it is `close`. Until `poll` has reported its end, the caller may only read.
+   * @param onFailure is called if the limit cannot be enforced. Calls then take any time
    */
-  limitWaits?(limitMs: number): WaitLimit
+  limitWaits?(limitMs: number, onFailure?: (cause: Error) => void): WaitLimit
   /** Whether that limit is in force, so that each synchronous change waits for another thread. */
   readonly hasWaitLimit?: boolean
   /**

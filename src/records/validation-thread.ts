@@ -1,5 +1,5 @@
 /** The program of the worker threads on which the broker validates large batches and groups of small ones. */
-import { parentPort } from 'node:worker_threads'
+import { serveThread } from '../io/serve-thread.ts'
 import { crc } from './batch.ts'
 import type { BatchFault, ProduceRules, ValidBatch } from './produce-rules.ts'
 import { validateRecords, validateRecordsIfSmall } from './validate.ts'
@@ -27,7 +27,7 @@ export interface GroupTask {
 /** null for a batch that turns out to be large or has to be changed, so that no outcome holds records. */
 export type GroupOutcome = (BatchFault | Pick<ValidBatch, 'schemaIds'> | null)[]
 
-parentPort?.on('message', (task: ValidationTask | GroupTask) => {
+serveThread<ValidationTask | GroupTask, ValidationOutcome | GroupOutcome>((task, respond) => {
   if ('batches' in task) respond(validateGroup(task))
   else {
     const outcome = validateLarge(task)
@@ -57,8 +57,4 @@ function validateLarge({ records, rules, isImport }: ValidationTask): Validation
   if (verdict.records === bytes && crc(bytes, 0) === sentCrc) return { changed: null, schemaIds }
   // Copied, because only a whole buffer can be transferred.
   return { changed: new Uint8Array(verdict.records), schemaIds }
-}
-
-function respond(outcome: ValidationOutcome | GroupOutcome, transfer: ArrayBuffer[] = []): void {
-  parentPort?.postMessage(outcome, transfer)
 }

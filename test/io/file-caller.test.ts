@@ -11,6 +11,7 @@ import { NodeClock } from '../../src/io/node-clock.ts'
 import { NodeDisk } from '../../src/io/node-disk.ts'
 import { SendFile } from '../../src/io/send-file.ts'
 import { newDirectory } from '../support/directory.ts'
+import { until } from '../support/until.ts'
 import { imitating } from './imitating.ts'
 
 const root = newDirectory(t)
@@ -63,6 +64,21 @@ t.test('while a call is overdue, changes are refused or wait, and cached reads c
   t.equal(disk.stat(file.path), null)
   t.equal(fs.readFileSync(witness, 'utf8'), 'abcd')
   fs.closeSync(witness)
+})
+
+t.test('a thread in which a descriptor names a different file is not used', async (t) => {
+  const direct = new NodeDisk()
+  const failures: Error[] = []
+  imitating('linux', { fstatSync: () => ({ dev: -1, ino: -1 }) }, () =>
+    direct.limitWaits(1000, (cause) => failures.push(cause)),
+  )
+  await until('the failure', () => failures.length > 0)
+  t.match(failures, [{ message: /do not share file descriptors/ }])
+  t.equal(
+    imitating('linux', { statSync() {} }, () => direct.stat(root)),
+    null,
+    'this thread makes the calls',
+  )
 })
 
 t.teardown(() => disk.stop())

@@ -3,18 +3,26 @@ import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
-import { BroadcastChannel } from 'node:worker_threads'
-import t from 'tap'
+import { BroadcastChannel, Worker } from 'node:worker_threads'
+import { gunzipSync } from 'node:zlib'
+import t, { type Test } from 'tap'
 import { threadFile } from '../../src/io/package-files.ts'
 import { WorkerThread } from '../../src/io/worker-thread.ts'
+import { until } from '../support/until.ts'
 
 const file = threadFile('records/recompression-thread.js')
+
+function programFile(t: Test, source: string): URL {
+  const program = `import { serveThread } from '${threadFile('io/serve-thread.js').href}'\n${source}`
+  return pathToFileURL(`${t.testdir({ 'program.mjs': program })}/program.mjs`)
+}
 
 t.test('a thread without work does not keep the process alive', async (t) => {
   const source = fileURLToPath(new URL('../../src/io/worker-thread.js', import.meta.url))
   const program = `
     import { WorkerThread } from ${JSON.stringify(source)}
     const thread = new WorkerThread(new URL(${JSON.stringify(file)}), 'test')
+    new WorkerThread(new URL(${JSON.stringify(file)}), 'unused').start()
     const compression = { codec: 'gzip', level: undefined }
     const outcome = await thread.run({ records: new Uint8Array(61), compression, expandedBytesMax: 1 }, [])
     console.log(Object.keys(outcome).join())`
@@ -39,17 +47,61 @@ t.test('a thread that fails is replaced, unless it has never answered', async (t
 })
 
 t.test('closeWhenIdle releases the callers, and does not interrupt a task', async (t) => {
-  const program = `
-    const { parentPort } = require('node:worker_threads')
-    parentPort.on('message', (name) => {
-      new BroadcastChannel(name).postMessage('completed')
-      parentPort.postMessage(true)
-    })`
-  const thread = new WorkerThread(pathToFileURL(`${t.testdir({ 'task.cjs': program })}/task.cjs`), 'test')
+  const program = `serveThread((name, respond) => {
+    new BroadcastChannel(name).postMessage('completed')
+    respond(true)
+  })`
+  const thread = new WorkerThread(programFile(t, program), 'test')
   const channel = new BroadcastChannel('second')
   t.teardown(() => channel.close())
   const outcomes = Promise.all([thread.run('first', []), thread.run('second', [])])
   thread.closeWhenIdle()
   t.same([await outcomes, thread.load], [[null, null], Infinity])
   t.match(await once(channel, 'message'), [{ data: 'completed' }])
+})
+
+t.test('an outcome reaches its own task, also out of order or repeated', async (t) => {
+  const program = `const responses = []
+  serveThread((n, respond) => {
+    responses.unshift(() => respond(n * 10))
+    if (n > 1) for (const send of responses) send()
+  })`
+  const thread = new WorkerThread(programFile(t, program), 'test')
+  t.teardown(() => thread.close())
+  t.strictSame(await Promise.all([1, 2, 3].map((n) => thread.run(n, []))), [10, 20, 30])
+  t.equal(thread.load, 0)
+})
+
+t.test('a thread that cannot start is reported once, with the cause', async (t) => {
+  const failures: string[] = []
+  for (const program of [threadFile('missing.js'), programFile(t, "throw 'broken'")]) {
+    const thread = new WorkerThread(program, 'test', ({ message }) => failures.push(message))
+    t.strictSame([await thread.run(1, []), await thread.run(2, []), thread.load], [null, null, Infinity])
+  }
+  t.match(failures, [/missing.js is missing/, /^broken$/])
+})
+
+t.test('a thread that is late gets no tasks until it has started', async (t) => {
+  const program = `new BroadcastChannel('gate').addEventListener(
+    'message', () => serveThread((n, respond) => respond(n * 10)), { once: true })`
+  const failures: string[] = []
+  const thread = new WorkerThread(programFile(t, program), 'test', ({ message }) => failures.push(message), 1)
+  const gate = new BroadcastChannel('gate')
+  t.teardown(() => gate.close())
+  t.teardown(() => thread.close())
+  t.strictSame([await thread.run(1, []), await thread.run(2, []), thread.load], [null, null, Infinity])
+  await until('the start', () => {
+    gate.postMessage('open')
+    return thread.load === 0
+  })
+  t.equal(await thread.run(3, []), 30)
+  t.match(failures, [/has not started within/])
+})
+
+t.test("an application can run the client's compression thread as a plain worker", async (t) => {
+  const worker = new Worker(new URL(import.meta.resolve('lograft/client/compression-thread')))
+  t.teardown(() => worker.terminate())
+  worker.postMessage({ codec: 'gzip', level: undefined, bytes: new Uint8Array(Buffer.from('text')) })
+  const [{ bytes }] = await once(worker, 'message')
+  t.equal(String(gunzipSync(bytes)), 'text')
 })

@@ -28,6 +28,17 @@ t.test('tasks run inline in a world without threads, and when the program is mis
   t.equal(await start(t).run({ ...program, path: 'missing.js' }, 'threadId', null), 0)
 })
 
+t.test('a program that cannot load on its thread runs inline, with one warning', async (t) => {
+  const events: object[] = []
+  const workers = start(
+    t,
+    nodeWorld((event) => events.push(event)),
+  )
+  const unloadable = { ...program, path: '../test/io/unloadable-tasks.js' }
+  for (let tasks = 0; tasks < 2; tasks++) t.equal(await workers.run(unloadable, 'threadId', null), 0)
+  t.match(events, [{ event: 'thread.failed', message: /sample.*a package is missing/ }])
+})
+
 t.test('a task that ends its thread or times out fails alone', async (t) => {
   const workers = start(t)
   const impatient = { ...program, timeoutMs: 60_000 }

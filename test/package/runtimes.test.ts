@@ -15,6 +15,7 @@ import { toolsDirectory } from '../install/cache.ts'
 import { root } from '../runner/tiers.ts'
 import { temporaryDirectory } from '../security/tls/fixture.ts'
 import { environment } from '../support/processes.ts'
+import { until } from '../support/until.ts'
 import { skipRuntimes as skip } from './installed.ts'
 
 const directory = join(toolsDirectory, 'runtimes')
@@ -38,7 +39,8 @@ function start([program, ...flags]: readonly string[], args: readonly string[], 
     stderr += text
   })
   const ended = once(child, 'close').then(([code]) => ({ code: code as number | null, stderr }))
-  return { child, lines: createInterface({ input: child.stdout })[Symbol.asyncIterator](), ended }
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
+  return { child, lines, ended, logged: () => stderr }
 }
 
 for (const [name, { command, refused }] of Object.entries(runtimes)) {
@@ -63,8 +65,8 @@ for (const [name, { command, refused }] of Object.entries(runtimes)) {
 
   t.test(`${name} runs lograft start, until SIGTERM`, { skip, timeout }, async (t) => {
     const dataDir = mkdtempSync(join(tmpdir(), 'lograft-runtime-'))
-    const flags = ['--json', '--port', '0', '--http-port', '0', '--data-dir', dataDir]
-    const { child, lines, ended } = start(command, [
+    const flags = ['--json', '--port', '0', '--peer-port', '0', '--http-port', '0', '--data-dir', dataDir]
+    const { child, lines, ended, logged } = start(command, [
       join(root, 'build/bundle/cli/lograft.js'),
       'start',
       ...flags,
@@ -75,13 +77,17 @@ for (const [name, { command, refused }] of Object.entries(runtimes)) {
       rmSync(dataDir, { recursive: true })
     })
     const { bootstrap } = JSON.parse(String((await lines.next()).value)) as { bootstrap: string }
+    if (name === 'Deno')
+      await until('the warning', () => /thread\.failed.*share file descriptors/.test(logged()), 60_000)
     const client = new Client({ bootstrap })
-    t.match(await client.producer().send({ topic: 'orders', value: 'paid' }), { offset: 0 })
+    const large = { topic: 'orders', value: 'paid '.repeat(100_000) }
+    t.match(await client.producer({ compression: 'gzip' }).send(large), { offset: 0 })
     await client.close()
     t.equal(new NodeDisk().lock(join(dataDir, 'lock')), null, 'Node sees the lock of the data directory')
     child.kill('SIGTERM')
     const { code, stderr } = await ended
     t.equal(code, 0, stderr)
+    t.equal(stderr.match(/thread\.failed/g)?.length ?? 0, name === 'Deno' ? 1 : 0, 'the other threads work')
   })
 }
 

@@ -54,11 +54,17 @@ export class HungDisk {
   }
 
   start(): void {
-    const { disk, settings } = this.#options
+    const { disk, settings, onEvent } = this.#options
     if (settings.get('lograft.slow.leader.ms') === 0) return
     // The event loop must be back before the followers give up on it.
     const deadlineMs = Math.max(deadlineMsMin, settings.get('lograft.election.timeout.ms') / 2)
-    disk?.start(deadlineMs, () => this.#begin(disk))
+    const onFailure = (cause: Error): void => {
+      const message =
+        `the thread for file calls has failed: ${cause.message}. The event loop makes these calls instead, so a disk ` +
+        'that hangs would block this broker. Remove the cause if you can, and restart the broker'
+      onEvent({ level: 'warn', event: 'thread.failed', message })
+    }
+    disk?.start(deadlineMs, () => this.#begin(disk), onFailure)
   }
 
   close(): void {

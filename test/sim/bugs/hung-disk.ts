@@ -17,6 +17,6 @@ export const hungDiskBugs: readonly Bug[] = [
     caughtBy: /^the event loop of n\d waits for its hung disk/,
     seed: 0,
     scenario: hungMinority(1),
-    edits: [edit('io/deadline-disk', 'limitWaits?.(deadlineMs)', 'limitWaits?.(Infinity)')],
+    edits: [edit('io/deadline-disk', 'limitWaits?.(deadlineMs,', 'limitWaits?.(Infinity,')],
   },
 ]

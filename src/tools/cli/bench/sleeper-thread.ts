@@ -1,9 +1,9 @@
 /** The program of the worker thread behind `PreciseTimer`: sleeps for the milliseconds in each message. */
-import { parentPort } from 'node:worker_threads'
+import { serveThread } from '../../../io/serve-thread.ts'
 
 const neverNotified = new Int32Array(new SharedArrayBuffer(4))
 
-parentPort?.on('message', (ms: number) => {
+serveThread<number, true>((ms, respond) => {
   Atomics.wait(neverNotified, 0, 0, ms)
-  parentPort?.postMessage(true)
+  respond(true)
 })
