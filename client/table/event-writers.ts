@@ -33,9 +33,7 @@ export interface LaterWriter {
 export class EventWriters {
   /** The highest version of the reader's name. */
   highestVersion = 0
-  /** The highest among clients that know no names, which restore the snapshots of earlier versions as their own. */
-  sharingVersion = 0
-  /** Whether such a client, which cannot hold the log itself, has written to the topic of a named reader. */
+  /** Whether a client that knows no names, and so cannot hold the log itself, has written to the topic of a named reader. */
   hasUnnamed = false
 
   /** Notes the first record of a batch, and returns its writer if that is a later version of the reader. */
@@ -48,7 +46,6 @@ export class EventWriters {
       return null
     }
     this.highestVersion = Math.max(this.highestVersion, version)
-    if (label === undefined) this.sharingVersion = Math.max(this.sharingVersion, version)
     if (version <= reader.version) return null
     return { version, hadEffect: (own) => label !== undefined && textOf(own, noEffectHeader) === undefined }
   }

@@ -136,14 +136,14 @@ export class TableSnapshots {
     const { id } = this.#series
     const [doubt] = state.doubts.values()
     if (doubt !== undefined) throw new Error(`its events are kept, because ${doubt.why}`)
+    if (writers.highestVersion > id.version)
+      throw new Error(
+        `its events are kept, because version ${writers.highestVersion} has written some, and this table has only version ${id.version}. ` +
+          'The log grows until you deploy that version, or a later one that understands its events',
+      )
     const entries = [...state.entries.values()]
     const header = { version: id.version, initial: this.#model.initialText, digest: state.digests?.current }
     const listing = await this.#heldListing(state)
-    const writerVersion = listing.hasNames ? writers.sharingVersion : writers.highestVersion
-    if (writerVersion > id.version)
-      throw new Error(
-        `version ${writerVersion} has written events, and this table has only version ${id.version}`,
-      )
     const standing = await this.#standingOf(state, listing)
     if (standing === 'suspect') throw new Error('its state may stem from a discarded snapshot')
     if (standing === 'disputed' || (listing.own?.disputedFrom ?? -1) >= 0)

@@ -106,6 +106,8 @@ class Life {
 
   /** Old versions lapse, the log follows the snapshots, and the old client can still start. */
   async #end(): Promise<void> {
+    // Code that was rolled back to keeps the later version's events, until the next deployment.
+    if (this.#ledger.options.snapshot?.version !== this.#lastVersion) await this.#deploy()
     for (let starts = 0; starts < 9; starts++) {
       await this.#pass(1)
       await this.#visit(this.#ledger)

@@ -69,6 +69,30 @@ test('corrected code does not inherit the states of a retired version', async (t
   await t.rejects(add(client, { snapshot: sums }), /too late to roll back: deploy version 3/)
 })
 
+for (const name of ['sums', 'default'])
+  test(`the events of a stopped canary of ${name} stay until a later version saves them`, async (t, stage) => {
+    const { client, cluster, logged } = stage
+    const snapshotOf = (version: number) => ({
+      every: 1,
+      version,
+      migrate: (count: number) => count,
+      ...(name !== 'default' && { name }),
+    })
+    const withFee = (count: number, change: number) => count + change - (change < 0 ? 50 : 0)
+    await add(client, { ...trimming, snapshot: snapshotOf(1) }, 1000)
+    t.equal(await add(client, { snapshot: snapshotOf(2), evolve: withFee }, -100), 850)
+    for (let day = 0; day < 9; day++) {
+      await add(client, { snapshot: snapshotOf(1) }, 1)
+      await cluster.clock.advance('25h')
+    }
+    t.match(await client.snapshots.series(topic), [{ version: 1 }], 'the canary has been retired')
+    t.equal((await cluster.records(topic)).length, 10)
+    t.match(logged.join(), /its events are kept, because version 2 has written some/)
+    t.equal(await add(client, { snapshot: snapshotOf(3), evolve: withFee }), 859)
+    await client.admin().retireSnapshots({ topic, name, version: 1 })
+    t.strictSame(await cluster.records(topic), [])
+  })
+
 test('a version that keeps writing counts as used last, also between its snapshots', async (t, {
   client,
   cluster,

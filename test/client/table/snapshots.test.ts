@@ -85,7 +85,7 @@ test('after a trim, new code migrates, and old code runs on with its own snapsho
   t.equal(await addOne(client, migrating), 200)
   t.equal(await old.update('lamp', () => [1]), 3)
   await sleep('2s')
-  t.strictSame([await newest(client), await newest(client, 2)], [3, 2])
+  t.strictSame([await newest(client), await newest(client, 2)], [1, 2])
   t.equal((await openStock(client, first)).get('lamp'), 3)
   t.equal(await addOne(client, second), 400)
 })
