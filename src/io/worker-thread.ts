@@ -1,13 +1,18 @@
 import { existsSync } from 'node:fs'
-import { clearTimeout, setTimeout } from 'node:timers'
+import timers from 'node:timers'
 import { fileURLToPath } from 'node:url'
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
 import { isError } from '../base/errors.ts'
 import type { ThreadData, ThreadRequest, ThreadResponse } from './serve-thread.ts'
 import type { Thread } from './world.ts'
 
-/** How long tasks wait for a thread to load its program. It is well below the 30 s of a client's request timeout. */
-const defaultStartMsMax = 15_000
+/** The real timers are captured, so that a test's fake ones do not make a thread late. */
+const { clearInterval, setInterval } = timers
+
+/** How long tasks wait for a thread to load its program. It is below the 10 s that a broker has for its shutdown. */
+const defaultStartMsMax = 8000
+/** That wait consists of this many ticks, so that a blocked event loop or a paused process uses up only one of them. */
+const startTicks = 8
 
 interface StartedWorker {
   readonly worker: Worker
@@ -50,9 +55,12 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
     this.#startMsMax = startMsMax
   }
 
-  /** The number of tasks in progress; Infinity while the thread accepts none. */
+  /**
+   * The number of tasks in progress; Infinity when there will be no thread. A late thread counts as idle, because a
+   * caller that started the next one would wait again.
+   */
   get load(): number {
-    return this.#isGone || this.#started?.state === 'late' ? Infinity : this.#waiting.size
+    return this.#isGone ? Infinity : this.#waiting.size
   }
 
   /**
@@ -114,14 +122,17 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
       transferList: [lograftPort],
     })
     const started: StartedWorker = { worker, port, state: 'new', ending: null }
-    const startTimer = setTimeout(() => {
+    let ticks = 0
+    const startTimer = setInterval(() => {
+      if (++ticks < startTicks) return
+      clearInterval(startTimer)
       started.state = 'late'
       this.#fail(new Error(`it has not started within ${this.#startMsMax / 1000} s`))
-    }, this.#startMsMax).unref()
+    }, this.#startMsMax / startTicks).unref()
     port.on('message', (response: ThreadResponse<Outcome>) => {
       if (started.ending !== null) return
       if (response === 'ready') {
-        clearTimeout(startTimer)
+        clearInterval(startTimer)
         started.state = 'new'
         return
       }
@@ -135,7 +146,7 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
       started.ending ??= asError(error) // 'exit' follows
     })
     worker.on('exit', () => {
-      clearTimeout(startTimer)
+      clearInterval(startTimer)
       port.close()
       started.ending ??= new Error('the thread has exited')
       this.#started = null

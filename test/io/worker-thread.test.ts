@@ -1,11 +1,15 @@
 // @slow
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { mock } from 'node:test'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { BroadcastChannel, Worker } from 'node:worker_threads'
 import { gunzipSync } from 'node:zlib'
 import t, { type Test } from 'tap'
+import { leastLoaded } from '../../src/broker/partitions/validation-threads.ts'
 import { threadFile } from '../../src/io/package-files.ts'
 import { WorkerThread } from '../../src/io/worker-thread.ts'
 import { until } from '../support/until.ts'
@@ -89,13 +93,54 @@ t.test('a thread that is late gets no tasks until it has started', async (t) => 
   const gate = new BroadcastChannel('gate')
   t.teardown(() => gate.close())
   t.teardown(() => thread.close())
-  t.strictSame([await thread.run(1, []), await thread.run(2, []), thread.load], [null, null, Infinity])
-  await until('the start', () => {
+  t.strictSame([await thread.run(1, []), await thread.run(2, [])], [null, null])
+  await until('the start', async () => {
     gate.postMessage('open')
-    return thread.load === 0
+    return (await thread.run(3, [])) === 30
   })
-  t.equal(await thread.run(3, []), 30)
   t.match(failures, [/has not started within/])
+})
+
+t.test('after one thread is late, the next batch does not wait for another', async (t) => {
+  const program = programFile(t, 'setInterval(() => {}, 1000)')
+  let failures = 0
+  const threads = [1, 2].map(() => new WorkerThread<object, never>(program, 'test', () => failures++, 1))
+  for (const thread of threads) t.teardown(() => thread.close())
+  for (let batches = 0; batches < 2; batches++)
+    t.equal(
+      await leastLoaded(threads).run({ records: new Uint8Array(), batches: [], workBytesMax: 0 }, []),
+      null,
+    )
+  t.equal(failures, 1)
+})
+
+t.test('a blocked event loop does not make a thread late', async (t) => {
+  const program = programFile(
+    t,
+    `import { writeFileSync } from 'node:fs'
+    serveThread((n, respond) => respond(n * 10))
+    writeFileSync(new URL('started', import.meta.url), '')`,
+  )
+  const startMsMax = 80
+  const thread = new WorkerThread(program, 'test', (error) => t.error(error), startMsMax)
+  t.teardown(() => thread.close())
+  const outcome = thread.run(1, [])
+  const blockedAt = performance.now()
+  const blocks = (ms: number) => performance.now() < blockedAt + ms
+  while (blocks(startMsMax) || (blocks(60_000) && !existsSync(new URL('started', program))));
+  t.equal(await outcome, 10)
+})
+
+t.test('fake timers do not make a thread late', async (t) => {
+  const thread = new WorkerThread(programFile(t, 'serveThread((n, respond) => respond(n * 10))'), 'test')
+  t.teardown(() => thread.close())
+  mock.timers.enable()
+  syncBuiltinESMExports()
+  const outcome = thread.run(1, [])
+  mock.timers.tick(60_000)
+  mock.timers.reset()
+  syncBuiltinESMExports()
+  t.equal(await outcome, 10)
 })
 
 t.test("an application can run the client's compression thread as a plain worker", async (t) => {
