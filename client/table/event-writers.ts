@@ -36,7 +36,7 @@ export class EventWriters {
   /** Whether a client that knows no names, and so cannot hold the log itself, has written to the topic of a named reader. */
   hasUnnamed = false
 
-  /** Notes the first record of a batch, and returns its writer if that is a later version of the reader. */
+  /** Notes a record's headers, and returns the writer that they name if that is a later version of the reader. */
   note(headers: readonly RecordHeader[], reader: SeriesId): LaterWriter | null {
     const [label, unnamedVersion] = [textOf(headers, writerHeader), textOf(headers, versionHeader)]
     if (label === undefined && unnamedVersion === undefined) return null

@@ -339,8 +339,11 @@ export class TableReader {
   async #applyBatch(state: TablePartition, taken: TakenBatch): Promise<void> {
     const records = taken.decode().filter(({ offset }) => offset >= state.offset)
     const { settings } = this.#model
-    const headers = records[0]?.headers ?? []
-    const laterWriter = settings.snapshot === undefined ? null : state.writers.note(headers, settings)
+    // A copy of a topic has different batches, so any record may name a writer.
+    const [laterWriter = null] =
+      settings.snapshot === undefined
+        ? []
+        : records.map(({ headers }) => state.writers.note(headers, settings))
     if (laterWriter !== null)
       this.#topic.warn(
         `version ${laterWriter.version} has written events, which this table applies with the evolve of version ${settings.version}`,
@@ -351,7 +354,7 @@ export class TableReader {
       entries: changes,
       doubts: new Map(),
       laterWriter,
-      isAppended: hasAppendId(headers),
+      isAppended: hasAppendId(records[0]?.headers ?? []),
     }
     for (const record of records) {
       try {

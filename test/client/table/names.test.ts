@@ -93,6 +93,19 @@ for (const name of ['sums', 'default'])
     t.strictSame(await cluster.records(topic), [])
   })
 
+test("a later version's event also stays in the middle of a batch, as in a copy of a topic", async (t, stage) => {
+  const { client, cluster, logged } = stage
+  await using stock = await openStock(client, { ...trimming, snapshot: sums })
+  const producer = client.producer({ lingerMs: 100 })
+  const send = (writer: string) =>
+    producer.send({ topic, key: 'lamp', value: '1', headers: { 'lograft.table.writer': writer } })
+  await Promise.all([send('sums/1'), send('sums/2')])
+  t.equal(await stock.update('lamp', () => [1]), 3)
+  await stock.close()
+  t.match(logged.join(), /its events are kept, because version 2 has written some/)
+  t.equal((await cluster.records(topic)).length, 3)
+})
+
 test('a version that keeps writing counts as used last, also between its snapshots', async (t, {
   client,
   cluster,
