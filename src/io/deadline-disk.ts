@@ -62,7 +62,7 @@ export class DeadlineDisk extends ForwardingDisk {
   }
 
   /**
-   * Until this call, all calls pass unchanged.
+   * Starts to enforce the deadline. Before that, calls are forwarded to the disk without a time limit.
    * @param onHung may be called in the middle of a call to the disk
    * @param onFailure see `Disk.limitWaits`
    */

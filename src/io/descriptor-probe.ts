@@ -13,7 +13,7 @@ export function openProbe(): DescriptorProbe {
   return { fd, fileId: fileIdOf(fd) }
 }
 
-/** Whether the descriptor that another thread has opened names the same file in this one. */
+/** Returns whether the probe's file descriptor, which another thread has opened, refers to the same file in this thread. */
 export function isShared({ fd, fileId }: DescriptorProbe): boolean {
   try {
     return fileIdOf(fd) === fileId

@@ -2,7 +2,7 @@
  * Makes the synchronous calls of file-calls.ts. A thread cannot leave a system call that waits for a hung device, so
  * after `limitWaits` another thread makes them, and the event loop waits for that thread with a timeout.
  */
-import { DiskHung } from '../base/errors.ts'
+import { asError, DiskHung } from '../base/errors.ts'
 import { CallChannel, type CallOutcome, channelStates } from './call-channel.ts'
 import type { CallThreadData } from './call-thread.ts'
 import { closeDescriptor } from './close-descriptor.ts'
@@ -80,7 +80,7 @@ export class FileCaller {
   }
 }
 
-/** The thread makes the channel available only after it has used a descriptor of this one. */
+/** Starts the thread, which marks the channel as available only if it can use the event loop's file descriptors. */
 function startCallThread({ memory }: CallChannel, onExit: (cause: Error) => void): () => void {
   try {
     const data: CallThreadData = { memory, probe: openProbe() }
@@ -89,7 +89,7 @@ function startCallThread({ memory }: CallChannel, onExit: (cause: Error) => void
       onExit(cause)
     })
   } catch (error) {
-    onExit(error as Error)
+    onExit(asError(error))
     return () => {}
   }
 }

@@ -1,5 +1,5 @@
 /** Loads a small document over HTTP or HTTPS. */
-import { Faulted, isError } from '../base/errors.ts'
+import { asError, Faulted } from '../base/errors.ts'
 
 export interface DownloadLimits {
   readonly bytesMax: number
@@ -18,7 +18,7 @@ export const nodeDownload: Download = async (url, { bytesMax, timeoutMs, signal 
     const fail = (cause: unknown): void => {
       reject(
         new Faulted('net', `GET ${url.origin}${url.pathname}`, {
-          cause: isError(cause) ? cause : new Error(String(cause)),
+          cause: asError(cause),
         }),
       )
       request.destroy()

@@ -1,5 +1,5 @@
 /** The side of `Workers` that runs in a thread. */
-import { isError } from '../base/errors.ts'
+import { asError } from '../base/errors.ts'
 import { serveThread } from './serve-thread.ts'
 import { runTask, type TaskProgram, type TaskRequest, type TaskResponse } from './workers.ts'
 
@@ -17,7 +17,7 @@ function serveLoaded(program: TaskProgram): void {
     runTask(program, request)
       .then((output) => respond({ output }, transferable(output)))
       .catch((thrown: unknown) => {
-        const error = isError(thrown) ? thrown : new Error(String(thrown))
+        const error = asError(thrown)
         const errorClass = program.errors.findIndex((known) => error instanceof known)
         const fields = errorClass < 0 ? {} : Object.fromEntries(Object.entries(error))
         respond({ errorClass, message: error.message, stack: error.stack ?? '', fields })

@@ -1,6 +1,6 @@
 /**
- * The side of `WorkerThread` that runs in the thread. The two have a channel of their own, because others use
- * `parentPort` too: preloaded modules, and Node itself under `--watch`.
+ * The side of `WorkerThread` that runs in the thread. Tasks travel on a private MessageChannel, because preloaded
+ * modules and Node's `--watch` mode post unrelated messages on `parentPort`.
  */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 
@@ -23,7 +23,8 @@ export type Respond<Outcome> = (outcome: Outcome, transfer?: readonly ArrayBuffe
 export function serveThread<Task, Outcome>(handle: (task: Task, respond: Respond<Outcome>) => void): void {
   const port = (workerData as Partial<ThreadData> | null | undefined)?.lograftPort
   if (port === undefined) {
-    // An application's own Transport starts lograft/client/compression-thread as a plain worker.
+    // Applications may start the exported lograft/client/compression-thread with `new Worker`. They pass no port,
+    // and expect bare tasks and outcomes on `parentPort`.
     parentPort?.on('message', (task: Task) =>
       handle(task, (outcome, transfer = []) => parentPort?.postMessage(outcome, transfer)),
     )

@@ -2,27 +2,30 @@ import { existsSync } from 'node:fs'
 import timers from 'node:timers'
 import { fileURLToPath } from 'node:url'
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
-import { isError } from '../base/errors.ts'
+import { asError } from '../base/errors.ts'
 import type { ThreadData, ThreadRequest, ThreadResponse } from './serve-thread.ts'
 import type { Thread } from './world.ts'
 
-/** The real timers are captured, so that a test's fake ones do not make a thread late. */
+/** These are captured at load time, so that an application's fake timers cannot expire the start timeout. */
 const { clearInterval, setInterval } = timers
 
-/** How long tasks wait for a thread to load its program. It is below the 10 s that a broker has for its shutdown. */
+/** The start timeout limits how long tasks wait for a thread to load. It fits into a broker's 10 s shutdown deadline. */
 const defaultStartMsMax = 8000
-/** That wait consists of this many ticks, so that a blocked event loop or a paused process uses up only one of them. */
+/** The start timeout counts timer ticks instead of elapsed time, so that a pause of the process costs only one tick. */
 const startTicks = 8
 
 interface StartedWorker {
   readonly worker: Worker
   readonly port: MessagePort
   /**
-   * A 'late' worker has not loaded its program in time, and gets no tasks until it has. A 'proven' one has completed
-   * a task, so it is worth replacing.
+   * A 'late' worker has missed the start timeout, and gets no tasks until it reports 'ready'. A 'proven' worker has
+   * completed a task. Only such a worker is replaced when it exits, so that a broken program does not restart in a loop.
    */
   state: 'new' | 'late' | 'proven'
-  /** Why the worker is ending. Its responses are then dropped, because they would let the next task go to it. */
+  /**
+   * The reason for the worker's termination, once that has begun. Later responses are ignored: their callers would
+   * send the next task to a worker that is about to exit.
+   */
   ending: Error | null
 }
 
@@ -179,8 +182,6 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
   }
 }
 
-const asError = (thrown: unknown): Error => (isError(thrown) ? thrown : new Error(String(thrown)))
-
 /**
  * Runs a script for a caller that blocks while it waits, and so cannot use `WorkerThread`. The thread does not keep the
  * process alive. It inherits no flags or variables, because a module loader that they name may need the blocked thread.
@@ -197,7 +198,7 @@ export function startScriptThread(source: string, workerData: { readonly port: M
 
 /**
  * Starts a program that serves a blocked caller through shared memory, and returns the function that ends it. The
- * descriptors that it opens outlive it. `onExit` is called once, also if it cannot start.
+ * descriptors that it opens outlive it. `onExit` is called once: when the thread exits, or fails to start.
  */
 export function startBlockingThread(
   file: URL,
