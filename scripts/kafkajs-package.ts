@@ -154,7 +154,7 @@ write(
   '// zstd.js and zstd.wasm are from @bokuweb/zstd-wasm. README.md has their licences.\n',
 )
 const copies = {
-  'build/client/kafkajs/types.d.ts': 'types/index.d.ts',
+  'client/kafkajs/types.ts': 'types/index.d.ts',
   'docs/kafkajs.md': 'README.md',
   'docs/reference/kafkajs-differences.md': 'reference/kafkajs-differences.md',
   LICENSE: 'LICENSE',

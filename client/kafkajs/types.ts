@@ -1,6 +1,6 @@
 /**
- * The public declarations of lograft-kafkajs. The build copies what the compiler makes of this file to
- * types/index.d.ts, so it imports nothing of lograft, and uses no syntax that TypeScript 4.1 lacks.
+ * The public declarations of lograft-kafkajs. The build copies this file to types/index.d.ts, so it holds only
+ * declarations, imports nothing of lograft, and uses no syntax that TypeScript 4.1 lacks.
  *
  * Every type has the name and the shape that programs written for kafkajs 2 rely on, including `any`.
  */

@@ -23,7 +23,7 @@ function isBuildStale() {
   const modifiedMs = (...path) => statSync(join(cwd, ...path), { throwIfNoEntry: false })?.mtimeMs ?? 0
   // The last step of a build writes the adapter. Packing does so too, but compiles no tests.
   const productMs = modifiedMs('build/kafkajs/package.json')
-  const testsMs = modifiedMs('build/test.tsbuildinfo')
+  const testsMs = modifiedMs('build/compiled.json')
   return Object.entries({ src: productMs, client: productMs, test: testsMs, bench: testsMs }).some(
     ([top, builtMs]) =>
       readdirSync(join(cwd, top), { recursive: true }).some(
@@ -36,7 +36,7 @@ function isBuildStale() {
 if (isMainThread && /\.test\.[jt]s$/.test(process.argv[1])) {
   // test/run.ts sets this variable, and other tests are then using the build.
   if (process.env.LOGRAFT_EXECUTABLE === undefined && isBuildStale())
-    execSync('npm run build --silent', { cwd, stdio: ['ignore', 2, 2] })
+    execSync('npm run compile --silent', { cwd, stdio: ['ignore', 2, 2] })
   const { environment } = await import(`${root}build/test/runner/environment.js`)
   // Before Node 22, loading tap resets TAP_TYPE_STRIP_ONLY, which keeps ts-node out of those threads and forks.
   await import('tap')
