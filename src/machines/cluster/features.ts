@@ -97,7 +97,7 @@ export const featureLevels = {
 
 export type Feature = keyof typeof featureLevels
 
-export const newestLevel = 8
+export const newestLevel = 9
 
 /** The lowest level of a release that can be a peer of this one. Data directories of older releases still open. */
 export const oldestPeerLevel = 3
