@@ -10,8 +10,9 @@ import { findHoles } from '../segment/holes.ts'
 import { misplacedIn, scanFile } from '../segment/scan.ts'
 import { type Hole, type Segment, SegmentDamaged } from '../segment/segment.ts'
 import { readDamagedSegments, writeDamagedSegments } from './damage-file.ts'
+import { rangeOf } from './patch.ts'
 import { PatchFetcher } from './patch-fetcher.ts'
-import { PatchedCopy } from './patched-copy.ts'
+import { PatchedCopy, PatchUnusable, remainsOf } from './patched-copy.ts'
 
 interface RepairedLog
   extends CompactedLog,
@@ -31,6 +32,8 @@ export class HoleRepair implements Repair {
   readonly #suspects: Set<Segment>
   /** The base offsets in the file `damaged-segments`. */
   #stored: readonly number[]
+  /** The first offset of each hole that the peers have not been seen to have. */
+  readonly #suppliedEnds = new WeakMap<Hole, number>()
   /** Ends the wait for a peer. */
   #cancelFetch: (error: LogChanged) => void = () => {}
   #isStopped = false
@@ -130,6 +133,7 @@ export class HoleRepair implements Repair {
       else await work()
     } catch (error) {
       if (error instanceof LogChanged || segment.isRemoved) return
+      outcome.isUnavailable ||= error instanceof PatchUnusable
       if (error instanceof SegmentDamaged) this.suspect(error)
       else if (error instanceof Faulted) outcome.obstacle = error
       else throw error
@@ -159,6 +163,8 @@ export class HoleRepair implements Repair {
   ): Promise<void> {
     const deletedEnd = this.#log.controlEntries.base.offset
     let [dropsDeleted, gainsRecords, keepsHole] = [false, false, false]
+    /** The holes that a copy may fill only in part. */
+    const partial: Hole[] = []
     for (const hole of segment.holes) {
       if (await this.#closeIfIntact(segment, hole)) continue
       const fitting = await fetcher.exactFit(segment, hole)
@@ -166,6 +172,7 @@ export class HoleRepair implements Repair {
         outcome.bytes += hole.to.position - hole.from.position
         continue
       }
+      if (fitting.length === 0) partial.push(hole)
       const { offset, endOffset } = offsetsOf(hole)
       const isDeleted = endOffset <= deletedEnd
       const range = { offset: isDeleted ? offset : Math.max(offset, deletedEnd), endOffset }
@@ -174,9 +181,27 @@ export class HoleRepair implements Repair {
       else gainsRecords = true
     }
     outcome.isUnavailable ||= keepsHole
-    // A copy gives up the bytes that cannot be read now. The error may pass, so deleted records are no reason for that.
-    if (gainsRecords || (dropsDeleted && !keepsHole))
-      outcome.bytes += await this.#copy(segment, fetcher, committedOffset)
+    // A copy needs disk space, which deleted records are worth only if no hole stays.
+    if (!gainsRecords && (!dropsDeleted || keepsHole)) return
+    for (const hole of partial) {
+      if ((await remainsOf(segment, hole)) !== null || (await this.#isSupplied(hole, fetcher))) continue
+      outcome.isUnavailable = true
+      return
+    }
+    outcome.bytes += await this.#copy(segment, fetcher, committedOffset)
+  }
+
+  /** Whether the peers have all offsets of a hole. Asking first saves a copy that would be given up in each round. */
+  async #isSupplied(hole: Hole, fetcher: PatchFetcher): Promise<boolean> {
+    const endOffset = hole.to.offset
+    for (let offset = this.#suppliedEnds.get(hole) ?? hole.from.offset; offset < endOffset; ) {
+      this.#suppliedEnds.set(hole, offset)
+      const piece = rangeOf(await fetcher.firstPiece({ offset, endOffset }))
+      if (piece.offset > offset) return false
+      offset = piece.endOffset
+    }
+    this.#suppliedEnds.delete(hole)
+    return true
   }
 
   /** Returns whether the hole is gone. A torn write harms nothing, because it covers only the hole's bytes. */

@@ -1,13 +1,14 @@
 /** Replaces a segment by a copy whose holes are filled, for patches that do not fit in place. */
 import { putInt64 } from '../../base/big-endian.ts'
 import { sizeOf } from '../../base/bytes.ts'
+import { Faulted, isBadSector } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 import { chunksBetween, LogChanged } from '../compaction/chunks.ts'
 import { CleanedSegment } from '../compaction/cleaned-segment.ts'
 import type { CompactedLog } from '../compaction/cleaning-round.ts'
-import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import type { DamagedRange } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
+import { isZeros } from '../segment/preallocation.ts'
 import type { Hole, OffsetPosition, Segment } from '../segment/segment.ts'
 import { patchBytesMax, rangeOf } from './patch.ts'
 import type { PatchFetcher } from './patch-fetcher.ts'
@@ -20,6 +21,16 @@ export interface PatchedCopyOptions {
   readonly fetcher: Pick<PatchFetcher, 'exactFit' | 'firstPiece'>
   /** Called after each chunk. It throws to cancel the copy. */
   readonly checkOpen: () => void
+}
+
+/** An index has 32 bits for a position. */
+const copyBytesMax = 2 ** 32 - 1
+
+/** The peers' batches do not yield a segment that may replace the damaged one. */
+export class PatchUnusable extends Faulted {
+  constructor(source: Segment, reason: string) {
+    super('bytes', `${source.file.path} is not replaced, because ${reason}`)
+  }
 }
 
 export class PatchedCopy {
@@ -43,7 +54,7 @@ export class PatchedCopy {
     })
   }
 
-  /** Returns the size of the patches. What no peer has stays a hole. @throws LogChanged, Faulted */
+  /** Returns the size of the patches. What no peer has stays a hole. @throws LogChanged, PatchUnusable, Faulted */
   async replaceSource(): Promise<number> {
     const { log, source } = this.#options
     try {
@@ -84,6 +95,8 @@ export class PatchedCopy {
         this.#copy.add(bytes)
         if (batch.isControl(bytes, 0)) this.#markers.add(batch.baseOffset(bytes, 0))
       }
+      if (this.#copy.bytes + source.bytes - hole.to.position > copyBytesMax)
+        throw new PatchUnusable(source, 'its copy would be too large for a segment')
       await this.#copy.write(source)
       // On a disk that fails every read, a copy would count as progress, and a leader would never hand over.
       await this.#copy.segment.file.readAsync(Buffer.alloc(1), 0)
@@ -94,16 +107,23 @@ export class PatchedCopy {
   }
 
   /**
-   * An unchanged hole keeps its bytes, so that a later patch can still fit in place. Any other gets only the base offset
-   * of a header, by which a scan recognizes the end of the batches before it.
+   * Each part of a hole that stays keeps all of its bytes, because nothing tells which of them are that part's. An unchanged
+   * hole keeps its size too, so that a later patch can still fit in place. Any other begins with the base offset of a
+   * header, by which a scan recognizes the end of the batches before it.
    */
-  async #keepHole({ from, to, detail }: Hole, { offset, endOffset }: DamagedRange): Promise<void> {
-    const size = to.position - from.position
-    const keepsBytes = offset === from.offset && endOffset === to.offset && size <= patchBytesMax
-    const bytes = Buffer.alloc(keepsBytes ? size : 8)
-    if (keepsBytes) await readAroundBadSectorsAsync(this.#options.source, bytes, from.position)
-    else putInt64(bytes, 0, offset)
-    await this.#copy.segment.appendHole(bytes, endOffset, detail)
+  async #keepHole(hole: Hole, { offset, endOffset }: DamagedRange): Promise<void> {
+    const { source } = this.#options
+    const remains = await remainsOf(source, hole)
+    if (remains === null)
+      throw new PatchUnusable(source, `its bytes of offset ${offset} can be neither patched nor copied`)
+    const isUnchanged = offset === hole.from.offset && endOffset === hole.to.offset && remains.length > 0
+    const baseOffset = Buffer.alloc(8)
+    putInt64(baseOffset, 0, offset)
+    await this.#copy.segment.appendHole(
+      isUnchanged ? remains : Buffer.concat([baseOffset, remains]),
+      endOffset,
+      hole.detail,
+    )
   }
 
   /** Returns the offsets of the abort markers that this log knows of, and that the peer's compaction has removed. */
@@ -113,5 +133,25 @@ export class PatchedCopy {
       swap.abortMarkersBetween(offset, endOffset),
     )
     return new Set(known.filter((offset) => !this.#markers.has(offset)))
+  }
+}
+
+/**
+ * Returns the bytes of a hole that a copy has to keep until all its offsets are patched. Returns null if it cannot keep
+ * them, because they are too many or the disk fails to read them, which may pass. @throws Faulted
+ */
+export async function remainsOf(segment: Segment, { from, to }: Hole): Promise<Buffer | null> {
+  const size = to.position - from.position
+  try {
+    if (size <= patchBytesMax) {
+      const bytes = Buffer.alloc(size)
+      await segment.readAsync(bytes, from.position)
+      return bytes
+    }
+    const end = Math.max(from.position, Math.min(to.position, segment.file.size()))
+    return (await isZeros(segment.file, from.position, end)) ? Buffer.alloc(0) : null
+  } catch (error) {
+    if (isBadSector(error)) return null
+    throw error
   }
 }

@@ -42,14 +42,16 @@ export async function nextIntactBatch(
   from: OffsetPosition,
   search: HoleSearch,
 ): Promise<OffsetPosition | null> {
+  const followed = new Set<number>()
   for (let place = await placeAfter(file, from); place !== null && place.position <= search.fileSize; ) {
     if (place.position === search.fileSize && place.offset === search.endOffset) return null
     if (place.position < search.fileSize && (await endsHole(file, place, search))) return place
+    followed.add(place.position)
     place = await placeAfter(file, place)
   }
   // The search of all bytes comes last, because it alone can be misled by batches that are stored inside a record.
   const next = (await endByChecksum(file, from, search)) ?? (await endByLength(file, from, search))
-  if (next === null) return await searchBytes(file, from, search)
+  if (next === null) return await searchBytes(file, from, search, followed)
   return next.position < search.fileSize ? next : null
 }
 
@@ -119,12 +121,38 @@ export async function placeAfter(file: Readable, place: OffsetPosition): Promise
   return { position: place.position + size, offset: place.offset + delta + 1 }
 }
 
-/** Tries every position after `from` whose bytes look like the header of a later batch. */
+/**
+ * Returns the first run after `from` that belongs to the segment. A run that the bytes after it do not confirm, such as a
+ * single batch before a damaged header, counts only if it fits before the next one that does.
+ * @param followed the positions to which the damaged headers lead, and where they expect a different offset
+ */
 async function searchBytes(
   file: Readable,
   from: OffsetPosition,
   search: HoleSearch,
+  followed: ReadonlySet<number>,
 ): Promise<OffsetPosition | null> {
+  const unconfirmed: Run[] = []
+  let first: OffsetPosition | null = null
+  for await (const run of runsAfter(file, from, search)) {
+    if (await isConfirmed(file, run, search)) {
+      first = run.start
+      break
+    }
+    if (!followed.has(run.start.position)) unconfirmed.push(run)
+  }
+  const end = { offset: search.endOffset, position: search.fileSize }
+  for (const run of unconfirmed.toReversed())
+    if (await fitsBetween(file, from, run, first ?? end)) first = run.start
+  return first
+}
+
+/** Tries every position after `from` whose bytes look like the header of a later batch. */
+async function* runsAfter(
+  file: Readable,
+  from: OffsetPosition,
+  search: HoleSearch,
+): AsyncGenerator<Run, void> {
   const { fileSize, endOffset, misplaced } = search
   const window = Buffer.allocUnsafe(Math.min(windowBytes, fileSize - from.position))
   for (let start = from.position + 1; start + batch.batchHeaderSize <= fileSize; ) {
@@ -144,17 +172,17 @@ async function searchBytes(
       if (!isPlausible) continue
       const run = await intactRun(file, place, search)
       if (run.count === 0) continue
-      if (await belongsToSegment(file, run, search)) return place
+      yield run
       at = run.end.position - start - 1
     }
     start += at
   }
-  return null
 }
 
 /** Consecutive intact batches. */
 interface Run {
   readonly count: number
+  readonly start: OffsetPosition
   readonly end: OffsetPosition
   readonly lastEpoch: number
 }
@@ -166,27 +194,51 @@ async function intactRun(file: Readable, from: OffsetPosition, search: HoleSearc
     lastEpoch = batch.leaderEpoch(buffer, at)
   }
   const { position, nextOffset } = await scanFile(file, { ...search, ...from, onBatch })
-  return { count, lastEpoch, end: { position, offset: nextOffset } }
+  return { count, lastEpoch, start: from, end: { position, offset: nextOffset } }
 }
 
 /**
- * Tells the segment's own batches from batches that a producer has stored inside a record, by the bytes that follow them:
- * the end of the file, zeros, or the header of the next batch, which may be damaged too.
+ * Whether the bytes after a run show that it is the segment's own, and not stored inside a record. No checksum covers a
+ * base offset, so they must also confirm that of a single batch.
  */
-async function belongsToSegment(
-  file: Readable,
-  { count, end, lastEpoch }: Run,
-  search: HoleSearch,
-): Promise<boolean> {
-  // No checksum covers a base offset, so that of a single batch needs confirmation.
+async function isConfirmed(file: Readable, run: Run, search: HoleSearch): Promise<boolean> {
+  const { count, end } = run
   if (end.position === search.fileSize)
     return count > 1 || search.endOffset === Infinity || end.offset === search.endOffset
   const header = await headerAt(file, end.position)
   if (batch.baseOffset(header, 0) === end.offset) return true
-  if (end.position + header.length > search.fileSize) return false
+  return count > 1 && end.position + header.length <= search.fileSize && mayFollow(header, run)
+}
+
+/** Whether `header` consists of zeros, or is what is left of the header after a run. */
+function mayFollow(header: Buffer, { lastEpoch }: Run): boolean {
   if (header.subarray(8).every((byte) => byte === 0)) return true
+  return batch.magic(header, 0) === batch.currentMagic && batch.leaderEpoch(header, 0) >= lastEpoch
+}
+
+/** Whether the offsets and the bytes between a run and `next` can be damaged batches, and no header contradicts the run. */
+async function fitsBetween(
+  file: Readable,
+  from: OffsetPosition,
+  run: Run,
+  next: OffsetPosition,
+): Promise<boolean> {
+  const { end } = run
+  if (end.offset > next.offset || end.position + batch.batchHeaderSize > next.position) return false
+  const header = await headerAt(file, end.position)
+  // Only preallocated zeros take bytes without offsets.
+  if (end.offset === next.offset) return header.every((byte) => byte === 0)
+  if (next.offset === Infinity && !mayFollow(header, run)) return false
+  const claimed = batch.baseOffset(header, 0)
+  if (claimed <= from.offset || claimed >= next.offset) return true
+  // Either that header's base offset is damaged, or the run's. The header after it tells which.
+  const after = await placeAfter(file, end)
+  if (after === null) return false
   return (
-    count > 1 && batch.magic(header, 0) === batch.currentMagic && batch.leaderEpoch(header, 0) >= lastEpoch
+    after.offset ===
+    (after.position === next.position
+      ? next.offset
+      : batch.baseOffset(await headerAt(file, after.position), 0))
   )
 }
 

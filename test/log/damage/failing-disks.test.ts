@@ -39,6 +39,18 @@ t.test('a hole shrinks when its first batches can be read again', async (t) => {
   t.strictSame(copy.log.damage, [{ offset: 5, endOffset: 6 }])
 })
 
+t.test('a batch that cannot be read for a time survives a patch of its neighbors', async (t) => {
+  const { leader, copy, disk } = await replicas()
+  const peer = await copyOf(leader)
+  flip(peer, 5)
+  await patch(peer.log)
+  disk.fails = readsSegment
+  t.match(await patch(copy.log, peer.log), { bytes: 0, isUnavailable: true })
+  disk.fails = () => false
+  await patch(copy.log)
+  t.strictSame(await readAll(copy.log), await readAll(leader))
+})
+
 t.test('a copy that cannot be read is no repair', async (t) => {
   const { leader, copy, disk } = await replicas()
   disk.fails = ({ kind }) => kind === 'read'

@@ -147,6 +147,72 @@ t.test(
   },
 )
 
+const headerDamages: Record<string, (header: Buffer) => void> = {
+  zeros: (header) => header.fill(0),
+  'zeros up to the epoch': (header) => header.fill(0, 0, 14),
+  'zeros up to the timestamps': (header) => header.fill(0, 0, 41),
+  garbage: (header) => header.fill(0xa5),
+  'a high bit of the offset': (header) => header.writeUInt8(1, 2),
+  'a low bit of the offset': (header) => header.writeUInt8(header.readUInt8(7) ^ 1, 7),
+}
+
+/** Damages the headers of the batches at these offsets. */
+function damageHeaders(copy: Copy, damages: Record<number, ((header: Buffer) => void) | undefined>): void {
+  for (const [offset, damage] of Object.entries(damages).toReversed()) {
+    const { path, position } = placeOf(copy, Number(offset))
+    copy.bench.disk.damage(path, (bytes) => {
+      damage?.(bytes.subarray(position, position + batch.batchHeaderSize))
+      return bytes
+    })
+  }
+}
+
+t.test('a lone intact batch between two damaged headers is found', async (t) => {
+  const leader = await leaderWith(12)
+  for (const [name, damage] of Object.entries(headerDamages)) {
+    const copy = await copyOf(leader, oneSegment)
+    damageHeaders(copy, { 5: headerDamages.zeros, 7: damage, 9: damage })
+    await patch(copy.log)
+    t.strictSame(copy.log.damage, [range(5), range(7), range(9)], name)
+    await restart(copy, 'kill')
+    t.strictSame(copy.log.damage, [range(5), range(7), range(9)], `${name}, at a start`)
+  }
+})
+
+t.test('a lone batch whose own offset is damaged stays in the hole', async (t) => {
+  const leader = await leaderWith(12)
+  const { zeros, 'a low bit of the offset': lowBit } = headerDamages
+  const checksum = (header: Buffer) => header.fill(0, 17, 21)
+  for (const [before, after] of [
+    [zeros, checksum],
+    [checksum, zeros],
+  ]) {
+    const copy = await copyOf(leader, oneSegment)
+    damageHeaders(copy, { 5: before, 6: before, 7: lowBit, 8: after })
+    await patch(copy.log)
+    t.strictSame(copy.log.damage, [range(5, 9)])
+  }
+})
+
+t.test('a patched copy keeps the bytes of a hole until all of it is patched', async (t) => {
+  const leader = await leaderWith(12)
+  const [copy, peer] = [await copyOf(leader, oneSegment), await copyOf(leader)]
+  for (const offset of [3, 4, 5, 6, 7]) flip(copy, offset)
+  for (const offset of [4, 6]) flip(peer, offset)
+  await patch(peer.log)
+  const file = () => copy.bench.disk.bytesOf(segmentPath(0))
+  const { position, size } = placeOf(copy, 6)
+  const damaged = Buffer.from(file().subarray(position, position + size))
+  await patch(copy.log, peer.log)
+  flip(peer, 4)
+  await patch(peer.log)
+  await restart(copy, 'kill')
+  await patch(copy.log, peer.log)
+  t.strictSame([copy.log.damage, file().includes(damaged)], [[range(6)], true])
+  await patch(copy.log, leader)
+  t.strictSame([await readAll(copy.log), file().includes(damaged)], [await readAll(leader), false])
+})
+
 t.test('a batch of another epoch is no patch, and a truncation removes the hole', async (t) => {
   const leader = await leaderWith(3)
   const copy = await copyOf(leader)
