@@ -75,7 +75,7 @@ export interface RetentionOutlook {
   readonly nextDeletionInMs: number | null
   /**
    * Why the oldest records stay beyond their limit: 'open transaction', 'high watermark', 'clocks', 'newer records',
-   * 'unfinished jobs' or 'check interval'; null if they do not.
+   * 'unfinished jobs', 'listed offset' or 'check interval'; null if they do not.
    */
   readonly heldBy: string | null
   /** For how long the oldest record has outlived retention.ms plus a tenth, or plus five seconds. */

@@ -91,7 +91,7 @@ export interface Broker {
     'publish' | 'discard' | 'describe' | 'hold' | 'save' | 'retire' | 'deleteRecords' | 'uploads'
   >
   readonly directWrites: DirectWrites
-  readonly retention: Pick<Retention, 'decide' | 'timeOf' | 'untilSweepMs'>
+  readonly retention: Pick<Retention, 'decide' | 'listStart' | 'isSpared' | 'timeOf' | 'untilSweepMs'>
   readonly logCleaner: Pick<LogCleaner, 'totals'>
   readonly removalOffsets: Pick<RemovalOffsets, 'of'>
   /** The broker that leads the cluster; -1 while that is not known. */

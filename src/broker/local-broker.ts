@@ -441,6 +441,7 @@ export class LocalBroker implements Broker {
     this.retention = new Retention({
       clock, agreedClock: this.agreedClock, loopBudget, settings, image, partitions, queueHolds: this.#queueHolds, onEvent,
       maintainObjects: (partition) => opened.remoteTier?.maintain(partition),
+      isOutOfSpace: (id) => this.isOutOfSpace(id),
     })
     this.logCleaner = new LogCleaner({
       clock, loopBudget, settings, memoryBytes, partitions, removalOffsets, recompressionThread, onEvent,

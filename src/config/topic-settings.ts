@@ -1,7 +1,7 @@
 /** The settings of a topic: its own configs, and the broker's defaults for the others. */
 
 import { Refused } from '../base/errors.ts'
-import { rollWindowMsOf, segmentBytesOf } from './retention-schedule.ts'
+import { graceMsOf, rollWindowMsOf, segmentBytesOf } from './retention-schedule.ts'
 import { type Row, unlimited } from './row.ts'
 import type { Settings } from './settings.ts'
 import { type SettingName, type SettingValue, table, topicSettingDefaults } from './table.ts'
@@ -52,6 +52,11 @@ export interface TopicSettings {
   readonly segmentBytes: number
   /** Whether the segment size is configured explicitly. If not, the broker limits it, so that a full disk can be freed. */
   readonly isSegmentBytesSet: boolean
+  /**
+   * Whether segments roll at half of their size limit. A partition may exceed `retentionBytes` by that limit, so the
+   * other half is left for the records that arrive during a notice period (broker/retention/listed-offsets.ts).
+   */
+  readonly halvesSegments: boolean
   /**
    * The time after which a new segment begins. In a compacted topic it is capped at `maxCompactionLagMs`, because only
    * closed segments can be compacted.
@@ -164,6 +169,9 @@ export function topicSettings(
   const retentionMs = retention(value('log.retention.ms'))
   const isPrompt = isSet('lograft.retention.prompt') ? value('lograft.retention.prompt') : hasPromptDefault
   const isDerived = (broker: SettingName): boolean => isPrompt && !isSet(broker)
+  const [rollMs, rollWindowMs] = [limit(value('log.roll.ms')), rollWindowMsOf(retentionMs)]
+  // Such a segment.ms keeps retention on time, but would leave no part of the grace for the notice period.
+  const takesNotice = isPrompt && rollMs > rollWindowMs && rollMs <= graceMsOf(retentionMs)
   return {
     cleanupPolicy: policies.join(','),
     isCompacted,
@@ -189,7 +197,7 @@ export function topicSettings(
     isQueue,
     hasPromptRetention: isPrompt,
     actsAtDeadlines: isDerived('log.retention.check.interval.ms'),
-    rollWindowMs: isDerived('log.roll.ms') ? rollWindowMsOf(retentionMs) : Infinity,
+    rollWindowMs: isDerived('log.roll.ms') || takesNotice ? rollWindowMs : Infinity,
     remoteStorage: !isTiered ? 'off' : value('remote.log.copy.disable') ? 'read-only' : 'on',
     localRetentionBytes: localRetention(value('log.local.retention.bytes'), value('log.retention.bytes')),
     localRetentionMs: localRetention(value('log.local.retention.ms'), value('log.retention.ms')),
@@ -199,7 +207,8 @@ export function topicSettings(
       isDerived('log.segment.bytes') ? segmentBytesOf(retentionBytes) : Infinity,
     ),
     isSegmentBytesSet: isSet('log.segment.bytes'),
-    segmentMs: Math.min(limit(value('log.roll.ms')), isCompacted ? maxCompactionLagMs : Infinity),
+    halvesSegments: isDerived('log.segment.bytes') && retentionBytes < Infinity,
+    segmentMs: Math.min(rollMs, isCompacted ? maxCompactionLagMs : Infinity),
     snapshotsKept: value('lograft.snapshot.keep'),
     snapshotRollbackMs: limit(value('lograft.snapshot.rollback.ms')),
     snapshotUndoMs: limit(value('lograft.snapshot.undo.ms')),

@@ -189,7 +189,7 @@ export const topicTable = {
     'segment.bytes',
     int(
       1_073_741_824,
-      'The size of a segment, in bytes, at which a new one begins. Unless it is set, prompt retention lowers it to a tenth of retention.bytes, or to 16 KiB if that is more. ' +
+      'The size of a segment, in bytes, at which a new one begins. Unless it is set, prompt retention lowers it to a twentieth of retention.bytes, or to 8 KiB if that is more. ' +
         'The default is also lowered to three eighths of lograft.disk.free.bytes.min, usually 96 MiB, so that a full disk can be freed.',
       { min: 1024 },
     ),
@@ -261,7 +261,7 @@ export const topicTable = {
     'segment.ms',
     long(
       604_800_000,
-      'The age of a segment, in ms, at which a new one begins. Unless it is set, prompt retention lowers it to less than a tenth of retention.ms, or to 3 s if that is more.',
+      'The age of a segment, in ms, at which a new one begins. Unless it is set, prompt retention lowers it to less than a tenth of retention.ms, or to 750 ms if that is more.',
       { min: 1 },
     ),
   ),

@@ -139,10 +139,13 @@ export interface LogView {
    */
   bytesBetween(offset: number, boundOffset: number): number
 
-  /** The first record below the bound whose timestamp is at least `timestamp`. null when there is none. */
-  offsetForTime(timestamp: number, boundOffset: number): Promise<RecordPlace | null>
-  /** The record with the largest timestamp below the bound. null when there is none. */
-  offsetOfMaxTimestamp(boundOffset: number): Promise<RecordPlace | null>
+  /** The size at which a segment rolls. */
+  readonly segmentBytesMax: number
+
+  /** The first record in [`from`, `boundOffset`) whose timestamp is at least `timestamp`. null when there is none. */
+  offsetForTime(timestamp: number, boundOffset: number, from?: number): Promise<RecordPlace | null>
+  /** The record with the largest timestamp in [`from`, `boundOffset`). null when there is none. */
+  offsetOfMaxTimestamp(boundOffset: number, from?: number): Promise<RecordPlace | null>
 
   /**
    * The aborted transactions that may have records in [from, to), in the order in which they were aborted: the

@@ -430,12 +430,16 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     return this.#reader.bytesBetween(offset, boundOffset)
   }
 
-  offsetForTime(timestamp: number, boundOffset: number): Promise<face.RecordPlace | null> {
-    return this.#reader.offsetForTime(timestamp, boundOffset)
+  get segmentBytesMax(): number {
+    return this.#current.settings.segmentBytesMax
   }
 
-  offsetOfMaxTimestamp(boundOffset: number): Promise<face.RecordPlace | null> {
-    return this.#reader.offsetOfMaxTimestamp(boundOffset)
+  offsetForTime(timestamp: number, boundOffset: number, from = 0): Promise<face.RecordPlace | null> {
+    return this.#reader.offsetForTime(timestamp, boundOffset, from)
+  }
+
+  offsetOfMaxTimestamp(boundOffset: number, from = 0): Promise<face.RecordPlace | null> {
+    return this.#reader.offsetOfMaxTimestamp(boundOffset, from)
   }
 
   abortedTransactions(

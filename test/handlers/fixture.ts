@@ -129,6 +129,7 @@ export function startHandlers(
       return options.hosted === undefined ? partitions[index] : options.hosted(topic, index, effective)
     },
     fault: () => undefined,
+    retention: { listStart: ({ start }: { start: number }) => start },
     leaders: new Leaders(clock),
     controllerId: 1,
     isAlive: (nodeId: number) => nodeId === 1 || image.brokers.has(nodeId),

@@ -46,32 +46,34 @@ export async function abortedInBothTiers(
   return [...byFirstOffset.values()]
 }
 
-/** The first record below `boundOffset` whose timestamp is at least `timestamp`. */
+/** The first record in [`fromOffset`, `boundOffset`) whose timestamp is at least `timestamp`. */
 export async function findTimeInBothTiers(
   tiers: Tiers,
   timestamp: number,
+  fromOffset: number,
   boundOffset: number,
   local: () => Promise<RecordPlace | null>,
 ): Promise<RecordPlace | null> {
-  for (let searched = 0; ; ) {
+  for (let searched = fromOffset; ; ) {
     const { start, localStart } = tiers
     const [from, to] = [Math.max(searched, start), Math.min(localStart, boundOffset)]
     const remote = from < to ? await tiers.remote.offsetForTime(timestamp, from, to) : null
     if (remote !== null) return remote
     const found = await local()
     if (tiers.localStart === localStart) return found
-    searched = localStart
+    searched = Math.max(searched, localStart)
   }
 }
 
-/** The first record below `boundOffset` with the largest timestamp. */
+/** The first record in [`fromOffset`, `boundOffset`) with the largest timestamp. */
 export async function findMaxTimestampInBothTiers(
   tiers: Tiers,
+  fromOffset: number,
   boundOffset: number,
   local: () => Promise<RecordPlace | null>,
 ): Promise<RecordPlace | null> {
   const found = await local()
-  const [from, to] = [tiers.start, Math.min(tiers.localStart, boundOffset)]
+  const [from, to] = [Math.max(tiers.start, fromOffset), Math.min(tiers.localStart, boundOffset)]
   if (from >= to) return found
   // Give the local result as a floor. Timestamps usually grow, so the manifest alone shows that no object reaches it.
   return (await tiers.remote.offsetOfMaxTimestamp(found?.timestamp ?? 0, from, to)) ?? found

@@ -47,8 +47,9 @@ export function logSettings(
   key = '',
   diskLimit = Infinity,
 ): LogSettings {
+  const bytesMax = topic.isSegmentBytesSet ? topic.segmentBytes : Math.min(topic.segmentBytes, diskLimit)
   return {
-    segmentBytesMax: topic.isSegmentBytesSet ? topic.segmentBytes : Math.min(topic.segmentBytes, diskLimit),
+    segmentBytesMax: topic.halvesSegments ? Math.floor(bytesMax / 2) : bytesMax,
     segmentMs: topic.segmentMs,
     rollWindows: rollWindowsOf(topic, key),
     preallocatedBytesMax: topic.flushMessages === 1 ? settings.get('lograft.preallocate.bytes.max') : 0,

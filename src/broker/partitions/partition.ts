@@ -523,20 +523,24 @@ export class Partition {
     return step
   }
 
-  /** The first readable record whose timestamp is `timestamp` or later. */
+  /** The first readable record at or after offset `from` whose timestamp is `timestamp` or later. */
   offsetForTime(
     timestamp: number,
     isolation: IsolationLevel = 'read_uncommitted',
+    from = 0,
   ): Promise<RecordPlace | null> {
     const end = this.readableEnd(isolation)
-    return findTimeInBothTiers(this, timestamp, end, () =>
-      this.#reportingFaults(this.replica.log.offsetForTime(timestamp, end)),
+    return findTimeInBothTiers(this, timestamp, from, end, () =>
+      this.#reportingFaults(this.replica.log.offsetForTime(timestamp, end, from)),
     )
   }
-  offsetOfMaxTimestamp(isolation: IsolationLevel = 'read_uncommitted'): Promise<RecordPlace | null> {
+  offsetOfMaxTimestamp(
+    isolation: IsolationLevel = 'read_uncommitted',
+    from = 0,
+  ): Promise<RecordPlace | null> {
     const end = this.readableEnd(isolation)
-    return findMaxTimestampInBothTiers(this, end, () =>
-      this.#reportingFaults(this.replica.log.offsetOfMaxTimestamp(end)),
+    return findMaxTimestampInBothTiers(this, from, end, () =>
+      this.#reportingFaults(this.replica.log.offsetOfMaxTimestamp(end, from)),
     )
   }
 

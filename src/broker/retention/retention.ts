@@ -7,6 +7,7 @@
 
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import { noticeMsOf } from '../../config/retention-schedule.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
@@ -34,6 +35,7 @@ import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
 import { unfinishedFrom } from '../partitions/queue-limit.ts'
 import type { QueueHolds } from '../share/queue-holds.ts'
 import { DeadlineQueue } from './deadline-queue.ts'
+import { ListedOffsets, overdueStart } from './listed-offsets.ts'
 import { type RetentionPlan, untilExpiryMs } from './outlook.ts'
 
 export interface RetentionOptions {
@@ -46,6 +48,7 @@ export interface RetentionOptions {
   readonly queueHolds: Pick<QueueHolds, 'checkFinished'>
   /** Makes the leader of a tiered partition remove expired objects, and list those of its first index object. */
   readonly maintainObjects: (partition: Partition) => void
+  readonly isOutOfSpace: (nodeId: number) => boolean
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -53,6 +56,12 @@ export interface RetentionOptions {
 interface Watched extends PartitionWatcher {
   readonly partition: Partition
   readonly ages: SegmentAges
+  /** null until an offset is listed, so that followers spend no memory. */
+  listed: ListedOffsets | null
+  /** The last epoch in which this replica has applied retention as the leader. */
+  ledEpoch: number
+  /** Whether the last check has postponed a deletion for a listed offset. */
+  isSpared: boolean
   /** Whether a check is about to follow a change. */
   isChanged: boolean
   /** The deletion in progress. */
@@ -114,6 +123,23 @@ export class Retention extends BackgroundLoop {
     }
   }
 
+  /**
+   * Returns the earliest offset for ListOffsets, which is the log start offset once the deletions that are due are
+   * done. Retention spares that offset for the notice period.
+   */
+  listStart(partition: Partition): number {
+    const watched = this.#watched.get(partition)
+    if (watched === undefined || !partition.settings.actsAtDeadlines) return partition.start
+    const start = retentionStart(this.#decideFromOldest(partition).decisions, partition.start)
+    this.#spare(watched, start)
+    return start
+  }
+
+  /** Whether records that are due for deletion stay because their offset was listed. */
+  isSpared(partition: Partition): boolean {
+    return this.#watched.get(partition)?.isSpared ?? false
+  }
+
   /** Returns the current time and the segment ages of a partition. Compaction uses the same ages as retention. */
   timeOf(partition: Partition): PartitionTime {
     const ages = this.#watched.get(partition)?.ages ?? new SegmentAges()
@@ -135,8 +161,11 @@ export class Retention extends BackgroundLoop {
     await this.sweep()
   }
 
-  /** Applies retention to one partition at a time, so that it takes little disk bandwidth from clients. */
-  async sweep(): Promise<void> {
+  /**
+   * Applies retention to one partition at a time, so that it takes little disk bandwidth from clients.
+   * @param options.endsNotices whether listed offsets are forgotten, for a caller that has skipped time
+   */
+  async sweep({ endsNotices = false } = {}): Promise<void> {
     for (const partition of this.#options.partitions.all()) {
       await this.#options.loopBudget.yieldIfSpent()
       if (this.scope.isCancelled) return
@@ -146,6 +175,10 @@ export class Retention extends BackgroundLoop {
       this.#checkProducers(partition)
       // The check that has started a deletion also handles its failure.
       if (watched.deletion !== null) await Promise.allSettled([watched.deletion])
+      if (endsNotices) {
+        watched.listed = null
+        watched.ledEpoch = partition.replica.epoch
+      }
       await this.#check(watched, true)
     }
   }
@@ -156,6 +189,9 @@ export class Retention extends BackgroundLoop {
     const watched: Watched = known ?? {
       partition,
       ages: new SegmentAges(),
+      listed: null,
+      ledEpoch: -1,
+      isSpared: false,
       isChanged: false,
       deletion: null,
       partitionChanged: () => this.#changed(watched),
@@ -213,14 +249,38 @@ export class Retention extends BackgroundLoop {
     maintenance.maybeRoll()
     const plan = this.#decideFromOldest(partition)
     if (plan.decisions.some(({ heldBy }) => heldBy === 'clocks')) agreedClock.reportJump()
-    const to = Math.max(retentionStart(plan.decisions, partition.start), startInsideSegment(partition, plan))
+    const due = Math.max(retentionStart(plan.decisions, partition.start), startInsideSegment(partition, plan))
+    const to = Math.min(due, this.#sparedFrom(watched, plan))
+    watched.isSpared = to < due
     if (to > partition.start) return await this.#delete(watched, to)
     if (!partition.settings.actsAtDeadlines) return
     // An index object has the age of its newest records, so it hides the deadline of its oldest.
     const isHidden = log.manifest.entries[0]?.kind === 'index'
     if (isHidden) maintainObjects(partition)
     const isPolled = isHidden || plan.decisions[0]?.heldBy === 'unfinished jobs'
-    this.#checks.set(watched, Math.min(untilExpiryMs(plan), isPolled ? retryMs : Infinity))
+    // A notice period also ends when a disk fills up, which no change of the partition announces.
+    const untilDueMs = watched.isSpared ? 0 : untilExpiryMs(plan)
+    this.#checks.set(watched, Math.min(untilDueMs, isPolled ? retryMs : Infinity))
+  }
+
+  #spare(watched: Watched, offset: number): void {
+    watched.listed ??= new ListedOffsets()
+    const noticeMs = noticeMsOf(watched.partition.settings.retentionMs)
+    watched.listed.add(offset, this.#options.clock.monotonic(), noticeMs)
+  }
+
+  /** The offset at which a deletion stops for the sake of listed offsets; Infinity if nothing stops it. */
+  #sparedFrom(watched: Watched, plan: RetentionPlan): number {
+    const { start, settings, replica } = watched.partition
+    const { log, epoch } = replica
+    if (!settings.actsAtDeadlines) return Infinity
+    // An earlier leader may have listed the log start offset just before this one was elected.
+    if (watched.ledEpoch !== epoch && start < log.end && log.epochOf(start) < epoch)
+      this.#spare(watched, start)
+    watched.ledEpoch = epoch
+    if (replica.space.isShort || replica.voters.some(this.#options.isOutOfSpace)) return Infinity
+    const listed = watched.listed?.lowest(this.#options.clock.monotonic()) ?? Infinity
+    return Math.max(start, listed, overdueStart(plan, settings.halvesSegments ? log.segmentBytesMax : 0))
   }
 
   /** Segments are deleted oldest first. If the oldest is kept, the plan therefore covers that segment alone. */

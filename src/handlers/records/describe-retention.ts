@@ -112,7 +112,7 @@ async function describe(broker: Broker, topic: string, index: number, assumed: A
     tiers,
     isUploadFailing: failingMs !== null,
     uploadFailingMs: Math.round(failingMs ?? -1),
-    outlook: outlookOf(plan, settings, times),
+    outlook: outlookOf(plan, settings, times, retention.isSpared(partition)),
     settingsRefusal:
       assumed.length === 0 ? null : settingsRefusalOf(broker, partition.topic.configs, configs),
     segments:
@@ -131,7 +131,7 @@ async function describe(broker: Broker, topic: string, index: number, assumed: A
   }
 }
 
-function outlookOf(plan: RetentionPlan, settings: TopicSettings, times: ResponseTimes) {
+function outlookOf(plan: RetentionPlan, settings: TopicSettings, times: ResponseTimes, isSpared: boolean) {
   const {
     nowMs,
     decisions: [first],
@@ -139,10 +139,11 @@ function outlookOf(plan: RetentionPlan, settings: TopicSettings, times: Response
   const ageMs = oldestAgeMsOf(plan)
   const isOpen = first === undefined || ageMs === null || first.heldBy !== null
   const isDue = !isOpen && first.rule !== null
+  const delay = !settings.actsAtDeadlines ? 'check interval' : isSpared ? 'listed offset' : null
   return {
     oldestAppendMs: ageMs === null ? -1 : times.of(nowMs - ageMs),
     nextDeletionMs: isOpen ? -1 : times.ofDeletion(isDue ? nowMs : first.expiresMs),
-    heldBy: holdOf(plan) ?? (isDue && !settings.actsAtDeadlines ? 'check interval' : null),
+    heldBy: holdOf(plan) ?? (isDue ? delay : null),
     overdueMs: Math.round(overdueMsOf(plan)),
     isPrompt: settings.hasPromptRetention,
   }

@@ -2,7 +2,8 @@
  * ListOffsets: the offset for a timestamp, or the first or last offset. Only readable records count: the end is the
  * high watermark, once that covers everything acknowledged before the request, or the last stable offset with
  * read_committed. The response has the leader epoch of the record at the offset, not the current one, because consumers
- * commit it and are later fenced by it.
+ * commit it and are later fenced by it. Records that retention is about to delete are left out, so that the offset can
+ * still be fetched some seconds later.
  * @source KIP-79, KIP-207, KIP-320, KIP-734, KIP-405, KIP-1005, KIP-1023, KIP-1075
  */
 
@@ -128,7 +129,8 @@ async function find(
       await untilCommitted(partition, context.broker.world.clock, commitWaitMs)
     // Confirm the leadership: a disconnected leader may not know yet that its successor has acknowledged more.
     await replica.confirmLeadership('serving')
-    const finding = offsetFor(partition, timestamp, isolationOf(request)).then((found) =>
+    const start = timestamp === latest ? partition.start : context.broker.retention.listStart(partition)
+    const finding = offsetFor(partition, timestamp, isolationOf(request), start).then((found) =>
       found === notFound && isEndUnknown ? notAvailable(context) : found,
     )
     if (!partition.isRemote(partition.start)) return await finding
@@ -158,7 +160,7 @@ function isAtStart(timestamp: number): boolean {
 
 /** Looks up an offset on this replica, even a follower. 'Latest' is its log end offset, not the high watermark. */
 async function localOffsetFor(partition: Partition, timestamp: number): Promise<FoundOffset> {
-  const found = await offsetFor(partition, timestamp, 'read_uncommitted')
+  const found = await offsetFor(partition, timestamp, 'read_uncommitted', partition.start)
   return timestamp === latest ? { ...found, offset: partition.replica.log.end } : found
 }
 
@@ -166,10 +168,12 @@ function recordAt({ highWatermark, replica }: Partition, offset: number): FoundO
   return { offset, timestamp: -1, leaderEpoch: offset >= highWatermark ? -1 : replica.log.epochOf(offset) }
 }
 
+/** @param start the lowest offset that the lookup may return */
 async function offsetFor(
   partition: Partition,
   timestamp: number,
   isolation: IsolationLevel,
+  start: number,
 ): Promise<FoundOffset> {
   const { replica } = partition
   const lastObject = replica.log.manifest.entries.at(-1)
@@ -177,9 +181,9 @@ async function offsetFor(
     case latest:
       return { offset: partition.readableEnd(isolation), timestamp: -1, leaderEpoch: replica.epoch }
     case earliest:
-      return recordAt(partition, partition.start)
+      return recordAt(partition, start)
     case earliestLocal:
-      return recordAt(partition, Math.max(partition.start, partition.localStart))
+      return recordAt(partition, Math.max(start, partition.localStart))
     case latestTiered:
       return lastObject === undefined ? notFound : recordAt(partition, lastObject.endOffset - 1)
     case earliestPendingUpload:
@@ -188,8 +192,8 @@ async function offsetFor(
     default: {
       const record =
         timestamp === maxTimestamp
-          ? await partition.offsetOfMaxTimestamp(isolation)
-          : await partition.offsetForTime(timestamp, isolation)
+          ? await partition.offsetOfMaxTimestamp(isolation, start)
+          : await partition.offsetForTime(timestamp, isolation, start)
       if (record === null) return notFound
       return { offset: record.offset, timestamp: record.timestamp, leaderEpoch: record.epoch }
     }

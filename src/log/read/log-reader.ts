@@ -179,16 +179,17 @@ export class LogReader {
   }
 
   /** See Log.offsetForTime. */
-  offsetForTime(timestamp: number, boundOffset: number): Promise<RecordPlace | null> {
-    return this.#lookUp(boundOffset, (options) => findTime(this.#log.segments.list, timestamp, options))
+  offsetForTime(timestamp: number, boundOffset: number, from: number): Promise<RecordPlace | null> {
+    return this.#lookUp(from, boundOffset, (options) => findTime(this.#log.segments.list, timestamp, options))
   }
 
   /** See Log.offsetOfMaxTimestamp. */
-  offsetOfMaxTimestamp(boundOffset: number): Promise<RecordPlace | null> {
-    return this.#lookUp(boundOffset, (options) => findMaxTimestamp(this.#log.segments.list, options))
+  offsetOfMaxTimestamp(boundOffset: number, from: number): Promise<RecordPlace | null> {
+    return this.#lookUp(from, boundOffset, (options) => findMaxTimestamp(this.#log.segments.list, options))
   }
 
   async #lookUp<Found>(
+    from: number,
     boundOffset: number,
     find: (options: LookupOptions) => Promise<Found>,
   ): Promise<Found> {
@@ -198,7 +199,7 @@ export class LogReader {
         const found = await find({
           reader: this.#segmentReader,
           truncations,
-          start,
+          start: Math.max(start, from),
           boundOffset: Math.min(boundOffset, readableEnd),
           expandedBytesMax: this.#context.settings().expandedBytesMax,
         })

@@ -94,7 +94,7 @@ export async function runMaintenance(
   await replicated()
   await step(() => onAll(expireOffsets))
   await step(() => onAll((broker) => broker.snapshots.retention.sweep()))
-  await step(() => onAll((broker) => broker.retention.sweep()))
+  await step(() => onAll((broker) => broker.retention.sweep({ endsNotices: true })))
   await replicated()
   await step(async () => {
     for (let round = 0; round < compactionRoundsMax; round++) {

@@ -110,7 +110,11 @@ export async function storedRecords(
     if (unfinished.length > 0) return unfinished
     const version = `${topic.id} ${leaders.map((leader) => leader.partition.readableEnd(isolation)).join()}`
     if (version !== readVersion)
-      found = await Promise.all(leaders.map((leader) => recordsFrom(leader, 0, isolation)))
+      found = await Promise.all(
+        leaders.map((leader) =>
+          recordsFrom(leader, leader.broker.retention.listStart(leader.partition), isolation),
+        ),
+      )
     readVersion = version
     const total = found.reduce((sum, records) => sum + records.length, 0)
     const open = leaders.filter(({ partition }) => partition.readableEnd(isolation) < partition.highWatermark)

@@ -68,6 +68,7 @@ t.test('retention and scrubbing keep turns of the event loop short', async (t) =
             ...options,
             agreedClock,
             maintainObjects: () => {},
+            isOutOfSpace: () => false,
             queueHolds: { checkFinished: async () => {} },
           })
     sweeper.start()

@@ -8,6 +8,7 @@ const explanations: Readonly<Record<string, string>> = {
     "a clock has jumped, or the replicas' clocks disagree; see clock.jumped and clock.skew in the brokers' logs",
   'newer records': 'they share a segment with newer records, because of segment.ms or an earlier retention',
   'check interval': 'they wait for log.retention.check.interval.ms',
+  'listed offset': 'a client has just looked up their offset, and has up to a minute to fetch them',
   'no snapshot': 'no snapshot covers them',
   'snapshot name': 'a name or version of snapshots still needs them',
   'undo period': 'their snapshot is younger than lograft.snapshot.undo.ms, and can still be discarded',
