@@ -30,6 +30,7 @@ const threadPrograms = [
   'io/prefetch-thread',
   'records/recompression-thread',
   'records/validation-thread',
+  'remote/stores/directory-thread',
   'remote/stores/s3/md5-thread',
   'services/registry/schema-thread',
   'tools/cli/bench/sleeper-thread',

@@ -11,6 +11,7 @@ import { FileCaller } from './file-caller.ts'
 import { largeBytes } from './file-calls.ts'
 import { isForeignName } from './foreign-files.ts'
 import { lockFile } from './node-lock.ts'
+import type { PoolCalls } from './pool-calls.ts'
 import { SendFile } from './send-file.ts'
 import type { Disk, File, RawSocket, SmallWrite, WaitLimit } from './world.ts'
 
@@ -46,7 +47,12 @@ export class NodeDisk implements Disk {
   readonly #deletions: Deletions = { count: 0 }
   readonly #isWindows = process.platform === 'win32'
   readonly #caller = new FileCaller()
+  readonly #pool: PoolCalls
   readonly isBusy = false
+
+  constructor(pool: PoolCalls = fs) {
+    this.#pool = pool
+  }
 
   limitWaits(limitMs: number, onFailure?: (cause: Error) => void): WaitLimit {
     // Reads need this addon from now on, and its file may be on the disk that will hang.
@@ -57,7 +63,8 @@ export class NodeDisk implements Disk {
   open(path: string, mode: 'read' | 'write' | 'create'): File {
     return attempt(`open ${path}`, () => {
       const fd = this.#caller.call('open', path, flags[mode])
-      return new NodeFile(path, fd, mode === 'read' ? null : this.#closeErrors, this.#deletions, this.#caller)
+      const closeErrors = mode === 'read' ? null : this.#closeErrors
+      return new NodeFile(path, fd, closeErrors, this.#deletions, this.#caller, this.#pool)
     })
   }
 
@@ -122,7 +129,7 @@ export class NodeDisk implements Disk {
     if (fd === null) return
     this.#removals++
     // A failure to close loses no data, since nothing was written through this descriptor.
-    fs.close(fd, () => this.#removals--)
+    this.#pool.close(fd, () => this.#removals--)
   }
 
   allocateAligned(bytes: number): Buffer | undefined {
@@ -152,7 +159,7 @@ export class NodeDisk implements Disk {
       throw diskFault(operation, cause)
     }
     await new Promise<void>((resolve, reject) => {
-      fs.fsync(fd, (syncError) => {
+      this.#pool.fsync(fd, (syncError) => {
         const closeError = closeDescriptor(fd)
         const cause = syncError === null || isUnsupported(syncError) ? closeError : syncError
         if (cause === null) resolve()
@@ -195,6 +202,7 @@ class NodeFile implements File {
   readonly #deletions: Readonly<Deletions>
   readonly #deletionsAtOpen: number
   readonly #caller: FileCaller
+  readonly #pool: PoolCalls
 
   constructor(
     path: string,
@@ -202,7 +210,9 @@ class NodeFile implements File {
     closeErrors: Map<string, Error> | null,
     deletions: Deletions,
     caller: FileCaller,
+    pool: PoolCalls,
   ) {
+    this.#pool = pool
     this.#caller = caller
     this.#deletions = deletions
     this.#deletionsAtOpen = deletions.count
@@ -235,7 +245,7 @@ class NodeFile implements File {
         else reject(diskFault(operation, cause))
       }
       const step = (): void => {
-        fs.writev(this.#fd, left.rest, left.at, (cause, written) => {
+        this.#pool.writev(this.#fd, left.rest, left.at, (cause, written) => {
           if (cause !== null) return end(cause)
           if (written === 0) return end(nothingWritten())
           left.wrote(written)
@@ -297,7 +307,7 @@ class NodeFile implements File {
       this.#begin(operation)
       let done = 0
       const step = (): void => {
-        fs.read(this.#fd, into, done, into.length - done, position + done, (cause, got) => {
+        this.#pool.read(this.#fd, into, done, into.length - done, position + done, (cause, got) => {
           if (cause === null) {
             done += got
             if (got > 0 && done < into.length) return step()
@@ -332,7 +342,7 @@ class NodeFile implements File {
     const operation = `fdatasync ${this.path}`
     return new Promise((resolve, reject) => {
       this.#begin(operation)
-      fs.fdatasync(this.#fd, (syncError) => {
+      this.#pool.fdatasync(this.#fd, (syncError) => {
         const cause = syncError ?? this.#closeErrors?.get(this.path) ?? null
         this.#closeErrors?.delete(this.path)
         this.#finish()
@@ -385,8 +395,8 @@ class NodeFile implements File {
     this.#direct?.close(this.#caller.data !== null)
     if (this.#deletions.count > this.#deletionsAtOpen && isLargeAndDeleted(this.#fd)) {
       // Closing frees the file's blocks, which takes too long for the event loop. A failure loses no data.
-      fs.close(this.#fd, () => {})
-    } else if (isInPool) fs.close(this.#fd, onClosed)
+      this.#pool.close(this.#fd, () => {})
+    } else if (isInPool) this.#pool.close(this.#fd, onClosed)
     else {
       try {
         this.#caller.call('close', this.#fd)

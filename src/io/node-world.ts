@@ -5,9 +5,10 @@ import { NodeClock } from './node-clock.ts'
 import { NodeDisk } from './node-disk.ts'
 import { NodeNet } from './node-net.ts'
 import { threadFile } from './package-files.ts'
+import { blockingCalls } from './pool-calls.ts'
 import { windowsDisk } from './windows-disk.ts'
 import { WorkerThread } from './worker-thread.ts'
-import type { Random, World } from './world.ts'
+import type { Clock, Disk, Random, World } from './world.ts'
 
 /**
  * The clock, disk, network and randomness of the machine. main.ts sets how much memory the buffers may keep.
@@ -17,7 +18,7 @@ export function nodeWorld(onEvent: (event: BrokerEvent) => void = () => {}): Wor
   const clock = new NodeClock()
   return {
     clock,
-    disk: process.platform === 'win32' ? windowsDisk(new NodeDisk(), clock) : new NodeDisk(),
+    disk: forPlatform(new NodeDisk(), clock),
     net: new NodeNet(),
     random: new NodeRandom(),
     buffers: new BufferPool({ bytesMax: 0, sizeMin: 0 }),
@@ -26,6 +27,16 @@ export function nodeWorld(onEvent: (event: BrokerEvent) => void = () => {}): Wor
         new WorkerThread(threadFile(path), name, (error) => onEvent(threadFailed(name, error))),
     },
   }
+}
+
+/** The world of a worker thread that waits for its own file calls, so that they stay out of the thread pool. */
+export function blockingWorld(): Pick<World, 'clock' | 'disk' | 'random'> {
+  const clock = new NodeClock()
+  return { clock, disk: forPlatform(new NodeDisk(blockingCalls), clock), random: new NodeRandom() }
+}
+
+function forPlatform(disk: Disk, clock: Clock): Disk {
+  return process.platform === 'win32' ? windowsDisk(disk, clock) : disk
 }
 
 function threadFailed(thread: string, error: Error): BrokerEvent {

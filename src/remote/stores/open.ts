@@ -9,6 +9,7 @@ import { fileURLToPath } from '../../io/paths.ts'
 import type { World } from '../../io/world.ts'
 import { DirectoryStore } from './directory-store.ts'
 import { StoreSession } from './store-session.ts'
+import { ThreadedDirectoryStore } from './threaded-directory-store.ts'
 
 const loadS3 = lazyModule(() => import('./s3/open-s3.ts'))
 const s3Settings = [
@@ -46,7 +47,10 @@ export async function openObjectStore(
   }
   const misplaced = s3Settings.find((name) => settings.get(name) !== '')
   if (misplaced !== undefined) throw invalidSetting(misplaced, `is for S3, but the store is ${url}`)
-  return new StoreSession(new DirectoryStore(world, url, directoryOf(url)), world.clock)
+  const root = directoryOf(url)
+  if (world.threads === undefined) return new StoreSession(new DirectoryStore(world, url, root), world.clock)
+  const store = new ThreadedDirectoryStore(world, world.threads, url, root)
+  return new StoreSession(store, world.clock, () => store.close())
 }
 
 function directoryOf(url: string): string {

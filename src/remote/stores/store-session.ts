@@ -6,7 +6,7 @@ import type { Clock } from '../../io/world.ts'
 export type StoreCalls = Omit<ObjectStore, 'close'>
 
 /** Enough for the largest object on a slow network file system. */
-const timeoutMs = 120_000
+export const storeTimeoutMs = 120_000
 
 /**
  * Adds a timeout and `close`, which abandon a call instead of ending it. Results arrive through the broker's clock,
@@ -16,10 +16,12 @@ export class StoreSession implements ObjectStore {
   readonly url: string
   readonly #store: StoreCalls
   readonly #clock: Clock
+  readonly #onClose: () => void
   readonly #inProgress = new Set<(reason: string) => void>()
   #isClosed = false
 
-  constructor(store: StoreCalls, clock: Clock) {
+  constructor(store: StoreCalls, clock: Clock, onClose = (): void => {}) {
+    this.#onClose = onClose
     this.url = store.url
     this.#store = store
     this.#clock = clock
@@ -47,6 +49,7 @@ export class StoreSession implements ObjectStore {
   close(): void {
     this.#isClosed = true
     for (const abandon of this.#inProgress) abandon('the store is closed')
+    this.#onClose()
   }
 
   #call<Result>(operation: string, start: () => Promise<Result>): Promise<Result> {
@@ -59,7 +62,9 @@ export class StoreSession implements ObjectStore {
         end()
         reject(new StoreFaulted('unavailable', `${operation}: ${reason}`))
       }
-      const timer = this.#clock.setTimer(timeoutMs, () => abandon(`no result within ${timeoutMs / 1000} s`))
+      const timer = this.#clock.setTimer(storeTimeoutMs, () =>
+        abandon(`no result within ${storeTimeoutMs / 1000} s`),
+      )
       if (this.#isClosed) return abandon('the store is closed')
       this.#inProgress.add(abandon)
       const deliver = (settle: () => void): void =>
