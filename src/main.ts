@@ -209,8 +209,8 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
 
 /** A broker from opening its data directory to closing it. */
 interface Run extends RunningBroker {
-  /** Resolves when the metadata that this run was built on has turned out to be of a lost history. */
-  readonly diverged: Promise<void>
+  /** Resolves with what has happened to the metadata log, when that is cured by opening the data directory again. */
+  readonly outdated: Promise<'diverged' | 'been interrupted'>
   /** The options with which the next run gets the ports that this one has picked. */
   readonly ports: Partial<StartOptions>
 }
@@ -227,7 +227,7 @@ async function startRun(options: StartOptions, events: EventCounter): Promise<Ru
   }
 }
 
-/** Presents successive runs as one broker: a run that has diverged is stopped, and the next takes its place. */
+/** Presents successive runs as one broker: an outdated run is stopped, and the next takes its place. */
 function acrossRuns(
   first: Run,
   startNext: (ports: Run['ports'], signal: AbortSignal) => Promise<Run>,
@@ -238,14 +238,14 @@ function acrossRuns(
   let reopening: Promise<unknown> = Promise.resolve()
   let retire: (retired: Promise<void>) => void = () => {}
   let fail: (reason: string) => void = () => {}
-  const reopen = async (): Promise<void> => {
+  const reopen = async (happened: string): Promise<void> => {
     try {
       await current.stop()
       stopping.signal.throwIfAborted()
       adopt(await startNext(current.ports, stopping.signal))
     } catch (error) {
       if (stopping.signal.aborted) return
-      const reason = `it could not start again after its metadata log had diverged: ${messageOf(error)}`
+      const reason = `it could not start again after its metadata log had ${happened}: ${messageOf(error)}`
       onEvent({ level: 'error', event: 'broker.failed', message: `this broker stops, because ${reason}` })
       fail(reason)
     }
@@ -254,10 +254,10 @@ function acrossRuns(
     current = run
     void Promise.allSettled([run.retired]).then(() => retire(run.retired))
     void run.failed.then((reason) => fail(reason))
-    void run.diverged.then(() => (reopening = reopen()))
+    void run.outdated.then((happened) => (reopening = reopen(happened)))
   }
   adopt(first)
-  const { diverged, ports, ...unchanging } = first
+  const { outdated, ports, ...unchanging } = first
   return {
     ...unchanging,
     figures: () => current.figures(),
@@ -398,7 +398,19 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     const failed = new Promise<string>((resolve) => {
       fail = resolve
     })
+    let outdate: (happened: Awaited<Run['outdated']>) => void = () => {}
+    const outdated: Run['outdated'] = new Promise((resolve) => {
+      outdate = resolve
+    })
+    void broker.diverged.then(() => outdate('diverged'))
     const health = broker.checkHealth({
+      onInterrupted: () => {
+        const message =
+          'the disk has hung in the middle of a change of the metadata log. This broker closes its connections, ' +
+          'and starts again by itself when the disk responds'
+        onEvent({ level: 'warn', event: 'broker.interrupted', message })
+        outdate('been interrupted')
+      },
       stateOf: (topic, index) => partitionState(broker, topic, index),
       onFailed: (reason) => {
         const message = `this broker stops, because ${reason}. Repair or replace the disk, and start it again`
@@ -472,7 +484,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
       retired: retired.then(stop),
       failed,
       stop,
-      diverged: broker.diverged,
+      outdated,
       ports: {
         listeners,
         ...(options.peerPort === 0 && { peerPort: broker.peerAddress?.port ?? 0 }),

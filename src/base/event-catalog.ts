@@ -112,6 +112,7 @@ export const eventCatalog = {
   },
   'Disks and logs': {
     'disk.hung': ['warn', 'The disk has stopped responding. Brokers with a working disk take over the partitions.', 'Check the disk. See [a hung disk](operations.md#a-hung-disk).'],
+    'broker.interrupted': ['warn', 'The disk has hung in the middle of a change of the metadata log. The broker closes its connections, and starts again by itself when the disk responds.', 'Check the disk. See [a hung disk](operations.md#a-hung-disk).'],
     'disk.hung.ended': ['info', 'The disk that `disk.hung` reported responds again.'],
     'disk.low': ['error', 'Free disk space is below `lograft.disk.free.bytes.min`, or the file system refuses writes. Other replicas take over where they are a majority; elsewhere producers get KAFKA_STORAGE_ERROR.', 'Free some space, or shorten the retention of topics. See [a full disk](../operations.md#a-full-disk).'],
     'disk.minimum.capped': ['info', '`lograft.disk.free.bytes.min` is set above a sixteenth of the disk. The message names the value in force.'],
@@ -143,7 +144,7 @@ export const eventCatalog = {
     'partition.stranded': ['warn, error', 'A partition had moved between the snapshots that its brokers were restored from, and could elect no leader. It continues from its newest copy, or starts empty if no snapshot has one (error).'],
     'partition.tail.kept': ['info', 'A replica has truncated records that its leader lacks, and has copied them to `path` first if it had space. The copy goes by itself.', 'Nothing, unless brokers were restored from older copies: see [records that the leader lacks](../recovery.md#records-that-the-leader-lacks).'],
     'partition.repaired': ['info', 'The damaged batches of a replica were replaced by `bytes` bytes from its peers, or a quarantined replica has the whole log and votes again.', 'Check the disk. The files of a quarantined replica in `damaged/` go with their retention, or with `lograft log discard`.'],
-    'partition.repair.waiting': ['warn', 'A repair is waiting for disk space, for file descriptors, or for a replica that has the damaged batches.', 'Free some space, raise `ulimit -n`, or start the other replicas.'],
+    'partition.repair.waiting': ['warn', 'A repair is waiting for disk space, for a hung disk, for file descriptors, or for a replica that has the damaged batches.', 'Free some space, raise `ulimit -n`, or start the other replicas.'],
     'partition.repair.failed': ['error', 'A repair has failed, and the replica stays offline.', 'Repair the disk, and restart the broker.'],
     'partition.loss.accepted': ['warn', 'A replica continues without what it has lost, because of an [accept-loss file](recovery.md#accept-the-loss-of-one-of-several-replicas).'],
     'partition.loss.none': ['warn', 'An accept-loss file was removed without effect, because its replica had lost nothing.'],

@@ -556,7 +556,11 @@ export class LocalBroker implements Broker {
   }
 
   /** Starts the periodic health checks, once the broker serves. The caller stops them. */
-  checkHealth({ stateOf, onFailed }: Pick<HealthChecksOptions, 'stateOf' | 'onFailed'>): HealthChecks {
+  checkHealth({
+    stateOf,
+    onFailed,
+    onInterrupted,
+  }: Pick<HealthChecksOptions, 'stateOf' | 'onFailed' | 'onInterrupted'>): HealthChecks {
     const { world, dataDir, image, settings } = this
     const { clusterLog, partitions } = this.#opened
     return new HealthChecks({
@@ -569,6 +573,7 @@ export class LocalBroker implements Broker {
       stateOf,
       isOutOfSpace: (id) => this.isOutOfSpace(id),
       onFailed,
+      onInterrupted,
       metadata: clusterLog.executor,
       onEvent: this.#options.onEvent,
     })

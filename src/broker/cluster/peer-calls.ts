@@ -3,7 +3,7 @@
  * without encoding or timeout, so a caller need not know where a partition is led.
  */
 import { assert } from '../../base/assert.ts'
-import { Refused } from '../../base/errors.ts'
+import { OutOfResources, Refused } from '../../base/errors.ts'
 import type { PeerNetwork } from '../../peers/peer-network.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
 import type { Leaders } from './leaders.ts'
@@ -32,16 +32,23 @@ export class PeerCalls {
     this.#options = options
   }
 
-  /** Sets the handler of a call. A `Refused` that it throws reaches the caller. */
+  /** Sets the handler of a call. A `Refused` that it throws reaches the caller, and so does a shortage, as a retriable one. */
   serve<Request, Response>(
     call: PeerCall<Request, Response>,
     handler: NoInfer<CallHandler<Request, Response>>,
   ): void {
     assert(!this.#handlers.has(call.kind), `calls of kind ${call.kind} have one handler`)
-    this.#handlers.set(call.kind, handler)
+    const handle: CallHandler<Request, Response> = async (request, from) => {
+      try {
+        return await handler(request, from)
+      } catch (error) {
+        throw error instanceof OutOfResources ? new Refused('KAFKA_STORAGE_ERROR', error.message) : error
+      }
+    }
+    this.#handlers.set(call.kind, handle)
     const respond = async (from: number, payload: Buffer): Promise<Buffer> => {
       const request = call.decodeRequest(payload)
-      return call.encodeResponse(await handler(request, from), request)
+      return call.encodeResponse(await handle(request, from), request)
     }
     this.#options.network?.handle(call.kind, respond, { allowUnknownPeers: call.allowUnknownPeers ?? false })
   }

@@ -4,7 +4,7 @@
  * bytes in a partition and a full disk are no such failures: the broker recovers from these while it runs.
  * @source Kafka halts when its only log directory, or that of the metadata log, fails (LogManager.handleLogDirFailure)
  */
-import { Faulted, isError, messageOf, OutOfResources } from '../../base/errors.ts'
+import { DiskHung, Faulted, isError, messageOf, OutOfResources } from '../../base/errors.ts'
 import type { Disk } from '../../io/world.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 
@@ -29,6 +29,11 @@ export class FailureDetector {
   /** Returns the reason for which this broker has to stop, or null. */
   find(): string | null {
     return this.#metadataFailure() ?? this.#partitionFailure() ?? this.#deviceFailure()
+  }
+
+  /** Whether a hang has interrupted a change of the metadata log. Its files are intact, so opening them again repairs that. */
+  get isInterrupted(): boolean {
+    return this.#options.metadata.failure instanceof DiskHung
   }
 
   #metadataFailure(): string | null {

@@ -9,6 +9,8 @@ export interface HealthChecksOptions extends FailureDetectorOptions, PartitionHe
   readonly clock: Pick<Clock, 'setTimer'>
   /** Called at most once, when this broker has to stop. */
   readonly onFailed: (reason: string) => void
+  /** Called instead of `onFailed`, when this broker has to open its data directory again. */
+  readonly onInterrupted: () => void
 }
 
 const tickMs = 1000
@@ -38,7 +40,8 @@ export class HealthChecks {
     const failure = this.#failures.find()
     if (failure !== null) {
       this.stop()
-      this.#options.onFailed(failure)
+      if (this.#failures.isInterrupted) this.#options.onInterrupted()
+      else this.#options.onFailed(failure)
       return
     }
     if (++this.#ticks % ticksPerReport === 0) this.partitions.report()

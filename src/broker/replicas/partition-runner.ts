@@ -4,7 +4,7 @@
  * current facts each time.
  */
 import { assert } from '../../base/assert.ts'
-import { Faulted, FileHeld, OutOfResources, Refused, UpgradeRequired } from '../../base/errors.ts'
+import { DiskHung, Faulted, FileHeld, OutOfResources, Refused, UpgradeRequired } from '../../base/errors.ts'
 import { brokerOf, incarnationOf } from '../../base/member.ts'
 import type { Timer } from '../../io/world.ts'
 import { SegmentDamaged } from '../../log/segment/segment.ts'
@@ -587,7 +587,8 @@ export class PartitionRunner {
     if (isReported) return
     const partition = this.files.name
     if (isShortage) {
-      const message = `${partition} is offline here; its repair continues when disk space and file descriptors are free: ${fault.message}`
+      const when = fault instanceof DiskHung ? 'the disk responds' : 'disk space and file descriptors are free'
+      const message = `${partition} is offline here; its repair continues when ${when}: ${fault.message}`
       onEvent({ level: 'warn', event: 'partition.repair.waiting', message, partition })
     } else {
       const message = `${partition} stays offline here until this broker is restarted, because its repair failed: ${fault.message}`
@@ -643,6 +644,7 @@ function stateAfter(fault: Faulted): UnusableReplica['state'] {
 
 function remedyFor(fault: Faulted, directory: string): string {
   if (fault instanceof FileHeld) return ', and is reopened automatically when its files are released'
+  if (fault instanceof DiskHung) return ', and is reopened automatically when the disk responds'
   if (fault instanceof OutOfResources) return ', and is reopened automatically when there is disk space'
   if (fault instanceof UpgradeRequired) return '; its data is intact'
   return ` until its disk or its directory ${directory} is repaired and the broker restarted`

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { Refused } from '../../../src/base/errors.ts'
+import { DiskHung, Refused } from '../../../src/base/errors.ts'
 import { commandCall } from '../../../src/broker/controller/controller-calls.ts'
 import { peerCalls } from '../../../src/protocol/peer/call-kinds.ts'
 import { linkedCalls } from './linked-calls.ts'
@@ -22,6 +22,19 @@ t.test('callLeader reaches the leader, or this broker while no leader is known',
     t.same(await call(index), { logStart: handledBy, highWatermark: 1 })
     await t.rejects(call(index, -1), { code: 'OFFSET_OUT_OF_RANGE' })
   }
+})
+
+t.test('a shortage in a handler is a retriable refusal, also for a call to the same broker', async (t) => {
+  const callsOf = linkedCalls({ leaderOf: () => undefined })
+  const [here, there] = [callsOf(1), callsOf(2)]
+  there.serve(peerCalls.logCopies, () => {
+    throw new DiskHung('list')
+  })
+  for (const calls of [here, there])
+    await t.rejects(calls.call(2, peerCalls.logCopies, { topicId, index: 0 }), {
+      code: 'KAFKA_STORAGE_ERROR',
+      detail: /the disk does not respond/,
+    })
 })
 
 t.test('each call has a kind of its own', async (t) => {
