@@ -165,7 +165,8 @@ export class ClusterMembership {
       onEvent,
     })
     this.#hungDisk = new HungDisk({
-      nodeId, clock, disk: options.deadlineDisk, settings, host, peers, fenced, calls, commands, onEvent,
+      nodeId, clock, disk: options.deadlineDisk, dataDir: options.dataDir, settings, host, peers, fenced, calls, commands,
+      onEvent,
     })
     this.vitals = new VitalsSurvey({ nodeId, image, host, peers, fenced, degradation })
     this.conditions = new BrokerConditions({ nodeId, clock, partitions, leaders, peers, degradation })

@@ -61,6 +61,16 @@ export class DeadlineDisk extends ForwardingDisk {
     return this.#ticksWithoutProgress >= lateTicks ? 'late' : 'working'
   }
 
+  /** Returns `progress` as of now. Otherwise the end of an overdue call is noticed only at the next tick. */
+  poll(): DiskProgress {
+    const outcome = this.#overdue && this.#watch?.limit.poll()
+    if (outcome && outcome !== 'running') {
+      if (outcome !== 'done' && this.#overdue?.isAssumedDone === true) this.#fail(outcome)
+      this.#resume()
+    }
+    return this.progress
+  }
+
   /**
    * Starts to enforce the deadline. Before that, calls are forwarded to the disk without a time limit.
    * @param onHung may be called in the middle of a call to the disk
@@ -190,11 +200,7 @@ export class DeadlineDisk extends ForwardingDisk {
   #tick(): void {
     this.#timer = null
     if (this.#poolCalls > 0 && ++this.#ticksWithoutProgress === hungTicks) this.#watch?.onHung()
-    const outcome = this.#overdue && this.#watch?.limit.poll()
-    if (outcome && outcome !== 'running') {
-      if (outcome !== 'done' && this.#overdue?.isAssumedDone === true) this.#fail(outcome)
-      this.#resume()
-    }
+    this.poll()
     if (this.#poolCalls > 0 || this.#overdue !== null) this.#scheduleTick()
   }
 

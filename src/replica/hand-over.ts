@@ -13,6 +13,7 @@ import {
   type Transfer,
 } from './leader-choice.ts'
 import type { MemberContext, TurnWatcher } from './member-context.ts'
+import { shortageOf } from './replica-space.ts'
 import { SlowLeader, type SlowLeaderSettings } from './slow-leader.ts'
 import { type QueuedLeader, transferSlotMs } from './transfer-queue.ts'
 import type { VoterChanges } from './voter-changes.ts'
@@ -55,7 +56,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
   }
 
   get #isStalled(): boolean {
-    return this.#context.log.writeStall !== null || this.#context.host.diskHang !== null
+    return shortageOf(this.#context.log) !== null || this.#context.host.diskHealth.hang !== null
   }
 
   /** Queues the transfer that is due, if any, and returns it. */
@@ -123,7 +124,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     if (this.review({ to, reason: 'fasterDisk' }) !== null) {
       const reason = `${verdict.times} on broker ${to}, to which leadership is transferred`
       this.#context.report('warn', 'replica.leader.slow', reason)
-      this.#context.host.hasSlowDisk = true
+      this.#context.host.diskHealth.observe({ type: 'outpaced' })
     }
     return true
   }
@@ -138,11 +139,13 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     }
     const others = leader
       .inSyncVoters(host.nowMs())
-      .filter((voter) => voter !== raft.id && host.diskHang?.workingPeers.has(brokerOf(voter)) !== false)
+      .filter(
+        (voter) => voter !== raft.id && host.diskHealth.hang?.workingPeers.has(brokerOf(voter)) !== false,
+      )
     return chooseLeader({
       condition: host.conditionOf(brokerOf(raft.id)),
       isStalled: this.#isStalled,
-      hasSlowDisk: host.hasSlowDisk,
+      hasSlowDisk: host.diskHealth.isSlow,
       isPinned: epoch === this.#pinnedEpoch,
       mayUseReserve: hasMachine,
       voters: raft.membership.voters.length,
@@ -164,7 +167,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
 
   #survivors(): LeaderFacts['survivors'] {
     const { raft, host } = this.#context
-    const [leader, hang] = [raft.leader, host.diskHang]
+    const [leader, hang] = [raft.leader, host.diskHealth.hang]
     if (leader === null || hang === null || host.clock.monotonic() - hang.sinceMs < hangPatienceMs) return []
     return leader
       .votersInContact(host.nowMs())

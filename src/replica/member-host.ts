@@ -4,6 +4,7 @@ import type { Clock } from '../io/world.ts'
 import type { Message } from '../raft/message.ts'
 import type { RoleName } from '../raft/role.ts'
 import type { BacklogWindow } from './backlog-window.ts'
+import type { DiskHealth } from './disk-health.ts'
 import type { BrokerCondition } from './leader-choice.ts'
 import type { LogEntries } from './log-entries.ts'
 import type { ReplicaEvent } from './replica-event.ts'
@@ -27,12 +28,6 @@ export interface FollowerThrottle {
   sent(replica: string, follower: number, bytes: number): void
 }
 
-export interface DiskHang {
-  readonly sinceMs: number
-  /** The brokers that have said since the hang began that their own disks work. Only these may take over. */
-  readonly workingPeers: Set<number>
-}
-
 /** What a member asks of its host. `ReplicaHost` implements it. */
 export interface MemberHost {
   readonly clock: Clock
@@ -43,10 +38,7 @@ export interface MemberHost {
   readonly throttle: FollowerThrottle | null
   /** The brokers that are out of disk space, which may include this one. */
   readonly outOfSpace: ReadonlySet<number>
-  /** Whether this broker's disk was found far slower than another's, and has not been fast since. */
-  hasSlowDisk: boolean
-  /** null unless this broker's disk hangs. */
-  readonly diskHang: DiskHang | null
+  readonly diskHealth: DiskHealth
   conditionOf(broker: number): BrokerCondition
   nowMs(): number
   isConnected(broker: number): boolean

@@ -349,7 +349,7 @@ export class QuorumMember implements Replica, HostedMember {
       (message.type === 'appendRequest' &&
         (message.from < this.#raft.endPosition || this.#restores.isSavingTail))
     // A truncation reads the log, and cannot be left half done. The leader repeats its request.
-    if (mayTruncate && this.#context.host.diskHang !== null) return
+    if (mayTruncate && this.#context.host.diskHealth.hang !== null) return
     if (mayTruncate && this.#restores.holdsBack(from, message)) return
     this.#context.step({ type: 'receive', from, message, nowMs })
   }

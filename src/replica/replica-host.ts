@@ -22,6 +22,7 @@ import { Raft } from '../raft/raft.ts'
 import { BacklogWindow } from './backlog-window.ts'
 import { BrokerHeartbeats, type LivenessEvent } from './broker-heartbeats.ts'
 import { Deadlines } from './deadlines.ts'
+import { DiskHealth } from './disk-health.ts'
 import { EarlyVotes } from './early-votes.ts'
 import { HardStateFile } from './hard-state-file.ts'
 import type { BrokerCondition } from './leader-choice.ts'
@@ -33,7 +34,7 @@ import {
   membershipsOf,
   removalPositionOf,
 } from './log-summary.ts'
-import type { DiskHang, FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
+import type { FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
 import type { BrokerHeartbeat, Outbox, PeerMessage } from './outbox.ts'
 import { QuorumMember } from './quorum-member.ts'
 import type { ReplicaSettings } from './replica.ts'
@@ -135,8 +136,7 @@ export class ReplicaHost implements MemberHost {
   readonly throttle: FollowerThrottle | null
   readonly clientReads = new PendingReads()
   readonly outOfSpace = new Set<number>()
-  hasSlowDisk = false
-  diskHang: DiskHang | null = null
+  readonly diskHealth = new DiskHealth()
   readonly #options: HostOptions
 
   readonly #raftSettings: RaftSettings
@@ -328,6 +328,11 @@ export class ReplicaHost implements MemberHost {
   /** Makes each leader here check whether it should stay, after a change of some broker's disk. */
   reviewLeaders(): void {
     for (const member of this.#members.values()) member.spaceChanged()
+  }
+
+  /** Continues the writes that a hang of the disk has interrupted, without waiting for their next retry. */
+  resumeWrites(): void {
+    for (const member of this.#members.values()) if (member.log.writeStall !== null) member.syncDue()
   }
 
   conditionOf(broker: number): BrokerCondition {

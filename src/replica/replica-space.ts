@@ -12,8 +12,9 @@
  * The log entry that advances the log start is replicated after the records before it. A follower that has no space for
  * those records would never get that entry, so the leader tells it directly what to delete (`deletionFor`, `accept`).
  */
-import { Refused } from '../base/errors.ts'
+import { DiskHung, type OutOfResources, Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
+import type { Log } from '../log/log.ts'
 import { localStartOf, type ManifestState, uploadedEnd } from '../log/state/manifest.ts'
 import type { LeaderView } from '../raft/leader.ts'
 import { members } from '../raft/membership.ts'
@@ -32,6 +33,14 @@ export interface EarlyDeletion {
   readonly manifest: ManifestState | null
 }
 
+/**
+ * Why the log cannot be written, unless its disk has hung. A hang is left to disk-health.ts: meanwhile a leader holds
+ * records in memory, up to its limit of uncommitted bytes, as it does during a slow sync.
+ */
+export function shortageOf({ writeStall }: Pick<Log, 'writeStall'>): OutOfResources | null {
+  return writeStall instanceof DiskHung ? null : writeStall
+}
+
 export class ReplicaSpace {
   readonly #context: MemberContext
 
@@ -40,7 +49,7 @@ export class ReplicaSpace {
   }
 
   get state(): SpaceState {
-    if (this.#context.log.writeStall !== null) return 'stalled'
+    if (shortageOf(this.#context.log) !== null) return 'stalled'
     return this.hasSpace(this.#context.raft.id) ? 'available' : 'low'
   }
 
@@ -67,13 +76,13 @@ export class ReplicaSpace {
   /** Whether a record can be committed only with the help of a voter that is out of space. */
   get lacksMajority(): boolean {
     const { raft, log, host } = this.#context
-    const isAnyDiskFull = log.writeStall !== null || host.outOfSpace.size > 0
+    const isAnyDiskFull = shortageOf(log) !== null || host.outOfSpace.size > 0
     return isAnyDiskFull && raft.leader !== null && this.#needsFullVoter(raft.leader)
   }
 
   #needsFullVoter(leader: LeaderView): boolean {
     const { membership, id } = this.#context.raft
-    const isStalled = this.#context.log.writeStall !== null
+    const isStalled = shortageOf(this.#context.log) !== null
     const hasSpace = (voter: number): boolean => (voter === id ? !isStalled : this.hasSpace(voter))
     if (members(membership).every(hasSpace)) return false
     const inSync = leader.inSyncVoters(this.#context.host.nowMs())
@@ -87,9 +96,9 @@ export class ReplicaSpace {
    * @param mayUseReserve whether a voter with a full disk may store the records in the space kept for emergencies
    */
   refusal(partition: string, mayUseReserve = false): Refused | null {
-    const { writeStall } = this.#context.log
-    if (writeStall !== null)
-      return new Refused('KAFKA_STORAGE_ERROR', `${partition} cannot be written now: ${writeStall.message}`)
+    const shortage = shortageOf(this.#context.log)
+    if (shortage !== null)
+      return new Refused('KAFKA_STORAGE_ERROR', `${partition} cannot be written now: ${shortage.message}`)
     return mayUseReserve || !this.lacksMajority ? null : this.#tooFewWithSpace(partition)
   }
 
@@ -157,7 +166,7 @@ export class ReplicaSpace {
     if (start <= log.start) return null
     const isFullAndBehind = (voter: number): boolean =>
       !this.hasSpace(voter) && leader.durableOf(voter) < log.positionOf(start)
-    const isDue = log.writeStall !== null || members(raft.membership).some(isFullAndBehind) || !raft.isReady
+    const isDue = shortageOf(log) !== null || members(raft.membership).some(isFullAndBehind) || !raft.isReady
     return isDue ? start : null
   }
 
@@ -172,7 +181,8 @@ export class ReplicaSpace {
     const isBetter = (voter: number): boolean =>
       voter !== id && this.hasSpace(voter) && this.#context.host.isConnected(brokerOf(voter))
     return (
-      (this.state !== 'available' || this.#context.host.diskHang !== null) && membership.voters.some(isBetter)
+      (this.state !== 'available' || this.#context.host.diskHealth.hang !== null) &&
+      membership.voters.some(isBetter)
     )
   }
 

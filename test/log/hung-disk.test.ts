@@ -20,6 +20,7 @@ async function openHanging(bench: Bench) {
   const device = {
     callsLeft: Infinity,
     isHung: () => device.callsLeft < 0,
+    isLate: () => false,
     blocks: () => --device.callsLeft < 0,
     block() {},
   }

@@ -5,7 +5,7 @@
 import { assert } from '../../src/base/assert.ts'
 import { DiskHung, Faulted } from '../../src/base/errors.ts'
 import { ForwardingDisk } from '../../src/io/forwarding-disk.ts'
-import type { Disk, File, WaitLimit } from '../../src/io/world.ts'
+import type { Disk, File, RemoveOptions, SmallWrite, WaitLimit } from '../../src/io/world.ts'
 
 export interface HangingDevice {
   readonly isHung: () => boolean
@@ -13,6 +13,17 @@ export interface HangingDevice {
   readonly blocks: (isRead: boolean) => boolean
   /** Pauses the process until the hang ends, but for `limitMs` at most. */
   readonly block: (limitMs: number) => void
+  /** Whether the next call misses its deadline although the device works. No time passes for that. */
+  readonly isLate: () => boolean
+}
+
+/** The current stack, deep enough to reach from a call of the disk to the code that has a reason for it. */
+export function callStack(): string {
+  const limit = Error.stackTraceLimit
+  Error.stackTraceLimit = 30
+  const { stack = '' } = new Error()
+  Error.stackTraceLimit = limit
+  return stack
 }
 
 export class HangingDisk extends ForwardingDisk {
@@ -54,11 +65,16 @@ export class HangingDisk extends ForwardingDisk {
     file.truncate = (size) => this.#call(path, () => truncate(size))
     file.close = () => void (this.#isOverdue(close) || close())
     file.read = (into, position) => {
-      if (!this.#device.blocks(true)) return read(into, position)
-      if (this.#overdue !== null) throw new DiskHung(`read ${path}`)
-      return this.#call(path, () => read(into, position))
+      if (this.#overdue === null) return this.#call(path, () => read(into, position), true)
+      if (this.#device.blocks(true)) throw new DiskHung(`read ${path}`)
+      return read(into, position)
     }
     return file
+  }
+  /** As on a real disk, writes are grouped only while there is a deadline. */
+  override overwrite(writes: readonly SmallWrite[]): boolean {
+    if (this.#limitMs === Infinity) return false
+    return this.#call('small files', () => writes.every((write) => this.#overwrite(write)))
   }
   override mkdir(path: string): void {
     this.#call(path, () => super.mkdir(path))
@@ -72,21 +88,35 @@ export class HangingDisk extends ForwardingDisk {
   override rename(from: string, to: string): void {
     this.#call(from, () => super.rename(from, to))
   }
-  override remove(path: string): void {
-    this.#call(path, () => super.remove(path))
+  override remove(path: string, options?: RemoveOptions): void {
+    this.#call(path, () => super.remove(path, options))
   }
 
-  #call<Value>(path: string, call: () => Value): Value {
-    if (this.#isOverdue(call)) throw new DiskHung(`use ${path}`)
+  #overwrite({ path, bytes, position }: SmallWrite): boolean {
+    let file: File | undefined
+    try {
+      file = super.open(path, 'create')
+      file.write([bytes], position)
+      return true
+    } catch (error) {
+      if (error instanceof Faulted) return false
+      throw error
+    } finally {
+      file?.close()
+    }
+  }
+
+  #call<Value>(path: string, call: () => Value, isRead = false): Value {
+    if (this.#isOverdue(call, isRead)) throw new DiskHung(`use ${path}`)
     return call()
   }
 
   /** Makes the call if it becomes overdue, and otherwise leaves that to the caller. */
-  #isOverdue(call: () => unknown): boolean {
+  #isOverdue(call: () => unknown, isRead = false): boolean {
     assert(this.#overdue === null, 'no call overtakes an overdue one')
-    if (!this.#device.blocks(false)) return false
-    this.#device.block(this.#limitMs)
-    if (this.#limitMs === Infinity) return false
+    const blocks = this.#device.blocks(isRead)
+    if (blocks) this.#device.block(this.#limitMs)
+    if (this.#limitMs === Infinity || !(blocks || this.#device.isLate())) return false
     try {
       call()
       this.#overdue = 'done'

@@ -77,6 +77,8 @@ export class Machine {
   isWindows = process.env.LOGRAFT_SIM_WINDOWS === '1'
   /** Whether the disk of the next process blocks synchronous calls during `hangDisk`, and offers a deadline for them. */
   canHang = false
+  /** While it is set, it decides for each synchronous call whether that misses the deadline. It needs `canHang`. */
+  isCallLate: (() => boolean) | null = null
   /** Whether another program holds a file. It matters only on Windows. */
   isHeld: (path: string) => boolean = () => false
   /** The disk of the last process, which knows its open files. */
@@ -399,6 +401,7 @@ export class Machine {
       blocks: (isRead) =>
         this.#hang !== null && this.#deviceRandom.chance(this.#hang.blockingShare / (isRead ? 4 : 1)),
       block: (limitMs) => this.#blockProcess(limitMs),
+      isLate: () => this.isCallLate?.() === true,
     })
   }
 

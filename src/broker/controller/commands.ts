@@ -25,7 +25,7 @@ export interface CommandsOptions {
   readonly clusterLog: ClusterLog
   readonly peers: Pick<ClusterPeers, 'isAlone' | 'controllers'>
   readonly calls: Pick<PeerCalls, 'call'>
-  readonly host: Pick<MemberHost, 'diskHang'>
+  readonly host: Pick<MemberHost, 'diskHealth'>
 }
 
 type CommandOf<T extends ForwardedCommand['type']> = Extract<ForwardedCommand, { type: T }>
@@ -116,7 +116,7 @@ export class Commands {
    * may lack the removal of a user or an ACL. Waiting would not help, because the request is not authorized again.
    */
   #checkImageIsCurrent(): void {
-    if ((this.#options.host.diskHang?.workingPeers.size ?? 0) > 0)
+    if ((this.#options.host.diskHealth.hang?.workingPeers.size ?? 0) > 0)
       throw new Refused('NOT_CONTROLLER', 'the disk of this broker does not respond: use a different broker')
   }
 

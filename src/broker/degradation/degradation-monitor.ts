@@ -1,5 +1,5 @@
 /** Samples this broker's vitals, lets degradation.ts and diagnosis.ts judge them, and has the controller record a demotion. */
-import { Faulted, Refused } from '../../base/errors.ts'
+import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { hostOf } from '../../base/hosts.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -18,15 +18,9 @@ import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { Commands } from '../controller/commands.ts'
-import {
-  afterRecovery,
-  nextTrend,
-  noTrend,
-  type Observation,
-  probationMsMin,
-  verdictOf,
-} from './degradation.ts'
-import { nextDiagnosis, noDiagnosis } from './diagnosis.ts'
+import { probeDisk } from '../health/disk-probe.ts'
+import { afterRecovery, nextTrend, noTrend, verdictOf } from './degradation.ts'
+import { nextDiagnosis, noDiagnosis, type Observation } from './diagnosis.ts'
 import { PeerProbes, type VitalsReport } from './peer-probes.ts'
 import { SampleWindow, sampleMs, type Vitals } from './vitals.ts'
 
@@ -45,7 +39,7 @@ export interface DegradationMonitorOptions {
   readonly meters: Meters
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
-  readonly host: Pick<ReplicaHost, 'neighbors' | 'hasSlowDisk' | 'diskHang'>
+  readonly host: Pick<ReplicaHost, 'neighbors' | 'diskHealth'>
   readonly peers: Pick<ClusterPeers, 'isAlive' | 'absence' | 'responsivenessOf'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly commands: Pick<Commands, 'execute'>
@@ -70,10 +64,6 @@ export class DegradationMonitor {
   readonly #worstRoundTrips = new SampleWindow()
   #trend = noTrend
   #diagnosis = noDiagnosis
-  /** For how long `host.hasSlowDisk` has been set. */
-  #slowDiskMs = 0
-  /** For how long `host.diskHang` has been set. */
-  #hungMs = 0
   /** The cause that the last event has named. */
   #reported: DegradationCause | null = null
   #isRecording = false
@@ -128,7 +118,12 @@ export class DegradationMonitor {
 
   get #report(): VitalsReport {
     const { cause = null, evidence = null } = this.#diagnosis.slowness ?? {}
-    return { vitals: this.vitals, hasSlowDisk: this.#options.host.hasSlowDisk, slowCause: cause, evidence }
+    return {
+      vitals: this.vitals,
+      hasSlowDisk: this.#options.host.diskHealth.isSlow,
+      slowCause: cause,
+      evidence,
+    }
   }
 
   get #isEnabled(): boolean {
@@ -145,7 +140,7 @@ export class DegradationMonitor {
       this.#cpuShares.add((meters.cpuMs() - cpuMs) / elapsedMs)
       // A suspended process has observed nothing, so its pause counts neither for nor against it.
       const observedMs = Math.min(elapsedMs, 3 * sampleMs)
-      const syncMs = this.#takeSyncMs(observedMs)
+      const syncMs = this.#takeSyncMs()
       this.#sampleDisk(observedMs, syncMs)
       this.#judge(this.#observe(observedMs, syncMs ?? 0))
       this.#scheduleSample(count + 1)
@@ -153,36 +148,18 @@ export class DegradationMonitor {
   }
 
   /** A write that hangs never gets as far as its sync, so the age of the hang stands in for that. */
-  #takeSyncMs(elapsedMs: number): number | null {
-    const { meters, host } = this.#options
-    this.#hungMs = host.diskHang === null ? 0 : this.#hungMs + elapsedMs
-    return meters.takeSyncMs() ?? (this.#hungMs || null)
+  #takeSyncMs(): number | null {
+    const { world, meters, host } = this.#options
+    const { hang } = host.diskHealth
+    return meters.takeSyncMs() ?? (hang && world.clock.monotonic() - hang.sinceMs)
   }
 
   #sampleDisk(elapsedMs: number, syncMs: number | null): void {
-    const { nodeId, host } = this.#options
+    const { nodeId, world, dataDir, host } = this.#options
     this.#syncs.add(syncMs)
-    this.#slowDiskMs = host.hasSlowDisk ? this.#slowDiskMs + elapsedMs : 0
-    if (this.causeOf(nodeId) === 'disk') host.hasSlowDisk = true
-    else if (Math.min(this.#slowDiskMs, this.#trend.wellMs) >= probationMsMin) host.hasSlowDisk = false
-    if (host.hasSlowDisk && syncMs === null) this.#scope.spawn(() => this.#probeDisk())
-  }
-
-  /** Gives an idle disk a sync by which it can show whether it is still slow. */
-  async #probeDisk(): Promise<void> {
-    const { world, dataDir } = this.#options
-    try {
-      const file = world.disk.open(`${dataDir}/probe`, 'create')
-      try {
-        file.write([Buffer.alloc(1)], 0)
-        await file.sync()
-      } finally {
-        file.close()
-      }
-    } catch (error) {
-      // The logs and the health checks report a full or broken disk.
-      if (!(error instanceof Faulted)) throw error
-    }
+    const isDemoted = this.causeOf(nodeId) === 'disk'
+    host.diskHealth.observe({ type: 'sampled', elapsedMs, wellMs: this.#trend.wellMs, isDemoted })
+    if (host.diskHealth.isSlow && syncMs === null) this.#scope.spawn(() => probeDisk(world.disk, dataDir))
   }
 
   #observe(elapsedMs: number, lastSyncMs: number): Observation {

@@ -1,5 +1,5 @@
 /**
- * Decides whether a broker is degraded, from its own vitals and those of a few peers. A false alarm is worse than a late
+ * Decides whether a broker is degraded: a rule on what diagnosis.ts has found. A false alarm is worse than a late
  * one, so whatever is doubtful changes nothing. docs/internals/leadership.md has the reasons for the rules.
  *
  *             far worse than all peers for `demotionMs`
@@ -7,48 +7,27 @@
  *             <-----------------------------------------
  *                 well throughout its probation
  */
+import { probationMsMin } from '../../replica/disk-health.ts'
+import {
+  busyShare,
+  demotionMs,
+  isFarWorse,
+  type Observation,
+  type Observed,
+  slownessOf,
+  vitalLimits,
+} from './diagnosis.ts'
 import { unmeasured, type Vitals } from './vitals.ts'
 
 /** A late event loop also prolongs syncs and round trips, so it comes first. */
 const symptoms = ['cpu', 'disk', 'link'] as const
 export type Symptom = (typeof symptoms)[number]
 
-/** How many times worse than every peer is "far worse". */
-export const outlierFactors: Vitals = { cpu: 8, disk: 4, link: 8, roundTrip: 4 }
-/** Below these, clients notice too little. A round trip around half the globe stays below its limit. */
-export const vitalLimits: Vitals = { cpu: 25, disk: 200, link: 15, roundTrip: 400 }
 /** Of two brokers, neither can tell which of them has the bad link. */
 export const peersMin = 2
-/** An event loop that uses this share of a core is late because of its work, which would move with the partitions. */
-export const busyShare = 1 / 3
-/** This exceeds the window of the vitals, so that one bad moment has left the window before it can demote. */
-export const demotionMs = 12_000
-export const probationMsMin = 60_000
 const probationMsMax = 3_600_000
 /** This outlasts the default interval after which partitions return to their preferred leader. */
 const holdMs = 600_000
-
-export interface Observed {
-  readonly vitals: Vitals
-  readonly isDemoted: boolean
-}
-
-export interface Observation {
-  readonly elapsedMs: number
-  readonly own: Observed
-  /** At most one broker of each other host. */
-  readonly peers: readonly Observed[]
-  /** Whether this broker or a running one on a different host is demoted. That one need not be among `peers`. */
-  readonly isAnyDemoted: boolean
-  /** The share of one core that the event loop has used. */
-  readonly cpuShare: number
-  /** The latest sample of `Vitals.disk`; 0 for an idle disk. */
-  readonly lastSyncMs: number
-  /** As `Vitals.roundTrip`, but to the worst peer. */
-  readonly worstRoundTripMs: number
-  /** `lograft.slow.leader.ms`; 0 means that no disk is slow. */
-  readonly slowSyncMs: number
-}
 
 /** What the observations so far add up to. */
 export interface Trend {
@@ -97,16 +76,16 @@ function symptomOf({ vitals }: Observed, observation: Observation): Symptom | nu
   return symptoms.find((symptom) => vitals[symptom] >= limits[symptom]) ?? null
 }
 
-/** The symptom in which this broker is far worse than all its peers, provided that none of them has any. */
+/** The diagnosed cause, if this broker is far worse in it than all its peers, and none of them has any symptom. */
 function outlierOf(observation: Observation): Symptom | null {
   const { own, peers, cpuShare } = observation
   const symptom = symptomOf(own, observation)
-  if (symptom === null || peers.length < peersMin || cpuShare >= busyShare) return null
+  if (symptom === null || symptom !== slownessOf(observation)?.cause) return null
   const isFarBetter = (peer: Observed): boolean =>
     symptomOf(peer, observation) === null &&
     peer.vitals[symptom] !== unmeasured &&
-    peer.vitals[symptom] * outlierFactors[symptom] <= own.vitals[symptom]
-  return peers.every(isFarBetter) ? symptom : null
+    isFarWorse(own.vitals, peer.vitals, symptom)
+  return peers.length >= peersMin && cpuShare < busyShare && peers.every(isFarBetter) ? symptom : null
 }
 
 /** Whether each latency is below its limit, or near a peer's. The margins keep a borderline broker from flapping. */

@@ -1,11 +1,41 @@
 /**
- * Decides whether a broker tells operators that it is slow, and why. Nothing moves because of it, so it also names what
- * degradation.ts leaves alone: a second slow broker, a busy event loop, a saturated link, and any cause while demotion
- * is off. Each broker diagnoses only itself, because to a slow broker all its healthy peers seem slow.
+ * Decides whether a broker is slow, and why, from its own vitals and those of a few peers. Operators are told all of it,
+ * while degradation.ts demotes only for some causes: not for a second slow broker, a busy event loop or a saturated link.
+ * Each broker diagnoses only itself, because to a slow broker all its healthy peers seem slow.
  */
 import type { slowCauses } from '../../protocol/apis/describe-vitals.ts'
-import { busyShare, demotionMs, type Observation, outlierFactors, vitalLimits } from './degradation.ts'
 import { unmeasured, type Vitals } from './vitals.ts'
+
+/** How many times worse than every peer is "far worse". */
+const outlierFactors: Vitals = { cpu: 8, disk: 4, link: 8, roundTrip: 4 }
+/** Below these, clients notice too little. A round trip around half the globe stays below its limit. */
+export const vitalLimits: Vitals = { cpu: 25, disk: 200, link: 15, roundTrip: 400 }
+/** An event loop that uses this share of a core is late because of its work, which would move with the partitions. */
+export const busyShare = 1 / 3
+/** This exceeds the window of the vitals, so that one bad moment has left the window before it can demote. */
+export const demotionMs = 12_000
+
+export interface Observed {
+  readonly vitals: Vitals
+  readonly isDemoted: boolean
+}
+
+export interface Observation {
+  readonly elapsedMs: number
+  readonly own: Observed
+  /** At most one broker of each other host. */
+  readonly peers: readonly Observed[]
+  /** Whether this broker or a running one on a different host is demoted. That one need not be among `peers`. */
+  readonly isAnyDemoted: boolean
+  /** The share of one core that the event loop has used. */
+  readonly cpuShare: number
+  /** The latest sample of `Vitals.disk`; 0 for an idle disk. */
+  readonly lastSyncMs: number
+  /** As `Vitals.roundTrip`, but to the worst peer. */
+  readonly worstRoundTripMs: number
+  /** `lograft.slow.leader.ms`; 0 means that no disk is slow. */
+  readonly slowSyncMs: number
+}
 
 export interface Slowness {
   readonly cause: (typeof slowCauses)[number]
@@ -34,7 +64,12 @@ export function nextDiagnosis(previous: Diagnosis, observation: Observation): Di
   return { slowMs, slowness: slowMs === demotionMs ? found : previous.slowness }
 }
 
-function slownessOf(observation: Observation): Slowness | null {
+export function isFarWorse(own: Vitals, peer: Vitals, vital: keyof Vitals): boolean {
+  return own[vital] >= peer[vital] * outlierFactors[vital]
+}
+
+/** Judges one observation. */
+export function slownessOf(observation: Observation): Slowness | null {
   const { own, peers, cpuShare, lastSyncMs, worstRoundTripMs, slowSyncMs } = observation
   // On a narrow uplink one connection may keep up at the cost of another. Distance cannot explain such a difference.
   const hasBacklog =
@@ -47,7 +82,8 @@ function slownessOf(observation: Observation): Slowness | null {
   const others = peers.map(({ vitals }) => vitals)
   const ms = (vital: keyof Vitals): string => `${Math.round(own.vitals[vital])} ms`
   const farBetterIn = (vital: keyof Vitals) => (peer: Vitals) =>
-    own.vitals[vital] >= Math.max(limits[vital], peer[vital] * outlierFactors[vital]) &&
+    own.vitals[vital] >= limits[vital] &&
+    isFarWorse(own.vitals, peer, vital) &&
     // Idle disks are unmeasured, and must not hide a slow one that has the only replica of a busy partition.
     (peer[vital] !== unmeasured || vital === 'disk')
 

@@ -1,7 +1,7 @@
 /**
- * Gives this broker's partitions away while its disk hangs (io/deadline-disk.ts). That needs no write here, and no
- * controller. The broker first asks its neighbors about their disks, so that nothing moves when all of them hang.
- * If the hang lasts, the broker fences itself (fenced-brokers.ts).
+ * Follows a hang of the disk (io/deadline-disk.ts), and reports its course to replica/disk-health.ts. The leaders then
+ * resign, which needs no write here, and no controller. The broker first asks its neighbors about their disks, so that
+ * nothing moves when all of them hang. If the hang lasts, the broker fences itself (fenced-brokers.ts).
  */
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -12,9 +12,11 @@ import { withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { DiskHang } from '../../replica/disk-health.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
+import { probeDisk } from './disk-probe.ts'
 import type { FencedBrokers } from './fenced-brokers.ts'
 
 export interface HungDiskOptions {
@@ -22,10 +24,14 @@ export interface HungDiskOptions {
   readonly clock: Clock
   /** Absent where the world's disk has no deadline. */
   readonly disk: DeadlineDisk | undefined
+  readonly dataDir: string
   readonly settings: Settings
-  readonly host: Pick<ReplicaHost, 'neighbors' | 'hasSlowDisk' | 'diskHang' | 'clientReads' | 'reviewLeaders'>
+  readonly host: Pick<
+    ReplicaHost,
+    'neighbors' | 'diskHealth' | 'clientReads' | 'reviewLeaders' | 'resumeWrites'
+  >
   readonly peers: Pick<ClusterPeers, 'controllers'>
-  readonly fenced: Pick<FencedBrokers, 'has' | 'announce'>
+  readonly fenced: Pick<FencedBrokers, 'announce'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   /** See `Commands.catchUp`. */
   readonly commands: { catchUp(): Promise<void> }
@@ -45,12 +51,14 @@ export class HungDisk {
   readonly #scope: TaskScope
   /** The neighbors that have yet to respond. */
   readonly #asked = new Set<number>()
+  /** The probe that all callers of `#isWorking` share. */
+  #probe: Promise<void> | null = null
 
   constructor(options: HungDiskOptions) {
-    const { clock, disk, calls } = options
+    const { clock, calls } = options
     this.#options = options
     this.#scope = new TaskScope(clock)
-    calls.serve(peerCalls.diskProgress, () => ({ isWorking: (disk?.progress ?? 'working') === 'working' }))
+    calls.serve(peerCalls.diskProgress, async () => ({ isWorking: await this.#isWorking() }))
   }
 
   start(): void {
@@ -71,42 +79,61 @@ export class HungDisk {
     this.#scope.cancel()
   }
 
+  /** An idle disk may hang unnoticed, as a follower's does when its leader can send nothing, so it has to pass a probe. */
+  async #isWorking(): Promise<boolean> {
+    const { disk, dataDir } = this.#options
+    if (disk?.hasWaitLimit !== true) return true
+    if (disk.progress === 'working' && !this.#scope.isCancelled) {
+      this.#probe ??= probeDisk(disk, dataDir).finally(() => (this.#probe = null))
+      await this.#probe
+    }
+    return disk.progress === 'working'
+  }
+
   #begin(disk: DeadlineDisk): void {
     const { clock, host, onEvent } = this.#options
-    if (host.diskHang !== null) return
-    const sinceMs = clock.monotonic()
-    host.diskHang = { sinceMs, workingPeers: new Set() }
+    const { hang, isFenced } = host.diskHealth
+    if (hang !== null) return
+    host.diskHealth.observe({ type: 'missedDeadline', nowMs: clock.monotonic() })
     this.#scope.setTimer(0, () => {
       const message =
         'the disk does not respond: brokers with a working disk take over the partitions that they can, and the rest reject or delay requests. Check the disk'
       onEvent({ level: 'warn', event: 'disk.hung', message })
-      this.#check(disk, sinceMs)
+      // A fenced broker is still following its previous hang.
+      if (!isFenced) void this.#scope.retry(checkMs, () => this.#check(disk))
     })
   }
 
-  #check(disk: DeadlineDisk, sinceMs: number): void {
-    const { nodeId, clock, host, peers, fenced, onEvent } = this.#options
-    if (disk.progress !== 'hung') {
-      host.diskHang = null
-      const message = `the disk responds again, ${Math.round(clock.monotonic() - sinceMs)} ms after it was found hung`
-      onEvent({ level: 'info', event: 'disk.hung.ended', message })
-      return
+  /** Resolves with true when the disk responds and the broker is not fenced. */
+  async #check(disk: DeadlineDisk): Promise<boolean> {
+    const { host, fenced } = this.#options
+    const { diskHealth } = host
+    if (diskHealth.hang !== null) {
+      if (disk.poll() === 'hung') this.#continueHang(disk, diskHealth.hang)
+      else this.#endHang(diskHealth.hang)
     }
+    if (!diskHealth.isFenced) return diskHealth.hang === null
+    fenced.announce(true)
+    if (diskHealth.hang === null && (await this.#catchUp())) diskHealth.observe({ type: 'caughtUp' })
+    if (diskHealth.isFenced || this.#scope.isCancelled) return false
+    fenced.announce(false)
+    return true
+  }
+
+  #continueHang(disk: DeadlineDisk, hang: DiskHang): void {
+    const { nodeId, host, peers } = this.#options
     host.clientReads.abandonAll()
     for (const id of new Set([...host.neighbors(), ...peers.controllers()]))
       if (id !== nodeId && !this.#asked.has(id)) void this.#ask(disk, id)
-    this.#scope.setTimer(checkMs, () => this.#check(disk, sinceMs))
-    if (!fenced.has(nodeId) && this.#isLeftBehind(sinceMs)) void this.#fence()
+    if (this.#isLeftBehind(hang)) host.diskHealth.observe({ type: 'leftBehind' })
   }
 
-  /** Keeps the broker fenced until its disk responds and it has applied the metadata that it has missed. */
-  async #fence(): Promise<void> {
-    const { host, fenced } = this.#options
-    fenced.announce(true)
-    const isCurrent = host.diskHang === null && (await this.#catchUp())
-    if (this.#scope.isCancelled) return
-    if (isCurrent) fenced.announce(false)
-    else this.#scope.setTimer(checkMs, () => void this.#fence())
+  #endHang({ sinceMs }: DiskHang): void {
+    const { clock, host, onEvent } = this.#options
+    host.diskHealth.observe({ type: 'responded' })
+    host.resumeWrites()
+    const message = `the disk responds again, ${Math.round(clock.monotonic() - sinceMs)} ms after it was found hung`
+    onEvent({ level: 'info', event: 'disk.hung.ended', message })
   }
 
   /** Resolves with whether the image has caught up with the active controller in time. */
@@ -123,10 +150,10 @@ export class HungDisk {
   }
 
   /** Whether the hand-over has had its time, and the controllers can change the metadata without this broker. */
-  #isLeftBehind(sinceMs: number): boolean {
-    const { clock, settings, host, peers } = this.#options
+  #isLeftBehind({ sinceMs, workingPeers }: DiskHang): boolean {
+    const { clock, settings, peers } = this.#options
     const controllers = peers.controllers()
-    const working = controllers.filter((id) => host.diskHang?.workingPeers.has(id))
+    const working = controllers.filter((id) => workingPeers.has(id))
     const handOverMs = handOverTimeouts * settings.get('lograft.election.timeout.ms')
     return clock.monotonic() - sinceMs >= handOverMs && working.length > controllers.length / 2
   }
@@ -140,14 +167,10 @@ export class HungDisk {
       return { isWorking: error instanceof UnsupportedCall }
     })
     this.#asked.delete(id)
-    const peers = host.diskHang?.workingPeers
-    if (peers === undefined || disk.progress !== 'hung' || this.#scope.isCancelled) return
-    // A broker with a slow disk is suspect, so it gets no partition back before it has been well for a while.
-    host.hasSlowDisk ||= isWorking
-    if (!isWorking) peers.delete(id)
-    else if (!peers.has(id)) {
-      peers.add(id)
-      host.reviewLeaders()
-    }
+    // Shared storage resumes for all brokers at once, so the response counts only if this disk still hangs.
+    if (this.#scope.isCancelled || disk.poll() !== 'hung') return
+    const isNew = isWorking && host.diskHealth.hang?.workingPeers.has(id) === false
+    host.diskHealth.observe({ type: 'peerChecked', broker: id, isWorking })
+    if (isNew) host.reviewLeaders()
   }
 }

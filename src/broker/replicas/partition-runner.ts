@@ -587,7 +587,8 @@ export class PartitionRunner {
     if (isReported) return
     const partition = this.files.name
     if (isShortage) {
-      const when = fault instanceof DiskHung ? 'the disk responds' : 'disk space and file descriptors are free'
+      const when =
+        fault instanceof DiskHung ? 'the disk responds' : 'disk space and file descriptors are free'
       const message = `${partition} is offline here; its repair continues when ${when}: ${fault.message}`
       onEvent({ level: 'warn', event: 'partition.repair.waiting', message, partition })
     } else {

@@ -30,7 +30,7 @@ export const brokerEntries: readonly LayoutEntry[] = [
   ['accept-loss-<topic id>-<index>', 'an operator', false, 'yes', 'Lets a replica continue without what it has lost. The next start acts on it and removes it.'],
   ['clock', 'broker/clocks', true, 'yes', 'The time when the broker last ran, by which it notices a jump of the clock.'],
   ['scrub', 'broker/partitions', false, 'yes', 'How far the scrubber has come, so that it continues there after a restart.'],
-  ['probe', 'broker/degradation', false, 'yes', 'Written to time a slow disk while it is idle. Its content has no meaning.'],
+  ['probe', 'broker/health', false, 'yes', 'Written to test an idle disk: whether it is still slow, or works while that of another broker hangs. Its content has no meaning.'],
   ['reserve/<number>', 'broker/storage', false, 'yes', 'Holds disk space for the writes that free a full disk. Its content has no meaning.'],
   ['spool/<number>', 'server', false, 'yes', 'A part of a request or response of a slow client, while memory is short. A start removes it.'],
   ['object-store', 'remote/stores', false, 'yes', 'The address of the object store that has last worked.'],

@@ -1,12 +1,6 @@
 import t from 'tap'
-import {
-  afterRecovery,
-  nextTrend,
-  noTrend,
-  type Observation,
-  verdictOf,
-} from '../../../src/broker/degradation/degradation.ts'
-import { nextDiagnosis, noDiagnosis } from '../../../src/broker/degradation/diagnosis.ts'
+import { afterRecovery, nextTrend, noTrend, verdictOf } from '../../../src/broker/degradation/degradation.ts'
+import { nextDiagnosis, noDiagnosis, type Observation } from '../../../src/broker/degradation/diagnosis.ts'
 import { SampleWindow, unmeasured, type Vitals } from '../../../src/broker/degradation/vitals.ts'
 import { degradeBroker, demotedBrokers } from '../../../src/machines/cluster/degraded-brokers.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'

@@ -7,6 +7,7 @@ import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { DeleteTopics } from '../../../src/protocol/apis/delete-topics.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { WireClient } from '../../sim/wire-client.ts'
+import { callStack } from '../../support/hanging-disk.ts'
 import { port } from '../../support/machine.ts'
 import type { SettingValues } from '../../support/settings.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
@@ -86,6 +87,66 @@ for (const [kind, blockingShare] of [
     }),
   )
 }
+
+for (const replicas of [1, 3]) {
+  t.test(
+    `a short stall of shared storage refuses no record and moves no leader of ${replicas} replicas`,
+    (t) =>
+      withCluster(async (cluster, client) => {
+        // The first record of a log begins a segment, which needs synchronous calls.
+        await cluster.createTopic('clicks', replicas)
+        const producer = client.producer({ acks: 0, idempotent: false })
+        await producer.send({ topic: 'orders', value: 'connect' })
+        await cluster.pass(2000)
+        const before = cluster.events.length
+        const values = Array.from({ length: 40 }, (_, n) => String(n))
+        const ends = cluster.machines.map((machine) => machine.hangDisk(1))
+        void cluster.pass(1100).then(() => ends.map((end) => end()))
+        for (const value of values)
+          await Promise.all([producer.send({ topic: 'clicks', value }), cluster.pass(50)])
+        await cluster.pass(1000)
+        const events = cluster.events.slice(before).map(({ event }) => event)
+        t.ok(events.includes('disk.hung'))
+        t.notOk(events.includes('replica.leader.transfer'))
+        t.notOk(events.includes('produce.refused'))
+        t.same(
+          await cluster.consume('clicks'),
+          values.map((value) => `${value} ${value}`),
+        )
+      }),
+  )
+}
+
+t.test('a broker starts again by itself when a hang interrupts a truncation of its metadata log', (t) =>
+  withCluster(async (cluster, client) => {
+    const { leader } = await client.admin().describeQuorum()
+    const machine = cluster.machine(leader)
+    const others = cluster.machines.filter((other) => other !== machine)
+    for (const { host } of others) cluster.net.cut(machine.host, host)
+    const create = (one: Client) => one.admin().createTopics([{ name: 'lost', partitions: 1 }])
+    const wire = new WireClient({
+      net: cluster.net.at('client'),
+      clock: cluster.clock,
+      host: machine.host,
+      port,
+      timeoutMs: 1000,
+    })
+    await wire.ask(DeleteTopics, { topicNames: ['orders'], topics: [], timeoutMs: 500 }, 5)
+    await cluster.pass(5000)
+    await cluster.withClient(
+      create,
+      others.map(({ nodeId }) => nodeId),
+    )
+    machine.isCallLate = () => callStack().includes('guardIndivisible')
+    cluster.net.healAll()
+    await cluster.until(() => cluster.eventsOf(leader, 'broker.interrupted').length > 0)
+    machine.isCallLate = null
+    await cluster.pass(3000)
+    await cluster.untilInSync()
+    t.not(await cluster.leaderNamedBy(leader, 'lost'), undefined)
+    t.same(cluster.eventsOf(leader, 'broker.failed'), [])
+  }),
+)
 
 t.test('a leader leaves its hung disk although a follower has yet to catch up', (t) =>
   withCluster(async (cluster) => {
