@@ -6,7 +6,7 @@
 export { Admin } from './admin/admin.ts'
 export { storeAcls } from './admin/admin-acls.ts'
 export { nullWithoutBalancer } from './admin/admin-balancer.ts'
-export { configOfEach } from './admin/admin-configs.ts'
+export { configOfEach, ownConfigsOf } from './admin/admin-configs.ts'
 export { findFeatureLevel } from './admin/admin-features.ts'
 export { availableLogDirs } from './admin/admin-log-dirs.ts'
 export { hasHistories } from './admin/admin-remote-topics.ts'

@@ -164,10 +164,11 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   ],
   // Records in JSON, for HTTP, the command line and the test kit.
   'src/services/notation': ['src/base', 'src/services/registry', 'client'],
-  // The browser application uses only the HTTP API and the parsers of units and times. Its types come from the
-  // declared operations.
+  // The browser application uses only the HTTP API, the parsers of units and times, and the rules of cleanup policies.
+  // Its types come from the declared operations.
   'src/services/console': [
     'src/services/http/operations',
+    'src/base/cleanup-policy.ts',
     'src/base/units.ts',
     'src/base/times.ts',
     'src/base/json-comments.ts',

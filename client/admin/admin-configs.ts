@@ -1,4 +1,5 @@
 /** Configs of topics, brokers and groups. */
+import { ineffectiveLimits, limitConfigs } from '../../src/base/cleanup-policy.ts'
 import { errorName } from '../../src/base/error-codes.ts'
 import { unitOf, wholeAmount } from '../../src/base/units.ts'
 import { DescribeConfigs } from '../../src/protocol/apis/describe-configs.ts'
@@ -185,6 +186,40 @@ export async function alterConfigs(
     })
     return [itemResult(resource, response.responses[0], labelOf(resource))]
   })
+}
+
+/** The configs that are set on the topic itself. */
+export function ownConfigsOf(entries: readonly ConfigEntry[]): { [name: string]: string } {
+  return Object.fromEntries(
+    entries.filter(({ source }) => source === 'topic').map(({ name, value }) => [name, value ?? '']),
+  )
+}
+
+/** Logs a warning for each limit without effect. @param own the configs that are set on the topic itself */
+export function warnOfLimits(
+  cluster: Cluster,
+  topic: string,
+  own: { readonly [name: string]: string },
+): void {
+  for (const warning of ineffectiveLimits(own)) cluster.delays.warn({ topic }, `topic ${topic}: ${warning}`)
+}
+
+/** Like `alterConfigs`, and then warns if a change of a topic's retention leaves a limit without effect. */
+export async function alterConfigsAndWarn(
+  cluster: Cluster,
+  resource: ConfigResource,
+  changes: { readonly [name: string]: ConfigValue | null },
+  options: { validateOnly?: boolean },
+): Promise<void> {
+  await alterConfigs(cluster, resource, changes, options)
+  const changed = Object.entries(plainConfigs(changes)).filter(([name]) => limitConfigs.includes(name))
+  if (resource.type !== 'topic' || options.validateOnly === true || changed.length === 0) return
+  const entries = await cluster.bestEffort((brief) => describeConfigs(brief, resource, limitConfigs))
+  if (entries === null) return
+  // The broker that has responded may not have seen the change yet.
+  const own = new Map([...Object.entries(ownConfigsOf(entries)), ...changed])
+  const set = [...own].flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))
+  warnOfLimits(cluster, resource.name, Object.fromEntries(set))
 }
 
 /** Returns a positive number from the configs; null if the brokers lack that config, or do not tell it. */

@@ -15,7 +15,7 @@ import {
 } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
-import { describeConfigs, plainConfigs, type WithConfigValues } from './admin-configs.ts'
+import { describeConfigs, plainConfigs, type WithConfigValues, warnOfLimits } from './admin-configs.ts'
 import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
 import { requestFromLeaders } from './leader-requests.ts'
 import { checkChangeOptions, checkReadOptions } from './lenient-options.ts'
@@ -81,6 +81,7 @@ export async function createTopics(
   cluster.metadata.invalidate()
   if (options.validateOnly !== true) {
     const names = [...new Set(topics.map(({ name }) => name))]
+    for (const { name, configs = {} } of topics) warnOfLimits(cluster, name, configs)
     await awaitLeaders(cluster, names)
     await describeMissing(cluster, names, created)
   }

@@ -21,7 +21,7 @@ import type { SnapshotName } from '../snapshots/series.ts'
 import * as acls from './admin-acls.ts'
 import { type BalancerDescription, describeBalancer, setDraining } from './admin-balancer.ts'
 import {
-  alterConfigs,
+  alterConfigsAndWarn,
   type ConfigEntry,
   type ConfigResource,
   type ConfigValue,
@@ -303,14 +303,15 @@ export class Admin {
 
   /**
    * Changes the given configs of a topic, broker or group, such as `{ type: 'topic', name }`, and leaves all others
-   * alone. null restores the default.
+   * alone. null restores the default. Unlike Kafka's tools, it can end a queue or retention by snapshots. A limit
+   * that has no effect under the topic's `cleanup.policy` is logged as a warning.
    */
   alterConfigs(
     resource: ConfigResource,
     changes: { readonly [name: string]: ConfigValue | null },
     options: { validateOnly?: boolean } = {},
   ): Promise<void> {
-    return this.#run('alterConfigs', (cluster) => alterConfigs(cluster, resource, changes, options))
+    return this.#run('alterConfigs', (cluster) => alterConfigsAndWarn(cluster, resource, changes, options))
   }
 
   /**

@@ -185,5 +185,5 @@ function hazardOf({ topic, fold, snapshot }: TableSettings, configs: Configs): T
     return hazard(
       fold === null ? 'which is for a table with evolve' : "which would delete all but each key's last event",
     )
-  return snapshot !== undefined && policy !== 'snapshot' ? hazard('which keeps no snapshots') : null
+  return snapshot !== undefined && !policy.includes('snapshot') ? hazard('which keeps no snapshots') : null
 }

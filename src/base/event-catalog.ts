@@ -31,6 +31,8 @@ export const eventCatalog = {
   'Changes of topics, configs and groups': {
     'topic.created': ['info', 'A topic was created. Fields: `topic`, `topicId`, `partitions`, `replicationFactor`, `configs`. [One broker](operations.md#logged-changes) logs each change.'],
     'topic.partitions.added': ['info', 'A topic has grown. Fields: `topic`, `topicId`, `partitions` (the new total).'],
+    'topic.configs.kept': ['warn', 'A Kafka tool has asked to remove [protective configs](retention.md#protective-configs), which have stayed. Fields: `topic`, `configs`.', 'Declare them in the tool, or remove them with `lograft topic alter`.'],
+    'topic.limit.ineffective': ['warn', 'A topic with snapshots was given a limit that has no effect. Field: `topic`.', 'See [time and snapshots](../retention.md#time-and-snapshots).'],
     'topic.deleted': ['info', 'A topic was deleted. Fields: `topic`, `topicId`.'],
     'config.changed': ['info', 'Configs of a `topic`, `groupId` or `broker` (empty for all brokers) were changed. `from` and `to` have the values that differ: null if not set, `[hidden]` for a secret.'],
     'copy.ended': ['info', 'Copied topics have become [live](migrate.md#the-end-of-a-migration). Fields: `topic` (the first), `topics` (their number), `reason` (`written` or `promoted`).'],

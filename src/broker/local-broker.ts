@@ -366,7 +366,7 @@ export class LocalBroker implements Broker {
     const { commands, peers, leadership, reconciler } = membership
     const controller = new ClusterController({
       clusterLog, image, clock, random: world.random, leaders, settings, topics: reconciler, membership, commands, peers,
-      leadership, fenced: membership.fenced, fullDisks: membership.fullDisks, controllers: known.map(({ id }) => id),
+      leadership, fenced: membership.fenced, fullDisks: membership.fullDisks, controllers: known.map(({ id }) => id), onEvent,
     })
     this.calls = calls
     this.membership = membership

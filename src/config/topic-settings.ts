@@ -1,5 +1,6 @@
 /** The settings of a topic: its own configs, and the broker's defaults for the others. */
 
+import { isLimitedSnapshotPolicy, isRetentionLimit } from '../base/cleanup-policy.ts'
 import { Refused } from '../base/errors.ts'
 import { graceMsOf, rollWindowMsOf, segmentBytesOf } from './retention-schedule.ts'
 import { type Row, unlimited } from './row.ts'
@@ -13,6 +14,8 @@ export interface TopicSettings {
   readonly cleanupPolicy: string
   /** Whether `cleanup.policy` contains compact. */
   readonly isCompacted: boolean
+  /** Whether `cleanup.policy` contains snapshot. */
+  readonly keepsSnapshots: boolean
   readonly deleteRetentionMs: number
   readonly minCleanableDirtyRatio: number
   readonly minCompactionLagMs: number
@@ -123,6 +126,11 @@ export function unusableConfigs(configs: ReadonlyMap<string, string>): Map<strin
   return reasons
 }
 
+/** The default that the topic's cleanup policy gives a config in place of the broker's; undefined for none. */
+export function defaultByPolicy(configs: ReadonlyMap<string, string>, name: string): string | undefined {
+  return isRetentionLimit(name) && isLimitedSnapshotPolicy(configs.get('cleanup.policy')) ? '-1' : undefined
+}
+
 /**
  * Never fails. The broker's default replaces an unusable config, and the topic then has no cleanup policy, because
  * that default might remove records that the config was meant to keep.
@@ -136,7 +144,10 @@ export function topicSettings(
   const unusable = unusableConfigs(configs)
   const value = <N extends SettingName>(broker: N): SettingValue<N> => {
     const row = table[broker] as Row<unknown>
-    const own = row.topic === undefined || unusable.has(row.topic) ? undefined : configs.get(row.topic)
+    const own =
+      row.topic === undefined || unusable.has(row.topic)
+        ? undefined
+        : (configs.get(row.topic) ?? defaultByPolicy(configs, row.topic))
     return (
       own === undefined ? settings.get(broker) : parse(row.topic ?? broker, row, own)
     ) as SettingValue<N>
@@ -175,6 +186,7 @@ export function topicSettings(
   return {
     cleanupPolicy: policies.join(','),
     isCompacted,
+    keepsSnapshots: policies.includes('snapshot'),
     compressionType,
     compressionLevel: levels[compressionType],
     deleteRetentionMs: limit(value('log.cleaner.delete.retention.ms')),

@@ -7,6 +7,10 @@ export const recordBytesUnlimited = 2_147_483_639
 /** A local retention of -2 stands for the total retention. */
 export const sameAsTotal = -2
 
+/** A fact that the controller records. It is stored with the topic's configs, and is not described as one of them. */
+export const initialPartitionsConfig = 'lograft.initial.partitions'
+
+const forSnapshots = 'is for single topics, whose applications save snapshots'
 const copyLag =
   'How far Kafka lets uploads to the object store lag. It has no effect: lograft uploads a segment when it is closed.'
 const throttledReplicas = row<string>(
@@ -29,11 +33,25 @@ export const topicTable = {
     row<string>(
       'list',
       'delete',
-      'How old records are removed: delete, by age and size; compact, all but the latest of each key; both; or snapshot, below the oldest ' +
-        'snapshot that is kept. An empty list removes nothing.',
+      'How old records are removed: delete, by age and size; compact, all but the latest of each key; both; snapshot, below the oldest ' +
+        "snapshot that is kept; or snapshot,delete, which adds the topic's own limits on age and size. An empty list removes nothing.",
       {
-        oneOf: ['delete', 'compact', 'compact,delete', 'delete,compact', '', 'snapshot'],
-        refusedByBroker: { snapshot: 'is for single topics, whose applications save snapshots' },
+        oneOf: [
+          'delete',
+          'compact',
+          'compact,delete',
+          'delete,compact',
+          '',
+          'snapshot,delete',
+          'delete,snapshot',
+          'snapshot',
+        ],
+        refusedByBroker: {
+          snapshot: forSnapshots,
+          'snapshot,delete': forSnapshots,
+          'delete,snapshot': forSnapshots,
+        },
+        valuesSince: { 'snapshot,delete': 9, 'delete,snapshot': 9 },
         migrate: 'always',
       },
     ),
@@ -207,9 +225,9 @@ export const topicTable = {
     'lograft.initial.partitions',
     int(
       0,
-      'The number of partitions before any were added; 0 if unknown. The controller sets it for cleanup.policy=snapshot, so that a table can ' +
-        'tell its earlier keys from stray records.',
-      { min: 0, since: 8 },
+      'The number of partitions before any were added; 0 if unknown. The controller records it for cleanup.policy=snapshot, so that a table can ' +
+        "tell its earlier keys from stray records. It is described as read-only, and not as one of the topic's own configs.",
+      { min: 0, since: 8, migrate: 'limit' },
     ),
   ),
   'lograft.snapshot.keep': topicOnly(

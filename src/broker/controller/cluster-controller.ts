@@ -2,15 +2,20 @@
  * The controller as the handlers of this broker use it: sends it commands, and waits until they have taken effect here.
  */
 
+import { hasSnapshotPolicy, ineffectiveLimits } from '../../base/cleanup-policy.ts'
 import { Refused } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
 import { countHosts } from '../../base/hosts.ts'
 import { uuidOf } from '../../base/uuid.ts'
 import type { MemoryUse } from '../../config/memory-budget.ts'
 import type { Settings } from '../../config/settings.ts'
 import { checkTieredConfigs, isTiered } from '../../config/tiered-configs.ts'
+import { initialPartitionsConfig } from '../../config/topic-table.ts'
+import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { Clock, Random } from '../../io/world.ts'
 import type { ClusterReplies } from '../../machines/cluster/commands.ts'
 import { skippableProducerIds } from '../../machines/cluster/producer-id-ranges.ts'
+import { afterRemovals } from '../../machines/cluster/protected-topics.ts'
 import { checkScramEnabled } from '../../machines/cluster/scram.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Acl, AclFilter } from '../../protocol/acl.ts'
@@ -22,6 +27,7 @@ import type { Leaders } from '../cluster/leaders.ts'
 import type { FencedBrokers } from '../health/fenced-brokers.ts'
 import type { FullDisks } from '../health/full-disks.ts'
 import { groupsTopicName, isInternalTopic, transactionsTopicName } from '../partitions/internal-topics.ts'
+import { limitEvents } from '../partitions/limit-events.ts'
 import { checkSchemasTopicConfigs, refuseForSchemasTopic } from '../partitions/schemas-topic.ts'
 import type { Reconciler } from '../replicas/reconciler.ts'
 import type { ClusterLog } from './cluster-log.ts'
@@ -34,7 +40,7 @@ const producerIdsPerBlock = 1000
 export interface ClusterControllerOptions {
   readonly image: Readonly<ClusterState>
   readonly clusterLog: Pick<ClusterLog, 'replica'>
-  readonly clock: Pick<Clock, 'now'>
+  readonly clock: Pick<Clock, 'now' | 'monotonic'>
   readonly random: Random
   readonly leaders: Pick<Leaders, 'of'>
   readonly settings: Settings
@@ -47,6 +53,7 @@ export interface ClusterControllerOptions {
   readonly leadership: Pick<Controller, 'transferLeadership'>
   /** The ids of the controllers that the cluster began with. */
   readonly controllers: readonly number[]
+  readonly onEvent: (event: BrokerEvent) => void
 }
 
 /** The heap that an open partition takes, including the metadata of its topic if it is the only partition. */
@@ -54,6 +61,8 @@ const partitionBytes = 24_000
 
 export class ClusterController implements Controller {
   readonly #options: ClusterControllerOptions
+  /** An operator that reconciles topics repeats its request every few minutes. */
+  readonly #configEvents: EventLimiter<BrokerEvent>
   /** The pending or completed creation of each internal topic that this broker has asked for, by name. */
   readonly #internalTopics = new Map<string, Promise<void>>()
   /** The controller epoch of the last block of producer ids. The first controller of a cluster has forgotten nothing. */
@@ -61,6 +70,7 @@ export class ClusterController implements Controller {
 
   constructor(options: ClusterControllerOptions) {
     this.#options = options
+    this.#configEvents = limitEvents(options)
   }
 
   async createTopic(topic: Parameters<Controller['createTopic']>[0]): Promise<ClusterReplies['createTopic']> {
@@ -76,6 +86,7 @@ export class ClusterController implements Controller {
         partitionsMax: this.#partitionsMax(),
       })
       if (topic.validateOnly) return created
+      this.#reportIneffectiveLimits(topic.name, topic.configs)
       await this.#inForce(topic.name)
       const failed = topics.offline(created.id)
       if (failed === undefined) return created
@@ -131,13 +142,46 @@ export class ClusterController implements Controller {
 
   async alterTopicConfigs(change: Parameters<Controller['alterTopicConfigs']>[0]): Promise<void> {
     checkSchemasTopicConfigs(change.topic, change.set)
-    const before = this.#options.image.topics.byName(change.topic)?.configs
-    if (before !== undefined) {
-      const kept = change.replace ? [] : [...before].filter(([name]) => !change.remove.includes(name))
-      this.#checkTiered(change.topic, before, new Map([...kept, ...change.set]))
+    const { image, commands } = this.#options
+    const topic = image.topics.byName(change.topic)
+    const { remaining = [], spared = [] } = topic === undefined ? {} : afterRemovals(image, topic, change)
+    const after = new Map([...remaining, ...change.set])
+    if (topic !== undefined) this.#checkTiered(topic.name, topic.configs, after)
+    await commands.execute({ type: 'alterTopicConfigs', ...change })
+    if (!change.validateOnly) {
+      this.#reportSpared(change.topic, spared)
+      this.#reportIneffectiveLimits(change.topic, after)
     }
-    await this.#options.commands.execute({ type: 'alterTopicConfigs', ...change })
     await this.#inForce(change.topic)
+  }
+
+  #reportSpared(topic: string, spared: readonly string[]): void {
+    // The recorded number of partitions is not described as a config of the topic, so nobody has asked to remove it.
+    const configs = spared.filter((name) => name !== initialPartitionsConfig)
+    if (configs.length === 0) return
+    this.#configEvents.reportLimited(topic, {
+      level: 'warn',
+      event: 'topic.configs.kept',
+      message:
+        `a client has asked to remove ${configs.join(', ')} from topic '${topic}', which was ignored to protect its records. ` +
+        `Declare these configs in the tool that manages the topic, or remove them with \`lograft topic alter ${topic} --delete-config NAME\``,
+      topic,
+      configs,
+    })
+  }
+
+  /** Kafka's responses cannot carry a warning. Other topics get none, because Kafka ignores their limits silently too. */
+  #reportIneffectiveLimits(topic: string, configs: ReadonlyMap<string, string>): void {
+    if (!hasSnapshotPolicy(configs.get('cleanup.policy'))) return
+    for (const warning of ineffectiveLimits(Object.fromEntries(configs))) {
+      const message = `topic '${topic}': ${warning}`
+      this.#configEvents.reportLimited(message, {
+        level: 'warn',
+        event: 'topic.limit.ineffective',
+        message,
+        topic,
+      })
+    }
   }
 
   /** The rules that depend on this broker's defaults, which the controller does not have. */

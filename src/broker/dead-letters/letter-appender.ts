@@ -91,7 +91,7 @@ class LetterAppender {
     const partition = this.#partition
     const { epoch } = partition.replica
     const batches = await this.#batchesOf(letters)
-    if (partition.settings.cleanupPolicy === 'snapshot' && lostOffsets.mustCompare(partition))
+    if (partition.settings.keepsSnapshots && lostOffsets.mustCompare(partition))
       await this.#inTime(lostOffsets.compare(partition))
     // Wait for earlier records first. Otherwise each retry would add duplicates to a partition that cannot commit.
     await this.#untilCommitted(epoch)

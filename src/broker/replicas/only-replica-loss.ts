@@ -18,7 +18,7 @@ export function checkAcceptable(
         'issued twice and new records dropped as duplicates',
     )
   }
-  if (settings.cleanupPolicy === 'snapshot' && !isEndKnown && endOffsetMin === 0) {
+  if (settings.keepsSnapshots && !isEndKnown && endOffsetMin === 0) {
     throw new Faulted(
       'bytes',
       'the end of the log is unknown, and new records below the offset of a snapshot would be deleted. Name the ' +

@@ -226,7 +226,7 @@ export class Retention extends BackgroundLoop {
     ages.observe(segmentsOfBothTiers(replica.log), partition.highWatermark, this.#presentOf(partition))
     try {
       // Close the segment that a snapshot has cut, so that the next snapshot can delete it.
-      if (settings.hasPromptRetention && settings.cleanupPolicy === 'snapshot')
+      if (settings.hasPromptRetention && settings.keepsSnapshots)
         replica.maintenance.maybeRoll(partition.start)
       if (mayDelete && isServing(partition)) await this.#apply(watched)
     } catch (error) {

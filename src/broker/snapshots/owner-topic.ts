@@ -31,8 +31,8 @@ export function snapshottedOwnerOf(lookup: OwnerLookup, partition: Partition): O
   const name = topicOfSnapshots(partition.topic.name)
   const owner = ownerTopicOf(lookup, partition)
   if (owner === undefined) throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${name}'`)
-  const { cleanupPolicy } = owner.settings
-  if (cleanupPolicy !== 'snapshot')
+  const { cleanupPolicy, keepsSnapshots } = owner.settings
+  if (!keepsSnapshots)
     throw new Refused('POLICY_VIOLATION', `cleanup.policy of topic '${name}' is ${cleanupPolicy}`)
   return owner
 }

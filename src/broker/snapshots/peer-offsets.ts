@@ -155,9 +155,9 @@ export class PeerOffsets {
     this.#options.lostOffsets.maybeSkip(partition, wanted)
     const offset = await this.#options.tieredSnapshots.limitLogStart(partition, wanted)
     if (partition.isClosed || !this.#isLatest(partition, fence)) throw new Refused('NOT_LEADER_OR_FOLLOWER')
-    const { cleanupPolicy } = partition.settings
+    const { cleanupPolicy, keepsSnapshots } = partition.settings
     // Check the policy again, because the caller's image may not show a recent change yet.
-    if (offset > partition.start && cleanupPolicy !== 'snapshot') {
+    if (offset > partition.start && !keepsSnapshots) {
       throw new Refused('POLICY_VIOLATION', `cleanup.policy of ${partition.name} is ${cleanupPolicy}`)
     }
     await partition.deleteRecords(Math.min(offset, partition.lastStableOffset))

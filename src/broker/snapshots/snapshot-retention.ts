@@ -107,7 +107,7 @@ export class SnapshotRetention extends BackgroundLoop {
       if (this.scope.isCancelled) return
       if (partition.isClosed) this.#trims.delete(partition)
       const settings = partition.isClosed ? undefined : ownerTopicOf(this.#options, partition)?.settings
-      if (!partition.isReady || settings?.cleanupPolicy !== 'snapshot') continue
+      if (!partition.isReady || settings?.keepsSnapshots !== true) continue
       const isUrgent = partition.replica.space.isShort
       if (isUrgent) await this.inTurn(partition, () => backgroundFailureOf(this.#abandoned.remove(partition)))
       if (!isUrgent && !settings.actsAtDeadlines) continue

@@ -107,7 +107,7 @@ export class TieredSnapshots implements SavedSnapshots {
   }
 
   areUploaded({ settings }: TieredPartition): boolean {
-    const isTiered = settings.cleanupPolicy === 'snapshot' && settings.remoteStorage === 'on'
+    const isTiered = settings.keepsSnapshots && settings.remoteStorage === 'on'
     return isTiered && isEnabled(this.#options.image, 'tieredSnapshots')
   }
 

@@ -1,4 +1,6 @@
 /** AlterConfigs, which resets settings that it does not name, and IncrementalAlterConfigs (KIP-339). */
+
+import { hasSnapshotPolicy } from '../../base/cleanup-policy.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { namingFault } from '../../broker/dead-letters/target-rules.ts'
@@ -9,12 +11,16 @@ import { isSettingName } from '../../config/settings.ts'
 import { table, topicSettingDefaults } from '../../config/table.ts'
 import { invalidSetting, listItems } from '../../config/values.ts'
 import { checkGroupConfigsEnabled } from '../../machines/cluster/group-configs.ts'
+import { unintendedLoss } from '../../machines/cluster/protected-topics.ts'
 import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, noError, refuseRepeated } from '../request-parts.ts'
 import { alterConfigsAccess, incrementalAlterConfigsAccess } from './access.ts'
+import { type ConfigEntry, describeTopic } from './config-entries.ts'
 import { brokerNameOf, configOperation, isThrottle, resourceType } from './config-resource.ts'
+import { describeResource } from './describe-configs.ts'
+import { type ResourceKind, withoutInherited, withSnapshotPolicyOf } from './write-back.ts'
 
 interface Resource {
   readonly resourceType: number
@@ -50,17 +56,50 @@ export const incrementalAlterConfigsHandler = handler(
   async (request, context) => {
     const responses = await Promise.all(
       request.resources.map((resource) =>
-        alter(resource, request.resources, context, () => ({
-          ...operationsOf(resource.configs, (name) => currentOf(resource, name, context)),
-          ifAbsent: resource.configs.filter(({ ifAbsent }) => ifAbsent).map(({ name }) => name),
-          replace: false,
-          validateOnly: request.validateOnly,
-        })),
+        alter(resource, request.resources, context, () => {
+          const operations = operationsOf(resource.configs, (name) => currentOf(resource, name, context))
+          if (!isOwnClient(context)) checkAppendedPolicy(resource, resource.configs, operations.set)
+          return {
+            ...operations,
+            ifAbsent: resource.configs.filter(({ ifAbsent }) => ifAbsent).map(({ name }) => name),
+            replace: false,
+            validateOnly: request.validateOnly,
+          }
+        }),
       ),
     )
     return { responses }
   },
 )
+
+/**
+ * lograft's client, command line and HTTP API send only the changes that their user has named, so such a change is
+ * deliberate. AlterConfigs never is: the client uses it only to behave like KafkaJS.
+ */
+const isOwnClient = ({ software }: RequestContext): boolean => software.name === 'lograft'
+
+/** Appending `delete` to the policy of a topic with snapshots does not show that the client knows about them. */
+function checkAppendedPolicy(
+  resource: Resource,
+  operations: readonly Operation[],
+  set: Alteration['set'],
+): void {
+  const operation = operations.find(({ name }) => name === 'cleanup.policy')
+  const policy = set.get('cleanup.policy') ?? ''
+  if (operation?.configOperation !== configOperation.append || hasSnapshotPolicy(operation.value)) return
+  if (hasSnapshotPolicy(policy)) throw unintendedLoss(resource.resourceName, 'cleanup.policy', policy)
+}
+
+/** Turns the inherited values that a client writes back into removals, so that they remain inherited. */
+function keepingInherited(
+  kind: ResourceKind,
+  described: readonly ConfigEntry[],
+  alteration: Alteration,
+  { image }: Broker,
+): Alteration {
+  const { set, inherited } = withoutInherited(kind, described, alteration.set, image.finalizedLevel)
+  return { ...alteration, set, remove: [...alteration.remove, ...inherited] }
+}
 
 /** Whether only replication throttles change. Internal topics allow that, because they are reassigned like others. */
 function isOnlyThrottles({ set, remove, replace }: Alteration): boolean {
@@ -70,9 +109,10 @@ function isOnlyThrottles({ set, remove, replace }: Alteration): boolean {
 async function alter(
   resource: Resource,
   all: readonly Resource[],
-  { broker }: RequestContext,
+  context: RequestContext,
   alteration: () => Alteration,
 ) {
+  const { broker } = context
   const { resourceType: type, resourceName } = resource
   const resourceFields = { resourceType: type, resourceName }
   return await catchRefused(
@@ -81,15 +121,15 @@ async function alter(
         (other) => other.resourceType === type && other.resourceName === resourceName,
       ).length
       refuseRepeated(times > 1, `'${resourceName}'`)
+      const describe = () => describeResource({ ...resourceFields, configurationKeys: null }, context)
       if (type === resourceType.topic) {
-        if (isInternalTopic(resourceName) && !isOnlyThrottles(alteration())) {
-          throw new Refused('INVALID_REQUEST', `topic '${resourceName}' is internal: its settings are fixed`)
-        }
-        await broker.controller.alterTopicConfigs({ topic: resourceName, ...alteration() })
+        await alterTopic(context, resourceName, alteration())
       } else if (type === resourceType.group) {
-        await alterGroup(broker, resourceName, alteration())
+        await alterGroup(broker, resourceName, keepingInherited('group', describe(), alteration(), broker))
       } else {
-        const change = { broker: alteredBroker(resource, broker, alteration), ...alteration() }
+        const id = alteredBroker(resource, broker, alteration)
+        const described = id === String(broker.nodeId) ? describe() : []
+        const change = { broker: id, ...keepingInherited('broker', described, alteration(), broker) }
         checkStores(broker, change)
         await broker.controller.alterBrokerConfigs(change)
       }
@@ -97,6 +137,26 @@ async function alter(
     },
     (error) => ({ ...resourceFields, ...error }),
   )
+}
+
+async function alterTopic(context: RequestContext, name: string, alteration: Alteration): Promise<void> {
+  const { broker } = context
+  if (isInternalTopic(name) && !isOnlyThrottles(alteration))
+    throw new Refused('INVALID_REQUEST', `topic '${name}' is internal: its settings are fixed`)
+  const topic = broker.image.topics.byName(name)
+  const described =
+    topic === undefined
+      ? []
+      : describeTopic(
+          broker.settings,
+          { ...topic, configs: withSnapshotPolicyOf(topic.configs, alteration.set) },
+          null,
+        )
+  await broker.controller.alterTopicConfigs({
+    topic: name,
+    ...keepingInherited('topic', described, alteration, broker),
+    isGuarded: alteration.replace || !isOwnClient(context),
+  })
 }
 
 /**
@@ -116,7 +176,6 @@ function alteredBroker(resource: Resource, broker: Broker, alteration: () => Alt
 
 async function alterGroup(broker: Broker, groupId: string, alteration: Alteration): Promise<void> {
   const { image, settings } = broker
-  if (groupId === '') throw new Refused('INVALID_REQUEST', 'the group id is empty')
   // Check the feature level first, because the controller may run a release that does not know the command.
   checkGroupConfigsEnabled(image, alteration.set, broker.features.level)
   const kept = new Map(alteration.replace ? [] : image.groupConfigs.get(groupId))

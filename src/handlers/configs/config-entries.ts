@@ -1,6 +1,7 @@
 /** Settings as DescribeConfigs returns them. @source KIP-133, KIP-226, KIP-569 */
 
 import type { Broker } from '../../broker/broker.ts'
+import { defaultReplicationFactor } from '../../broker/controller/new-topic.ts'
 import { brokerDefaultOf, groupConfigRows } from '../../config/group-settings.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { formatListener } from '../../config/listeners.ts'
@@ -8,12 +9,14 @@ import { boolean, int, type Row, type SettingType, text } from '../../config/row
 import { isDynamicStore } from '../../config/scoped-names.ts'
 import { isSettingName, type SettingSource, type Settings } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
+import { defaultByPolicy } from '../../config/topic-settings.ts'
+import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import { textOf } from '../../config/values.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { autoCreatedConfig } from '../../protocol/queues.ts'
 
 /** Kafka's ConfigEntry.ConfigSource. */
-const source = {
+export const source = {
   topic: 1,
   dynamic: 2,
   'dynamic-default': 3,
@@ -69,7 +72,13 @@ export function describeTopic(
     .map(([name, broker]) => {
       const row: Row<unknown> = table[broker]
       const own = configs.get(name)
-      const all = synonymsOf(settings, broker)
+      if (name === initialPartitionsConfig)
+        return entry(name, row, [{ name, value: own ?? '0', source: source.default }], true)
+      const byPolicy = defaultByPolicy(configs, name)
+      const all =
+        byPolicy === undefined
+          ? synonymsOf(settings, broker)
+          : [{ name, value: byPolicy, source: source.default }]
       const inherited =
         broker === 'lograft.retention.prompt'
           ? all.with(-1, { name: broker, value: String(hasPromptDefault), source: source.default })
@@ -110,14 +119,20 @@ const throttleRates: readonly string[] = [
 ]
 
 /** All settings of this broker, or those in `keys`. */
-export function describeBroker(settings: Settings, keys: readonly string[] | null): ConfigEntry[] {
+export function describeBroker(broker: Broker, keys: readonly string[] | null): ConfigEntry[] {
   return (Object.keys(table) as SettingName[])
     .filter((name) => (table[name] as Row<unknown>).isTopicOnly !== true)
     .filter((name) => !addressSettings.some((address) => address === name))
     .filter((name) => keys === null || keys.includes(name))
     .map((name) => {
       const row: Row<unknown> = table[name]
-      return entry(name, row, synonymsOf(settings, name), row.scope !== 'dynamic')
+      const synonyms = synonymsOf(broker.settings, name).map((one, rank) =>
+        // The built-in factor adapts to the cluster, and tools create topics with the described one.
+        name === 'default.replication.factor' && rank === 0
+          ? { ...one, value: String(defaultReplicationFactor(broker)) }
+          : one,
+      )
+      return entry(name, row, synonyms, row.scope !== 'dynamic')
     })
     .filter(({ name, isDefault }) => !(isDefault && throttleRates.includes(name)))
 }

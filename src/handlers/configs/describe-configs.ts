@@ -1,9 +1,12 @@
 /** DescribeConfigs. Topics, brokers and groups have settings; Kafka's other resources have none here. */
+
 import { Refused } from '../../base/errors.ts'
+import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { topicNameFault } from '../../protocol/topic-name.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import type { ClientSoftware } from '../request-context.ts'
 import { catchRefused, checkCount, checkRepeats } from '../request-parts.ts'
 import { describeConfigsAccess } from './access.ts'
 import {
@@ -15,6 +18,7 @@ import {
   describeListeners,
   describeTopic,
   describeTuning,
+  source,
 } from './config-entries.ts'
 import { brokerNameOf, isWithoutSettings, resourceType } from './config-resource.ts'
 
@@ -41,7 +45,7 @@ export const describeConfigsHandler = handler(
           errorMessage: '',
           resourceType,
           resourceName,
-          configs: entriesOf(requested, context).map(({ synonyms, documentation, ...rest }) => ({
+          configs: describeResource(requested, context).map(({ synonyms, documentation, ...rest }) => ({
             ...rest,
             synonyms: request.includeSynonyms ? synonyms : [],
             documentation: request.includeDocumentation ? documentation : null,
@@ -54,7 +58,11 @@ export const describeConfigsHandler = handler(
   },
 )
 
-function entriesOf(requested: RequestedResource, { broker }: RequestContext): ConfigEntry[] {
+/** @throws Refused if there is no such resource */
+export function describeResource(
+  requested: RequestedResource,
+  { broker, software }: RequestContext,
+): ConfigEntry[] {
   // As in Kafka, an empty list means all settings, although the documentation says otherwise.
   const keys = requested.configurationKeys?.length === 0 ? null : requested.configurationKeys
   if (requested.resourceType === resourceType.topic) {
@@ -64,7 +72,9 @@ function entriesOf(requested: RequestedResource, { broker }: RequestContext): Co
     if (topic === undefined) {
       throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${requested.resourceName}'`)
     }
-    return describeTopic(broker.settings, topic, keys)
+    return describeTopic(broker.settings, topic, keys).flatMap((entry) =>
+      entry.name === initialPartitionsConfig ? recordedFactFor(software, entry, keys !== null) : entry,
+    )
   }
   if (requested.resourceType === resourceType.group) {
     if (requested.resourceName === '') throw new Refused('INVALID_REQUEST', 'the group id is empty')
@@ -78,7 +88,21 @@ function entriesOf(requested: RequestedResource, { broker }: RequestContext): Co
     : [
         ...describeIdentity(broker, keys),
         ...describeListeners(broker, keys),
-        ...describeBroker(broker.settings, keys),
+        ...describeBroker(broker, keys),
         ...describeTuning(configs, 'dynamic', keys),
       ]
+}
+
+/**
+ * Other clients get the fact only if they ask for it by name, so that they do not copy it to a new topic. `lograft
+ * migrate` of 0.9 has to copy it, and does so only for a config of the topic itself.
+ */
+function recordedFactFor(
+  { name, version }: ClientSoftware,
+  entry: ConfigEntry,
+  isNamed: boolean,
+): ConfigEntry[] {
+  if (name !== 'lograft') return isNamed ? [entry] : []
+  const isOwn = version.startsWith('0.9.') && entry.value !== '0'
+  return [isOwn ? { ...entry, configSource: source.topic, isDefault: false } : entry]
 }

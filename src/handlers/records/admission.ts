@@ -142,7 +142,7 @@ export class BatchAdmission {
     if (this.schemaRefusal !== null) return 'append'
     if (batch.schemaIds !== null && !this.#areSchemasLoaded && !partition.knowsSchemas(batch))
       return 'loadSchemas'
-    if (partition.settings.cleanupPolicy === 'snapshot' && context.broker.lostOffsets.mustCompare(partition))
+    if (partition.settings.keepsSnapshots && context.broker.lostOffsets.mustCompare(partition))
       return 'compareSnapshots'
     if (partition.proposalQueue.mustWait(batch)) return 'awaitLeader'
     const { name } = partition.topic

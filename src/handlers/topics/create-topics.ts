@@ -2,6 +2,7 @@
 
 import { Refused } from '../../base/errors.ts'
 import { zeroUuid } from '../../base/uuid.ts'
+import type { Broker } from '../../broker/broker.ts'
 import type { TopicToCreate } from '../../broker/controller/controller.ts'
 import { defaultTopic, reservedNameRefusal } from '../../broker/controller/new-topic.ts'
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
@@ -10,6 +11,7 @@ import { isEnabled } from '../../machines/cluster/features.ts'
 import { CreateTopics } from '../../protocol/apis/create-topics.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { describeTopic } from '../configs/config-entries.ts'
+import { withoutInherited, withSnapshotPolicyOf } from '../configs/write-back.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { rejectSince } from '../request-context.ts'
 import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
@@ -57,7 +59,7 @@ async function create(
     partitions: topic.numPartitions === -1 ? defaults.partitions : topic.numPartitions,
     replicationFactor: topic.replicationFactor === -1 ? defaults.replicationFactor : topic.replicationFactor,
     assignment: hasAssignment ? assignmentOf(topic) : null,
-    configs: configsOf(topic, defaults),
+    configs: configsOf(broker, topic, defaults),
     validateOnly,
   }
   const partitions = hasAssignment ? topic.assignments.length : (command.partitions ?? 0)
@@ -65,8 +67,7 @@ async function create(
   const created = await quota.mutate(mutations, rejectSince(6, version), () =>
     broker.controller.createTopic(command),
   )
-  const hasPromptDefault = isEnabled(broker.image, 'promptRetention')
-  const entries = describeTopic(broker.settings, { configs: command.configs, hasPromptDefault }, null)
+  const entries = describeNewTopic(broker, command.configs)
   return {
     ...noError,
     name: created.name,
@@ -99,13 +100,20 @@ function assignmentOf(topic: RequestedTopic): number[][] {
 }
 
 /** Returns the new topic's configs. A coordinator's topic has fixed ones, so the requested ones are only validated. */
-function configsOf(topic: RequestedTopic, defaults: TopicToCreate): TopicToCreate['configs'] {
+function configsOf(broker: Broker, topic: RequestedTopic, defaults: TopicToCreate): TopicToCreate['configs'] {
   const configs = new Map<string, string>()
   for (const { name, value } of topic.configs) {
     if (value === null) throw new Refused('INVALID_CONFIG', `setting '${name}' needs a value`)
     configs.set(name, value)
   }
-  if (!hasMachine(topic.name)) return configs
-  for (const [name, value] of configs) topicConfigOf(name, value)
-  return defaults.configs
+  if (hasMachine(topic.name)) {
+    for (const [name, value] of configs) topicConfigOf(name, value)
+    return defaults.configs
+  }
+  const described = describeNewTopic(broker, withSnapshotPolicyOf(new Map(), configs))
+  return withoutInherited('topic', described, configs, broker.image.finalizedLevel).set
+}
+
+function describeNewTopic({ settings, image }: Broker, configs: TopicToCreate['configs']) {
+  return describeTopic(settings, { configs, hasPromptDefault: isEnabled(image, 'promptRetention') }, null)
 }

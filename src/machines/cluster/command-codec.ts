@@ -131,7 +131,7 @@ const commands = changeCodec<ForwardedCommand>({
   },
   alterTopicConfigs: {
     kind: 5,
-    layout: layout({ topic: string, ...configChange, ifAbsent }, v0),
+    layout: layout({ topic: string, ...configChange, ifAbsent, isGuarded: bool.tag(1) }, v0),
     toWire: setToWire,
     fromWire: setFromWire<Fields<'alterTopicConfigs'>>,
   },

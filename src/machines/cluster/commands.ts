@@ -96,6 +96,8 @@ export type ClusterCommand =
       readonly remove: readonly string[]
       /** Whether to remove every setting that `set` does not name, as AlterConfigs does. */
       readonly replace: boolean
+      /** Whether the sender may not know queues and snapshots (protected-topics.ts). Older controllers ignore it. */
+      readonly isGuarded?: boolean
       readonly validateOnly: boolean
     }
   | {

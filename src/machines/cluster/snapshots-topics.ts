@@ -2,6 +2,7 @@
  * Topics with cleanup.policy=snapshot are accompanied by a topic that holds the snapshots of their
  * application (protocol/snapshot-format.ts). Both are created, extended and deleted by one decision.
  */
+import { hasSnapshotPolicy } from '../../base/cleanup-policy.ts'
 import { Refused } from '../../base/errors.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import type { ClusterChange } from './changes.ts'
@@ -30,7 +31,7 @@ interface Accompanied {
 }
 
 export function keepsSnapshots(configs: ReadonlyMap<string, string>): boolean {
-  return configs.get('cleanup.policy') === 'snapshot'
+  return hasSnapshotPolicy(configs.get('cleanup.policy'))
 }
 
 /** @throws Refused INVALID_TOPIC_EXCEPTION when the name is too long; TOPIC_ALREADY_EXISTS */

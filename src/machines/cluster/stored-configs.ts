@@ -51,11 +51,16 @@ export function checkDynamic(name: SettingName): void {
   )
 }
 
-/** Returns the value of a topic config or broker setting. Throws if the feature level does not allow it yet. */
-function atLevel(state: Readonly<ClusterState>, name: string, text: string): string {
+/** The lowest feature level at which a topic config or broker setting may be stored with this value. */
+export function levelOfConfig(name: string, text: string): number {
   const setting = isSettingName(name) ? name : topicSettingDefaults.get(name)
   const row = setting === undefined ? dynamicTuning.get(name) : table[setting]
-  const needed = levelOfValue(row ?? {}, text)
+  return levelOfValue(row ?? {}, text)
+}
+
+/** Returns the value of a topic config or broker setting. Throws if the feature level does not allow it yet. */
+function atLevel(state: Readonly<ClusterState>, name: string, text: string): string {
+  const needed = levelOfConfig(name, text)
   if (state.finalizedLevel >= needed) return text
   throw invalidSetting(name, `cannot be set yet. ${levelTooLow(`'${text}'`, needed, state.finalizedLevel)}`)
 }

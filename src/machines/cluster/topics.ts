@@ -1,12 +1,15 @@
 /** Decisions about topics. */
+
 import { Refused } from '../../base/errors.ts'
 import { checkTopicConfigs } from '../../config/topic-settings.ts'
+import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { topicNameFault } from '../../protocol/topic-name.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand, CreatedTopic } from './commands.ts'
 import { checkEnabled, isEnabled } from './features.ts'
 import { checkAssignment, place } from './placement.ts'
+import { afterRemovals } from './protected-topics.ts'
 import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
 import type { ClusterState, Topic } from './state.ts'
 import { configsToSet, storedTopicConfig } from './stored-configs.ts'
@@ -165,12 +168,12 @@ export function createPartitions(
       unreachable: command.unreachable,
     })
   const changes = topics.map(({ id }): ClusterChange => ({ type: 'partitionsAdded', id, placements }))
-  const initial = 'lograft.initial.partitions'
-  if (keepsSnapshots(topic.configs) && isEnabled(state, 'snapshotNames') && !topic.configs.has(initial))
+  const isRecorded = Number(topic.configs.get(initialPartitionsConfig)) > 0
+  if (keepsSnapshots(topic.configs) && isEnabled(state, 'snapshotNames') && !isRecorded)
     changes.unshift({
       type: 'topicConfigsChanged',
       id: topic.id,
-      configs: new Map(topic.configs).set(initial, `${existing}`),
+      configs: new Map(topic.configs).set(initialPartitionsConfig, `${existing}`),
     })
   return { changes: command.validateOnly ? [] : changes, reply: { count: command.count } }
 }
@@ -180,10 +183,11 @@ export function alterTopicConfigs(
   command: Command<'alterTopicConfigs'>,
 ): Outcome<null> {
   const topic = topicNamed(state, command.topic)
-  const configs = new Map(command.replace ? [] : topic.configs)
-  for (const name of command.remove) configs.delete(name)
-  for (const [name, value] of configsToSet(configs, command))
-    configs.set(name, storedTopicConfig(state, name, value))
+  const configs = afterRemovals(state, topic, command).remaining
+  for (const [name, value] of configsToSet(configs, command)) {
+    // A stored value is not checked again, because the release that stored it may have been more lenient.
+    if (configs.get(name) !== value) configs.set(name, storedTopicConfig(state, name, value))
+  }
   checkTopicConfigs(configs)
   checkTiering(state, topic.configs, configs)
   const changes: ClusterChange[] = [{ type: 'topicConfigsChanged', id: topic.id, configs }]

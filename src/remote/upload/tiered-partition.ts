@@ -28,7 +28,7 @@ export interface TieredPartition {
     | 'remoteStorage'
     | 'localRetentionMs'
     | 'localRetentionBytes'
-    | 'cleanupPolicy'
+    | 'keepsSnapshots'
     | 'snapshotsKept'
     | 'snapshotUndoMs'
   >

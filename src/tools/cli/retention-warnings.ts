@@ -1,8 +1,15 @@
 /**
  * The warnings of `topic retention --set`: which records are deleted when, and which groups have not processed them.
  */
+
 import type { Client, GroupListing, PartitionRetention } from '../../../client/client.ts'
 import type { RetentionForecast } from '../../../client/internal.ts'
+import {
+  hasSnapshotPolicy,
+  isLimit,
+  isLimitedSnapshotPolicy,
+  retentionLimits,
+} from '../../base/cleanup-policy.ts'
 import { messageOf } from '../../base/errors.ts'
 import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
@@ -14,6 +21,7 @@ import {
   settingsRefusalOf,
   shortensRetention,
   type TopicConfigs,
+  uncoveredBelow,
 } from '../../services/http/admin/retention-preview.ts'
 import { describeHold } from '../../services/http/operations/retention-holds.ts'
 import { count, duration } from './format.ts'
@@ -43,7 +51,11 @@ export async function previewWarnings(client: Client, preview: RetentionPreview)
   const losses = await groupWarnings(client, preview, forecasts).catch((error: unknown) => [
     `it is unknown who would lose records: ${messageOf(error)}`,
   ])
-  return [...deletionWarnings(preview, [...forecasts.values()]), ...losses]
+  return [
+    ...deletionWarnings(preview, [...forecasts.values()]),
+    ...stateWarnings(preview, forecasts),
+    ...losses,
+  ]
 }
 
 async function forecastsOf(client: Client, preview: RetentionPreview): Promise<Forecasts> {
@@ -87,6 +99,31 @@ function deletionWarnings(
   const isCompacted = (configs: TopicConfigs) => configs['cleanup.policy']?.includes('compact') === true
   if (isCompacted(proposed) && !isCompacted(present))
     warnings.push('compaction would remove every record that has no key, or whose key has a newer record')
+  return warnings
+}
+
+/** Warns when the limits of cleanup.policy=snapshot,delete overrule the snapshots. */
+function stateWarnings(
+  { present, proposed, partitions, snapshots }: RetentionPreview,
+  forecasts: Forecasts,
+): string[] {
+  const hasLimit = (configs: TopicConfigs): boolean =>
+    isLimitedSnapshotPolicy(configs['cleanup.policy']) &&
+    retentionLimits.some((name) => isLimit(configs[name]))
+  if (!hasLimit(proposed)) return []
+  const uncovered = sumOf(partitions, (retention) => {
+    const own = snapshots.filter(({ partition }) => partition === retention.partition)
+    return uncoveredBelow(forecasts.get(retention.partition)?.soon.logStart ?? 0, retention, own)
+  })
+  const warnings: string[] = []
+  if (uncovered > 0)
+    warnings.push(
+      `no snapshot covers ${uncovered} of these records, so a state that needs them could not be restored`,
+    )
+  if (hasSnapshotPolicy(present['cleanup.policy']) && !hasLimit(present))
+    warnings.push(
+      'the limits would also delete records that no snapshot covers, so tables would refuse this topic',
+    )
   return warnings
 }
 

@@ -119,7 +119,7 @@ t.test('an unsupported setting is refused with an explanation, and nothing chang
   await node.createTopic('orders', 1, { 'retention.ms': '1000' })
   const refused: [name: string, value: string, sentence: RegExp][] = [
     ['cleanup.policy', 'archive', /must be one of delete \| compact \| .* \| snapshot, not 'archive'/],
-    ['cleanup.policy', 'snapshot,delete', /must be one of/],
+    ['cleanup.policy', 'snapshot,compact', /must be one of/],
     ['min.cleanable.dirty.ratio', '1.1', /must be at most 1, not 1.1/],
     ['lograft.snapshot.keep', '0', /must be at least 1, not 0/],
     ['compression.type', 'brotli', /must be one of producer, uncompressed/],

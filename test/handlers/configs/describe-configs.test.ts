@@ -6,13 +6,16 @@ import { brokerType, outcome, startNode, topicType } from '../node-fixture.ts'
 
 const { node } = await startNode(t)
 
+/** lograft.initial.partitions is described only by name. */
+const listed = topicSettingDefaults.size - 1
+
 t.test('DescribeConfigs', async (t) => {
   const cases: [resourceType: number, name: string, keys: string[] | null, error: string, configs: number][] =
     [
       [topicType, 'nix', null, 'UNKNOWN_TOPIC_OR_PARTITION', 0],
       [topicType, '..', null, 'INVALID_TOPIC_EXCEPTION', 0],
-      [topicType, 'base', null, 'NONE', topicSettingDefaults.size],
-      [topicType, 'base', [], 'NONE', topicSettingDefaults.size],
+      [topicType, 'base', null, 'NONE', listed],
+      [topicType, 'base', [], 'NONE', listed],
       [topicType, 'base', ['no.such', 'retention.ms'], 'NONE', 1],
       [brokerType, '1', ['log.retention.ms', 'num.partitions'], 'NONE', 2],
       [brokerType, '', null, 'NONE', 0],

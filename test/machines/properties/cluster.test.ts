@@ -135,6 +135,7 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
     topic,
     set: topicConfigs,
     ifAbsent: fc.constant(topicConfigNames.slice(0, 1)),
+    isGuarded: fc.boolean(),
     ...altering(topicConfigNames),
   }),
   command('alterBrokerConfigs', {

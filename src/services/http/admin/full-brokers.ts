@@ -10,6 +10,7 @@ import {
   type LogDir,
   type TopicMetadata,
 } from '../../../../client/client.ts'
+import { hasSnapshotPolicy } from '../../../base/cleanup-policy.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { sumOf } from '../../../base/sum.ts'
 import { table } from '../../../config/table.ts'
@@ -132,7 +133,7 @@ async function inspect(
   const configs: TopicConfigs | null =
     entries && Object.fromEntries(entries.map((entry) => [entry.name, entry.value ?? '']))
   const series =
-    !isInternal && configs?.['cleanup.policy'] === 'snapshot'
+    !isInternal && hasSnapshotPolicy(configs?.['cleanup.policy'])
       ? await nullIfRefused(client.snapshots.series(name, { partitions: [partition], timeoutMs }))
       : null
   const snapshotOffset = series?.[0]?.snapshots.at(-1)?.offset ?? null

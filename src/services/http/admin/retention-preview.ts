@@ -2,14 +2,22 @@
  * Predicts which records a topic will lose under given configs. Records are deleted when their retention ends, or when
  * a snapshot of the application's state replaces them. The HTTP API and the command line share this code.
  */
+
 import {
   type Client,
+  type ConfigEntry,
   KafkaError,
   type PartitionRetention,
   type Snapshot,
   type SnapshotSeries,
 } from '../../../../client/client.ts'
-import { forecastOf, type RetentionForecast } from '../../../../client/internal.ts'
+import { forecastOf, ownConfigsOf, type RetentionForecast } from '../../../../client/internal.ts'
+import {
+  hasSnapshotPolicy,
+  ineffectiveLimits,
+  isLimitedSnapshotPolicy,
+  retentionLimits,
+} from '../../../base/cleanup-policy.ts'
 import { type AgedSnapshot, logStartOfSeries } from '../../../broker/snapshots/snapshot-log-start.ts'
 import { listItems } from '../../../config/values.ts'
 import { defaultName } from '../../../protocol/snapshot-series.ts'
@@ -18,6 +26,26 @@ import type { LogHolder } from '../operations/retention-holds.ts'
 export type TopicConfigs = Readonly<Record<string, string>>
 
 const snapshotsTimeoutMs = 10_000
+
+export interface AssumedConfigs {
+  readonly present: TopicConfigs
+  /** It lacks a limit that the topic would inherit anew, because the description does not tell the brokers' default. */
+  readonly proposed: TopicConfigs
+  /** The proposed limits that have no effect. */
+  readonly warnings: readonly string[]
+}
+
+/** Returns the configs of a topic before and after the `assumed` changes. */
+export function assumeConfigs(entries: readonly ConfigEntry[], assumed: TopicConfigs): AssumedConfigs {
+  const present: TopicConfigs = Object.fromEntries(entries.map(({ name, value }) => [name, value ?? '']))
+  const own = { ...ownConfigsOf(entries), ...assumed }
+  const proposed = new Map(Object.entries({ ...present, ...assumed }))
+  for (const name of retentionLimits.filter((limit) => own[limit] === undefined)) {
+    if (isLimitedSnapshotPolicy(own['cleanup.policy'])) proposed.set(name, '-1')
+    else if (isLimitedSnapshotPolicy(present['cleanup.policy'])) proposed.delete(name)
+  }
+  return { present, proposed: Object.fromEntries(proposed), warnings: ineffectiveLimits(own) }
+}
 
 export const pinnedGroups = (configs: TopicConfigs): string[] =>
   listItems(configs['lograft.snapshot.pin.groups'] ?? '')
@@ -48,7 +76,7 @@ export async function snapshotsOf(
 }
 
 /**
- * Returns the log start offset that the snapshots of one partition allow; 0 unless the policy is `snapshot`.
+ * Returns the log start offset that the snapshots of one partition allow; 0 unless the policy has `snapshot`.
  * @param pins the committed offsets of the pinned groups; -1 for none
  */
 function logStartBySnapshots(
@@ -56,7 +84,7 @@ function logStartBySnapshots(
   configs: TopicConfigs,
   pins: readonly number[],
 ): number {
-  if (configs['cleanup.policy'] !== 'snapshot') return 0
+  if (!hasSnapshotPolicy(configs['cleanup.policy'])) return 0
   const policy = {
     snapshotsKept: Number(configs['lograft.snapshot.keep']),
     snapshotUndoMs: undoMsOf(configs),
@@ -118,7 +146,7 @@ export function describeSnapshots(
     snapshots,
     ...(hasNamedHolders(own) && { holders: holdersOf(own, logStart, configs) }),
   }
-  if (outlook === undefined || configs['cleanup.policy'] !== 'snapshot' || logStart === highWatermark)
+  if (outlook === undefined || !hasSnapshotPolicy(configs['cleanup.policy']) || logStart === highWatermark)
     return described
   const holdOf = (): string | null => {
     if (aged.length === 0) return 'no snapshot'
@@ -131,8 +159,10 @@ export function describeSnapshots(
   const heldBy = holdOf()
   const next = heldBy === 'undo period' ? aged.find(({ offset }) => offset > logStart) : undefined
   const inMs = next === undefined ? Infinity : Math.max(0, undoMsOf(configs) - next.ageMs)
-  const nextDeletionInMs = Number.isSafeInteger(inMs) ? inMs : outlook.nextDeletionInMs
-  return { ...described, outlook: { ...outlook, heldBy, nextDeletionInMs } }
+  const firstInMs = Math.min(inMs, outlook.nextDeletionInMs ?? Infinity)
+  const nextDeletionInMs = Number.isSafeInteger(firstInMs) ? firstInMs : null
+  // The leader names a hold only for records beyond a limit, which no snapshot keeps.
+  return { ...described, outlook: { ...outlook, heldBy: outlook.heldBy ?? heldBy, nextDeletionInMs } }
 }
 
 /**
@@ -150,6 +180,19 @@ export function previewOf(
   const isTiered = configs['remote.storage.enable']?.toLowerCase() === 'true'
   const byTiering = isTiered ? 0 : (retention.tiers?.localStart ?? 0)
   return forecastOf(retention, Math.max(byTiering, logStartBySnapshots(snapshots, configs, pins)))
+}
+
+/**
+ * Returns how many records below `logStart` are missing from a state, because its newest snapshot is older.
+ * @param snapshots the series of this partition
+ */
+export function uncoveredBelow(
+  logStart: number,
+  retention: PartitionRetention,
+  snapshots: readonly ListedSeries[],
+): number {
+  const newest = snapshots.map((series) => series.snapshots.at(-1)?.offset ?? 0)
+  return Math.max(0, logStart - Math.max(retention.logStart, newest.length === 0 ? 0 : Math.min(...newest)))
 }
 
 /** Returns why the brokers would reject the proposed topic configs; null if no partition leader objects. */

@@ -15,6 +15,7 @@ import { type OperationRequest, serve } from '../serve.ts'
 import { describable, groupTypeOf } from './groups.ts'
 import { fromLeaders, partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
 import {
+  assumeConfigs,
   delayedJobsOf,
   describeSnapshots,
   type ListedSeries,
@@ -51,7 +52,7 @@ export function retentionRoutes(
   })
 
   serve(app, retentionApi['GET /api/topics/:topic/timeline'], access, async (request) => {
-    const { topic, present, configs, partitions, described } = await describeRetention(request)
+    const { topic, present, configs, warnings, partitions, described } = await describeRetention(request)
     const timeMs = Math.round(clock.now())
     const [snapshots, groups] = await Promise.all([
       snapshotsOf(brokerClient, topic.name, described, clock.now()),
@@ -66,6 +67,7 @@ export function retentionRoutes(
     return {
       timeMs,
       refusal: settingsRefusalOf(described),
+      ...(warnings.length > 0 && { warnings: [...warnings] }),
       delayedJobs: delayedJobs.filter(({ jobs }) => jobs > 0),
       partitions: described.map((retention) => {
         const own = snapshots.filter(({ partition }) => partition === retention.partition)
@@ -109,8 +111,8 @@ async function describeRetention(request: RetentionRequest) {
     admin.describeRetention(led, { settings: assumed }),
   )
   const entries = await readerOf(request).describeConfigs({ type: 'topic', name: topic.name })
-  const present: TopicConfigs = Object.fromEntries(entries.map(({ name, value }) => [name, value ?? '']))
-  return { topic, present, configs: { ...present, ...assumed }, partitions, described }
+  const { present, proposed, warnings } = assumeConfigs(entries, assumed)
+  return { topic, present, configs: proposed, warnings, partitions, described }
 }
 
 function assumedConfigs(set: readonly string[]): TopicConfigs {

@@ -16,6 +16,14 @@ const explanations: Readonly<Record<string, string>> = {
   upload: 'the object store does not have the snapshot yet',
 }
 
+/** Says why records stay, as a clause. */
+export function explainHold(heldBy: string): string {
+  return Object.hasOwn(explanations, heldBy)
+    ? `kept because ${explanations[heldBy]}`
+    : `held back by ${heldBy}`
+}
+
+/** The name of a hold, for which scripts look, and its explanation. */
 export function describeHold(heldBy: string): string {
   return Object.hasOwn(explanations, heldBy) ? `${heldBy} (${explanations[heldBy]})` : heldBy
 }
@@ -32,14 +40,21 @@ export interface LogHolder {
   readonly retiredInMs: number | null
 }
 
-export function describeHolder({ holdsFrom, reason, disputedFrom, retiredInMs }: LogHolder): string {
+/** @param isPiped whether to use the wording on which scripts rely */
+export function describeHolder(
+  { holdsFrom, reason, disputedFrom, retiredInMs }: LogHolder,
+  isPiped = false,
+): string {
   const hours = Math.ceil((retiredInMs ?? 0) / 3_600_000)
   return [
     `from offset ${holdsFrom}`,
     reason === 'history' && 'keeps its history',
     reason === 'no snapshot' && 'has no snapshot',
     disputedFrom !== null && `instances disagree about its snapshots from offset ${disputedFrom} on`,
-    retiredInMs !== null && `retired after ${hours} h more without use`,
+    retiredInMs !== null &&
+      (isPiped
+        ? `retired after ${hours} h more without use`
+        : `loses its snapshots and this hold once only other versions have run for another ${hours} h`),
   ]
     .filter(Boolean)
     .join(', ')

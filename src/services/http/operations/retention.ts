@@ -234,6 +234,9 @@ export const retentionApi = operations('topics', {
         refusal: nullableString({
           description: 'why the topic cannot have the configs of `set`; null if it can',
         }),
+        warnings: Type.Optional(
+          Type.Array(Type.String(), { description: 'the limits that have no effect, after `set`' }),
+        ),
         partitions: Type.Array(PartitionTimeline),
         delayedJobs: Type.Array(Type.Object({ groupId: Type.String(), jobs: Type.Integer() }), {
           description:

@@ -1,9 +1,12 @@
 /** `lograft topic retention TOPIC`: what removes each segment, when, and what holds it back. */
+
 import type { Client, PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
+import { hasSnapshotPolicy } from '../../../base/cleanup-policy.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { describeHolders } from '../../../protocol/compaction-holders.ts'
 import { seriesLabel } from '../../../protocol/snapshot-series.ts'
 import {
+  assumeConfigs,
   describeSnapshots,
   type ListedSeries,
   type RetentionWithSnapshots,
@@ -11,7 +14,12 @@ import {
   type TopicConfigs,
   undoMsOf,
 } from '../../../services/http/admin/retention-preview.ts'
-import { describeHold, describeHolder } from '../../../services/http/operations/retention-holds.ts'
+import {
+  describeHold,
+  describeHolder,
+  explainHold,
+  type LogHolder,
+} from '../../../services/http/operations/retention-holds.ts'
 import { byteSize, count, duration, named } from '../format.ts'
 import { previewWarnings } from '../retention-warnings.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
@@ -35,14 +43,15 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
     const assumed = flags.set ?? {}
     const described = await admin.describeRetention(partitions, { settings: assumed })
     const entries = await admin.describeConfigs({ type: 'topic', name })
-    const present: TopicConfigs = Object.fromEntries(entries.map((one) => [one.name, one.value ?? '']))
-    const proposed = { ...present, ...assumed }
-    const snapshots =
-      proposed['cleanup.policy'] === 'snapshot' ? await readableSnapshots(client, name, described) : []
+    const { present, proposed, warnings: ineffective } = assumeConfigs(entries, assumed)
+    const snapshots = hasSnapshotPolicy(proposed['cleanup.policy'])
+      ? await readableSnapshots(client, name, described)
+      : []
     const found =
       snapshots === null ? described : described.map((one) => describeSnapshots(one, snapshots, proposed))
     if (flags.json === true) for (const partition of found) await printJson(partition)
     else await printRetention(name, found, proposed, Object.keys(assumed))
+    for (const warning of ineffective) printWarning(warning)
     if (flags.set === undefined) return
     const preview = { topic: name, present, proposed, partitions: described, snapshots: snapshots ?? [] }
     // A failure here is only a warning, because reading group offsets needs more permissions
@@ -75,7 +84,7 @@ async function printRetention(
   assumed: readonly string[],
 ): Promise<void> {
   const isTiered = found.some(({ tiers }) => tiers !== undefined)
-  const hasSnapshots = configs['cleanup.policy'] === 'snapshot'
+  const hasSnapshots = hasSnapshotPolicy(configs['cleanup.policy'])
   const hasUndo = hasSnapshots && undoMsOf(configs) > 0
   const shown = new Set([...shownSettings, ...(isTiered ? tierSettings : []), ...assumed])
   if (hasUndo) shown.add('lograft.snapshot.undo.ms')
@@ -88,14 +97,14 @@ async function printRetention(
       ...(isCompacted ? ['COMPACTION'] : []),
       ...(isTiered ? ['TIER', 'LEAVES THE DISK'] : []),
     ],
-    found.flatMap(({ partition, logStart, segments }) =>
+    found.flatMap(({ partition, logStart, segments, holders }) =>
       segments.map((segment, i) => [
         `  ${partition}`,
         `${Math.min(Math.max(logStart, segment.baseOffset), segment.endOffset)}-${segment.endOffset}`,
         segment.bytes,
         duration(segment.ageMs),
         hasSnapshots
-          ? `when the oldest snapshot kept contains it${hasUndo ? ', after its undo period' : ''}`
+          ? removalWithSnapshots(segment, i === segments.length - 1, { hasUndo, holders })
           : removal(segment, i === segments.length - 1),
         segment.heldBy ?? '-',
         ...(isCompacted ? [compactionOf(segment)] : []),
@@ -108,7 +117,7 @@ async function printRetention(
       await print(`  partition ${partition.partition}: ${summaryOf(partition)}`)
     for (const holder of partition.holders ?? [])
       await print(
-        `  partition ${partition.partition}: ${seriesLabel(holder)} holds the log ${describeHolder(holder)}`,
+        `  partition ${partition.partition}: ${seriesLabel(holder)} holds the log ${describeHolder(holder, !process.stdout.isTTY)}`,
       )
     await printTiers(partition)
     await printTombstones(partition)
@@ -145,7 +154,7 @@ function summaryOf({ logStart, highWatermark, outlook, snapshots = [] }: Describ
     nextDeletionInMs !== null &&
       `next deletion ${nextDeletionInMs === 0 ? 'now' : `in ${duration(nextDeletionInMs)}`}`,
     overdueMs > 0 && `overdue by ${duration(overdueMs)}`,
-    heldBy !== null && `held back by ${describeHold(heldBy)}`,
+    heldBy !== null && (process.stdout.isTTY ? explainHold(heldBy) : `held back by ${describeHold(heldBy)}`),
   ]
     .filter(Boolean)
     .join('; ')
@@ -184,6 +193,20 @@ function evictionOf({ eviction }: SegmentRetention): string {
 function compactionOf({ compaction }: SegmentRetention): string {
   if (compaction === 'compacted' || compaction === null) return compaction ?? '-'
   return compaction === 'due' ? 'in the next round' : `waits for ${compaction}`
+}
+
+/** A segment goes by a snapshot or, with cleanup.policy=snapshot,delete, by a limit: whichever comes first. */
+function removalWithSnapshots(
+  segment: SegmentRetention,
+  isActive: boolean,
+  { hasUndo, holders = [] }: { hasUndo: boolean; holders: readonly LogHolder[] | undefined },
+): string {
+  const hasLimit = (segment.expiresInMs ?? segment.bytesLeft) !== null
+  const keeper = holders.find(({ reason }) => reason === 'history')
+  if (segment.rule !== null || (hasLimit && keeper !== undefined)) return removal(segment, isActive)
+  if (keeper !== undefined) return `never: ${seriesLabel(keeper)} keeps its history`
+  const bySnapshot = `when the oldest snapshot kept contains it${hasUndo ? ', after its undo period' : ''}`
+  return hasLimit ? `${bySnapshot}; at the latest ${removal(segment, isActive)}` : bySnapshot
 }
 
 function removal(segment: SegmentRetention, isActive: boolean): string {

@@ -12,6 +12,7 @@ import {
   UnsupportedVersion,
 } from '../../../../client/client.ts'
 import type { PartitionMetadata } from '../../../../client/internal.ts'
+import { hasSnapshotPolicy } from '../../../base/cleanup-policy.ts'
 import { restoreSourceConfig } from '../../../protocol/apis/restore-partitions.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'
@@ -210,7 +211,7 @@ async function warnOfTables(admin: Admin, name: string, flags: AlterFlags): Prom
     `${name} has cleanup.policy=${policy}. Added partitions change the partition of its keys, and stop every table on it until the code passes partitionOf`,
   )
   // Most compacted topics have no table, and scripts that add partitions to them must not stop at a question.
-  if (policy === 'snapshot')
+  if (hasSnapshotPolicy(policy))
     await confirmOnCluster(`add partitions to ${name}? They cannot be removed.`, flags)
 }
 

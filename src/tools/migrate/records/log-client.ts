@@ -2,6 +2,7 @@
  * Reads the logs of one cluster. Concurrent reads of different partitions are batched into one request per leader.
  * The caller must retry a read that fails.
  */
+
 import { BrokerRefused, type TopicPartition } from '../../../../client/client.ts'
 import {
   type Cluster,
@@ -10,6 +11,7 @@ import {
   readError,
   refused,
 } from '../../../../client/internal.ts'
+import { hasSnapshotPolicy } from '../../../base/cleanup-policy.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { DescribeConfigs } from '../../../protocol/apis/describe-configs.ts'
 import { ListOffsets } from '../../../protocol/apis/list-offsets.ts'
@@ -148,7 +150,7 @@ export class LogClient {
     }
     return {
       isCompacted: policy.includes('compact'),
-      keepsSnapshots: policy === 'snapshot',
+      keepsSnapshots: hasSnapshotPolicy(policy),
       tombstoneMs: Number(configs.get('delete.retention.ms') ?? 0),
       retentionMs: limit('retention.ms'),
       retentionBytes: limit('retention.bytes'),

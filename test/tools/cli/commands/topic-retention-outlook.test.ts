@@ -136,6 +136,38 @@ t.test('a preview warns of unread records, waiting jobs and delayed jobs', async
   })
 })
 
+t.test('a limit on a topic with snapshots is previewed, or reported as having no effect', async (t) => {
+  const created = await run(
+    'topic',
+    'create',
+    'events',
+    '--config',
+    'cleanup.policy=snapshot',
+    '--config',
+    'retention.bytes=1GiB',
+  )
+  t.match(created.stderr, /retention.bytes=1073741824 has no effect/)
+  t.match((await run('topic', 'retention', 'events')).stderr, /retention.bytes=1073741824 has no effect/)
+  const timeline = await send(url, 'GET', '/api/topics/events/timeline')
+  t.match(timeline.body, { warnings: [/has no effect/] })
+  await write('events', '1', '2', '3')
+  await client.snapshots.save({ topic: 'events', partition: 0, offset: 1, content: '1' })
+  const preview = (...sets: string[]) =>
+    run(
+      'topic',
+      'retention',
+      'events',
+      ...['cleanup.policy=snapshot,delete', ...sets].flatMap((set) => ['--set', set]),
+    )
+  t.match((await preview()).stdout, /retention.ms=-1/)
+  t.match(
+    (await preview('retention.ms=90d')).stdout,
+    /kept contains it; at the latest in (89|90) d.*, by retention.ms/,
+  )
+  const { stderr } = await preview('retention.ms=1min')
+  t.match(stderr, /would delete 2 records in the next.*no snapshot covers 2 of these.*tables would refuse/s)
+})
+
 t.test('a preview of a queue tells what its jobs hold back, and what would be refused', async (t) => {
   await run('queue', 'create', 'mails')
   await write('mails', 'a', 'b')

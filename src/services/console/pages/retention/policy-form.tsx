@@ -1,5 +1,11 @@
 /** Edits a retention policy. The changes become parameters of the address, which the tab previews. */
+
 import type { ComponentChildren } from 'preact'
+import {
+  hasSnapshotPolicy,
+  isLimitedSnapshotPolicy,
+  isRetentionLimit,
+} from '../../../../base/cleanup-policy.ts'
 import { linkWith, navigate } from '../../address.ts'
 import { sizeUnits, timeUnits } from '../../text/format.ts'
 import { SelectField, TextField, useDraft } from '../../ui/fields.tsx'
@@ -38,7 +44,12 @@ export function PolicyForm({ current, proposed, children }: PolicyFormProps) {
   }
   const preview = (event: SubmitEvent): void => {
     event.preventDefault()
-    const changes = policyConfigs.map((name) => [name, edited[name] === current[name] ? null : edited[name]])
+    // The policy snapshot,delete inherits no limits, so a change to or from it has to send those that the form shows.
+    const inheritsAnew =
+      isLimitedSnapshotPolicy(draft.cleanup) !== isLimitedSnapshotPolicy(current['cleanup.policy'])
+    const isSent = (name: PolicyConfig): boolean =>
+      edited[name] !== current[name] || (inheritsAnew && hasLimits && isRetentionLimit(name))
+    const changes = policyConfigs.map((name) => [name, isSent(name) ? edited[name] : null])
     navigate(linkWith(Object.fromEntries(changes)))
   }
   const isListed = cleanupPolicies.some(([value]) => value === draft.cleanup)
@@ -71,7 +82,7 @@ export function PolicyForm({ current, proposed, children }: PolicyFormProps) {
             />
           </>
         )}
-        {draft.cleanup === 'snapshot' && (
+        {hasSnapshotPolicy(draft.cleanup) && (
           <LimitField
             label="Undo period"
             placeholder="None"

@@ -14,7 +14,8 @@ export const cleanupPolicies = [
   ['delete', 'Delete old segments'],
   ['compact', 'Compact by key'],
   ['compact,delete', 'Compact and delete'],
-  ['snapshot', 'Delete before snapshots'],
+  ['snapshot', 'Delete what snapshots cover'],
+  ['snapshot,delete', 'Delete what snapshots cover, and old segments'],
 ] as const
 
 export type Units = Readonly<Record<string, number>>

@@ -86,8 +86,13 @@ function Retention({ topic, current }: { topic: string; current: Policy }) {
         </div>
       </Card>
       <Loaded query={timeline}>
-        {({ partitions, unavailablePartitions }) => (
+        {({ partitions, unavailablePartitions, warnings = [] }) => (
           <>
+            {warnings.map((warning) => (
+              <Notice key={warning} tone="warning">
+                <Text value={`${warning}.`} />
+              </Notice>
+            ))}
             {unavailablePartitions.length > 0 && (
               <Notice tone="warning">
                 No leader has responded for {plural(unavailablePartitions.length, 'partition')}:{' '}

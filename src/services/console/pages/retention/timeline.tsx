@@ -1,6 +1,6 @@
 /** Draws each partition as a bar of segments on a common time axis, with markers for snapshots and groups. */
 
-import { describeHold } from '../../../http/operations/retention-holds.ts'
+import { explainHold } from '../../../http/operations/retention-holds.ts'
 import { integerParameter, linkWith } from '../../address.ts'
 import { formatCount, formatDuration, formatSize, plural, sum } from '../../text/format.ts'
 import { Card } from '../../ui/page.tsx'
@@ -172,7 +172,7 @@ function Outlook({ timeline: { outlook } }: { timeline: PartitionTimeline }) {
       {nextDeletionInMs !== null &&
         ` Next deletion ${nextDeletionInMs === 0 ? 'now' : `in ${formatDuration(nextDeletionInMs)}`}.`}
       {overdueMs > 0 && <b> Overdue by {formatDuration(overdueMs)}.</b>}
-      {heldBy !== null && ` Held back by ${describeHold(heldBy)}.`}
+      {heldBy !== null && ` The oldest records are ${explainHold(heldBy)}.`}
     </p>
   )
 }

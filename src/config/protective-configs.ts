@@ -1,0 +1,22 @@
+/** The topic configs on which records depend, and which Kafka's tools would remove because they do not know them. */
+import { hasSnapshotPolicy, isLimitedSnapshotPolicy, isRetentionLimit } from '../base/cleanup-policy.ts'
+import { initialPartitionsConfig } from './topic-table.ts'
+
+/**
+ * Returns the names of those configs of a topic that only a deliberate request removes.
+ * @param own the configs that are set on the topic itself
+ * @param holdsDeadLetters whether the topic is the dead-letter topic of a declared queue
+ */
+export function protectiveConfigs(own: ReadonlyMap<string, string>, holdsDeadLetters = false): string[] {
+  const policy = own.get('cleanup.policy')
+  const isQueue = own.get('lograft.queue') === 'true'
+  const isQueueOrSnapshotted = isQueue || hasSnapshotPolicy(policy)
+  return [...own.keys()].filter((name) => {
+    if (name === 'lograft.restore.source' || name === initialPartitionsConfig) return true
+    if (name.startsWith('lograft.')) return isQueueOrSnapshotted
+    if (name === 'cleanup.policy') return isQueueOrSnapshotted || holdsDeadLetters
+    if (name === 'retention.bytes' && isQueue) return true
+    if (isRetentionLimit(name)) return isLimitedSnapshotPolicy(policy) || holdsDeadLetters
+    return name === 'errors.deadletterqueue.group.enable' && holdsDeadLetters
+  })
+}

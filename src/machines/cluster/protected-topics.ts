@@ -1,0 +1,100 @@
+/**
+ * Keeps tools that know neither queues nor snapshots from making such topics lose records. These tools remove the
+ * configs that they do not know, and replace a cleanup policy that they do not know with `delete`.
+ */
+
+import {
+  hasSnapshotPolicy,
+  isLimit,
+  isLimitedSnapshotPolicy,
+  retentionLimits,
+} from '../../base/cleanup-policy.ts'
+import { Refused } from '../../base/errors.ts'
+import { deadLetterTopicConfig } from '../../config/group-settings.ts'
+import { protectiveConfigs } from '../../config/protective-configs.ts'
+import { topicConfigOf } from '../../config/topic-settings.ts'
+import { initialPartitionsConfig } from '../../config/topic-table.ts'
+import { invalidSetting } from '../../config/values.ts'
+import { queueConfig } from '../../protocol/queues.ts'
+import type { ClusterCommand } from './commands.ts'
+import type { ClusterState, Topic } from './state.ts'
+
+type Alteration = Pick<
+  Extract<ClusterCommand, { type: 'alterTopicConfigs' }>,
+  'set' | 'remove' | 'replace' | 'isGuarded'
+>
+
+export interface RemainingConfigs {
+  /** The configs to which the alteration adds those that it sets. */
+  readonly remaining: Map<string, string>
+  /** The protective configs among them that the alteration has asked to remove. */
+  readonly spared: readonly string[]
+}
+
+/** Applies the removals of an alteration. @throws Refused INVALID_CONFIG if it would end a protection by accident */
+export function afterRemovals(
+  state: Readonly<ClusterState>,
+  topic: Topic,
+  { set, remove, replace, isGuarded }: Alteration,
+): RemainingConfigs {
+  const isRemoved = (name: string): boolean => !set.has(name) && (replace || remove.includes(name))
+  if (isGuarded === true) {
+    checkSnapshotsRespected(topic, set)
+    checkFactKept(topic, set)
+  }
+  const spared = isGuarded === true ? protectedThroughout(state, topic, set).filter(isRemoved) : []
+  const remaining = new Map([...topic.configs].filter(([name]) => !isRemoved(name) || spared.includes(name)))
+  return { remaining, spared }
+}
+
+/** The configs that are protective both before and after `set`, which may end a queue with lograft.queue=false. */
+function protectedThroughout(state: Readonly<ClusterState>, topic: Topic, set: Alteration['set']): string[] {
+  const hasLetters = holdsDeadLetters(state, topic)
+  const after = new Map(topic.configs)
+  for (const name of [queueConfig, 'cleanup.policy']) {
+    const value = set.get(name)
+    if (value !== undefined) after.set(name, topicConfigOf(name, value))
+  }
+  const protective = protectiveConfigs(after, hasLetters)
+  return protectiveConfigs(topic.configs, hasLetters).filter((name) => protective.includes(name))
+}
+
+function holdsDeadLetters({ topics, groupConfigs }: Readonly<ClusterState>, { name }: Topic): boolean {
+  for (const [groupId, configs] of groupConfigs) {
+    if (configs.get(deadLetterTopicConfig) !== name) continue
+    if (topics.byName(groupId)?.configs.get(queueConfig) === 'true') return true
+  }
+  return false
+}
+
+/** A request shows that it knows snapshots by setting a cleanup policy that names them. */
+function checkSnapshotsRespected({ name: topic, configs }: Topic, set: Alteration['set']): void {
+  const [policy, wanted] = [configs.get('cleanup.policy'), set.get('cleanup.policy')]
+  if (!hasSnapshotPolicy(policy) || hasSnapshotPolicy(wanted)) return
+  if (wanted !== undefined)
+    throw unintendedLoss(topic, 'cleanup.policy', topicConfigOf('cleanup.policy', wanted))
+  if (!isLimitedSnapshotPolicy(policy)) return
+  const limitOf = (value: string | undefined): number => (isLimit(value) ? Number(value) : Infinity)
+  for (const name of retentionLimits) {
+    const value = set.get(name)
+    if (value !== undefined && limitOf(topicConfigOf(name, value)) < limitOf(configs.get(name)))
+      throw unintendedLoss(topic, name, value.trim())
+  }
+}
+
+function checkFactKept({ name: topic, configs }: Topic, set: Alteration['set']): void {
+  const name = initialPartitionsConfig
+  const [recorded, wanted] = [Number(configs.get(name) ?? 0), set.get(name)]
+  if (recorded === 0 || wanted === undefined || Number(wanted) === recorded) return
+  throw invalidSetting(name, `is read-only: the cluster has recorded ${recorded} for topic '${topic}'`)
+}
+
+/** The refusal of a config that a tool wants to give a topic with snapshots. It names the ways to show the intent. */
+export function unintendedLoss(topic: string, name: string, value: string): Refused {
+  return new Refused(
+    'INVALID_CONFIG',
+    `topic '${topic}' keeps snapshots, and ${name}=${value} may delete records that no snapshot covers. ` +
+      `If you mean that, run \`lograft topic alter ${topic} --config ${name}=${value}\`. ` +
+      "To change other configs, leave this one out, or send the topic's present value",
+  )
+}

@@ -1,0 +1,158 @@
+/** Tools that know neither queues nor snapshots cannot make such topics lose records. */
+import t from 'tap'
+import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
+import { CreatePartitions } from '../../../src/protocol/apis/create-partitions.ts'
+import { Node } from '../../support/node.ts'
+import { type Configs, KafkaTools, topicNamed } from './kafka-tools.ts'
+
+const node = await Node.start(t, { settings: { 'log.retention.ms': 3000 } })
+const tools = new KafkaTools(await node.client)
+
+async function lograftClient(clientSoftwareVersion: string): Promise<KafkaTools> {
+  const client = await node.connect()
+  await client.ask(ApiVersions, { clientSoftwareName: 'lograft', clientSoftwareVersion }, 3)
+  return new KafkaTools(client)
+}
+
+const queue = { 'lograft.queue': 'true', 'cleanup.policy': 'delete', 'retention.bytes': '1000000' }
+const ledger = {
+  'cleanup.policy': 'snapshot',
+  'lograft.snapshot.keep': '3',
+  'lograft.snapshot.undo.ms': '60000',
+}
+const limited = { 'cleanup.policy': 'snapshot,delete', 'retention.ms': '90000000' }
+const edit = { 'max.message.bytes': '2000000' }
+const initial = 'lograft.initial.partitions'
+
+let topics = 0
+async function create(configs: Configs): Promise<string> {
+  const name = `topic-${++topics}`
+  await node.createTopic(name, 1, configs)
+  return name
+}
+
+for (const tool of ['strimziReconcile', 'terraformApply'] as const) {
+  t.test(`${tool} leaves the protective configs, and removes the others`, async (t) => {
+    for (const protective of [queue, ledger, limited, {}]) {
+      const topic = await create({ ...protective, 'segment.ms': '5000' })
+      t.equal(await tools[tool](topic, edit), 'NONE')
+      t.strictSame(await tools.own(topic), { ...protective, ...edit })
+    }
+  })
+
+  t.test(`${tool} removes every config of an ordinary topic, as on Kafka`, async (t) => {
+    const configs = {
+      'cleanup.policy': 'compact',
+      'retention.ms': '-1',
+      'lograft.validate.compressed': 'false',
+    }
+    const topic = await create(configs)
+    await tools[tool](topic, edit)
+    t.strictSame(await tools.own(topic), edit)
+  })
+
+  t.test(`${tool} changes what it declares, if it names the topic's kind`, async (t) => {
+    const [topic, jobs] = [await create(ledger), await create(queue)]
+    t.equal(await tools[tool](topic, { ...limited, 'lograft.snapshot.keep': '1' }), 'NONE')
+    t.strictSame(await tools.own(topic), { ...ledger, ...limited, 'lograft.snapshot.keep': '1' })
+    t.equal(await tools[tool](jobs, { 'lograft.queue': 'false' }), 'NONE')
+    t.strictSame(await tools.own(jobs), { 'lograft.queue': 'false' })
+  })
+}
+
+t.test('records outlive the edits of every tool', async (t) => {
+  const names = [await create(queue), await create(ledger), await create(limited), await create({})]
+  for (const topic of names) {
+    await node.inTime(node.produce(topic, ['a', 'b']))
+    await tools.kafbatEdit(topic, edit)
+    await tools.strimziReconcile(topic, edit)
+    await tools.terraformApply(topic, edit)
+  }
+  await node.clock.advance(10_000)
+  const starts = await Promise.all(names.map(async (topic) => (await node.offsets(topic))[0]))
+  t.strictSame(starts, [0, 0, 0, 2])
+})
+
+t.test("Kafbat's form edits a queue, which stays one, and the broker warns once", async (t) => {
+  const topic = await create(queue)
+  t.equal(await tools.kafbatEdit(topic, edit), 'NONE')
+  t.equal(await tools.kafbatEdit(topic, edit), 'NONE')
+  t.has(await tools.own(topic), { ...queue, ...edit })
+  const warnings = node.events.filter((one) => one.event === 'topic.configs.kept' && one.topic === topic)
+  t.match(warnings, [{ configs: ['lograft.queue'], message: /lograft topic alter/ }])
+})
+
+t.test('a policy or limit that ignores snapshots is refused, and the refusal names the way', async (t) => {
+  const [plain, capped] = [await create(ledger), await create(limited)]
+  const [append, subtract] = [2, 3]
+  const refusals = [
+    await tools.kafbatEdit(plain, edit),
+    await tools.kafbatEdit(capped, edit),
+    await tools.terraformApply(plain, { 'cleanup.policy': 'compact' }),
+    await tools.strimziReconcile(plain, { 'cleanup.policy': ' delete ' }),
+    await tools.change(topicNamed(plain), { 'cleanup.policy': 'delete' }, append),
+    await tools.change(topicNamed(capped), { 'cleanup.policy': 'snapshot' }, subtract),
+    await tools.replace(topicNamed(plain), { ...(await tools.all(plain)), 'cleanup.policy': 'delete' }),
+    await tools.strimziReconcile(capped, { 'retention.ms': '1000' }),
+    await tools.terraformApply(capped, { 'retention.bytes': '1000' }),
+  ]
+  for (const refusal of refusals)
+    t.match(refusal, /^INVALID_CONFIG.*`lograft topic alter topic-\d+ --config \S+=/)
+  t.strictSame([await tools.own(plain), await tools.own(capped)], [ledger, limited])
+  t.equal(await tools.strimziReconcile(capped, { 'retention.ms': '99000000' }), 'NONE', 'a higher limit')
+})
+
+t.test('an omitted limit that had no effect does not come into force', async (t) => {
+  const topic = await create({ 'cleanup.policy': 'snapshot', 'retention.ms': '1' })
+  t.ok(node.events.some((one) => one.event === 'topic.limit.ineffective' && one.topic === topic))
+  await tools.terraformApply(topic, { 'cleanup.policy': 'snapshot,delete' })
+  t.has(await tools.all(topic), { 'retention.ms': '-1', 'retention.bytes': '-1' })
+})
+
+t.test(
+  "the configs of a queue's dead-letter topic stay, unlike those of another share group's",
+  async (t) => {
+    const letters = { 'errors.deadletterqueue.group.enable': 'true', 'retention.ms': '90000000' }
+    for (const configs of [queue, {}]) {
+      const [jobs, topic] = [await create(configs), await create(letters)]
+      const group = { resourceType: 32, resourceName: jobs }
+      await node.alter({ broker: '' }, { 'errors.deadletterqueue.topic.name.prefix': '' })
+      t.equal(await tools.change(group, { 'errors.deadletterqueue.topic.name': topic }), 'NONE')
+      await tools.strimziReconcile(topic, edit)
+      t.strictSame(await tools.own(topic), configs === queue ? { ...letters, ...edit } : edit)
+    }
+  },
+)
+
+t.test("lograft's own client changes a topic's kind, also that of 0.9", async (t) => {
+  for (const version of ['0.9.0', '0.10.0']) {
+    const own = await lograftClient(version)
+    const [jobs, events, other] = [await create(queue), await create(ledger), await create(ledger)]
+    await own.change(topicNamed(jobs), { 'lograft.queue': null, 'retention.bytes': null })
+    await own.change(topicNamed(events), { 'cleanup.policy': 'delete', 'lograft.snapshot.keep': null })
+    t.strictSame(await tools.own(jobs), { 'cleanup.policy': 'delete' })
+    t.strictSame(await tools.own(events), { 'cleanup.policy': 'delete', 'lograft.snapshot.undo.ms': '60000' })
+    await own.replace(topicNamed(other), edit)
+    t.strictSame(await tools.own(other), { ...ledger, ...edit }, 'but not by an omission in AlterConfigs')
+  }
+})
+
+t.test('the recorded number of partitions is no config of the topic, and no tool changes it', async (t) => {
+  const declared = { 'cleanup.policy': 'snapshot' }
+  const [name, topicId] = ['grown', await node.createTopic('grown', 2, declared)]
+  await node.ask(CreatePartitions, {
+    topics: [{ name, count: 4, assignments: null }],
+    timeoutMs: 1000,
+    validateOnly: false,
+  })
+  t.strictSame(await tools.own(name), declared)
+  await tools.terraformApply(name, declared)
+  await tools.change(topicNamed(name), { [initial]: null })
+  t.match(await tools.change(topicNamed(name), { [initial]: '0' }), /is read-only/)
+  t.match(await tools.describe(topicNamed(name), [initial]), [{ value: '2', readOnly: true }])
+  t.equal((await (await lograftClient('0.9.0')).own(name))[initial], '2', 'which `migrate` of 0.9 copies')
+  const current = await lograftClient('0.10.0')
+  t.strictSame([await current.own(name), (await current.all(name))[initial]], [declared, '2'])
+  await tools.kafbatRecreate(name, topicId)
+  t.match(await tools.describe(topicNamed(name), [initial]), [{ value: '0' }])
+})
