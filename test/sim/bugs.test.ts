@@ -5,6 +5,7 @@
 import t from 'tap'
 import { selectedUnits } from '../support/units.ts'
 import { bugs } from './bugs/bugs.ts'
+import { bugsAffectedBy, filesChangedSince } from './bugs/changed.ts'
 import { attempt } from './bugs/hunt.ts'
 import { runAll } from './pool.ts'
 import { findingsOf } from './simulation.ts'
@@ -12,7 +13,11 @@ import { findingsOf } from './simulation.ts'
 /** The timeout allows for all seeds of a bug on a busy machine. */
 const timeout = 1_200_000
 
-for (const bug of selectedUnits(bugs)) {
+/** With a commit in this variable, only the bugs that changes since then may affect are planted. */
+const { LOGRAFT_BUGS_SINCE: since = '' } = process.env
+const planted = since === '' ? bugs : await bugsAffectedBy(filesChangedSince(since), bugs)
+
+for (const bug of selectedUnits(planted)) {
   t.test(`the simulation catches the bug, and its control passes: ${bug.name}`, { timeout }, async (test) => {
     t.setTimeout(timeout)
     const attempts = await attempt(bug)

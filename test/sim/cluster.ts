@@ -43,10 +43,14 @@ export class Cluster extends Machines<VirtualClock> {
     this.store = plan.tiering && new Store(plan.tiering, clock, random.fork('store'), stateChecker.manifests)
     this.#plan = plan
     this.#recorder = recorder
-    for (const nodeId of plan.brokers) {
-      this.machine(nodeId).syncMaxMs = plan.syncMaxMs
-      this.machine(nodeId).canHang = plan.hungMinority !== undefined
-    }
+    for (const nodeId of plan.brokers) this.machine(nodeId).syncMaxMs = plan.syncMaxMs
+  }
+
+  /** Every broker has the deadline for its disk, and with it grouped writes, unless it would lack them in reality. */
+  protected override newMachine(nodeId: number, name: string, changes?: Partial<MachineOptions>): Machine {
+    const machine = super.newMachine(nodeId, name, changes)
+    machine.canHang = !machine.isWindows
+    return machine
   }
 
   protected optionsOf(nodeId: number): Omit<MachineOptions, 'nodeId' | 'clock' | 'net' | 'random'> {
@@ -68,7 +72,12 @@ export class Cluster extends Machines<VirtualClock> {
       },
       onEvent: (event) => {
         recorder.trace(`n${nodeId} ${event.level} ${event.event} ${event.message}`)
-        if (plan.accident !== undefined) this.events.push({ ...event, node: nodeId })
+        if (plan.accident !== undefined || event.event === 'broker.degraded')
+          this.events.push({ ...event, node: nodeId })
+        if (event.event === 'broker.degraded' || event.event === 'broker.interrupted')
+          recorder.count(event.event)
+        if (event.event === 'broker.failed' && event.message.includes('the disk does not respond'))
+          recorder.violate(`n${nodeId} ${event.message}`)
         // The broker has survived an exception, which is a bug all the same.
         if (typeof event.stack === 'string') recorder.violate(`uncaught: ${event.stack}`)
         if (isRestoreAlarm(event) && !mayHaveLostHistory(plan, stateChecker, recorder, event))

@@ -42,6 +42,8 @@ export type Fault = { readonly atMs: number } & (
       readonly forMs: number
       readonly blockingShare: number
     }
+  /** Synchronous calls of all brokers miss their deadline, once for each call stack. */
+  | { readonly kind: 'lateCalls'; readonly forMs: number }
   /** The process is paused: a long pause stands for SIGSTOP, a short one for a stalled event loop. */
   | { readonly kind: 'pause'; readonly node: number; readonly forMs: number }
   | { readonly kind: 'jumpClock'; readonly node: number; readonly byMs: number }

@@ -15,6 +15,7 @@ import { DiskReplacer } from './disk-replacement.ts'
 import { Elections } from './elections.ts'
 import type { Fault, PartitionRef, Shutdown } from './faults.ts'
 import { FileRemover } from './file-removal.ts'
+import { makeCallsLate } from './hung-disks.ts'
 import { Losses } from './life-cycle/losses.ts'
 import { Operator } from './operator.ts'
 import type { QuorumEvent } from './state-checker.ts'
@@ -183,6 +184,9 @@ export class Injector {
         return
       case 'swizzleClog':
         await this.#swizzleClog(fault)
+        return
+      case 'lateCalls':
+        await makeCallsLate(this.#context, this.#cluster.machines, fault.forMs)
         return
       case 'resetConnections':
         this.#disks.noteReset()

@@ -14,6 +14,7 @@ import { type Features, featuresOf } from './features.ts'
 import type { FullMajorityPlan } from './full-disks/configs.ts'
 import { type FullMinorityPlan, fullMinorityOf } from './full-minority.ts'
 import type { ExpiringTopicPlan } from './retention/configs.ts'
+import type { SlowBrokerPlan } from './slow-broker.ts'
 import type { TieringPlan } from './tiering/plan.ts'
 
 export type { SnapshotsPlan, TransactionsPlan } from './features.ts'
@@ -86,7 +87,9 @@ export interface Plan extends Features {
   readonly damageWaves?: DamageWavesPlan
   /** Follows the convergence. */
   readonly fullMinority?: FullMinorityPlan | null
-  /** Only with this do disks have a deadline; see hung-disks.ts. */
+  /** Precedes the faults. */
+  readonly slowBroker?: SlowBrokerPlan
+  /** Follows the convergence; see hung-disks.ts. */
   readonly hungMinority?: { readonly blockingShare: number }
   /** The brokers that are healthy in the liveness phase. The others are dead or isolated until its end. */
   readonly core: readonly number[]

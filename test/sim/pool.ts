@@ -6,12 +6,11 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { cpuMs } from '../support/cpu-time.ts'
-import type { Mode } from './modes.ts'
+import type { Combination } from './modes.ts'
 import type { Verdict } from './simulation.ts'
 
-export interface Task {
+export interface Task extends Combination {
   readonly seed: number
-  readonly mode?: Mode
   /** Use the scenario of this bug, see bugs/bugs.ts. */
   readonly scenario?: string
   /** Plant this bug. */

@@ -1,8 +1,10 @@
 import { argumentsOf } from '../support/arguments.ts'
 import type { Bug } from './bugs/bug.ts'
 import { bugs, planAgainst } from './bugs/bugs.ts'
+import { bugsAffectedBy, filesChangedSince } from './bugs/changed.ts'
 import { type Attempt, hunt } from './bugs/hunt.ts'
-import { modeNames, modes } from './modes.ts'
+import { combinedPlanFor, flagsOf, modeNames, overlayNames } from './modes.ts'
+import type { Plan } from './plan.ts'
 import { type Result, runAll, type Task } from './pool.ts'
 import { findingsOf, planFor } from './simulation.ts'
 
@@ -15,22 +17,25 @@ Simulates whole clusters, each from a seed.
     npm run sim -- --seeds 1000 --groups         only seeds with a consumer group or a share group
     npm run sim -- --seeds 1000 --disasters      only seeds in which a majority is lost
     npm run sim -- --seeds 1000 --life-cycle     other plans, which only move, lose and replace replicas
-    npm run sim -- --seeds 1000 --tiered         both kinds of plans, with tiered topics and a store that fails
     npm run sim -- --seeds 1000 --balancer       life-cycle plans with the balancer, failing hosts and flapping brokers
     npm run sim -- --seeds 1000 --accidents      an operator restores snapshots, forgets volumes or starts clones
     npm run sim -- --seeds 1000 --jobs           queues with delays, backoff, dead letters and Kafka's consumers
     npm run sim -- --seeds 1000 --retention      both bounds of retention, with a wrong clock
     npm run sim -- --seeds 1000 --full-disks     no majority has disk space, until an operator allows deletions
-    npm run sim -- --seeds 1000 --hung-disks     disks that stop responding, also in synchronous calls
     npm run sim -- --seeds 1000 --damage         flipped bits, zeros and bad sectors on all replicas at once
+    npm run sim -- --seeds 1000 --tiered         adds tiered topics and a store that fails
+    npm run sim -- --seeds 1000 --hung-disks     adds disks that stop responding, also in synchronous calls
+    npm run sim -- --seeds 1000 --slow-broker    adds a disk that is slow until its broker is demoted
     npm run sim -- --seed 42 --trace             one seed with everything that happened
     npm run sim -- --seed 42 --plan --counts     its plan, and how often each notable event happened
     npm run sim -- --bugs                        plants each bug, and prints the seeds to record
     npm run sim -- --bugs --bug NAME             only the bugs whose name contains NAME
+    npm run sim -- --bugs --since COMMIT         only the bugs whose code or checker has changed since COMMIT
     npm run sim -- --bugs --seeds 20             counts how many of 20 seeds catch each bug
     npm run sim -- --seed 42 --bug NAME          one seed with a bug
     npm run sim -- --seed 42 --scenario NAME     the same plan without the bug; also with --seeds
 
+The flags that add something combine with each other and with one kind of plans, as in --damage --hung-disks.
 The last line is the verdict. For a single seed it contains the hash of the trace.
 `
 
@@ -38,7 +43,7 @@ const values = argumentsOf(usage, {
   seed: { type: 'string' },
   seeds: { type: 'string' },
   minutes: { type: 'string' },
-  from: { type: 'string', default: '0' },
+  from: { type: 'string' },
   processes: { type: 'string' },
   transactions: { type: 'boolean', default: false },
   groups: { type: 'boolean', default: false },
@@ -50,6 +55,7 @@ const values = argumentsOf(usage, {
   jobs: { type: 'boolean', default: false },
   retention: { type: 'boolean', default: false },
   'hung-disks': { type: 'boolean', default: false },
+  'slow-broker': { type: 'boolean', default: false },
   'full-disks': { type: 'boolean', default: false },
   damage: { type: 'boolean', default: false },
   trace: { type: 'boolean', default: false },
@@ -60,6 +66,7 @@ const values = argumentsOf(usage, {
   bugs: { type: 'boolean', default: false },
   bug: { type: 'string' },
   scenario: { type: 'string' },
+  since: { type: 'string' },
 })
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
@@ -83,11 +90,52 @@ if (chosen.length === 0) refuse(`no planted bug has '${wanted}' in its name`)
 /** The bug whose scenario the seeds run. */
 const subject = wanted === undefined ? undefined : chosen[0]
 
-const mode = modeNames.find((name) => name !== 'default' && values[name]) ?? 'default'
-const draw = modes[mode]
+type Flag = keyof typeof values
+const given = (flags: readonly Flag[]): Flag[] => flags.filter((flag) => (values[flag] ?? false) !== false)
+
+function refuseWith(flag: string, others: readonly Flag[]): void {
+  const [other] = given(others)
+  if (other !== undefined) refuse(`--${other} cannot be combined with ${flag}`)
+}
+
+const kinds = modeNames.filter((name) => name !== 'default')
+// The plans of the balancer are life-cycle plans.
+const [mode = 'default', ...otherModes] = kinds.filter(
+  (name) => values[name] && !(name === 'life-cycle' && values.balancer),
+)
+const combination = { mode, overlays: overlayNames.filter((name) => values[name]) }
+refuseWith(`--${mode}: each draws plans of its own`, otherModes)
+if (wanted !== undefined || values.bugs)
+  refuseWith('a planted bug, which has a plan of its own', [...kinds, ...overlayNames])
+if (values.bug !== undefined) refuseWith('--bug', ['scenario'])
+if (values.since !== undefined && !values.bugs) refuse('--since needs --bugs')
+
+function planOfSeed(seed: number): Plan {
+  if (subject !== undefined) return planAgainst(subject, planFor(seed))
+  return combinedPlanFor(seed, combination) ?? refuse(`no plan has ${flagsOf(combination).join(' with ')}`)
+}
+
+const filters = {
+  transactions: (plan: Plan) => plan.transactions !== null,
+  groups: (plan: Plan) => plan.consumerGroup !== null || plan.queue !== null,
+  disasters: (plan: Plan) => plan.disaster != null,
+}
+const filterNames = Object.keys(filters) as (keyof typeof filters)[]
+/** After this many seeds in a row that a filter rejects, no plan is taken to pass it. */
+const skippedMax = 5000
+
+/** The first filter that is given and rejects the plan. */
+const rejectedBy = (plan: Plan) => filterNames.find((name) => values[name] && !filters[name](plan))
+
+function firstWantedSeed(from: number): number {
+  for (let seed = from; seed < from + skippedMax; seed++)
+    if (rejectedBy(planOfSeed(seed)) === undefined) return seed
+  const flags = [...flagsOf(combination), ...given(filterNames).map((name) => `--${name}`)]
+  return refuse(`no plan has ${flags.join(' with ')}`)
+}
 
 function taskOf(seed: number): Task {
-  if (subject === undefined) return { seed, mode }
+  if (subject === undefined) return { seed, ...combination }
   return { seed, scenario: subject.name, ...(values.bug !== undefined && { bug: subject.name }) }
 }
 
@@ -99,7 +147,10 @@ function report(result: Result): boolean {
 }
 
 async function runSeed(seed: number): Promise<boolean> {
-  const plan = subject === undefined ? draw(seed) : planAgainst(subject, planFor(seed))
+  refuseWith('--seed', ['seeds', 'minutes', 'from', 'processes', 'bugs'])
+  const plan = planOfSeed(seed)
+  const filter = rejectedBy(plan)
+  if (filter !== undefined) refuse(`the plan of seed ${seed} has no ${filter}`)
   if (values.plan) print(JSON.stringify(plan, null, 2))
   let isSound = false
   await runAll([{ ...taskOf(seed), keepsLines: values.trace }], (_, result) => {
@@ -113,16 +164,14 @@ async function runSeed(seed: number): Promise<boolean> {
 
 /** Runs seeds until there were `count` of them or the time is over. */
 async function runSeeds(from: number, count: number, forMs: number): Promise<boolean> {
+  refuseWith('several seeds; use --seed', ['trace', 'plan'])
   const faulty: number[] = []
   const counts = new Map<string, number>()
   let [operations, simulatedMs, started, last] = [0, 0, 0, from]
   const begunMs = performance.now()
   function* tasks(): Generator<Task> {
     for (let seed = from; started < count && performance.now() - begunMs < forMs; seed++) {
-      const { transactions, consumerGroup, queue, disaster } = draw(seed)
-      if (values.transactions && transactions === null) continue
-      if (values.groups && consumerGroup === null && queue === null) continue
-      if (values.disasters && disaster == null) continue
+      seed = firstWantedSeed(seed)
       started++
       last = seed
       yield taskOf(seed)
@@ -147,6 +196,9 @@ async function runSeeds(from: number, count: number, forMs: number): Promise<boo
 
 /** Plants each bug, and prints what caught it. A bug that its own seed missed comes with the seed to record. */
 async function runBugs(seeds: number | undefined): Promise<boolean> {
+  refuseWith('--bugs', ['minutes', 'from', 'trace', 'plan', 'counts', 'marks', 'scenario', ...filterNames])
+  const planted =
+    values.since === undefined ? chosen : await bugsAffectedBy(filesChangedSince(values.since), chosen)
   const toRecord: string[] = []
   let missed = 0
   const take = ({ name, seed }: Bug, attempts: readonly Attempt[]): void => {
@@ -161,9 +213,9 @@ async function runBugs(seeds: number | undefined): Promise<boolean> {
     if (!isCaught) missed++
     else if (!caught.some((one) => one.seed === seed)) toRecord.push(`record seed ${first.seed}: ${name}`)
   }
-  await hunt(chosen, take, { seeds, processes })
+  await hunt(planted, take, { seeds, processes })
   for (const line of toRecord) print(line)
-  print(`${verdictOf(missed === 0)} ${chosen.length} planted bugs, ${missed} not caught`)
+  print(`${verdictOf(missed === 0)} ${planted.length} planted bugs, ${missed} not caught`)
   return missed === 0
 }
 

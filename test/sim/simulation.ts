@@ -6,7 +6,7 @@
  *     3  convergence   everything is healed, and all replicas must come to hold the same
  *     4  final checks  everything is read, from every replica; the history is checked; the disks are compared
  *
- * Some runs add a step. After phase 1 comes a disaster (disaster/disaster.ts), an accident (accidents/accident.ts), the
+ * Some runs add a step. Before phase 1 a broker is demoted (slow-broker.ts). After phase 1 comes a disaster (disaster/disaster.ts), an accident (accidents/accident.ts), the
  * restore of a queue (jobs/restore.ts), damage to logs (damage/), or full disks on a majority
  * (full-disks/full-majority.ts). Before phase 2 a simulated operator may act (life-cycle/on-call.ts).
  * After phase 3 a minority's disks may fill (full-minority.ts).
@@ -48,6 +48,7 @@ import { Phases } from './phases.ts'
 import { type Plan, planOf } from './plan.ts'
 import { Recorder } from './recorder.ts'
 import { ExpiringTopicWorkload } from './retention/expiring-topic.ts'
+import { demoteSlowBroker } from './slow-broker.ts'
 import { StateChecker } from './state-checker.ts'
 import { transactionContext } from './transaction-context.ts'
 import { deleteRecords, manageTopics, type TopicStates } from './workloads/admin.ts'
@@ -201,6 +202,11 @@ class Simulation {
     this.#describeTopics()
     this.#enter('first start')
     await this.#phases.start()
+    const parts = { context, cluster: this.#cluster, injector: this.#injector, phases: this.#phases }
+    if (this.#plan.slowBroker !== undefined) {
+      this.#enter('demotion')
+      await demoteSlowBroker(parts, this.#plan.slowBroker)
+    }
     for (const [name, workload] of this.#workloads)
       await this.#phases.eventually(`the topic for ${name}`, () => workload.createTopic())
     this.#enter('safety')
@@ -208,7 +214,6 @@ class Simulation {
     const workloads = this.#startWorkloads(topics)
     // After a slow start the overdue faults would come at once, and most would be skipped.
     const delayMs = Math.max(0, context.clock.monotonic() - setupMs)
-    const parts = { context, cluster: this.#cluster, injector: this.#injector, phases: this.#phases }
     const accident =
       this.#plan.accident && new Accident({ ...parts, ledger: this.#ledger }, this.#plan.accident)
     const snapshots = accident?.takeSnapshots(delayMs)

@@ -2,7 +2,7 @@
 /** Runs one seed of each simulation mode. sim.test.ts runs more seeds, and bugs.test.ts plants the bugs. */
 import t from 'tap'
 import { testSeed } from '../support/seed.ts'
-import { modeNames } from './modes.ts'
+import { type Combination, flagsOf, modeNames } from './modes.ts'
 import { runAll } from './pool.ts'
 import { findingsOf } from './simulation.ts'
 
@@ -10,9 +10,15 @@ import { findingsOf } from './simulation.ts'
 const patience = { timeout: 600_000 }
 t.setTimeout(patience.timeout)
 
-t.test(`seed ${testSeed} of each mode finds no violation and no anomaly`, patience, async (t) => {
-  t.plan(modeNames.length)
-  const tasks = modeNames.map((mode) => ({ seed: testSeed, mode }))
+const combinations: Combination[] = [
+  ...modeNames.map((mode) => ({ mode })),
+  { overlays: ['tiered'] },
+  { overlays: ['hung-disks', 'slow-broker'] },
+]
+
+t.test(`seed ${testSeed} of each mode and overlay finds no violation and no anomaly`, patience, async (t) => {
+  t.plan(combinations.length)
+  const tasks = combinations.map((combination) => ({ seed: testSeed, ...combination }))
   // Use one process, which compiles the broker only once and leaves the other cores to the other tests.
-  await runAll(tasks, ({ mode }, result) => void t.same(findingsOf(result), [], mode), 1)
+  await runAll(tasks, (task, result) => void t.same(findingsOf(result), [], flagsOf(task).join(' ')), 1)
 })

@@ -11,7 +11,7 @@ const edits = editedBugs.find((bug) => bug.name === name)?.edits
 if (edits !== undefined) register(new URL('./bugs/loader.js', import.meta.url), { data: edits })
 // Imported only now, because the edits must be registered before the code is loaded.
 const { planAgainst, bugs } = await import('./bugs/bugs.ts')
-const { modes } = await import('./modes.ts')
+const { combinedPlanFor, flagsOf } = await import('./modes.ts')
 const { planFor, simulate } = await import('./simulation.ts')
 bugs.find((bug) => bug.name === name)?.plant?.()
 
@@ -20,15 +20,11 @@ process.on('message', (message) => {
 })
 process.send?.('ready')
 
-async function run({
-  seed,
-  mode = 'default',
-  scenario,
-  keepsLines = false,
-  endsWhenCaught = false,
-}: Task): Promise<Result> {
+async function run(task: Task): Promise<Result> {
+  const { seed, scenario, keepsLines = false, endsWhenCaught = false } = task
   const bug = bugs.find((one) => one.name === scenario)
-  const plan = bug === undefined ? modes[mode](seed) : planAgainst(bug, planFor(seed))
+  const plan = bug === undefined ? combinedPlanFor(seed, task) : planAgainst(bug, planFor(seed))
+  if (plan === null) throw new Error(`no plan has ${flagsOf(task).join(' ')}`)
   const end = endsWhenCaught && bug !== undefined && { endsAt: bug.caughtBy }
   const { counts, ...verdict } = await simulate(seed, { plan, keepsLines, ...end })
   return { ...verdict, counts: [...counts] }

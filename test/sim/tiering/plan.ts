@@ -18,10 +18,14 @@ export interface TieringPlan {
 export function tieredPlanFor(seed: number): Plan {
   const random = new SeededRandom(seed).fork('tiering')
   const drawn = seed % 4 === 3 ? lifeCyclePlanFor(seed) : planOf(seed, random.fork('plan'))
-  // A topic cannot be tiered before the upgrade.
-  const faults = drawn.faults.filter(({ kind }) => kind !== 'install' && kind !== 'finalizeLevel')
-  const plan = withFailingStore({ ...drawn, faults, startsAtPreviousLevel: false }, random)
+  const plan = withTieredTopics(drawn, random)
   return { ...plan, disaster: plan.disaster ?? disasterOf(plan.brokers, random.fork('disaster')) }
+}
+
+/** As `withFailingStore`, for a plan that may have an upgrade, before which a topic cannot be tiered. */
+export function withTieredTopics(drawn: Plan, random = new SeededRandom(drawn.seed).fork('tiering')): Plan {
+  const faults = drawn.faults.filter(({ kind }) => kind !== 'install' && kind !== 'finalizeLevel')
+  return withFailingStore({ ...drawn, faults, startsAtPreviousLevel: false }, random)
 }
 
 /** Tiers the topics of a plan, and adds the faults of the store. */
