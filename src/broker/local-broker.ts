@@ -64,6 +64,7 @@ import { HostedPartitions } from './partitions/hosted-partitions.ts'
 import { groupsTopicName, transactionsTopicName } from './partitions/internal-topics.ts'
 import { LogCleaner, type RecompressionThread } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
+import { directoryOf } from './partitions/partition-table.ts'
 import { Purgatory } from './partitions/purgatory.ts'
 import { Reclaimer } from './partitions/reclaimer.ts'
 import { RefusedSequences } from './partitions/refused-sequences.ts'
@@ -88,6 +89,7 @@ import { DiskSpace } from './storage/disk-space.ts'
 import { checkStartable } from './storage/fence.ts'
 import { DataFolderRefused, type Voter, withDisks } from './storage/identity.ts'
 import { ReserveDisk } from './storage/reserve-disk.ts'
+import { hasNoLog } from './storage/standing.ts'
 import { openRemoteTier, serveHistories, startWithoutStore, tieredCluster } from './tiering.ts'
 import { Completions } from './transactions/completions.ts'
 import { InterruptedTransactions } from './transactions/interrupted-transactions.ts'
@@ -224,6 +226,8 @@ export class LocalBroker implements Broker {
       outbox: peerOutbox(() => network),
       isConnected: (id) => broker?.membership.peers.isAlive(id) === true,
       conditionOf: (id) => broker?.membership.conditions.of(id),
+      hasNoLog: (replica, incarnation) =>
+        hasNoLog(dataDirectory.standings.of(directoryOf(replica, incarnation))),
       runOf: (id) => network?.latestRunOf(id),
       settings: hostSettings(settings),
       onEvent,

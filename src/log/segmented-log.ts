@@ -24,6 +24,7 @@ import { LogWriter } from './log-writer.ts'
 import { LogReader } from './read/log-reader.ts'
 import { PageCache } from './read/page-cache.ts'
 import { scrubBatches } from './read/scrub.ts'
+import type { TailKeeper } from './recovery/doubtful-tail.ts'
 import { type Recovered, recover } from './recovery/recovery.ts'
 import type { IndexCache } from './segment/index-cache.ts'
 import { damaged, type Segment } from './segment/segment.ts'
@@ -63,6 +64,8 @@ export interface OpenLogOptions {
   readonly listsSegments?: () => boolean
   /** Whether the log may open with damaged batches, because it has peers that can supply them. */
   readonly allowsHoles?: boolean | undefined
+  /** Saves a tail that may hold acknowledged batches before recovery truncates it. */
+  readonly tailKeeper?: TailKeeper | undefined
   readonly settings: face.LogSettings
   /** The pool of file descriptors, shared by all logs of the broker. */
   readonly files: FilePool
@@ -113,10 +116,19 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
   }
   let log: SegmentedLog | undefined
   try {
-    const recovered = await recover(context, options.wasSynced, walFiles?.isHeldBy(logNameOf(directory)))
+    const recovered = await recover(
+      context,
+      options.wasSynced,
+      walFiles?.isHeldBy(logNameOf(directory)),
+      options.tailKeeper,
+    )
     log = new SegmentedLog(context, recovered, current, options.appendTime ?? (() => clock.now()))
     await log.writer.finishRecovery(recovered)
+    const recoveredBytes = log.sizeBytes
     if (walFiles !== undefined) await log.attach(walFiles)
+    const { doubtfulTail } = recovered
+    if (doubtfulTail !== null && log.sizeBytes - recoveredBytes >= doubtfulTail.bytes)
+      await options.tailKeeper?.release()
     return log
   } catch (error) {
     // A replay that has failed leaves batches in memory, which the flusher counts.

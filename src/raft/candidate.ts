@@ -8,6 +8,9 @@ import type { State } from './state.ts'
  * Asks for votes. A pre-vote comes first: it asks whether a vote would be granted, and changes no state on
  * any member. Each election has its own instance, so that late replies to an earlier one are not counted
  * (R-13).
+ *
+ * A majority normally includes a voter that has every committed entry. That need not hold if one of them is in doubt, so
+ * a pre-vote that depends on such a voter is won only when all reachable voters have granted it.
  * @source Raft 5.2; thesis 9.6
  */
 export class Candidate<Entries> implements Role<Entries> {
@@ -17,6 +20,8 @@ export class Candidate<Entries> implements Role<Entries> {
   readonly #transitions: Transitions
   readonly #preVote: boolean
   readonly #votes = new Map<number, boolean>()
+  readonly #inDoubt = new Set<number>()
+  readonly #withoutLog = new Set<number>()
   readonly #startedMs: number
   #deadlineMs: number
 
@@ -46,6 +51,7 @@ export class Candidate<Entries> implements Role<Entries> {
     // Only in a pre-vote does the candidate count its own vote at once. In a real election the vote must be on disk
     // first (R-07), so `hardStateDurable` counts it.
     if (this.#preVote) this.#votes.set(state.id, true)
+    if (state.isInDoubt) this.#inDoubt.add(state.id)
   }
 
   get deadlineMs(): number {
@@ -67,6 +73,8 @@ export class Candidate<Entries> implements Role<Entries> {
   receive(from: number, message: Message<Entries>, nowMs: number): void {
     // Pre-votes and votes are counted separately: a late reply to one is ignored by the other.
     if (message.type !== 'voteReply' || message.preVote !== this.#preVote) return
+    if (message.isInDoubt === true) this.#inDoubt.add(from)
+    if (message.hasNoLog === true) this.#withoutLog.add(from)
     this.#countVote(from, message.granted, nowMs)
   }
 
@@ -111,7 +119,11 @@ export class Candidate<Entries> implements Role<Entries> {
 
   #maybeBeginVote(nowMs: number): void {
     const { log, membership, restores } = this.#state
-    const missing = members(membership).filter((voter) => this.#votes.get(voter) !== true)
+    const missing = members(membership).filter(
+      (voter) => this.#votes.get(voter) !== true && !this.#withoutLog.has(voter),
+    )
+    const certain = new Map([...this.#votes].filter(([voter]) => !this.#inDoubt.has(voter)))
+    if (voteResult(membership, certain) !== 'won' && restores.canReach(missing)) return
     if (!restores.waitsFor(missing, log.end === 0, nowMs)) this.#transitions.campaign('vote', nowMs)
   }
 }

@@ -368,14 +368,16 @@ export class Follower<Entries> implements Role<Entries> {
    */
   #maybeCommit(): void {
     const state = this.#state
-    const { isNonElectable } = state
     const { keepsUp } = this.#lag
     state.maybeCommit(Math.min(this.#leaderHighWatermark, this.#durable()))
-    if (isNonElectable && this.#hasCaughtUp) state.isNonElectable = false
+    if ((state.isNonElectable || state.isInDoubt) && this.#hasCaughtUp) {
+      state.isNonElectable = false
+      state.isInDoubt = false
+      state.output.statusMayChange = true
+    }
     if (this.#leaderHighWatermark > 0)
       this.#lag.update(state.highWatermark, this.#leaderHighWatermark, this.#heardMs)
-    if (state.isNonElectable !== isNonElectable || this.#lag.keepsUp !== keepsUp)
-      state.output.statusMayChange = true
+    if (this.#lag.keepsUp !== keepsUp) state.output.statusMayChange = true
   }
 }
 

@@ -43,6 +43,10 @@ export interface VoteReply {
   readonly epoch: number
   readonly preVote: boolean
   readonly granted: boolean
+  /** See `RaftOptions.isInDoubt`. */
+  readonly isInDoubt?: boolean
+  /** The voter's broker has replied in its place, because the voter's log is gone. No candidate waits for that voter. */
+  readonly hasNoLog?: boolean
 }
 
 /**

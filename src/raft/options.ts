@@ -28,6 +28,11 @@ export interface RaftOptions<Entries> {
    * outdated, so it does not campaign until it has caught up with a leader.
    */
   readonly isNonElectable?: boolean
+  /**
+   * A start has truncated entries that this member may have acknowledged. Until it has caught up with a leader, its vote
+   * does not prove that a candidate has every committed entry. See `Candidate`.
+   */
+  readonly isInDoubt?: boolean
   /** This member votes and follows, but never campaigns, because it could not serve as a leader. Default: false. */
   readonly neverCampaigns?: boolean
   /** Whether followers act on each commit, so that they must hear of it at once. Default: false. */

@@ -119,6 +119,10 @@ export class Raft<Entries> {
   get isNonElectable(): boolean {
     return this.#state.isNonElectable
   }
+  /** See `RaftOptions.isInDoubt`. */
+  get isInDoubt(): boolean {
+    return this.#state.isInDoubt
+  }
   get status(): Status {
     const { role, epoch, leaderId, isReady, membership, isMembershipCommitted, isNonElectable } = this
     const hasCommittedInEpoch = this.#state.log.epochBefore(this.highWatermark) === epoch
@@ -133,6 +137,7 @@ export class Raft<Entries> {
       membership,
       isMembershipCommitted,
       isNonElectable,
+      isInDoubt: this.isInDoubt,
       divergence: this.#state.divergence,
     }
   }
@@ -376,7 +381,13 @@ export class Raft<Entries> {
       if (this.#role instanceof Follower) this.#role.postponeElection(nowMs)
     }
     const epoch = granted ? request.epoch : this.epoch
-    const reply = { type: 'voteReply', epoch, preVote, granted } as const
+    const reply = {
+      type: 'voteReply',
+      epoch,
+      preVote,
+      granted,
+      ...(state.isInDoubt && { isInDoubt: true }),
+    } as const
     if (preVote) state.send(from, reply)
     else state.sendAfterHardState(from, reply)
   }
@@ -413,6 +424,7 @@ export class Raft<Entries> {
 
   #lead(nowMs: number): void {
     this.#state.isNonElectable = false
+    this.#state.isInDoubt = false
     this.#state.epochLeaderId = this.id
     this.#ledEpoch = this.epoch
     this.#state.restores.leaderKnown()

@@ -54,6 +54,8 @@ export interface Status {
   readonly isMembershipCommitted: boolean
   /** Whether this voter may not campaign, because it has lost its log and has not caught up with a leader yet. */
   readonly isNonElectable: boolean
+  /** See `RaftOptions.isInDoubt`. */
+  readonly isInDoubt: boolean
   /**
    * Set when a leader's log conflicts with entries that this node has committed. The node then ignores all events, and
    * its replica must be rebuilt.

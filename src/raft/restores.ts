@@ -65,7 +65,12 @@ export class RestoreGuard {
   waitsFor(missing: readonly number[], isLogEmpty: boolean, nowMs: number): boolean {
     if (!this.#followsRestart(isLogEmpty) || this.#options === undefined) return false
     this.#waitEndMs = Math.min(this.#waitEndMs, nowMs + this.#patienceMs)
-    return nowMs < this.#waitEndMs && missing.some(this.#options.isConnected)
+    return nowMs < this.#waitEndMs && this.canReach(missing)
+  }
+
+  /** Whether the broker of any of these voters is reachable. */
+  canReach(voters: readonly number[]): boolean {
+    return this.#options !== undefined && voters.some(this.#options.isConnected)
   }
 
   /** See `State.nextEpoch`. */

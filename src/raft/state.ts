@@ -36,6 +36,8 @@ export class State<Entries> {
   readonly announcesEachCommit: boolean
   /** Whether this voter may not campaign, because it has lost its log and has not caught up with a leader yet. */
   isNonElectable: boolean
+  /** See `RaftOptions.isInDoubt`. */
+  isInDoubt: boolean
   /**
    * If this voter has discarded its log because of a conflict with a leader's log, the epoch of that leader. Otherwise
    * 0.
@@ -63,6 +65,7 @@ export class State<Entries> {
     this.mayLoseCommitted = options.mayLoseCommitted ?? false
     this.announcesEachCommit = options.announcesEachCommit ?? false
     this.isNonElectable = options.isNonElectable ?? false
+    this.isInDoubt = options.isInDoubt ?? false
     this.divergedEpoch = options.divergedEpoch ?? 0
     this.#neverCampaigns = options.neverCampaigns ?? false
     this.#mayStartOver = options.mayStartOver ?? false

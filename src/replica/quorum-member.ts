@@ -135,6 +135,9 @@ export class QuorumMember implements Replica, HostedMember {
   get isNonElectable(): boolean {
     return this.#raft.isNonElectable
   }
+  get isInDoubt(): boolean {
+    return this.#raft.isInDoubt
+  }
   get areVotersFinal(): boolean {
     return this.isMembershipCommitted && !isJoint(this.membership)
   }

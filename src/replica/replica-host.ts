@@ -73,6 +73,8 @@ export interface HostOptions {
   readonly isConnected?: (broker: number) => boolean
   /** The condition of a broker, apart from its disk space. Default: 'healthy'. */
   readonly conditionOf?: (broker: number) => BrokerCondition | undefined
+  /** Whether a replica that is not open is known to have no log here that could be newer than a peer's. */
+  readonly hasNoLog?: (replica: string, incarnation: number) => boolean
   /** See `RestoreGuardOptions`. */
   readonly runOf?: (broker: number) => string | undefined
   readonly onEvent: (event: ReplicaEvent) => void
@@ -81,7 +83,7 @@ export interface HostOptions {
 export interface OpenOptions
   extends Pick<
       RaftOptions<LogEntries>,
-      'announcesEachCommit' | 'divergedEpoch' | 'isNonElectable' | 'mayStartOver'
+      'announcesEachCommit' | 'divergedEpoch' | 'isInDoubt' | 'isNonElectable' | 'mayStartOver'
     >,
     Partial<Pick<RestoreGuardOptions, 'isRestarted' | 'epochFloor'>> {
   /** The name of the replica, which is the same on every member of the quorum. */
@@ -227,6 +229,7 @@ export class ReplicaHost implements MemberHost {
       random: () => world.random.float(),
       mayLoseCommitted: settings.flushMessages > 1,
       isNonElectable: options.isNonElectable ?? false,
+      isInDoubt: options.isInDoubt ?? false,
       neverCampaigns: log.lacksProducerStates,
       announcesEachCommit: options.announcesEachCommit ?? false,
       divergedEpoch: options.divergedEpoch ?? 0,
@@ -274,6 +277,10 @@ export class ReplicaHost implements MemberHost {
   receive(from: number, sent: PeerMessage): boolean {
     const { replica, fromIncarnation, toIncarnation, message } = sent
     const member = this.#members.get(replica)
+    if (message.type === 'voteRequest' && message.preVote && this.#isGone(replica, toIncarnation)) {
+      this.#refuseWithoutLog(from, sent, message.epoch - 1)
+      return false
+    }
     if (member === undefined) {
       const isProbe = message.type === 'appendRequest' && message.entries === null
       if (message.type === 'voteRequest' || isProbe) this.#earlyVotes.keep(from, sent, this.nowMs())
@@ -288,6 +295,25 @@ export class ReplicaHost implements MemberHost {
     if (this.#dirty.length === 0 || this.#receivedMs < 0) this.#receivedMs = this.nowMs()
     member.receive(memberOf(from, fromIncarnation), this.#withValidSession(from, message), this.#receivedMs)
     return true
+  }
+
+  /** Whether an incarnation of a replica has been succeeded here, or has lost its log. */
+  #isGone(replica: string, incarnation: number): boolean {
+    const open = this.#members.get(replica)
+    if (open !== undefined) return incarnationOf(open.member) > incarnation
+    return this.#options.hasNoLog?.(replica, incarnation) === true
+  }
+
+  /** Tells a candidate not to wait for a voter that will never reply. @param epoch the candidate's own */
+  #refuseWithoutLog(
+    to: number,
+    { replica, fromIncarnation, toIncarnation }: PeerMessage,
+    epoch: number,
+  ): void {
+    const message = { type: 'voteReply', epoch, preVote: true, granted: false, hasNoLog: true } as const
+    this.#options.outbox.send(to, [
+      { replica, fromIncarnation: toIncarnation, toIncarnation: fromIncarnation, message },
+    ])
   }
 
   /** Removes the quiesce promise from `message` unless the sender's broker heartbeats confirm its session. */

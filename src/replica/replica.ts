@@ -33,6 +33,8 @@ export interface Replica {
   readonly isMembershipCommitted: boolean
   /** Whether this voter is barred from becoming leader. A voter that has lost its log is barred until it catches up. */
   readonly isNonElectable: boolean
+  /** See `RaftOptions.isInDoubt`. */
+  readonly isInDoubt: boolean
   /** Whether this replica is the leader and the only voter. Always false during Raft's joint consensus. */
   readonly isSingleVoter: boolean
   /** Whether `voters` is committed and no longer joint with the former voters. */

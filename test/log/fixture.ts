@@ -1,10 +1,12 @@
 /** Logs on a simulated disk, and batches to put into them. */
+
 import type { BufferPool } from '../../src/base/buffer-pool.ts'
 import type { Disk } from '../../src/io/world.ts'
 import type { LogEvent } from '../../src/log/events.ts'
 import { FilePool } from '../../src/log/files/file-pool.ts'
 import type { ControlEntry, Log, LogSettings } from '../../src/log/log.ts'
 import { PageCache } from '../../src/log/read/page-cache.ts'
+import type { TailKeeper } from '../../src/log/recovery/doubtful-tail.ts'
 import { type LogMemory, openLog } from '../../src/log/segmented-log.ts'
 import type { SharedSpace } from '../../src/log/shared-space.ts'
 import * as batch from '../../src/records/batch.ts'
@@ -99,7 +101,10 @@ export class Bench {
 export function openOn(
   disk: Disk,
   bench: Pick<Bench, 'clock' | 'settings' | 'files' | 'events' | 'warmBytes'> &
-    Partial<Pick<Bench, 'memory' | 'buffers' | 'space' | 'allowsHoles'>> & { pageCache?: PageCache },
+    Partial<Pick<Bench, 'memory' | 'buffers' | 'space' | 'allowsHoles'>> & {
+      pageCache?: PageCache
+      tailKeeper?: TailKeeper
+    },
   path = directory,
 ): Promise<Log> {
   return openLog({
@@ -108,6 +113,7 @@ export function openOn(
     settings: bench.settings,
     files: bench.files,
     allowsHoles: bench.allowsHoles,
+    tailKeeper: bench.tailKeeper,
     listsSegments: () => true,
     onEvent: (event) => bench.events.push(event),
     memory: {

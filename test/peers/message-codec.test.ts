@@ -8,7 +8,7 @@ import { incarnationMax, memberOf } from '../../src/base/member.ts'
 import { PeerFrameDecoder } from '../../src/peers/frames.ts'
 import { MessageDecoder, MessageEncoder } from '../../src/peers/message-codec.ts'
 import type { QuorumMessage } from '../../src/peers/message-sections.ts'
-import { prefixBytes } from '../../src/protocol/peer/frame.ts'
+import { peerVersions, prefixBytes } from '../../src/protocol/peer/frame.ts'
 import { stamp } from '../../src/records/batch.ts'
 import { areBatchesIntact } from '../../src/replica/log-entries.ts'
 import type { PeerMessage } from '../../src/replica/outbox.ts'
@@ -62,7 +62,14 @@ const message: fc.Arbitrary<QuorumMessage> = fc.oneof(
     lastEpoch: int,
     endPosition: long,
   }),
-  record({ type: type('voteReply'), epoch: int, preVote: fc.boolean(), granted: fc.boolean() }),
+  record({
+    type: type('voteReply'),
+    epoch: int,
+    preVote: fc.boolean(),
+    granted: fc.boolean(),
+    isInDoubt: fc.boolean(),
+    hasNoLog: fc.boolean(),
+  }),
   record({
     type: type('appendRequest'),
     epoch: int,
@@ -141,8 +148,8 @@ const messages = fc.array(
 
 /** Both ends of a connection. */
 class Wire {
-  readonly encoder = new MessageEncoder(3)
-  readonly decoder = new MessageDecoder(3)
+  readonly encoder = new MessageEncoder(peerVersions[1])
+  readonly decoder = new MessageDecoder(peerVersions[1])
   readonly frameDecoder = new PeerFrameDecoder(1 << 27, unpooledBuffers)
   frames = 0
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert'
 import t from 'tap'
-import type { Message } from '../../src/raft/message.ts'
+import type { Message, VoteReply } from '../../src/raft/message.ts'
 import type { RaftOptions } from '../../src/raft/options.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import { emptyMember } from './empty-member.ts'
@@ -224,4 +224,43 @@ void t.test('a tail that the next epoch replaces is in doubt if that epoch is ne
     })
     t.equal(position, isNear ? 8 : -1)
   }
+})
+
+void t.test('a pre-vote that needs a voter in doubt waits for every reachable voter', async (t) => {
+  const reply = { type: 'voteReply', epoch: 2, preVote: true, granted: true } as const
+  const epochAfter = (raft: Raft<string>, replies: Record<number, Partial<VoteReply>>): number => {
+    for (const nowMs of [200, 60_000]) {
+      if (raft.epoch > 1) break
+      raft.step({ type: 'campaign', nowMs })
+      for (const [from, fields] of Object.entries(replies))
+        receive(raft, Number(from), { ...reply, ...fields }, nowMs)
+    }
+    return raft.epoch
+  }
+  const doubtful = { isInDoubt: true }
+  const refusal = { granted: false, epoch: 1 }
+  t.equal(epochAfter(member(restores(true)), { 2: doubtful, 3: refusal }), 1, 'one with a newer log')
+  t.equal(epochAfter(member(restores(false)), { 2: doubtful }), 1, 'one that is silent')
+  t.equal(epochAfter(member({ ...restores(true), ...doubtful }), { 2: {} }), 1, 'its own doubt')
+  t.equal(epochAfter(member(restores(true)), { 2: doubtful, 3: doubtful }), skipped, 'all have granted it')
+  t.equal(epochAfter(member(restores(true, false)), { 2: doubtful }), skipped, 'none is reachable')
+  t.equal(epochAfter(member(restores(true)), { 2: doubtful, 3: { ...refusal, hasNoLog: true } }), skipped)
+
+  const five = [{ ...memberships[0]!, voters: [1, 2, 3, 4, 5] }]
+  const raft = member({ ...restores(false), memberships: five })
+  t.equal(epochAfter(raft, { 2: doubtful, 3: {}, 4: {} }), 2, 'a majority without doubt is enough')
+})
+
+void t.test('a voter says that it is in doubt until it has caught up', async (t) => {
+  const raft = member({ isInDoubt: true })
+  const request = { type: 'voteRequest', epoch: 2, preVote: true, transfer: false } as const
+  t.match(receive(raft, 2, { ...request, lastEpoch: 1, endPosition: 10 }), [
+    { granted: true, isInDoubt: true },
+  ])
+  receive(raft, 2, heartbeat(1))
+  t.ok(raft.isInDoubt, 'hearing a leader is not enough')
+  const append = { type: 'appendRequest', epoch: 1, from: 10, fromEpoch: 1, attempt: 1, entries: '' } as const
+  receive(raft, 2, { ...append, highWatermark: 20, epochRanges: [{ epoch: 1, until: 20 }] })
+  raft.step({ type: 'logDurable', position: 20, truncations: 0 })
+  t.notOk(raft.isInDoubt)
 })

@@ -38,6 +38,7 @@ export class Recorder {
   readonly #keepsLines: boolean
   readonly #hash = createHash('sha256')
   #sequence = 0
+  #hasEndedAtLimit = false
 
   constructor(clock: Pick<Clock, 'monotonic'>, keepsLines: boolean) {
     this.#clock = clock
@@ -59,9 +60,20 @@ export class Recorder {
   }
 
   violate(what: string): void {
-    if (this.violations.includes(what)) return
+    if (this.#hasEndedAtLimit || this.violations.includes(what)) return
     this.violations.push(what)
     this.trace(`VIOLATION ${what}`)
+  }
+
+  /** Ends the run at a loss that the manual documents, because every later check would report its consequences. */
+  endAtLimit(name: string): void {
+    this.count(name)
+    this.trace(`LIMIT ${name}`)
+    this.#hasEndedAtLimit = true
+  }
+
+  get hasEndedAtLimit(): boolean {
+    return this.#hasEndedAtLimit
   }
 
   disrupt(): void {

@@ -123,7 +123,8 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
     // The clients of an accident run until the cluster serves, so a cluster that never does would be costly.
     // Unrepaired damage would make every later phase wait for its timeout.
     const endsAt = options.endsAt ?? ((plan.accident ?? plan.damageWaves) && /./)
-    const isDecided = (): boolean => recorder.violations.some((one) => endsAt?.test(one))
+    const isDecided = (): boolean =>
+      recorder.hasEndedAtLimit || recorder.violations.some((one) => endsAt?.test(one))
     // An exception in a timer would have ended the process of a broker, so it ends the run.
     while (!isDone && !isDecided() && clock.monotonic() < simulatedMsMax) await clock.advance(50)
     if (!isDone && !isDecided()) recorder.violate(`hangs: ${simulation.phase}`)
@@ -138,7 +139,7 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
     simulation?.end()
   }
   const { violations, counts, lines, hash: traceHash } = recorder
-  const anomalies = plan.accident === undefined ? check(recorder.history()) : []
+  const anomalies = plan.accident === undefined && !recorder.hasEndedAtLimit ? check(recorder.history()) : []
   const operations = recorder.operations.length
   return {
     seed,

@@ -13,6 +13,7 @@ import type { Raft } from '../../src/raft/raft.ts'
 import type { LogEntries } from '../../src/replica/log-entries.ts'
 import type { QuorumMember } from '../../src/replica/quorum-member.ts'
 import { AcknowledgedDisks } from './acknowledged-disks.ts'
+import { DamagedEnds } from './damage/damaged-ends.ts'
 import type { QuorumEventType } from './faults.ts'
 import { type AnyMachine, attachHooks } from './hooks.ts'
 import {
@@ -63,9 +64,10 @@ export class StateChecker {
   hasStartedOver = false
   /**
    * The batches that the simulation has damaged, as '<directory> <base offset>'. Above the recovery point, a start takes
-   * one for a torn write. The log may then end there, but no leader may lack a committed record.
+   * one for a torn write. The log may then end there; see `damagedEnds`.
    */
   readonly damagedBatches = new Set<string>()
+  readonly damagedEnds = new DamagedEnds()
   readonly manifests: ManifestChecker
   readonly disks: AcknowledgedDisks
   readonly #recorder: Recorder
@@ -282,6 +284,10 @@ export class StateChecker {
     return null
   }
 
+  #hasJoined(node: number): boolean {
+    return this.#quorums.get(clusterLogName)?.latest.get(node)?.member.hasLeader === true
+  }
+
   #isIgnored(node: number, path: string): boolean {
     return this.ignored.has(node) || this.ignoredDirectories.some((directory) => path.startsWith(directory))
   }
@@ -344,9 +350,10 @@ export class StateChecker {
       return
     }
     for (const violation of hasRestarted ? lostAtRestart(quorum, before, now) : []) {
-      if (this.damagedBatches.has(`${log.directory} ${log.end}`))
+      if (this.damagedBatches.has(`${log.directory} ${log.end}`)) {
         this.#recorder.count('damage: truncated as a torn tail')
-      else violate(violation)
+        this.damagedEnds.add(name)
+      } else violate(violation)
     }
     quorum.highWatermark = Math.max(quorum.highWatermark, now.highWatermark)
     for (const violation of misorderedBounds(quorum, now)) violate(violation)
@@ -401,14 +408,20 @@ export class StateChecker {
     // leader is the only voter and has not appended the entry yet.
     const held = member.log.endPosition - (raft.leader?.needsEpochStart ? 0 : 1)
     if (commit === undefined || held >= commit.position) return
-    violate(`leads epoch ${epoch} with ${held}, where ${commit.position} were committed`)
+    if (this.damagedEnds.explainsLoss(quorum, raft.id, held + 1))
+      this.#recorder.endAtLimit('damage: records lost at the end of a log')
+    else violate(`leads epoch ${epoch} with ${held}, where ${commit.position} were committed`)
   }
 
   #reportEvents(quorum: QuorumState, node: number, before: MemberState | undefined, now: MemberState): void {
     const { role, epoch, raft, configured } = now
     if (before?.member !== now.member) return
     // A candidate in the epoch of before only asks for pre-votes.
-    if (role === 'candidate' && epoch > before.epoch) this.#report('electionStarted', node, quorum, now)
+    if (role === 'candidate' && epoch > before.epoch) {
+      this.#report('electionStarted', node, quorum, now)
+      const joined = this.holdersOf(clusterLogName).filter((id) => this.#hasJoined(id))
+      this.damagedEnds.electionStarted(quorum.name, raft.id, joined)
+    }
     // A faulty leader may leave the joint membership in the very turn in which it enters it.
     const newest = [raft.membership, raft.membershipAt(configured)]
     if (role === 'leader' && newest.some((one) => one.position > before.configured && isJoint(one)))

@@ -25,7 +25,9 @@ export interface PatchExchangeOptions {
   readonly image: Readonly<ClusterState>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   /** Returns the partition's replica on this broker, if it is open and has not failed. */
-  readonly replicaOf: (partition: PartitionId) => Pick<Replica, 'log' | 'maintenance'> | undefined
+  readonly replicaOf: (
+    partition: PartitionId,
+  ) => Pick<Replica, 'log' | 'maintenance' | 'isInDoubt'> | undefined
 }
 
 export interface PatchResponse {
@@ -66,7 +68,9 @@ export class PatchExchange {
     const own = replica === undefined ? null : await orNull(readPatch(replica.log, request))
     const patch =
       own !== null && own.batches.length > 0 ? own : ((await orNull(this.#readKept(request))) ?? noPatch)
-    if (replica?.maintenance.needsRepair === true) return { patch, state: 'damaged' }
+    // A replica in doubt may have had the range, so its lack does not show that the range was never committed.
+    if (replica?.maintenance.needsRepair === true || replica?.isInDoubt === true)
+      return { patch, state: 'damaged' }
     if (replica === undefined || own === null) return { patch, state: 'unavailable' }
     return { patch, state: replica.log.end < request.endOffset ? 'behind' : 'whole' }
   }
@@ -78,10 +82,11 @@ export class PatchExchange {
     if (topic === undefined) return noPatch
     const isCompacted = sharedTopicSettings(settings, topic).cleanupPolicy.includes('compact')
     const isPlaced = topic.placements[request.index]?.includes(nodeId) === true
+    // A tail is needed only until the replica has caught up. Later, an only voter may have used its epoch again.
+    const reasons = replicaOf(request)?.isInDoubt === true ? [...supplyingReasons, 'tail'] : supplyingReasons
     for (const { name, path, reason } of keptCopiesIn(disk, dataDir).toReversed()) {
       const { topicId, index } = parseDirectory(name) ?? {}
-      if (!supplyingReasons.includes(reason) || topicId !== request.topicId || index !== request.index)
-        continue
+      if (!reasons.includes(reason) || topicId !== request.topicId || index !== request.index) continue
       const patch = await readKeptPatch(disk, path, request)
       if (patch.batches.length === 0) continue
       // Without compaction, the damaged log has seen every transaction itself.

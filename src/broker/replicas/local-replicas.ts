@@ -34,6 +34,7 @@ import { directoryOf } from '../partitions/partition-table.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { type OpenAttempt, planOpen } from '../storage/standing.ts'
+import { DoubtfulTailKeeper } from './doubtful-tail-keeper.ts'
 import { isUnfinishedCopy, UnfinishedCopy } from './earlier-copies.ts'
 import { keepTail, type StoredReplica, setAsideDiverged } from './lost-histories.ts'
 import { checkAcceptable, describeLoss } from './only-replica-loss.ts'
@@ -253,6 +254,7 @@ export class LocalReplicas {
         announcesEachCommit: options.announcesEachCommit ?? false,
         requiredFiles: standings.requiredFiles(directoryName),
         isNonElectable: standing.kind === 'standIn',
+        isInDoubt: standing.isInDoubt,
         divergedEpoch: standing.kind === 'standIn' ? standing.divergedEpoch : 0,
         mayStartOver,
         isRestarted: options.isRestarted,
@@ -260,7 +262,8 @@ export class LocalReplicas {
         keepTail: (offset, endOffset) => keepTail(this.#options, storedAs(options), log, offset, endOffset),
         settings: replicaSettings(settings, this.#options.settings),
       })
-      if (replica.isNonElectable) this.#endStandInLater(replica, directoryName)
+      if (replica.isNonElectable) this.#changeWhenCaughtUp(replica, directoryName, 'caughtUp')
+      if (standing.isInDoubt) this.#changeWhenCaughtUp(replica, directoryName, 'doubtEnded')
       if (standing.isReturned) void this.#confirmReturn(replica, directoryName)
       return replica
     } catch (error) {
@@ -328,6 +331,7 @@ export class LocalReplicas {
         walFiles,
         directory: dataDirectory.partitionDirectory(directoryName),
         wasSynced: dataDirectory.standings.requiredFiles(directoryName).has('barrier'),
+        tailKeeper: new DoubtfulTailKeeper(this.#options, directoryName),
         settings: logSettings(topicSettings(settings, new Map()), settings),
       })
       await log.close()
@@ -388,16 +392,14 @@ export class LocalReplicas {
     }
   }
 
-  #endStandInLater(replica: Replica, directoryName: string): void {
-    const unsubscribe = replica.onChange(({ isNonElectable }) => {
-      if (isNonElectable) return
+  #changeWhenCaughtUp(replica: Replica, directoryName: string, type: 'caughtUp' | 'doubtEnded'): void {
+    const unsubscribe = replica.onChange(({ isNonElectable, isInDoubt }) => {
+      if (isNonElectable || isInDoubt) return
       unsubscribe()
-      this.#options.dataDirectory.standings
-        .change(directoryName, { type: 'caughtUp' })
-        .catch((error: unknown) => {
-          // Ignore a failed write: after a restart, the replica merely waits for a leader again.
-          if (!(error instanceof Faulted)) throw error
-        })
+      this.#options.dataDirectory.standings.change(directoryName, { type }).catch((error: unknown) => {
+        // Ignore a failed write: after a restart, the replica merely waits for a leader again.
+        if (!(error instanceof Faulted)) throw error
+      })
     })
   }
 
@@ -415,6 +417,7 @@ export class LocalReplicas {
       space,
       purpose: options.purpose,
       allowsHoles: options.allowsHoles,
+      tailKeeper: new DoubtfulTailKeeper(this.#options, directoryFor(options)),
       listsSegments: () => this.#options.dataDirectory.storedFeatureLevel >= featureLevels.segmentLists,
       appendTime,
       walFiles: this.#options.walFiles,

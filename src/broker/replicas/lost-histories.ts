@@ -2,6 +2,7 @@
  * Keeps the records that a replica has and its leader lacks, as after a majority was restored from older copies
  * (raft/restores.ts). They become kept copies (storage/kept-copies.ts).
  */
+import { sizeOf } from '../../base/bytes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { World } from '../../io/world.ts'
@@ -62,10 +63,7 @@ export async function setAsideDiverged(
   onEvent({ level: 'error', event: 'partition.diverged', message, partition, path, offset, endOffset })
 }
 
-/**
- * Copies the records [offset, endOffset) of an open log into one segment file, durably. It is only a precaution, so
- * it gives up if space is short or the disk fails.
- */
+/** Copies the records [offset, endOffset) of an open log, which its leader is about to truncate. */
 export async function keepTail(
   options: LostHistoriesOptions,
   { name: partition, title, directoryName }: StoredReplica,
@@ -73,23 +71,44 @@ export async function keepTail(
   offset: number,
   endOffset: number,
 ): Promise<void> {
-  const { world, files, dataDirectory, onEvent } = options
+  const copy = await storeTail(options, directoryName, offset, async function* () {
+    for (let next = offset; next < endOffset; ) {
+      const read = await log.read(next, { boundOffset: endOffset, maxBytes: readBytes, minOne: true })
+      if (read.bytes === 0) break
+      yield read.batches
+      next = read.nextOffset
+    }
+  })
+  const outcome =
+    typeof copy === 'string'
+      ? `In that case, ${adviceFor(partition, title, copy)}`
+      : `No copy is kept: ${copy.message}`
+  options.onEvent({
+    level: 'info',
+    event: 'partition.tail.kept',
+    message:
+      `${title} is truncated here, because its leader lacks ${describeOffsets(offset, endOffset)}. They were not ` +
+      `acknowledged with acks=all, unless a majority of the replicas was restored from older copies. ${outcome}`,
+    partition,
+    offset,
+    endOffset,
+    ...(typeof copy === 'string' && { path: copy }),
+  })
+}
+
+/**
+ * Stores the bytes of a log from `offset` on as a kept copy with one segment, durably, and returns its path. It returns
+ * the error instead if space is short or the disk fails, because the replica must be able to continue on a full disk.
+ */
+export async function storeTail(
+  options: LostHistoriesOptions,
+  directoryName: string,
+  offset: number,
+  read: () => AsyncIterable<readonly Buffer[]>,
+): Promise<string | Faulted | Refused> {
+  const { world, files, dataDirectory } = options
   const { disk, clock } = world
   const path = keptPath(dataDirectory.path, { name: directoryName, keptAtMs: clock.now(), reason: 'tail' })
-  const report = (outcome: string, details: object = {}): void => {
-    const message =
-      `${title} is truncated here, because its leader lacks ${describeOffsets(offset, endOffset)}. They were not ` +
-      `acknowledged with acks=all, unless a majority of the replicas was restored from older copies. ${outcome}`
-    onEvent({
-      level: 'info',
-      event: 'partition.tail.kept',
-      message,
-      partition,
-      offset,
-      endOffset,
-      ...details,
-    })
-  }
   try {
     const bytesMax = doubtBytesMax(options)
     disk.mkdir(path)
@@ -97,26 +116,25 @@ export async function keepTail(
       { disk, files },
       `${path}/${offsetName(offset, segmentSuffixes.batches)}`,
       async (file) => {
-        for (let next = offset, size = 0; next < endOffset; ) {
-          const read = await log.read(next, { boundOffset: endOffset, maxBytes: readBytes, minOne: true })
-          if (read.bytes === 0) break
-          if (size + read.bytes > bytesMax) throw new Faulted('disk', 'there is too little disk space')
-          file.write(read.batches, size)
-          size += read.bytes
-          next = read.nextOffset
+        let size = 0
+        for await (const buffers of read()) {
+          if (size + sizeOf(buffers) > bytesMax) throw new Faulted('disk', 'there is too little disk space')
+          file.write(buffers, size)
+          size += sizeOf(buffers)
         }
       },
       'optional',
     )
     for (const directory of [path, `${dataDirectory.path}/damaged`, dataDirectory.path])
       await disk.syncFolder(directory)
-    report(`In that case, ${adviceFor(partition, title, path)}`, { path })
+    return path
   } catch (error) {
     if (!(error instanceof Faulted || error instanceof Refused)) throw error
-    report(`No copy is kept: ${error.message}`)
     await Promise.allSettled([disk.removeFolder(path)])
+    return error
+  } finally {
+    dataDirectory.onKept(path)
   }
-  dataDirectory.onKept(path)
 }
 
 /** @param title ends in the partition's index, unless it is that of the metadata log */

@@ -26,6 +26,7 @@ export const brokerEntries: readonly LayoutEntry[] = [
   ['inventory', 'broker/storage', true, 'no', 'Which replicas have synced a log or stored a vote. Without their files they are lost, not new.'],
   ['released', 'broker/storage', true, 'no', 'The last deleted replica of each partition, in case restored metadata places it here again.'],
   ['returned', 'broker/storage', true, 'no', 'The replicas that have come back with a former disk, and have not met a leader since.'],
+  ['in-doubt', 'broker/storage', true, 'no', 'The replicas whose start has truncated a doubtful tail, and that have not caught up with a leader since.'],
   ['diverged-<replica>', 'broker/storage', true, 'no', 'The epoch from which a diverged replica votes while it copies the log again.'],
   ['accept-loss-<topic id>-<index>', 'an operator', false, 'yes', 'Lets a replica continue without what it has lost. The next start acts on it and removes it.'],
   ['clock', 'broker/clocks', true, 'yes', 'The time when the broker last ran, by which it notices a jump of the clock.'],

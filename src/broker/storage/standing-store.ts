@@ -3,6 +3,7 @@
  *
  *     inventory              '<directory> <word>' for each required file and for the kind; 'complete' if none is missing
  *     returned               the directories with `isReturned`
+ *     in-doubt               the directories with `isInDoubt`
  *     released               the last retired directory of each partition. Earlier incarnations are retired too
  *     diverged-<directory>   `divergedEpoch`, unless that is 0
  */
@@ -35,6 +36,8 @@ const deferrable: readonly StandingChange['type'][] = [
   'opened',
   'lossAccepted',
   'caughtUp',
+  'doubted',
+  'doubtEnded',
   'released',
   'forgotten',
 ]
@@ -45,6 +48,7 @@ export class StandingStore {
   readonly #dataDirectory: string
   readonly #inventory: LineSet
   readonly #returned: LineSet
+  readonly #inDoubt: LineSet
   readonly #released: LineSet
   /** The lines of `released`, by partition key. */
   readonly #lastReleased = new Map<string, string>()
@@ -60,6 +64,7 @@ export class StandingStore {
     this.#inventory = new LineSet(disk, dataDirectory, 'inventory')
     if (this.#inventory.isDamaged) this.#inventory.delete(complete)
     this.#returned = new LineSet(disk, dataDirectory, 'returned')
+    this.#inDoubt = new LineSet(disk, dataDirectory, 'in-doubt')
     this.#released = new LineSet(disk, dataDirectory, 'released')
     for (const name of this.#released.values()) this.#release(name)
     for (const file of disk.list(dataDirectory)) {
@@ -71,13 +76,18 @@ export class StandingStore {
   }
 
   get storedFiles(): StoredFile[] {
-    return [this.#inventory, this.#returned, this.#released]
+    return [this.#inventory, this.#returned, this.#inDoubt, this.#released]
   }
 
   of(name: string): Standing {
     const listed = words.filter((word) => this.#inventory.has(lineOf(name, word)))
     const required = requirableFiles.filter((file) => listed.includes(file))
-    return { ...this.#kindOf(name, listed), required, isReturned: this.#returned.has(name) }
+    return {
+      ...this.#kindOf(name, listed),
+      required,
+      isReturned: this.#returned.has(name),
+      isInDoubt: this.#inDoubt.has(name),
+    }
   }
 
   #kindOf(name: string, listed: readonly Word[]): StandingKind {
@@ -110,6 +120,13 @@ export class StandingStore {
       else this.#returned.delete(name)
       return await flush(this.#returned)
     }
+    if (change.type === 'doubted' || change.type === 'doubtEnded') {
+      if (after.isInDoubt) this.#inDoubt.add(name)
+      else this.#inDoubt.delete(name)
+      return await flush(this.#inDoubt)
+    }
+    // A line that outlives its replica restricts nothing, so its removal can wait for the next flush.
+    if (!after.isInDoubt) this.#inDoubt.delete(name)
     if (change.type === 'released') {
       this.#release(name)
       await flush(this.#released)
@@ -231,7 +248,9 @@ export class StandingStore {
    * @throws Faulted
    */
   async reconcile(placed: ReadonlyMap<string, boolean>, wasLost: boolean): Promise<void> {
-    const unplaced = [...this.listed()].filter((name) => !placed.has(name))
+    const unplaced = [...new Set([...this.listed(), ...this.#inDoubt.values()])].filter(
+      (name) => !placed.has(name),
+    )
     const changes = [this.change(unplaced, { type: 'forgotten' })]
     for (const [name, isReplicated] of wasLost ? placed : []) {
       // An unreplicated partition is lost only if its directory is missing, since its files appear with the first record.

@@ -16,6 +16,8 @@ export type Standing = StandingKind & {
    * unmounted, so the other replica of two may have continued alone.
    */
   readonly isReturned: boolean
+  /** A start has truncated batches that it may have acknowledged, and it has not caught up with a leader since. */
+  readonly isInDoubt: boolean
 }
 
 export type StandingKind =
@@ -45,6 +47,10 @@ export type StandingChange =
   | { readonly type: 'diskReturned' }
   /** It has met a leader, or its disk is no longer a former one. */
   | { readonly type: 'verified' }
+  /** A start is about to truncate a doubtful tail (log/recovery/doubtful-tail.ts). */
+  | { readonly type: 'doubted' }
+  /** It has caught up since, or the write-ahead log has restored that tail. */
+  | { readonly type: 'doubtEnded' }
   /** The leader of `epoch` has contradicted its committed log, which is about to be moved aside. */
   | { readonly type: 'diverged'; readonly epoch: number }
   /** An operator has accepted its loss. That lifts the restriction of a diverged one. */
@@ -64,13 +70,14 @@ export type StandingChange =
 
 /** Returns the standing after a change, and asserts that the change is legal. */
 export function standingAfter(standing: Standing, change: StandingChange): Standing {
-  const { kind, required, isReturned } = standing
+  const { kind, required, isReturned, isInDoubt } = standing
   const expect = (isLegal: boolean): void =>
     assert(isLegal, `a replica that is ${kind} can be ${change.type}`)
   const become = (to: StandingKind, files: readonly RequirableFile[] = []): Standing => ({
     ...to,
     required: files,
     isReturned,
+    isInDoubt,
   })
   const requiring = (files: readonly RequirableFile[]): Standing => {
     const all = [...new Set([...required, ...files])]
@@ -95,6 +102,9 @@ export function standingAfter(standing: Standing, change: StandingChange): Stand
       return { ...standing, isReturned: true }
     case 'verified':
       return { ...standing, isReturned: false }
+    case 'doubted':
+    case 'doubtEnded':
+      return { ...standing, isInDoubt: change.type === 'doubted' }
     case 'diverged':
       return become({ kind: 'standIn', divergedEpoch: change.epoch })
     case 'lossAccepted':
@@ -111,9 +121,9 @@ export function standingAfter(standing: Standing, change: StandingChange): Stand
       if (kind === 'outdated') return become({ kind, wasStandIn: false }, required)
       return become({ kind: required.length > 0 ? 'voter' : 'new' }, required)
     case 'released':
-      return become({ kind: 'retired' })
+      return { ...become({ kind: 'retired' }), isInDoubt: false }
     case 'forgotten':
-      return become(unlisted)
+      return { ...become(unlisted), isInDoubt: false }
     case 'migrated':
       if (kind !== 'new' && kind !== 'voter') return standing
       return become({ kind: 'earlierCopy', cause: 'rejoin' }, required)
@@ -134,6 +144,11 @@ export interface FoundFiles {
 /** Whether a replica that has no promises on record has used its id before. It must not start empty. */
 export function wasUsed({ kind }: Standing, isOrphaned: boolean): boolean {
   return kind === 'retired' || (kind === 'new' && isOrphaned)
+}
+
+/** Whether a replica's log is gone from this broker, so that no election can gain by waiting for it. */
+export function hasNoLog({ kind }: Standing): boolean {
+  return kind === 'outdated' || kind === 'retired'
 }
 
 export type OpenAttempt =

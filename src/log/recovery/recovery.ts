@@ -27,6 +27,7 @@ import { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import { Producers } from '../state/producers.ts'
 import { type DurableEnd, RecoveryPoint } from '../state/recovery-point.ts'
 import { readSegmentList } from '../state/segment-list.ts'
+import { type DoubtfulTail, findDoubtfulTail, type TailKeeper } from './doubtful-tail.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
 import { requireControlLog, requireRecoveryPoint } from './missing-files.ts'
 import {
@@ -55,6 +56,8 @@ export interface Recovered {
    * states.
    */
   readonly obsolete: readonly number[]
+  /** What was truncated, if it may hold acknowledged batches. */
+  readonly doubtfulTail: DoubtfulTail | null
 }
 
 /**
@@ -63,7 +66,12 @@ export interface Recovered {
  * @throws Faulted 'bytes' when something that was durable is damaged; no file is changed then, except that a
  *   segment swap is completed
  */
-export async function recover(context: LogContext, wasSynced = false, isInWal = false): Promise<Recovered> {
+export async function recover(
+  context: LogContext,
+  wasSynced = false,
+  isInWal = false,
+  tailKeeper?: TailKeeper,
+): Promise<Recovered> {
   const { disk, files, directory, settings } = context
   const fileNames = await completeSwaps(context, listOrCreate(context))
   const controlLog = ControlLog.load(context, fileNames, ({ message }) => {
@@ -128,6 +136,8 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   // An expired segment outlives a clean shutdown if another program holds it.
   const hasObsolete = kept.length < baseOffsets.length
   const isClean = clean !== null && !hasObsolete && checked.segments.every(({ isScanned }) => !isScanned)
+  const doubtfulTail = isClean ? null : await findDoubtfulTail(context, checked)
+  if (doubtfulTail !== null) await tailKeeper?.keep(doubtfulTail)
   const segments = new Segments(context)
   const recovered: Recovered = {
     fileNames: fileNames.filter((name) => !name.includes('.')),
@@ -140,6 +150,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
     scanned: [],
     isIndexResumed: checked.segments.some(({ isScanned, index }) => isScanned && index !== null),
     obsolete: [],
+    doubtfulTail,
   }
   if (isClean) {
     controlLog.markDurable()

@@ -76,6 +76,8 @@ export const voteReplies = messages('voteReplies', {
   epoch: int32,
   preVote: bool,
   granted: bool,
+  isInDoubt: bool.since(4).or(false).ignorable,
+  hasNoLog: bool.since(4).or(false).ignorable,
 })
 export const appendRequests = messages('appendRequests', {
   epoch: int32,

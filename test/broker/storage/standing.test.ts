@@ -11,7 +11,7 @@ import { SimDisk } from '../../../src/testkit/world/sim-disk.ts'
 
 const key = '00000000-0000-0000-0000-00000000000a-0'
 const name = `${key}.3`
-const fresh: Standing = { kind: 'new', required: [], isReturned: false }
+const fresh: Standing = { kind: 'new', required: [], isReturned: false, isInDoubt: false }
 const voter: Standing = { ...fresh, kind: 'voter', required: ['barrier', 'vote'] }
 
 const changes: readonly StandingChange[] = [

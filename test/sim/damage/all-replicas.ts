@@ -1,6 +1,6 @@
 /**
  * Damages all replicas of the clients' topics at once, in waves and among other faults, but never the last intact copy of
- * a record. Every file must become intact and every record readable. An operator helps only where the majority needs
+ * a record. Every file must become intact and every record readable. An operator helps only where an election needs
  * a replica that cannot tell where its log ended. The later phases compare what clients read, and what each replica holds,
  * with what was written.
  */
@@ -62,7 +62,11 @@ export class DamageWaves {
     context.isStopping = true
     await phases.allServe()
     const lost = this.#replicasWithHiddenEnd(placed)
-    for (const { quorum, node } of lost) injector.losses.addReplica(quorum, node)
+    for (const { quorum, node } of lost) {
+      injector.losses.addReplica(quorum, node)
+      cluster.stateChecker.damagedEnds.add(quorum)
+    }
+    for (const fault of this.#plan.faults) if (fault.kind === 'wipeDisk') injector.losses.addDisk(fault.node)
     if (lost.length > 0) await new OnCall({ ...this.#parts, expectsAllRecords: true }).run()
     await phases.eventually('the repair of the damage', () => this.#notRepaired())
     for (const tp of context.partitions) {

@@ -1,6 +1,8 @@
 /** Damages segment files, and tells from their bytes alone which batches are intact. */
+import { FilePool } from '../../../src/log/files/file-pool.ts'
 import { cleanedSuffix } from '../../../src/log/files/names.ts'
 import { type SegmentFile, segmentFiles } from '../../../src/log/recovery/dump.ts'
+import { RecoveryPoint } from '../../../src/log/state/recovery-point.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { checkBatch } from '../../../src/records/scan.ts'
 import type { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
@@ -90,7 +92,7 @@ export class Media {
     return null
   }
 
-  /** Whether damage hides where a log ended: the headers after its last intact batch do not lead to the end of its bytes. */
+  /** Whether damage hides where a log ended: the headers after its last intact batch miss its recovery point or the end of its bytes. */
   hidesEnd(disk: SimDisk, directory: string): boolean {
     const segment = segmentFiles(disk.mount(), directory).find((one) => one.nextBaseOffset === undefined)
     if (segment === undefined) return false
@@ -99,13 +101,18 @@ export class Media {
       to: 0,
       endOffset: segment.baseOffset,
     }
+    const files = new FilePool({ disk: disk.mount(), openMax: 2 })
+    const durable = new RecoveryPoint({ disk: disk.mount(), files, directory }).durable.offset
+    files.releaseDirectory(directory)
+    let hasMetRecoveryPoint = endOffset >= durable
     while (at + batch.batchHeaderSize <= bytes.length && !isZeros(bytes.subarray(at))) {
       const size = batch.batchSize(bytes, at)
       if (batch.baseOffset(bytes, at) !== endOffset || size < batch.batchHeaderSize) return true
       endOffset = batch.nextOffset(bytes, at)
       at += size
+      hasMetRecoveryPoint ||= endOffset === durable
     }
-    return at > bytes.length || !isZeros(bytes.subarray(at))
+    return !hasMetRecoveryPoint || at > bytes.length || !isZeros(bytes.subarray(at))
   }
 
   /** A bad sector holds zeros until it is written again. */

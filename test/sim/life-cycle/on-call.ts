@@ -24,7 +24,7 @@ export interface OnCallOptions {
   readonly cluster: Cluster
   readonly injector: Injector
   readonly phases: Phases
-  /** Keeps the checks strict even if a majority is lost, because the faults have left a copy of every record. */
+  /** Keeps the checks strict even if a majority is lost, because the faults have left a copy of every damaged record. */
   readonly expectsAllRecords?: boolean
 }
 
@@ -37,6 +37,8 @@ interface Outage extends PlacedPartition {
   readonly sets: readonly (readonly number[])[]
   /** Its only replica is lost, and the one target of its move has copied nothing, so "discard" lets it start over. */
   readonly mustStartOver: boolean
+  /** Its majority needs a member in doubt, so that an election waits for all lost members. */
+  readonly isInDoubt: boolean
 }
 
 /** In election timeouts: how long an outage must stay the same before the operator acts. */
@@ -115,12 +117,15 @@ export class OnCall {
       const outgoing = cluster.stateChecker.running(quorum, member)?.membership.outgoing ?? []
       if (outgoing.length > 0) sets.push(outgoing)
     }
-    if (intact.some(continuesAlone) || sets.every((set) => hasMajority(set, intact))) return null
+    const certain = intact.filter(
+      (member) => cluster.stateChecker.running(quorum, member)?.isInDoubt === false,
+    )
+    if (intact.some(continuesAlone) || sets.every((set) => hasMajority(set, certain))) return null
     const isEmpty = (member: number): boolean =>
       cluster.stateChecker.running(quorum, member)?.log.endPosition === 0
     const mustStartOver =
       members.length === 2 && partition.revision > 0 && intact.length === 1 && intact.every(isEmpty)
-    return { ...partition, lost, intact, sets, mustStartOver }
+    return { ...partition, lost, intact, sets, mustStartOver, isInDoubt: certain.length < intact.length }
   }
 
   #allowLoss({ key, quorum, lost, intact, sets }: Outage): void {
@@ -175,11 +180,11 @@ const hasMajority = (set: readonly number[], present: readonly number[]): boolea
   set.filter((member) => present.includes(member)).length >= majority(set.length)
 
 /** The fewest lost members whose loss has to be accepted; null if that would not give the partition a leader. */
-function standInsFor({ members, lost, intact, sets, mustStartOver }: Outage): number[] | null {
+function standInsFor({ members, lost, intact, sets, mustStartOver, isInDoubt }: Outage): number[] | null {
   if (members.length === 1 || mustStartOver) return [...lost]
   // Only an intact voter can be elected.
   if (!intact.some((member) => sets.every((set) => set.includes(member)))) return null
-  const standIns: number[] = []
+  const standIns = isInDoubt ? lost.filter((member) => sets.some((set) => set.includes(member))) : []
   for (const set of sets) {
     for (const member of lost.filter((one) => set.includes(one) && !standIns.includes(one)))
       if (!hasMajority(set, [...intact, ...standIns])) standIns.push(member)

@@ -1,0 +1,97 @@
+/**
+ * Tells whether a truncation at a start may remove acknowledged batches. A write that has simply stopped was never
+ * synced, so never acknowledged. Any other bad tail is either a write whose sectors landed out of order, or damage, and
+ * the bytes cannot tell which. @see docs/internals/repair.md
+ */
+import { crc32c } from '../../base/crc32c.ts'
+import type { File } from '../../io/world.ts'
+import * as batch from '../../records/batch.ts'
+import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
+import { segmentPath } from '../files/names.ts'
+import type { LogFiles } from '../log-context.ts'
+import { headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
+import type { OffsetPosition } from '../segment/segment.ts'
+import type { CheckResult } from './segment-checker.ts'
+
+export interface DoubtfulTail {
+  /** The segment in which the intact log ends. */
+  readonly path: string
+  readonly from: OffsetPosition
+  /** The size of that segment's file. */
+  readonly fileBytes: number
+  /** How much the log loses, including later segments and excluding preallocated zeros. */
+  readonly bytes: number
+}
+
+export interface TailKeeper {
+  /** Called before a doubtful tail is truncated. @throws Faulted */
+  keep(tail: DoubtfulTail): Promise<void>
+  /** Called after `keep` if the write-ahead log has restored the whole tail. @throws Faulted */
+  release(): Promise<void>
+}
+
+const sectorBytes = 512
+const windowBytes = 65_536
+/** A batch's checksum covers its bytes from here on. */
+const checkedFrom = 21
+
+/** @throws Faulted */
+export async function findDoubtfulTail(
+  { disk, files, directory }: LogFiles,
+  { segments, detached }: CheckResult,
+): Promise<DoubtfulTail | null> {
+  const last = segments.at(-1)
+  if (last === undefined || (last.problem === null && detached.length === 0)) return null
+  const { fileBytes, totals } = last
+  const path = segmentPath(directory, last.baseOffset)
+  const detachedBytes = detached.reduce(
+    (sum, baseOffset) => sum + (disk.stat(segmentPath(directory, baseOffset))?.size ?? 0),
+    0,
+  )
+  const file = files.open(path, 'read')
+  try {
+    const written = await endOfWrittenBytes(file, totals.bytes, fileBytes)
+    if (detachedBytes === 0 && (await isUnfinishedWrite(file, totals.end, written, fileBytes))) return null
+    return { path, from: totals.end, fileBytes, bytes: written - totals.bytes + detachedBytes }
+  } finally {
+    file.close()
+  }
+}
+
+/** Whether the file, or its written sectors, end inside the batch at `from`. */
+async function isUnfinishedWrite(
+  file: File,
+  from: OffsetPosition,
+  written: number,
+  fileSize: number,
+): Promise<boolean> {
+  if (written - from.position <= batch.batchHeaderSize) return true
+  const end = await placeAfter(file, from)
+  const sectorEnd = Math.min(fileSize, Math.ceil(written / sectorBytes) * sectorBytes)
+  if (end === null || end.position <= sectorEnd) return false
+  // A damaged length also points beyond the written bytes.
+  if (await hasChecksumOfHeader(file, from.position, fileSize)) return false
+  return (await nextIntactBatch(file, from, { fileSize, endOffset: Infinity })) === null
+}
+
+/** Returns the position after the last byte that is not zero; `from` if there is none. */
+async function endOfWrittenBytes(file: File, from: number, to: number): Promise<number> {
+  for (let end = to; end > from; end -= windowBytes) {
+    const window = Buffer.alloc(Math.min(windowBytes, end - from))
+    await readAroundBadSectorsAsync(file, window, end - window.length)
+    const last = window.findLastIndex((byte) => byte !== 0)
+    if (last >= 0) return end - window.length + last + 1
+  }
+  return from
+}
+
+/** Whether the bytes [from, to) are one complete batch, whatever length its header states. */
+async function hasChecksumOfHeader(file: File, from: number, to: number): Promise<boolean> {
+  let crc = 0
+  for (let position = from + checkedFrom; position < to; position += windowBytes) {
+    const window = Buffer.alloc(Math.min(windowBytes, to - position))
+    await readAroundBadSectorsAsync(file, window, position)
+    crc = crc32c(window, crc)
+  }
+  return crc === batch.crc(await headerAt(file, from), 0)
+}
