@@ -2,6 +2,7 @@
  * How values look to their user. This file has the notation of JavaScript programs; the registry has that of JSON.
  */
 
+import { messageOf } from '../../base/errors.ts'
 import { isFloat } from '../is-float.ts'
 import { type Long, longMax, longMin } from './avro-binary.ts'
 import { type LogicalType, type LogicalTypeCodec, logicalTypeOf } from './avro-logical.ts'
@@ -49,11 +50,23 @@ export function javaScriptNotation(logicalTypes: LogicalTypes, longs: Longs): No
     isSame: Object.is,
     scalar(type) {
       const logical = logicalType(type)
-      if (logical?.codec !== undefined) return logicalScalar(logical.codec)
+      if (logical?.codec !== undefined) return withRemedy(logicalScalar(logical.codec))
       const scalar = baseScalar(type, longs)
       return logical === null ? scalar : { ...scalar, expected: `an integer (${logical.unit})` }
     },
   }
+}
+
+/** Names the option that reads a value which JavaScript lacks, such as PostgreSQL's timestamp `infinity`. */
+function withRemedy(scalar: Scalar): Scalar {
+  const fromBase = (base: never): unknown => {
+    try {
+      return scalar.fromBase(base)
+    } catch (cause) {
+      throw new Error(`${messageOf(cause)}: pass logicalTypes: 'base' to read it as it is stored`, { cause })
+    }
+  }
+  return { ...scalar, fromBase }
 }
 
 export function logicalScalar(codec: LogicalTypeCodec): Scalar {

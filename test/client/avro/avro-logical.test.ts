@@ -244,3 +244,17 @@ t.test('logical types that differ between writer and reader', async (t) => {
     'schemas that refer to them',
   )
 })
+
+t.test('a timestamp that no Date can hold names the option that reads it', async (t) => {
+  const server = await RegistryServer.listen(t)
+  const registry = new SchemaRegistry({ url: server.url })
+  const schema = { type: 'long', logicalType: 'timestamp-millis' } as const
+  const infinity = await avro(registry, schema, { logicalTypes: 'base' }).serialize(
+    9_223_372_036_825_200_000n,
+    context,
+  )
+  await t.rejects(
+    async () => await avro(registry, schema).deserialize(infinity, context),
+    /outside the range of a Date: pass logicalTypes: 'base'/,
+  )
+})

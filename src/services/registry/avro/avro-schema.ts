@@ -41,7 +41,7 @@ export function parseAvro(text: string, references: readonly AvroSchema[] = [], 
   try {
     const json = parseWithBigints(jsonText)
     const root = parseType(json, named)
-    if (isNew) validateType(root)
+    if (isNew) validateNew(root)
     // Compute both forms that earlier releases may have stored: release 0.2 also rewrote 2.0 as 2.
     const earlierTexts = [rewriteExactly, rewriteJson].map((rewrite) => rewrite(jsonText, earlierForm))
     const own = { text: avroText(parseMarked(jsonText), named), earlierTexts }
@@ -50,6 +50,17 @@ export function parseAvro(text: string, references: readonly AvroSchema[] = [], 
   } catch (error) {
     if (source.includes('/*') && hasUnclosedComment(source)) throw invalidSchema('a /* comment is not closed')
     throw invalidSchema(messageOf(error))
+  }
+}
+
+/** A schema that fails only these checks can still be used, as one from Debezium with a hyphen in its topic.prefix. */
+function validateNew(root: AvroType): void {
+  try {
+    validateType(root)
+  } catch (cause) {
+    const remedy =
+      'To accept it anyway, set validateNewSchemas to false in the config of the subject or the registry'
+    throw new Error(`${messageOf(cause)}. ${remedy}`, { cause })
   }
 }
 

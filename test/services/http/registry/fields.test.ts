@@ -161,7 +161,9 @@ t.test('with name validation off, a namespace may have a hyphen', async (t) => {
   })
   for (const field of ['validateNewSchemas', 'validateNames']) {
     const subject = `${field}-value`
-    t.match(await send('POST', `/subjects/${subject}/versions`, legacy('a')), { message: /invalid name/ })
+    t.match(await send('POST', `/subjects/${subject}/versions`, legacy('a')), {
+      message: /invalid name.*validateNewSchemas/,
+    })
     await send('PUT', `/config/${subject}`, { [field]: false })
     t.match(await send('POST', `/subjects/${subject}/versions`, legacy('a')), { version: 1 })
     t.match(await send('POST', `/subjects/${subject}/versions?normalize=true`, legacy('a', 'b')), {
