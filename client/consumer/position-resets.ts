@@ -5,6 +5,7 @@ import type { Position } from '../base/offsets.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
+import { describeSkipped, findSkipped, type SkippedRecords } from './skipped-records.ts'
 
 type OffsetReset = Exclude<ConsumerSettings['offsetReset'], 'none'>
 
@@ -65,24 +66,45 @@ export class PositionResets {
     if (this.defers(reader)) return
     const { position, seeks, restored, soughtTo } = reader
     const from = soughtTo === null ? await restored?.restoreAgain?.(this.#cluster, position) : null
+    const offsetReset = this.#offsetResetOf(reader)
+    const { topic, partition } = reader
+    const skipped =
+      typeof from === 'number' || offsetReset === 'none'
+        ? null
+        : await findSkipped(
+            this.#cluster,
+            { topic, partition, offset: position },
+            toPosition(offsetReset),
+            this.#settings,
+          )
     if (reader.seeks !== seeks) return
     if (typeof from === 'number') reader.startAt(from)
-    else this.outOfRange(reader, position, code)
+    else this.outOfRange(reader, position, code, skipped)
+  }
+
+  #offsetResetOf(reader: PartitionReader): ConsumerSettings['offsetReset'] {
+    return reader.offsetReset ?? this.#settings.offsetReset
   }
 
   /** Continues from the position that `offsetReset` names, because `offset` is outside the log. */
-  outOfRange(reader: PartitionReader, offset: number, code: string): void {
+  outOfRange(
+    reader: PartitionReader,
+    offset: number,
+    code: string,
+    skipped: SkippedRecords | null = null,
+  ): void {
     if (this.defers(reader)) return
-    const offsetReset = reader.offsetReset ?? this.#settings.offsetReset
+    const offsetReset = this.#offsetResetOf(reader)
     const what = `offset ${offset} of ${reader.name} is out of range`
     if (offsetReset === 'none') {
       this.#listener.failed(new NoOffset(`${what}: retention has deleted it, or it was never written`))
       return
     }
     const position = toPosition(offsetReset)
+    const cost = skipped === null ? '' : `: ${describeSkipped(reader, skipped, this.#settings.groupId)}`
     this.#cluster.settings.logger.warn(
-      { code, topic: reader.topic, partition: reader.partition, position: offset },
-      `consumer: ${what}, so it continues from ${describePosition(position)} (offsetReset)`,
+      { code, topic: reader.topic, partition: reader.partition, position: offset, ...skipped },
+      `consumer: ${what}, so it continues from ${describePosition(position)} (offsetReset)${cost}`,
     )
     reader.seek(position)
   }

@@ -12,6 +12,7 @@
  * A loss has no suffix, and neither has anything but a tail that earlier releases have kept. Records in doubt were
  * never acknowledged, unless a majority was restored from older copies. See replicas/kept-copy-sweeper.ts.
  */
+import { shellWord } from '../../base/shell-word.ts'
 import type { Disk } from '../../io/world.ts'
 
 export const keptReasons = ['loss', 'orphan', 'damaged', 'unchecked', 'doubt', 'tail'] as const
@@ -58,8 +59,8 @@ export function bytesUnder(disk: Disk, path: string): number {
 
 /** Quotes the path, unless a shell takes it as it is. */
 export function recoverCommand(path: string): string {
-  const isPlain = /^[\w@%+=:,./-]+$/.test(path) || /^[a-z]:[\w\\/.~-]+$/i.test(path)
-  return `lograft log recover ${isPlain ? path : `'${path.replaceAll("'", "'\\''")}'`}`
+  const isWindowsPath = /^[a-z]:[\w\\/.~-]+$/i.test(path)
+  return `lograft log recover ${isWindowsPath ? path : shellWord(path)}`
 }
 
 export const recoveryAdvice = (path: string): string =>

@@ -95,3 +95,27 @@ t.test('an offset after a gap is committed with an epoch that reaches it', async
   await consumer.commit()
   t.match(commits, [{ committedOffset: 2, committedLeaderEpoch: 3 }])
 })
+
+t.test('an overtaken group is told how many retained records it skips, and how to read them', async (t) => {
+  await simulated({}, async ({ client, logged, send }) => {
+    await send(103)
+    const reset = (groupId: string, to: number) =>
+      client.admin().resetOffsets(groupId, { topics: ['jobs'], to })
+    await reset('the bill', 1)
+    await reset('audit', 2)
+    await client.admin().deleteRecords([{ topic: 'jobs', partition: 0, before: 3 }])
+    const read = async (groupId: string, options = {}) => {
+      await using consumer = client.consumer({ topics: ['jobs'], groupId, stopAtEnd: true, ...options })
+      let count = 0
+      for await (const _ of consumer) count++
+      return count
+    }
+    t.equal(await read('the bill'), 0)
+    t.match(logged.at(-1), /2 records were deleted unread, and it SKIPS 100 records/)
+    t.match(logged.at(-1), "lograft group reset-offsets 'the bill' --topic jobs:0 --to 3")
+    await reset('the bill', 3)
+    t.equal(await read('the bill'), 100)
+    t.equal(await read('audit', { offsetReset: 'earliest' }), 100)
+    t.match(logged.at(-1), /\(offsetReset\): 1 record was deleted unread$/)
+  })
+})
