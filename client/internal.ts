@@ -8,7 +8,7 @@ export { storeAcls } from './admin/admin-acls.ts'
 export { nullWithoutBalancer } from './admin/admin-balancer.ts'
 export { configOfEach, ownConfigsOf } from './admin/admin-configs.ts'
 export { findFeatureLevel } from './admin/admin-features.ts'
-export { availableLogDirs } from './admin/admin-log-dirs.ts'
+export { availableLogDirs, reportStorage } from './admin/admin-log-dirs.ts'
 export { hasHistories } from './admin/admin-remote-topics.ts'
 export {
   type ClusterLayout,

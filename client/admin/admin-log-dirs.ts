@@ -1,6 +1,7 @@
 /** The brokers' disks, and the sizes of the replicas on them. */
 import { DescribeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts'
 import { type BrokerStorage, DescribeStorage } from '../../src/protocol/apis/describe-storage.ts'
+import type { TopicStalledHold } from '../../src/protocol/stalled-holds.ts'
 import { expectNoError } from '../base/errors.ts'
 import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -47,11 +48,21 @@ export async function availableLogDirs(cluster: Cluster, nodeIds: Iterable<numbe
   return (await Promise.all(calls)).flatMap((dirs) => dirs ?? [])
 }
 
-export function describeStorage(cluster: Cluster): Promise<BrokerStorage[]> {
+export async function describeStorage(cluster: Cluster): Promise<BrokerStorage[]> {
+  return (await reportStorage(cluster)).brokers
+}
+
+export function reportStorage(
+  cluster: Cluster,
+): Promise<{ brokers: BrokerStorage[]; stalledHolds: TopicStalledHold[] }> {
   const what = "the brokers' storage"
   return cluster.retry(what, async () => {
-    const { errorCode, errorMessage, brokers } = await cluster.request('any', DescribeStorage, {})
+    const { errorCode, errorMessage, brokers, stalledHolds } = await cluster.request(
+      'any',
+      DescribeStorage,
+      {},
+    )
     expectNoError(errorCode, what, errorMessage)
-    return brokers.sort((a, b) => a.nodeId - b.nodeId)
+    return { brokers: brokers.sort((a, b) => a.nodeId - b.nodeId), stalledHolds }
   })
 }

@@ -12,6 +12,7 @@ import {
   type seriesFields,
   seriesLabel,
 } from '../../src/protocol/snapshot-series.ts'
+import type { StalledHold } from '../../src/protocol/stalled-holds.ts'
 import { describeValue } from '../base/describe-value.ts'
 import {
   asKafkaError,
@@ -54,6 +55,7 @@ export interface PartitionSeries {
   readonly series: readonly StoredSeries[]
   /** The labels of the last series that were retired. */
   readonly retired: readonly string[]
+  readonly stalled: readonly StalledHold[]
 }
 
 export type SeriesChange = Omit<RequestInput<typeof AlterSnapshots>, 'topicId' | 'index' | 'action'>
@@ -122,7 +124,8 @@ export async function describeSeries(
       isIndexed: name === defaultName && version === (described?.indexedVersion ?? 1),
     }
   })
-  return { partition, hasNames: described !== null, logStart, series, retired: described?.retired ?? [] }
+  const { retired = [], stalled = [] } = described ?? {}
+  return { partition, hasNames: described !== null, logStart, series, retired, stalled }
 }
 
 /** @param partitions all by default @throws KafkaError */

@@ -11,7 +11,8 @@ import {
   type SnapshotDescription,
   snapshotsTopicOf,
 } from '../../src/protocol/snapshot-format.ts'
-import { defaultName, type SeriesId } from '../../src/protocol/snapshot-series.ts'
+import { defaultName, isSameSeries, type SeriesId } from '../../src/protocol/snapshot-series.ts'
+import { describeStalledHold } from '../../src/protocol/stalled-holds.ts'
 import type { CallOptions } from '../base/abort.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { BrokerRefused, InvalidArgument, type KafkaError, SnapshotRefused } from '../base/errors.ts'
@@ -81,6 +82,12 @@ export interface SnapshotSeries extends TopicPartition {
   readonly usedAtMs: number
   /** For how long other versions have been in use since. At `lograft.snapshot.rollback.ms` it is retired. */
   readonly unusedMs: number
+  /** Present if it keeps the log from shrinking until someone acts: the cause, for how long, and a message with the remedy. */
+  readonly stall?: {
+    readonly cause: string
+    readonly stalledMs: number
+    readonly message: string
+  }
   /** The oldest first. */
   readonly snapshots: readonly Snapshot[]
 }
@@ -192,12 +199,17 @@ export class Snapshots {
 
   /** Every name and version that holds the log of a partition, with its snapshots. The most recently used is last. */
   async series(topic: string, options: ListSnapshotsOptions = {}): Promise<SnapshotSeries[]> {
-    return (await this.#describe(topic, options))
-      .flatMap(({ series }) => series)
-      .map(({ fingerprint: _fingerprint, isIndexed: _isIndexed, ...one }) => ({
-        ...one,
-        snapshots: withTails(one.snapshots),
-      }))
+    return (await this.#describe(topic, options)).flatMap(({ series, stalled }) =>
+      series.map(({ fingerprint: _fingerprint, isIndexed: _isIndexed, ...one }) => {
+        const hold = stalled.find((other) => isSameSeries(other, one))
+        const stall = hold && {
+          cause: hold.cause,
+          stalledMs: hold.stalledMs,
+          message: describeStalledHold(topic, hold),
+        }
+        return { ...one, snapshots: withTails(one.snapshots), ...(stall && { stall }) }
+      }),
+    )
   }
 
   #describe(topic: string, options: ListSnapshotsOptions): Promise<PartitionSeries[]> {

@@ -1,7 +1,9 @@
 /** A table's series of snapshots in each partition: finds it, checks that it belongs to this code, and holds the log. */
 import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf } from '../../src/base/errors.ts'
+import { BoundedMap } from '../../src/base/maps.ts'
 import { defaultName, isSameSeries, type SeriesId, seriesLabel } from '../../src/protocol/snapshot-series.ts'
+import { describeStalledHold } from '../../src/protocol/stalled-holds.ts'
 import { asKafkaError } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import {
@@ -35,6 +37,8 @@ export class TableSeries {
   readonly #fingerprint: string
   /** By partition: the header that was read last. */
   readonly #headers = new Map<number, { readonly uploadId: string; readonly header: SnapshotHeader | null }>()
+  /** The abandoned names of which it has warned. */
+  readonly #abandoned = new BoundedMap<string, true>(1000)
   #found: SnapshottedTopic | null = null
   /** False after a denial, because every further attempt would add one to the broker's audit log. */
   #mayHold = true
@@ -54,10 +58,20 @@ export class TableSeries {
     const listed = await describeSeries(this.#cluster, this.#found, partition)
     if (!listed.hasNames && (name !== defaultName || snapshot?.keepHistory === true))
       throw namesUnsupported(`table ${topic}`)
+    this.#warnOfAbandoned(listed)
     const versions = listed.series.filter((one) => one.name === name)
     const own =
       versions.find((one) => isSameSeries(one, this.id)) ?? versions.find(({ isIndexed }) => isIndexed)
     return { ...listed, own, versions }
+  }
+
+  /** Another name may keep the events of this table's deleted keys forever. */
+  #warnOfAbandoned({ stalled }: PartitionSeries): void {
+    for (const hold of stalled) {
+      if (hold.cause !== 'unused' || hold.name === this.id.name || this.#abandoned.has(hold.name)) continue
+      this.#abandoned.set(hold.name, true)
+      this.#topic.warn(describeStalledHold(this.#topic.name, hold))
+    }
   }
 
   /** Returns null for a snapshot that no table has saved. */
@@ -80,8 +94,11 @@ export class TableSeries {
     return isOther ? 'the stored snapshot has the same version, but a different initial state' : null
   }
 
-  /** Holds the log, and returns whether the table may save. It warns if not. */
-  async hold(listing: SeriesListing, action: 'open' | 'renew'): Promise<boolean> {
+  /**
+   * Holds the log, and returns whether the table may save. It warns if not.
+   * @param laterVersion the version whose events keep this one from saving, which the brokers tell operators
+   */
+  async hold(listing: SeriesListing, action: 'open' | 'renew', laterVersion = 0): Promise<boolean> {
     const { partition, own, hasNames } = listing
     const { every, keepHistory = false } = this.#model.settings.snapshot ?? {}
     if (!hasNames) return true
@@ -108,6 +125,7 @@ export class TableSeries {
       fingerprint: claims ? this.#fingerprint : '',
       keepsHistory: keepHistory,
       adoptsIndexed: isAuthor,
+      laterVersion,
     }
     return await this.#alter(partition, action, { ...this.id, ...terms })
   }

@@ -46,7 +46,8 @@ export class TableSnapshots {
   async #inspect(state: TablePartition): Promise<boolean> {
     const { origin } = state
     const listing = await this.#series.list(state.partition)
-    await this.#series.hold(listing, 'renew')
+    const { highestVersion } = state.writers
+    await this.#series.hold(listing, 'renew', highestVersion > this.#series.id.version ? highestVersion : 0)
     // A save that has completed meanwhile is missing from the listing.
     if (state.origin !== origin) return false
     state.unsaved.noteSeries(listing, this.#series.id)
@@ -136,11 +137,13 @@ export class TableSnapshots {
     const { id } = this.#series
     const [doubt] = state.doubts.values()
     if (doubt !== undefined) throw new Error(`its events are kept, because ${doubt.why}`)
-    if (writers.highestVersion > id.version)
+    if (writers.highestVersion > id.version) {
+      await this.#series.hold(await this.#series.list(partition), 'renew', writers.highestVersion)
       throw new Error(
         `its events are kept, because version ${writers.highestVersion} has written some, and this table has only version ${id.version}. ` +
           'The log grows until you deploy that version, or a later one that understands its events',
       )
+    }
     const entries = [...state.entries.values()]
     const header = { version: id.version, initial: this.#model.initialText, digest: state.digests?.current }
     const listing = await this.#heldListing(state)

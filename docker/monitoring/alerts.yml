@@ -97,6 +97,13 @@ groups:
         annotations:
           summary: A replica of {{ $labels.topic }} is {{ $value }} records behind
           description: Its broker is down, or it or the leader is too slow; `lograft cluster status` says which. The topic survives fewer failures until it has caught up.
+      - alert: LograftSnapshotHoldStalled
+        expr: max by (topic) (lograft_snapshot_hold_stalled_seconds) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'A snapshot name has kept {{ $labels.topic }} from shrinking for {{ $value | humanizeDuration }}'
+          description: Its application is gone or was rolled back, so the log grows and keeps deleted keys. `lograft topic retention` names it, and says what to do.
       - alert: LograftCopyStale
         expr: min by (job, source, state) (lograft_copy_age_seconds{state!="agreed"}) > 60
         for: 2m

@@ -172,6 +172,7 @@ export const eventCatalog = {
     'snapshot.discarded': ['info', 'The newest snapshot of a partition was discarded. Fields: `partition`, `offset`.', 'Restart the applications that have restored it.'],
     'snapshot.disputed': ['warn', 'Instances with one name and version of snapshots have computed different states, so their records are kept. Fields: `partition`, `series`.', 'Give each service its own name, and discard the wrong snapshots.'],
     'snapshot.holds.lost': ['warn', 'A partition has lost the names that were holding its log, so it keeps all records. Field: `partition`.', 'Start every application of the topic, and then retire the name `lost-holds`.'],
+    'snapshot.hold.stalled': ['warn', 'An abandoned name, or a version after a rollback, keeps a log from shrinking. Repeated once an hour. Fields: `topic`, `series`.', 'See [stalled holds](retention.md#stalled-holds).'],
     'snapshot.retired': ['info', 'A version of a name has lost its snapshots and no longer holds the log, by a command or after `lograft.snapshot.rollback.ms`. Fields: `partition`, `series`.'],
     'snapshot.offsets.skipped': ['warn', 'A partition has lost records that a snapshot contains, and continues above that snapshot.', 'Produce again what was written between the restore of its disk and this event.'],
     'snapshot.restore.missing': ['warn', '`topic restore` has not found a snapshot in the object store.', 'Save one from a copy, or restore a backup.'],
@@ -215,6 +216,7 @@ export const eventCatalog = {
     'share.records.deleted': ['warn', 'Retention or an operator has deleted jobs that a share group had not finished.', "Raise the topic's `retention.bytes` or `retention.ms`."],
     'spool.unavailable': ['warn', 'Slow clients fill the memory for requests or responses, and the disk cannot take their bytes. Large requests and fetches may wait. Repeated every ten minutes.', 'Free disk space, or add memory. See [slow clients](memory.md#slow-clients).'],
     'queue.full': ['warn', 'A partition of a declared queue has reached its size limit, and refuses producers. Repeated once a minute.', 'See [size and retention](../queues.md#size-and-retention).'],
+    'fetch.internal': ['warn', "A client reads `__consumer_offsets` or `__transaction_state`, whose records are not in Kafka's format. Repeated once an hour. Fields: `topic`, `clientId`.", 'See [monitoring lag](../compatibility.md#monitoring-lag).'],
     'offsets.kept': ['warn', 'Committed offsets of deleted topics could not be removed yet. They are removed before a client reads them.'],
   },
   'Client connections': {

@@ -4,6 +4,7 @@ import type { Faulted } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { Listener } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
+import type { EventLimiter } from '../io/event-limiter.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
@@ -113,6 +114,8 @@ export interface Broker {
   /** The listeners that are open, with the ports that they are bound to. */
   readonly listeners: Listener[]
   readonly tls: TlsContexts
+  /** For the warnings that a client would cause with every request. */
+  readonly hourlyEvents: EventLimiter<BrokerEvent>
   /** Reports an event to the log and the metrics. */
   event(event: BrokerEvent): void
 }

@@ -13,6 +13,7 @@ import type { Listener } from '../config/listeners.ts'
 import { type MemoryUses, unused } from '../config/memory-budget.ts'
 import type { Settings } from '../config/settings.ts'
 import type { DeadlineDisk } from '../io/deadline-disk.ts'
+import type { EventLimiter } from '../io/event-limiter.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
@@ -62,6 +63,7 @@ import { hostSettings } from './partitions/component-settings.ts'
 import { DirectWrites } from './partitions/direct-writes.ts'
 import { HostedPartitions } from './partitions/hosted-partitions.ts'
 import { groupsTopicName, transactionsTopicName } from './partitions/internal-topics.ts'
+import { limitEvents } from './partitions/limit-events.ts'
 import { LogCleaner, type RecompressionThread } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import { directoryOf } from './partitions/partition-table.ts'
@@ -177,6 +179,7 @@ export class LocalBroker implements Broker {
   readonly lostOffsets: LostOffsets
   readonly tieredSnapshots: TieredSnapshots
   readonly directWrites: DirectWrites
+  readonly hourlyEvents: EventLimiter<BrokerEvent>
   readonly refusedSequences = new RefusedSequences()
   readonly #options: LocalBrokerOptions
   readonly #opened: Opened
@@ -386,6 +389,7 @@ export class LocalBroker implements Broker {
     })
     const lostOffsets = new LostOffsets({ clock, image, calls, onEvent })
     this.directWrites = new DirectWrites(schemas)
+    this.hourlyEvents = limitEvents({ clock, onEvent })
     this.purgatory = new Purgatory(clock, loopBudget, settings.knobs)
     this.fetchSessions = new FetchSessions(world, settings)
 
@@ -455,7 +459,7 @@ export class LocalBroker implements Broker {
       clock, loopBudget, files: opened.files, partitions, logCleaner: this.logCleaner, onEvent,
     })
     this.snapshots = new Snapshots({
-      clock, agreedClock: this.agreedClock, loopBudget, settings, image, partitions, offsets, space, onEvent,
+      clock, agreedClock: this.agreedClock, loopBudget, settings, image, partitions, calls, offsets, space, onEvent,
     })
   }
 

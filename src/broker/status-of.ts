@@ -1,3 +1,4 @@
+import { groupBy } from '../base/maps.ts'
 import { listItems } from '../config/values.ts'
 import { segmentsOfBothTiers } from '../log/retention.ts'
 import type { Topic } from '../machines/cluster/state.ts'
@@ -18,7 +19,13 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
     controllerId: () => (broker.isAlive(broker.controllerId) ? broker.controllerId : -1),
     isAlive: (nodeId) => broker.isAlive(nodeId),
     isOutOfSpace: (nodeId) => broker.isOutOfSpace(nodeId),
-    topics: () => [...broker.image.topics.all()].map((topic) => topicStatus(broker, topic, traffic)),
+    topics: () => {
+      const holds = groupBy(broker.snapshots.holds.list(), ({ topic }) => topic)
+      return [...broker.image.topics.all()].map((topic) => ({
+        ...topicStatus(broker, topic, traffic),
+        stalledMs: holds.get(topic.name)?.[0]?.stalledMs ?? 0,
+      }))
+    },
     brokerIds: () => [...broker.image.brokers.keys()].sort((a, b) => a - b),
     cleanupPolicy: (topicId) => {
       const topic = broker.image.topics.byId(topicId)

@@ -27,6 +27,8 @@ export interface TopicStatus {
   readonly lag: number
   /** The longest time by which a record of those partitions has outlived `retention.ms` and its grace. */
   readonly overdueMs: number
+  /** The longest time for which a name has kept its log from shrinking, where this broker leads the snapshots. */
+  readonly stalledMs: number
 }
 
 /** The numbers of a `TopicStatus`, while they are added up. */
@@ -40,6 +42,7 @@ export const zeroCounts: Readonly<TopicCounts> = {
   records: 0,
   lag: 0,
   overdueMs: 0,
+  stalledMs: 0,
 }
 
 /** A partition, as its leader reports it. */

@@ -11,6 +11,8 @@ export interface SeriesId {
 
 /** The name of snapshots that are saved without one. */
 export const defaultName = 'default'
+/** The name that holds the log in place of those that were lost (broker/snapshots/lost-holds.ts). */
+export const lostHoldsName = 'lost-holds'
 export const nameRule =
   '1 to 100 letters, digits, dots, underscores and hyphens, beginning with a letter or digit'
 

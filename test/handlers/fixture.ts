@@ -137,6 +137,7 @@ export function startHandlers(
     listeners: [{ name: 'PLAINTEXT', protocol: 'PLAINTEXT', host: '', port: 9092 }],
     endpoint: (nodeId: number) => image.brokers.get(nodeId),
     event: onEvent,
+    hourlyEvents: { reportLimited: () => {} },
     migrationFence: { admit: (write: () => unknown) => write(), unnamedImporters: new Map() },
   } as unknown as Broker
   const dispatch = new Dispatch(broker, options.handlers ?? apiHandlers)

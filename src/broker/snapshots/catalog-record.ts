@@ -22,6 +22,7 @@ const catalogLayout = layout(
     garbageEnd: int64,
     compactedAtMs: int64,
     retired: array(string).tag(0),
+    notes: array({ name: string, version: int64, laterVersion: int64, sinceMs: int64 }).tag(1),
   },
   { name: 'catalog of snapshots', versions: [0, 0], flexible: 0 },
 )

@@ -9,16 +9,15 @@ import { isTiered } from '../../config/tiered-configs.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
+import { lostHoldsName } from '../../protocol/snapshot-series.ts'
 import { BatchBuilder } from '../../records/records.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { catalogKey, encodeCatalog, searchCatalog } from './catalog-record.ts'
 import { emptyCatalog, isIndexed, newSeries, type SeriesCatalog } from './series.ts'
 
-export const lostHoldsName = 'lost-holds'
-
 /** Replaces all series. They do not count as retired, so an object store or a standby keeps its copies of them. */
 export function withLostHolds(catalog: SeriesCatalog): SeriesCatalog {
-  return { ...catalog, series: [newSeries({ name: lostHoldsName, version: 1 })] }
+  return { ...catalog, series: [newSeries({ name: lostHoldsName, version: 1 })], notes: [] }
 }
 
 /** Returns the batch with which a partition of snapshots starts over. The caller stamps its offset and epoch. */

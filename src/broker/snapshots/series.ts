@@ -21,6 +21,13 @@ export interface Series<S = StoredSnapshot>
   readonly snapshots: readonly S[]
 }
 
+/** See hold-notes.ts. */
+export interface HoldNote extends SeriesId {
+  /** The version whose events keep this one from saving snapshots; 0 for a series that has never recorded a use. */
+  readonly laterVersion: number
+  readonly sinceMs: number
+}
+
 export interface SeriesCatalog {
   /** The version of the default name whose snapshots have descriptions in the log. The catalog does not list those. */
   readonly indexedVersion: number
@@ -34,11 +41,13 @@ export interface SeriesCatalog {
    * these, and treats any other missing series as lost.
    */
   readonly retired: readonly string[]
+  readonly notes: readonly HoldNote[]
 }
 
 export interface SeriesHold
   extends Pick<Series, 'name' | 'version' | 'fingerprint' | 'keepsHistory' | 'disputedFrom'> {
   readonly adoptsIndexed?: boolean
+  readonly laterVersion?: number
 }
 
 /**
@@ -62,6 +71,7 @@ export const emptyCatalog: SeriesCatalog = {
   garbageEnd: 0,
   compactedAtMs: 0,
   retired: [],
+  notes: [],
 }
 
 const seriesMax = 64
@@ -115,6 +125,7 @@ export function withoutSeries(catalog: SeriesCatalog, ids: readonly SeriesId[]):
   return {
     ...catalog,
     series: catalog.series.filter((one) => !findSeries(ids, one)),
+    notes: catalog.notes.filter((one) => !findSeries(ids, one)),
     retired: [...catalog.retired, ...ids.map(seriesLabel)].slice(-retiredMax),
   }
 }

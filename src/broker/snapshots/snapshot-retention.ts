@@ -10,6 +10,7 @@ import { Semaphore } from '../../io/waiting.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
+import { lostHoldsName } from '../../protocol/snapshot-series.ts'
 import type { PartitionId } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -17,8 +18,9 @@ import { AbandonedUploads, type AbandonedUploadsOptions } from './abandoned-uplo
 import type { ActiveUploads } from './active-uploads.ts'
 import { canWriteCatalog, type Inventory, readCatalog, writeCatalog } from './catalog-record.ts'
 import { maybeCompact } from './garbage.ts'
+import type { HoldWatch } from './hold-watch.ts'
 import { keepOnly, type SnapshotCopying } from './keep-only.ts'
-import { lostHoldsEvent, lostHoldsName } from './lost-holds.ts'
+import { lostHoldsEvent } from './lost-holds.ts'
 import { type OwnerLookup, ownerTopicOf, snapshottedOwnerOf } from './owner-topic.ts'
 import type { PeerOffsets, TrimFence } from './peer-offsets.ts'
 import { findSeries, indexedId, isIndexed, newestOffsetOf, type Series } from './series.ts'
@@ -52,16 +54,23 @@ export class SnapshotRetention extends BackgroundLoop {
   readonly #uploads: ActiveUploads
   readonly #abandoned: AbandonedUploads
   readonly #ages: SnapshotAges
+  readonly #holds: HoldWatch
   /** A mutex for each partition, so that only one publication or trim runs at a time. */
   readonly #turns = new WeakMap<Partition, Semaphore>()
   /** The partitions that hold snapshots here, each with its last trim if that has succeeded. */
   readonly #trims = new Map<Partition, Trim | null>()
 
-  constructor(options: SnapshotRetentionOptions, uploads: ActiveUploads, ages: SnapshotAges) {
+  constructor(
+    options: SnapshotRetentionOptions,
+    uploads: ActiveUploads,
+    ages: SnapshotAges,
+    holds: HoldWatch,
+  ) {
     super(options.clock)
     this.#options = options
     this.#uploads = uploads
     this.#ages = ages
+    this.#holds = holds
     this.copying = { loopBudget: options.loopBudget, space: options.space, scope: this.scope }
     this.#abandoned = new AbandonedUploads(options, this.copying)
     options.partitions.onConfigured((partition) => {
@@ -94,6 +103,7 @@ export class SnapshotRetention extends BackgroundLoop {
       await this.inTurn(partition, () => this.#maybeRemoveAbandoned(partition))
       await this.#options.loopBudget.yieldIfSpent()
     }
+    this.#holds.warn()
   }
 
   /**
@@ -164,6 +174,7 @@ export class SnapshotRetention extends BackgroundLoop {
     const log = await SettledLog.of(partition, this.#options.clock)
     const inventory = await settleInventory(this.copying, log)
     const series = this.#kept(partition, inventory, settings)
+    this.#holds.observe(partition, { series, notes: inventory.catalog.notes })
     const kept = series.flatMap(({ snapshots }) => snapshots)
     if (series.some(({ name }) => name === lostHoldsName)) onEvent(lostHoldsEvent(topic.name, index))
     // Replaced snapshots are trimmed before the records, because a discard assumes that a stored snapshot still has its tail.

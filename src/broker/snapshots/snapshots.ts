@@ -4,11 +4,15 @@
  */
 
 import { Faulted, Refused } from '../../base/errors.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import { decodeDescription } from '../../protocol/snapshot-format.ts'
 import { type SeriesId, seriesLabel } from '../../protocol/snapshot-series.ts'
+import type { StalledHold } from '../../protocol/stalled-holds.ts'
 import * as batch from '../../records/batch.ts'
 import { readRecords } from '../../records/records.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import { refusalAfterCommit } from '../partitions/appender.ts'
 import type { AppendOptions, Partition } from '../partitions/partition.ts'
 import { diskFull } from '../storage/space-plan.ts'
@@ -22,6 +26,8 @@ import {
   readInventory,
   writeCatalog,
 } from './catalog-record.ts'
+import { withNotes } from './hold-notes.ts'
+import { HoldWatch, type HoldWatchOptions } from './hold-watch.ts'
 import type { SnapshotCopying } from './keep-only.ts'
 import { offsetOfHolds, withLostHolds } from './lost-holds.ts'
 import { ownerNameOf, snapshottedOwnerOf } from './owner-topic.ts'
@@ -57,6 +63,8 @@ import {
 import { checkedChunks, type Upload } from './stored-snapshots.ts'
 
 export interface SnapshotsOptions extends SnapshotRetentionOptions, SnapshotAgesOptions {
+  readonly partitions: SnapshotRetentionOptions['partitions'] & HoldWatchOptions['partitions']
+  readonly calls: Pick<PeerCalls, 'serve'>
   readonly offsets: SnapshotRetentionOptions['offsets'] & Pick<PeerOffsets, 'of' | 'fenceReplicas'>
 }
 
@@ -78,6 +86,7 @@ export function describesSnapshot(records: Buffer): boolean {
 export class Snapshots {
   readonly uploads: ActiveUploads
   readonly retention: SnapshotRetention
+  readonly holds: HoldWatch
   readonly #options: SnapshotsOptions
   readonly #ages: SnapshotAges
   readonly #copying: SnapshotCopying
@@ -86,7 +95,9 @@ export class Snapshots {
     this.#options = options
     this.uploads = new ActiveUploads(options.clock)
     this.#ages = new SnapshotAges(options)
-    this.retention = new SnapshotRetention(options, this.uploads, this.#ages)
+    this.holds = new HoldWatch(options, this.#ages)
+    options.calls.serve(reportCalls.stalledHolds, () => ({ holds: this.holds.list() }))
+    this.retention = new SnapshotRetention(options, this.uploads, this.#ages, this.holds)
     this.#copying = this.retention.copying
   }
 
@@ -119,9 +130,10 @@ export class Snapshots {
    */
   async describe(
     partition: Partition,
-  ): Promise<Pick<SeriesCatalog, 'indexedVersion' | 'series' | 'retired'>> {
+  ): Promise<Pick<SeriesCatalog, 'indexedVersion' | 'series' | 'retired'> & { stalled: StalledHold[] }> {
     const { catalog, series } = await this.#asLeader(partition, peekInventory)
-    return { indexedVersion: catalog.indexedVersion, series, retired: catalog.retired }
+    const { indexedVersion, retired, notes } = catalog
+    return { indexedVersion, series, retired, stalled: this.holds.stalledIn(partition, { series, notes }) }
   }
 
   /**
@@ -130,7 +142,7 @@ export class Snapshots {
    */
   async hold(partition: Partition, hold: SeriesHold, use: Use): Promise<void> {
     const { catalog } = await this.#asLeader(partition, readCatalog)
-    if (withHold(catalog, hold, this.#useTerms(partition, use)) === catalog) return
+    if (this.#withHold(catalog, hold, this.#useTerms(partition, use)) === catalog) return
     await this.#change(partition, (log, inventory) => this.#hold(log, inventory, hold, use))
   }
 
@@ -209,6 +221,13 @@ export class Snapshots {
     }
   }
 
+  #withHold(catalog: SeriesCatalog, hold: SeriesHold, terms: UseTerms): SeriesCatalog {
+    const held = withHold(catalog, hold, terms)
+    // On a full disk, a hold that exists must not fail for the sake of a note.
+    const mayNote = isEnabled(this.#options.image, 'holdNotes') && canWriteCatalog(this.#options.space)
+    return mayNote ? withNotes(held, hold, terms) : held
+  }
+
   async #hold(
     log: SettledLog,
     { catalog, indexed, series }: Inventory,
@@ -224,7 +243,7 @@ export class Snapshots {
     // A client without names saves snapshots without a hold. Its series needs an entry in the catalog, or its unused
     // time could not be counted, and it would never lapse.
     const lacksEntry = indexed.length > 0 && !findSeries(catalog.series, indexedId(catalog))
-    const held = withHold(
+    const held = this.#withHold(
       lacksEntry ? withSeries(catalog, indexedId(catalog), {}) : catalog,
       { ...hold, disputedFrom },
       terms,

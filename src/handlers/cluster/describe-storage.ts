@@ -1,7 +1,9 @@
-/** DescribeStorage: the unrepaired damage and the disk plans of all brokers. */
-import { gatherStorage } from '../../broker/reports/gather.ts'
+/** DescribeStorage: the unrepaired damage, the disk plans and the stalled holds of all brokers. */
+import { gather, gatherStorage } from '../../broker/reports/gather.ts'
 import { onCluster, onTopic } from '../../protocol/acl.ts'
 import { DescribeStorage } from '../../protocol/apis/describe-storage.ts'
+import { reportCalls } from '../../protocol/peer/report-calls.ts'
+import { joinHolds } from '../../protocol/stalled-holds.ts'
 import { accessTo } from '../access.ts'
 import { handler } from '../handler.ts'
 
@@ -27,7 +29,14 @@ export const describeStorageHandler = handler(
           isHidden(row.topic) ? { ...row, topic: null } : row,
         ),
       }))
-      return { ...response, brokers }
+      const stalledHolds = (response.stalledHolds ?? []).filter(({ topic }) => !isHidden(topic))
+      return { ...response, brokers, stalledHolds }
     }),
-  async (_request, { broker }) => ({ brokers: (await gatherStorage(broker)).items }),
+  async (_request, { broker }) => {
+    const [storage, holds] = await Promise.all([
+      gatherStorage(broker),
+      gather(broker, reportCalls.stalledHolds, {}, (report) => report.holds),
+    ])
+    return { brokers: storage.items, stalledHolds: joinHolds(holds.items) }
+  },
 )

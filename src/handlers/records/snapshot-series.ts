@@ -26,7 +26,7 @@ export const describeSnapshotsHandler = handler(
         checkEnabled(broker.image, 'snapshotNames', subject)
         return { ...noError, ...(await broker.snapshots.describe(findCompanion(broker, request))) }
       },
-      (error) => ({ ...error, indexedVersion: -1, series: [], retired: [] }),
+      (error) => ({ ...error, indexedVersion: -1, series: [], retired: [], stalled: [] }),
     ),
   { isPipelined: true },
 )

@@ -93,6 +93,8 @@ export const featureLevels = {
   storageReports: 8,
   /** Brokers compare their latencies, and the controller records which of them are degraded. */
   degradedBrokers: 8,
+  /** A catalog of snapshots notes since when a name holds the log without use, and why a version saves none. */
+  holdNotes: 9,
 } as const
 
 export type Feature = keyof typeof featureLevels

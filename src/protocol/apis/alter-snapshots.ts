@@ -42,6 +42,8 @@ export const AlterSnapshots = api({
     predecessor: string.tag(4),
     /** With a hold: this version has saved the snapshots that clients without names find, unless other code claims them. */
     adoptsIndexed: bool.tag(5),
+    /** With a renewal: the series saves no snapshot, because this version has written to the partition; 0 for none. */
+    laterVersion: int64.tag(6),
   },
   response: {
     errorCode: int16,

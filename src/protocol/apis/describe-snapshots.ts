@@ -1,5 +1,6 @@
 import { api, array, int16, int32, int64, string, uuid } from '../notation.ts'
 import { seriesFields } from '../snapshot-series.ts'
+import { stalledHoldFields } from '../stalled-holds.ts'
 
 /**
  * Lists the series of a partition with their snapshots. It goes to the leader of the partition that holds the
@@ -24,5 +25,6 @@ export const DescribeSnapshots = api({
     series: array(seriesFields),
     /** The last series that were retired, as NAME/VERSION. */
     retired: array(string).tag(0),
+    stalled: array(stalledHoldFields).tag(1),
   },
 })

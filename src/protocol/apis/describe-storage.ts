@@ -1,4 +1,5 @@
 import { api, array, int16, int32, int64, string, struct } from '../notation.ts'
+import { topicStalledHoldFields } from '../stalled-holds.ts'
 
 /** A replica or a file that a broker knows to be damaged, and has not repaired yet. */
 export interface UnrepairedDamage {
@@ -58,5 +59,7 @@ export const DescribeStorage = api({
     errorCode: int16.or(0),
     errorMessage: string.nullable.or(null),
     brokers: array(brokerStorage),
+    /** The names of snapshots that have kept a log from shrinking for a long time. */
+    stalledHolds: array(topicStalledHoldFields).tag(0),
   },
 })

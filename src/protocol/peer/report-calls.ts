@@ -2,6 +2,7 @@
 
 import { brokerStorage } from '../apis/describe-storage.ts'
 import { array, bool, float64, int32, int64, string, uuid } from '../notation.ts'
+import { topicStalledHoldFields } from '../stalled-holds.ts'
 import { peerCall } from './peer-call.ts'
 
 /** A page of the console should not wait longer for a broker that has stalled. */
@@ -60,6 +61,14 @@ export const reportCalls = {
 
   /** The receiver's damage and disk plan. A release before 0.9 refuses the call, and so counts as unreported. */
   storage: peerCall({ kind: 107, timeoutMs, request: {}, response: brokerStorage }),
+
+  /** The names that keep logs from shrinking, where the receiver leads the snapshots. A release before 0.10 refuses the call. */
+  stalledHolds: peerCall({
+    kind: 212,
+    timeoutMs,
+    request: {},
+    response: { holds: array(topicStalledHoldFields) },
+  }),
 
   /** The partitions that the receiver leads, and what producers write through it. */
   topics: peerCall({

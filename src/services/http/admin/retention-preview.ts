@@ -113,6 +113,7 @@ function holdersOf(all: readonly ListedSeries[], logStart: number, configs: Topi
       reason: keepsHistory ? 'history' : bySnapshots,
       disputedFrom: disputedFrom < 0 ? null : disputedFrom,
       usedAtMs: usedAtMs === 0 ? null : usedAtMs,
+      ...(series.stall && { stall: series.stall }),
       retiredInMs:
         series === all.findLast((one) => one.name === name) ? null : Math.max(0, rollbackMs - unusedMs),
     }
@@ -144,7 +145,9 @@ export function describeSnapshots(
   const described = {
     ...retention,
     snapshots,
-    ...(hasNamedHolders(own) && { holders: holdersOf(own, logStart, configs) }),
+    ...((hasNamedHolders(own) || own.some(({ stall }) => stall)) && {
+      holders: holdersOf(own, logStart, configs),
+    }),
   }
   if (outlook === undefined || !hasSnapshotPolicy(configs['cleanup.policy']) || logStart === highWatermark)
     return described

@@ -18,7 +18,9 @@ export class TopicSeries {
   #seen = new Map<string, number>()
 
   totals(all: readonly TopicStatus[]): TopicTotals {
-    const topics = all.filter(({ partitions, offline, records }) => partitions + offline + records > 0)
+    const topics = all.filter(
+      ({ partitions, offline, records, stalledMs }) => partitions + offline + records + stalledMs > 0,
+    )
     const names = new Set(topics.map(({ name }) => name))
     for (const name of this.#labelled.keys()) if (!names.has(name)) this.#labelled.delete(name)
     const totals = new Map<string, TopicCounts>()
@@ -33,7 +35,8 @@ export class TopicSeries {
         ? totalsOf(topic.name, this.#labelled.get(topic.name) ?? 0)
         : totalsOf(otherLabel, this.#others ?? 0)
       for (const field of ['partitions', 'offline', 'led', 'bytes'] as const) sum[field] += topic[field]
-      for (const field of ['lag', 'overdueMs'] as const) sum[field] = Math.max(sum[field], topic[field])
+      for (const field of ['lag', 'overdueMs', 'stalledMs'] as const)
+        sum[field] = Math.max(sum[field], topic[field])
       sum.records += topic.records - (this.#seen.get(topic.topicId) ?? 0)
       if (hasLabel) this.#labelled.set(topic.name, sum.records)
       else this.#others = sum.records
@@ -80,5 +83,14 @@ export const topicMetrics: readonly Metric<Source>[] = [
     ['topic'],
     'Time by which the oldest record has outlived `retention.ms` plus a tenth, or plus five seconds, over the partitions that this broker leads. `topic retention` tells why.',
     ({ topics }) => [...topics].map(([topic, { overdueMs }]) => [{ topic }, overdueMs / 1000]),
+  ),
+  gauge(
+    'lograft_snapshot_hold_stalled_seconds',
+    ['topic'],
+    'Time for which a [name of snapshots](retention.md#stalled-holds) has kept the log from shrinking, because it is abandoned or rolled back. Absent while there is none. `topic retention` names it.',
+    ({ topics }) =>
+      [...topics].flatMap(([topic, { stalledMs }]) =>
+        stalledMs > 0 ? [[{ topic }, stalledMs / 1000] as const] : [],
+      ),
   ),
 ]

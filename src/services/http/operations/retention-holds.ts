@@ -38,6 +38,8 @@ export interface LogHolder {
   readonly usedAtMs: number | null
   /** For how much longer other versions must be in use until it is retired; null for the one that was used last. */
   readonly retiredInMs: number | null
+  /** Present if it keeps the log from shrinking until someone acts. */
+  readonly stall?: { readonly cause: string; readonly stalledMs: number; readonly message: string }
 }
 
 /** @param isPiped whether to use the wording on which scripts rely */

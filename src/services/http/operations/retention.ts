@@ -120,6 +120,16 @@ const Holders = Type.Array(
     retiredInMs: nullableInteger({
       description: 'if only other versions are in use; null for the one used last',
     }),
+    stall: Type.Optional(
+      Type.Object(
+        {
+          cause: Type.String({ description: "'unused', 'all unused' or 'later version'" }),
+          stalledMs: Type.Integer(),
+          message: Type.String({ description: 'the cause and the remedy' }),
+        },
+        { description: 'present if it keeps the log from shrinking until someone acts' },
+      ),
+    ),
   }),
   { description: 'the names and versions of snapshots; absent if there are only unnamed snapshots' },
 )

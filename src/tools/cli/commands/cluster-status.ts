@@ -21,6 +21,7 @@ import {
   formatAddress,
   partitionName,
   partitionsOf,
+  reportStorage,
   settingsOf,
 } from '../../../../client/internal.ts'
 import { sharingHost } from '../../../base/hosts.ts'
@@ -43,6 +44,7 @@ import {
   throttledTopicsOf,
 } from '../replication-configs.ts'
 import { printSlowBrokers, slownessProblemsOf } from '../slow-brokers.ts'
+import { printStalledHolds } from '../stalled-holds.ts'
 import { printStorageProblems, storageProblemsOf } from '../storage-problems.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { findUnconfirmedLeaders } from '../unconfirmed-leaders.ts'
@@ -83,7 +85,7 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
     nullIfUnavailable(controller.listPartitionReassignments()),
     nullIfUnavailable(controller.describeFeatures()),
     nullIfUnavailable(controller.describeBalancer()),
-    nullIfRefused(reports.describeStorage()),
+    nullIfRefused(connections.runInScope('describeStorage', { timeoutMs: reportsTimeoutMs }, reportStorage)),
     nullIfRefused(reports.describeVitals()),
   ])
   const feature = findFeatureLevel(features ?? [])
@@ -104,7 +106,7 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
     feature,
     configs,
     balancer,
-    storage: storage ?? [],
+    storage: storage?.brokers ?? [],
     vitals: vitals ?? [],
   })
   const problems = problemsOf(status)
@@ -113,14 +115,23 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
   const full = status.brokers.filter(({ isOutOfSpace }) => isOutOfSpace).map(({ nodeId }) => nodeId)
   const fullBrokers = await findFullBrokers(options, full, flags)
   const copies = (await connections.bestEffort(describeCopies)) ?? []
+  const stalledHolds = storage?.stalledHolds ?? []
   const summary = process.stdout.isTTY ? describeStart(status, balancer) : null
   if (flags.json === true)
-    await printJson({ ...status, failingUploads, fullBrokers, copies, isHealthy: problems.length === 0 })
+    await printJson({
+      ...status,
+      failingUploads,
+      fullBrokers,
+      copies,
+      stalledHolds,
+      isHealthy: problems.length === 0,
+    })
   else if (summary !== null) await print(summary)
   else {
     await printStatus(status)
     await printFailingUploads(failingUploads)
     await printFullBrokers(fullBrokers)
+    await printStalledHolds(stalledHolds)
     const lines = copyLines(copies)
     if (lines.length > 0) await print(['', ...lines])
   }

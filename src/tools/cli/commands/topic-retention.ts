@@ -22,6 +22,7 @@ import {
 } from '../../../services/http/operations/retention-holds.ts'
 import { byteSize, count, duration, named } from '../format.ts'
 import { previewWarnings } from '../retention-warnings.ts'
+import { printStalls } from '../stalled-holds.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -122,6 +123,7 @@ async function printRetention(
     await printTiers(partition)
     await printTombstones(partition)
   }
+  await printStalls(found)
   const hasLimit = found.some(({ segments }) =>
     segments.some((one) => (one.expiresInMs ?? one.bytesLeft) !== null),
   )

@@ -8,7 +8,7 @@ import fc from '../../../support/fast-check.ts'
 
 const topic = (name: string, records: number, topicId = name) => ({
   ...{ name, topicId, records },
-  ...{ partitions: 1, offline: 0, led: 1, bytes: 0, lag: 0, overdueMs: 0 },
+  ...{ partitions: 1, offline: 0, led: 1, bytes: 0, lag: 0, overdueMs: 0, stalledMs: 0 },
 })
 
 t.test(

@@ -40,7 +40,11 @@ export function SnapshotNames({
               { title: 'Name', cell: ({ name }) => <Text value={name} /> },
               { title: 'Version', layout: 'number', cell: ({ version }) => version },
               { title: 'Partition', layout: 'number', cell: ({ partition }) => partition },
-              { title: 'Holds', layout: 'wrap', cell: (holder) => describeHolder(holder) },
+              {
+                title: 'Holds',
+                layout: 'wrap',
+                cell: (holder) => [describeHolder(holder), holder.stall?.message].filter(Boolean).join('; '),
+              },
               {
                 title: 'Last used',
                 cell: ({ usedAtMs }) => (usedAtMs === null ? 'unknown' : formatTime(usedAtMs)),
