@@ -101,7 +101,8 @@ export function checkTopicConfigs(configs: ReadonlyMap<string, string>): void {
   if (configs.get('lograft.queue') === 'true' && policy !== 'delete')
     throw invalidSetting(
       'cleanup.policy',
-      `must be delete in a queue (lograft.queue), not '${policy}': only that policy spares unfinished jobs and frees the space of finished ones`,
+      `must be delete in a queue (lograft.queue), not '${policy}': only that policy spares unfinished jobs and frees the space of finished ones. ` +
+        'To end the queue, also set lograft.queue=false',
     )
   const [min, max] = [configs.get('min.compaction.lag.ms'), configs.get('max.compaction.lag.ms')]
   if (min === undefined || max === undefined || Number(min) <= Number(max)) return

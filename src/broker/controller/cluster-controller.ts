@@ -14,8 +14,9 @@ import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { Clock, Random } from '../../io/world.ts'
 import type { ClusterReplies } from '../../machines/cluster/commands.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import { skippableProducerIds } from '../../machines/cluster/producer-id-ranges.ts'
-import { afterRemovals } from '../../machines/cluster/protected-topics.ts'
+import { afterRemovals, type RemainingConfigs } from '../../machines/cluster/protected-topics.ts'
 import { checkScramEnabled } from '../../machines/cluster/scram.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Acl, AclFilter } from '../../protocol/acl.ts'
@@ -144,10 +145,19 @@ export class ClusterController implements Controller {
     checkSchemasTopicConfigs(change.topic, change.set)
     const { image, commands } = this.#options
     const topic = image.topics.byName(change.topic)
-    const { remaining = [], spared = [] } = topic === undefined ? {} : afterRemovals(image, topic, change)
+    const { remaining, spared }: RemainingConfigs =
+      topic === undefined ? { remaining: new Map(), spared: [] } : afterRemovals(image, topic, change)
     const after = new Map([...remaining, ...change.set])
     if (topic !== undefined) this.#checkTiered(topic.name, topic.configs, after)
-    await commands.execute({ type: 'alterTopicConfigs', ...change })
+    // A controller of an older release removes whatever it is asked to, so it is given the spared configs again.
+    const restated = isEnabled(image, 'protectiveConfigs')
+      ? []
+      : [...after].filter(([name]) => spared.includes(name))
+    await commands.execute({
+      type: 'alterTopicConfigs',
+      ...change,
+      set: new Map([...change.set, ...restated]),
+    })
     if (!change.validateOnly) {
       this.#reportSpared(change.topic, spared)
       this.#reportIneffectiveLimits(change.topic, after)
