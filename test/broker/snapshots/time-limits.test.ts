@@ -1,3 +1,4 @@
+// @slow
 /** Time and snapshots combine: a minimum by the undo period, and a maximum by cleanup.policy=snapshot,delete. */
 import t, { type Test } from 'tap'
 import { forecastOf } from '../../../client/internal.ts'

@@ -1,3 +1,4 @@
+// @slow
 /** Tools that know neither queues nor snapshots cannot make such topics lose records. */
 import t from 'tap'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'

@@ -8,6 +8,7 @@ import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { CreatePartitions } from '../../../src/protocol/apis/create-partitions.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
 import fc from '../../support/fast-check.ts'
+import { isLongRun } from '../../support/long-run.ts'
 import { Node } from '../../support/node.ts'
 import { brokerType } from '../node-fixture.ts'
 import { type Configs, KafkaTools, type Resource, topicNamed, valuesOf } from './kafka-tools.ts'
@@ -113,7 +114,7 @@ for (let level = 3; level <= newestLevel; level++) {
       assert.deepEqual(await tools.all(name), values)
       await node.deleteTopic(name)
     })
-    await t.resolves(fc.assert(property, { numRuns: 12 }))
+    await t.resolves(fc.assert(property, { numRuns: isLongRun ? 200 : 8 }))
   })
 }
 
