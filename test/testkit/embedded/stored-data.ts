@@ -12,8 +12,10 @@ export async function start(dataDir: string, nodes: number) {
   const onEvent = (event: BrokerEvent) => event.level === 'error' && errors.push(event)
   const cluster = await startCluster({ nodes, dataDir, settings, onEvent })
   const client = new Client({ bootstrap: cluster.bootstrap })
-  return { client, errors, [Symbol.asyncDispose]: () => client.close().then(() => cluster.stop()) }
+  return { cluster, client, errors, [Symbol.asyncDispose]: () => client.close().then(() => cluster.stop()) }
 }
+
+export type Running = Awaited<ReturnType<typeof start>>
 
 export async function values(client: Client, topic: string, partition = 0): Promise<string[]> {
   const found: string[] = []
