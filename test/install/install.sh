@@ -6,6 +6,8 @@
 #   kafka-next  the Java client of the newest Kafka; likewise
 #   confluent  the Java client of Confluent's registry; likewise
 #   flink    Apache Flink's jars; needs JDK 17 and Maven
+#   spark    Apache Spark's jars; likewise
+#   debezium Debezium's connector for PostgreSQL; likewise
 #   python   Confluent's serializers in a virtual environment; needs Python 3
 #   openapi  schemathesis, in a virtual environment of its own; needs Python 3.10 or newer
 #   go       the Go clients, into Go's own caches; needs Go
@@ -21,6 +23,7 @@
 #   kubernetes  etcd, the API server, the controller manager and kubectl, from conda-forge; needs micromamba
 #   compose  Docker Compose, from conda-forge; needs micromamba
 #   stores   the S3 servers SeaweedFS and Garage; likewise
+#   postgres PostgreSQL; likewise
 #   releases builds of earlier releases, for the upgrade tests; needs the git history
 #   previous only the two newest of these releases
 #
@@ -209,15 +212,15 @@ build_releases() {
   done
 }
 
-parts=(debian kafka kafka-next confluent flink python openapi go smoke recipes node bullmq nats runtimes image buildah wine kubernetes compose stores releases)
+parts=(debian kafka kafka-next confluent flink spark debezium python openapi go smoke recipes node bullmq nats runtimes image buildah wine kubernetes compose stores postgres releases)
 [ $# -gt 0 ] || set -- "${parts[@]}"
 for part in "$@"; do
   echo "install: $part"
   case $part in
     debian | python | openapi | go | node | bullmq | nats | runtimes | image | buildah | wine | releases | previous) "install_$part" ;;
     smoke | recipes) install_npm "$part" ;;
-    kubernetes | compose | stores) install_conda "$part" ;;
-    kafka | kafka-next | confluent | flink) install_jars "$part" ;;
+    kubernetes | compose | stores | postgres) install_conda "$part" ;;
+    kafka | kafka-next | confluent | flink | spark | debezium) install_jars "$part" ;;
     *) fail "there is no part $part: the parts are ${parts[*]} and previous" ;;
   esac
 done

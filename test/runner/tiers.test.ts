@@ -46,6 +46,8 @@ t.test('a file declares the tools that it uses, by their names in install.sh', a
     debian: /\bmissing\('|chromiumPath/,
     kafka: /\bkafkaJars/,
     flink: /flinkJars/,
+    spark: /sparkJars/,
+    postgres: /postgresSkip/,
     stores: /s3ServersSkip/,
   }
   const wrong = files.flatMap(({ path, needs }) => {

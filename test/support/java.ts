@@ -28,9 +28,14 @@ class Jars {
   /** Why a test that needs these jars is skipped; false when they are there. */
   readonly skip: string | false
   readonly classPath: string
+  readonly #flags: readonly string[]
 
-  /** @param variable names different directories, separated by colons: another version, say */
-  constructor(name: string, variable: string) {
+  /**
+   * @param variable names different directories, separated by colons: another version, say
+   * @param flags are options of the JVM that these jars need
+   */
+  constructor(name: string, variable: string, flags: readonly string[] = []) {
+    this.#flags = flags
     const directories = process.env[variable]?.split(':') ?? [join(toolsDirectory, name)]
     this.skip =
       !directories.every((directory) => existsSync(directory)) && notInstalled(`the jars of ${name}`)
@@ -39,7 +44,7 @@ class Jars {
 
   /** The arguments of `java` for a class or a source file. */
   javaArguments(main: string, args: readonly string[]): string[] {
-    return [...shortRunFlags, '-cp', this.classPath, main, ...args]
+    return [...shortRunFlags, ...this.#flags, '-cp', this.classPath, main, ...args]
   }
 
   /** Runs a tool, such as org.apache.kafka.tools.TopicCommand, until it exits. The caller checks the exit code. */
@@ -74,6 +79,20 @@ export const nextKafkaJars = new Jars('kafka-next', 'LOGRAFT_TEST_KAFKA_NEXT_LIB
 /** The Java client of Confluent's registry. */
 export const confluentJars = new Jars('confluent', 'LOGRAFT_TEST_CONFLUENT_LIBS')
 export const flinkJars = new Jars('flink', 'LOGRAFT_TEST_FLINK_LIBS')
+/** Spark uses internals of the JDK, which its launcher would open. */
+export const sparkJars = new Jars(
+  'spark',
+  'LOGRAFT_TEST_SPARK_LIBS',
+  [
+    'java.lang',
+    'java.lang.invoke',
+    'java.net',
+    'java.nio',
+    'java.util',
+    'sun.nio.ch',
+    'sun.util.calendar',
+  ].map((name) => `--add-opens=java.base/${name}=ALL-UNNAMED`),
+)
 
 export const formatProperties = (properties: Settings): string =>
   Object.entries(properties)

@@ -18,6 +18,12 @@ export const environment = (): NodeJS.ProcessEnv =>
     ),
   )
 
+/** Runs a command as `nobody`, who cannot use ext4's reserved blocks. It may read the build and the tools wherever they are. */
+export const unprivileged = [
+  ...['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'],
+  ...['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search'],
+]
+
 export const hasExited = (child: ChildProcess): boolean =>
   child.exitCode !== null || child.signalCode !== null
 

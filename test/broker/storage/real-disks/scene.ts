@@ -6,8 +6,9 @@ import type { Test } from 'tap'
 import { Client } from '../../../../client/client.ts'
 import type { BrokerOptions, BrokerProcess } from '../../../support/broker-process.ts'
 import { ProcessCluster } from '../../../support/process-cluster.ts'
+import { unprivileged } from '../../../support/processes.ts'
 import { until } from '../../../support/until.ts'
-import { type FileSystem, mebibyte, SmallDisk, unprivileged } from './small-disk.ts'
+import { type FileSystem, mebibyte, SmallDisk } from './small-disk.ts'
 
 export interface Setup {
   readonly fileSystem: FileSystem

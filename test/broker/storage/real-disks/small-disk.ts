@@ -3,17 +3,13 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { chmodSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { notInstalled } from '../../../install/cache.ts'
+import { unprivileged } from '../../../support/processes.ts'
 
 export type FileSystem = 'ext4' | 'xfs' | 'tmpfs' | 'btrfs'
 
 export const mebibyte = 1024 * 1024
 /** The smallest size that XFS accepts. A filler file occupies the space that the test does not want to be free. */
 const imageBytesMin = 320 * mebibyte
-/** Runs a command as `nobody`, who cannot use ext4's reserved blocks. It may read the build wherever that is. */
-export const unprivileged = [
-  ...['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'],
-  ...['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search'],
-]
 
 /** The reason to skip a test on this file system, or false. */
 export function unavailable(fileSystem: FileSystem): string | false {
