@@ -4,33 +4,11 @@
  * On a schedule, record n is due at start + n / rate, and its latency counts from then, however late it is sent.
  * Counting from the actual send would omit the time that records wait while a broker stalls (coordinated omission).
  */
-import { randomBytes } from 'node:crypto'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import type { Client, KafkaError, Producer, ProducerOptions } from '../../../../client/client.ts'
 import { Latencies, Meter } from './meter.ts'
+import { Payloads, type ValueKind } from './payloads.ts'
 import { PreciseTimer } from './precise-timer.ts'
-
-/** The size of the random bytes that values are cut from. It exceeds a batch, so compression finds no repetition. */
-const poolBytes = 4 * 1024 * 1024
-
-/** Values of random capital letters, which compress to about 60 %. */
-class Payloads {
-  readonly #size: number
-  readonly #pool: Buffer
-  #at = 0
-
-  constructor(size: number) {
-    this.#size = size
-    this.#pool = randomBytes(poolBytes + size)
-    for (let at = 0; at < this.#pool.length; at++) this.#pool[at] = 65 + ((this.#pool[at] ?? 0) % 26)
-  }
-
-  /** The result shares memory with others, and must not be changed. */
-  next(): Buffer {
-    this.#at = (this.#at + this.#size) % poolBytes
-    return this.#pool.subarray(this.#at, this.#at + this.#size)
-  }
-}
 
 /** Times are in seconds. */
 export interface LoadOptions {
@@ -42,6 +20,7 @@ export interface LoadOptions {
   /** Records per second. */
   readonly rate?: number | undefined
   readonly recordSize: number
+  readonly values: ValueKind
   readonly keys?: number | undefined
   readonly acks: '0' | '1' | 'all'
   readonly compression: NonNullable<ProducerOptions['compression']>
@@ -101,7 +80,7 @@ export class Load {
       ...(batchSize !== undefined && { batchBytesMax: batchSize }),
     })
     await producer.refreshTopic(options.topic)
-    const payloads = new Payloads(recordSize)
+    const payloads = new Payloads(options.values, recordSize)
     const timer = options.rate === undefined ? null : new PreciseTimer()
     await timer?.sleep(0)
     return new Load(options, producer, payloads, timer)

@@ -57,6 +57,7 @@ export class Meter {
   readonly #total: Period
   #interval = new Period(performance.now())
   #lastMs = 0
+  #completedRecords = 0
 
   /** @param startMs the end of the warm-up */
   constructor(startMs: number) {
@@ -66,8 +67,28 @@ export class Meter {
   /** Counts records that were due at `dueMs` as done now. Those of the warm-up count only in the progress reports. */
   completed(records: number, bytes: number, dueMs: number): void {
     this.#lastMs = performance.now()
+    this.#completedRecords += records
     this.#interval.add(records, bytes, this.#lastMs - dueMs)
     if (this.isMeasured(dueMs)) this.#total.add(records, bytes, this.#lastMs - dueMs)
+  }
+
+  /** How many records are done, including those of the warm-up. */
+  get completedRecords(): number {
+    return this.#completedRecords
+  }
+
+  /** Counts records that seemed done as errors. Nothing tells which they are, so the latencies still include them. */
+  retract(error: Omit<ErrorCount, 'count'>, count: number): void {
+    const total = this.#total
+    const records = Math.max(0, total.records - count)
+    total.bytes = records === 0 ? 0 : Math.round((total.bytes * records) / total.records)
+    total.records = records
+    this.failed(error, count)
+  }
+
+  /** Extends the measured time until now. */
+  extend(): void {
+    this.#lastMs = performance.now()
   }
 
   isMeasured(dueMs: number): boolean {

@@ -4,6 +4,7 @@ import { CommandError } from '../errors.ts'
 import { byteSize, count } from '../format.ts'
 import { StatusLine } from '../status-line.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
+import type { LoadOptions } from './load.ts'
 import type { Meter, Throughput } from './meter.ts'
 import type { LatencyName, Workload, WorkloadOutcome } from './workloads.ts'
 
@@ -24,10 +25,54 @@ export interface ReportOptions {
 }
 
 /** @throws CommandError after the result, unless the run was complete and without errors */
-export async function runAndReport(
+export async function runAndReport(workload: Workload, options: ReportOptions): Promise<void> {
+  const outcome = await measure(workload, options)
+  if (!options.json) await printResult(workload.meter, outcome)
+  checkRuns([workload.meter], options.signal)
+}
+
+/** One of several runs that differ in these two settings. */
+export interface ComparedRun {
+  readonly settings: Pick<LoadOptions, 'acks' | 'compression'>
+  readonly prepare: () => Promise<Workload>
+}
+
+/** Performs the runs one after the other, and prints one table. @throws CommandError as `runAndReport` does */
+export async function compareRuns(
+  runs: readonly ComparedRun[],
+  { json, signal }: Omit<ReportOptions, 'settings'>,
+): Promise<void> {
+  const meters: Meter[] = []
+  const rows: (string | number)[][] = []
+  for (const { settings, prepare } of runs) {
+    if (signal.aborted) break
+    const workload = await prepare()
+    await measure(workload, { json, signal, settings })
+    const { throughput, percentiles, errorCount } = workload.meter
+    const latencies = (['p50', 'p99', 'max'] as const).map((name) => percentiles?.[name].toFixed(2) ?? '-')
+    const rates = [throughput.recordsPerSecond, `${byteSize(throughput.bytesPerSecond)}/s`]
+    meters.push(workload.meter)
+    rows.push([settings.acks, settings.compression, ...rates, ...latencies, errorCount])
+  }
+  const head = [
+    'ACKS',
+    'COMPRESSION',
+    'RECORDS/S',
+    'THROUGHPUT',
+    'P50 (ms)',
+    'P99 (ms)',
+    'MAX (ms)',
+    'ERRORS',
+  ]
+  if (!json) await printTable(head, rows)
+  checkRuns(meters, signal)
+}
+
+/** Runs a workload and shows its progress. With `json`, it also prints the result. */
+async function measure(
   workload: Workload,
   { json, signal, settings }: ReportOptions,
-): Promise<void> {
+): Promise<WorkloadOutcome> {
   const { meter } = workload
   const status = new StatusLine(0)
   const startMs = performance.now()
@@ -57,12 +102,18 @@ export async function runAndReport(
       errorsByCode,
       interrupted,
     })
-  else await printResult(meter, outcome)
-  for (const error of errorsByCode) printMessage(`lograft: ${error.count} x ${error.code}: ${error.message}`)
+  return outcome
+}
+
+function checkRuns(meters: readonly Meter[], signal: AbortSignal): void {
+  for (const error of meters.flatMap(({ errors }) => errors))
+    printMessage(`lograft: ${error.count} x ${error.code}: ${error.message}`)
+  const errors = meters.reduce((sum, { errorCount }) => sum + errorCount, 0)
   if (errors > 0)
     throw new CommandError(`${count(errors, 'error')}; the latencies cover only the records that succeeded`)
-  if (interrupted) throw new CommandError('interrupted; the result covers the run so far')
-  if (throughput.records === 0) throw new CommandError('there were no records to measure')
+  if (signal.aborted) throw new CommandError('interrupted; the result covers the run so far')
+  if (meters.some(({ throughput }) => throughput.records === 0))
+    throw new CommandError('there were no records to measure')
 }
 
 function describeRates({ recordsPerSecond, bytesPerSecond }: Throughput): string {

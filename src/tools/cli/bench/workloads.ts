@@ -13,6 +13,7 @@ import { Arrivals } from './arrivals.ts'
 import { Load, type LoadOptions } from './load.ts'
 import { Meter } from './meter.ts'
 import type { Percentiles } from './percentiles.ts'
+import { watchStoredRecords } from './stored-records.ts'
 
 export type LatencyName = 'acknowledgement' | 'endToEnd' | 'sendDelay' | 'batchWait'
 
@@ -29,12 +30,20 @@ export interface Workload {
 }
 
 export async function producing(client: Client, options: LoadOptions): Promise<Workload> {
+  const { topic, acks, timeout } = options
+  const countMissing = acks === 'all' ? null : await watchStoredRecords(client, topic)
   const load = await Load.prepare(client, options)
   const { meter } = load
   return {
     meter,
     async run(signal) {
       await load.run(signal, null)
+      const missing =
+        (await countMissing?.(meter.completedRecords, signal.aborted ? 1000 : timeout * 1000)) ?? 0
+      const message = `the topic lacks records that were sent with acks=${acks}: use --acks all to see the cause`
+      if (missing > 0) meter.retract({ code: 'NOT_STORED', message }, missing)
+      // With acks=0, the last records were still in the socket's buffers when they counted as done.
+      else if (acks === '0') meter.extend()
       const sendDelay = load.sendDelays.percentiles
       return { latencyMs: { acknowledgement: meter.percentiles, ...(sendDelay !== null && { sendDelay }) } }
     },

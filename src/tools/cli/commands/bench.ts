@@ -2,7 +2,8 @@
 import { type Client, KafkaError } from '../../../../client/client.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import type { LoadOptions } from '../bench/load.ts'
-import { runAndReport } from '../bench/report.ts'
+import type { ValueKind } from '../bench/payloads.ts'
+import { compareRuns, runAndReport } from '../bench/report.ts'
 import { consuming, endToEnd, producing, type ReadOptions } from '../bench/workloads.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count } from '../format.ts'
@@ -14,7 +15,15 @@ interface TopicShape {
   readonly replicationFactor?: number
 }
 
-export interface BenchLoadFlags extends ClientFlags, TopicShape, Omit<LoadOptions, 'topic'> {}
+export interface BenchLoadFlags
+  extends ClientFlags,
+    TopicShape,
+    Omit<LoadOptions, 'topic' | 'acks' | 'compression' | 'values'> {
+  readonly acks: readonly LoadOptions['acks'][]
+  readonly compression: readonly LoadOptions['compression'][]
+  readonly values?: ValueKind
+}
+
 export interface BenchConsumeFlags extends ClientFlags, Omit<ReadOptions, 'topic'> {}
 
 const defaultSeconds = 10
@@ -26,15 +35,23 @@ export function runBenchLoad(
 ): Promise<void> {
   const { bootstrap, commandConfig, context, json = false, ...given } = flags
   const duration = flags.duration ?? (flags.records === undefined ? defaultSeconds : undefined)
-  const options = { ...given, topic, duration }
+  const isCompressed = flags.compression.some((codec) => codec !== 'none')
+  const values = flags.values ?? (isCompressed ? 'json' : 'letters')
   return withClient(flags, async (client) => {
     const shape = await ensureTopic(client, topic, flags)
-    const workload = await (mode === 'produce' ? producing : endToEnd)(client, options)
-    await runAndReport(workload, {
-      json,
-      signal: interruptSignal(),
-      settings: { mode, ...options, ...shape },
-    })
+    if (flags.values === undefined && isCompressed)
+      printMessage('compressing JSON events; --values letters sends random letters instead')
+    const runs = flags.acks.flatMap((acks) =>
+      flags.compression.map((compression) => {
+        const options = { ...given, topic, duration, acks, compression, values }
+        const prepare = () => (mode === 'produce' ? producing : endToEnd)(client, options)
+        return { settings: { mode, ...options, ...shape }, prepare }
+      }),
+    )
+    const [only, ...others] = runs
+    if (only === undefined || others.length > 0) await compareRuns(runs, { json, signal: interruptSignal() })
+    else
+      await runAndReport(await only.prepare(), { json, signal: interruptSignal(), settings: only.settings })
   })
 }
 

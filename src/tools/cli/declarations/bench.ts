@@ -1,6 +1,7 @@
 /** Declares `lograft bench`. */
 
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { parseChoice } from '../../../base/choices.ts'
 import * as values from '../option-values.ts'
 import { addClientFlags } from './client-flags.ts'
 import type { CommandEffect } from './effect.ts'
@@ -61,11 +62,20 @@ function addLoadFlags(command: Command, recordBytesMin: number): Command {
       'use this number of keys in turn (default: no keys)',
       values.integer('The number of keys', 1),
     )
-    .addOption(new Option('--acks <ACKS>', "the producer's acks").choices(['0', '1', 'all']).default('all'))
     .addOption(
-      new Option('--compression <CODEC>', 'the compression type of batches')
-        .choices(['none', 'gzip', 'snappy', 'lz4', 'zstd'])
-        .default('none'),
+      new Option(
+        '--values <KIND>',
+        'JSON events or random letters (default: json with compression, else letters)',
+      ).choices(['json', 'letters']),
+    )
+    .addOption(choiceList('--acks <ACKS>', "the producer's acks", ['0', '1', 'all'], 'all'))
+    .addOption(
+      choiceList(
+        '--compression <CODEC>',
+        'the compression type of batches',
+        ['none', 'gzip', 'snappy', 'lz4', 'zstd'],
+        'none',
+      ),
     )
     .option(
       '--linger-ms <MS>',
@@ -91,8 +101,22 @@ function addLoadFlags(command: Command, recordBytesMin: number): Command {
       'after',
       `
 TOPIC is created if it is missing. The records stay in it, and nothing is deleted. With a rate,
-latency counts from the time at which a record was due, even if it could only be sent later.`,
+latency counts from the time at which a record was due, even if it could only be sent later.
+A list such as --acks 0,1,all or --compression none,lz4 runs each combination, and prints one table.`,
     )
+}
+
+/** A flag that takes one of `choices`, or several with commas between them. */
+function choiceList(flags: string, description: string, choices: string[], fallback: string): Option {
+  const parse = (text: string): string => {
+    const choice = parseChoice(text.trim(), choices)
+    if (choice === null) throw new InvalidArgumentError(`Allowed choices are ${choices.join(', ')}.`)
+    return choice
+  }
+  return new Option(flags, `${description}, or a list`)
+    .choices(choices)
+    .argParser((text) => [...new Set(text.split(',').map(parse))])
+    .default([fallback], JSON.stringify(fallback))
 }
 
 const seconds = (min: number) => values.amount('It', 'seconds', min, secondsMax)

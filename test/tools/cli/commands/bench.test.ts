@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import t from 'tap'
+import { Client } from '../../../../client/client.ts'
 import type { ErrorCount, Throughput } from '../../../../src/tools/cli/bench/meter.ts'
 import type { Percentiles } from '../../../../src/tools/cli/bench/percentiles.ts'
 import type { LatencyName } from '../../../../src/tools/cli/bench/workloads.ts'
@@ -125,6 +126,31 @@ t.test('what cannot work is refused, and nothing is created for it', async (t) =
     (await json('topic', 'list', '--internal')).map(({ topic }) => topic),
     ['stall', 'test'],
   )
+})
+
+t.test('lists of acks and codecs give one table, and JSON events compress with lz4', async (t) => {
+  const table = await bench('produce compared --records 100 --acks 0,1,ALL')
+  t.match(table, { code: 0, stdout: /^ACKS .* ERRORS\n0 +none .* 0\n1 +none .* 0\nall +none .* 0\n$/ })
+  const results = jsonLines(
+    await bench('produce lz4 --records 200 --linger-ms 200 --compression none,lz4 --json'),
+  )
+  t.match(
+    results.filter(({ type }) => type === 'result'),
+    ['none', 'lz4'].map((compression) => ({
+      records: 200,
+      settings: { acks: 'all', compression, values: 'json' },
+    })),
+  )
+  const client = new Client({ bootstrap: cluster.bootstrap })
+  t.teardown(() => client.close())
+  const [stored] = await client.admin().describeRetention([{ topic: 'lz4', partition: 0 }])
+  t.ok(stored!.segments[0]!.bytes < 1.6 * 200_000, 'the second run has less than 60% of the size')
+})
+
+t.test('records that acks=0 does not store are errors', async (t) => {
+  const outcome = await bench('produce compared --records 3 --record-size 2MB --acks 0 --timeout 1 --json')
+  t.match(outcome, { code: 1 })
+  t.match(resultOf(outcome), { records: 0, bytes: 0, errors: 3 })
 })
 
 t.test('--command-config authenticates', async (t) => {
