@@ -29,7 +29,9 @@ t.test(
     await cluster.restart(node, builds.current)
     const [host = '', port] = node.bootstrap.split(':')
     const tools = new KafkaTools(
-      new NodeClient(new Client(await new NodeNet().connect({ host, port: Number(port) }))),
+      new NodeClient(
+        new Client(await new NodeNet().connect({ host, port: Number(port), timeoutMs: 10_000 })),
+      ),
     )
     const queue = await tools.own('jobs')
     t.equal(await tools.strimziReconcile('jobs', edit), 'NONE')
