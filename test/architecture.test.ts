@@ -187,6 +187,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/broker/partitions/internal-topics.ts',
     'src/broker/partitions/partition-table.ts',
     'src/records/end-transaction-marker.ts',
+    'src/records/batch.ts',
     'src/planner',
     'src/broker/health',
     'src/protocol',

@@ -95,26 +95,12 @@ export async function createQueue(
   const { partitions, replicationFactor } = options
   const topic = { name, partitions, replicationFactor, configs: { ...topicDefaults, ...given.topic } }
   const group = { type: 'group', name } as const
-  await checkSupported(cluster, name)
+  await checkQueueSupported(cluster, name)
 
   // Check everything first, so that a refused call leaves nothing behind.
   const exists = (await checkTopicCanBeQueue(cluster, topic)) !== 'missing'
-  const stored = await ownConfigs(cluster, group)
-  const letters = options.deadLetterTopic ?? (stored[deadLetterConfig] || defaultDeadLetterTopic(name))
-  const groupConfigs = {
-    defaults: { ...groupDefaults, [deadLetterConfig]: letters },
-    given: { ...(stored[deadLetterConfig] === '' && { [deadLetterConfig]: letters }), ...given.group },
-  }
-  await setConfigs(cluster, group, stored, groupConfigs, { validateOnly: true })
-
   // The topic comes last, so that no job can run without the group's configs.
-  await ensureDeadLetterTopic(cluster, {
-    name: letters,
-    partitions: 1,
-    replicationFactor,
-    configs: deadLetterDefaults,
-  })
-  await setConfigs(cluster, group, stored, groupConfigs)
+  const letters = await setUpQueueGroup(cluster, name, options)
   const isNew =
     (!exists && (await createIfMissing(cluster, topic))) || (await updateTopic(cluster, topic, given.topic))
   const size = await sizeOf(cluster, name)
@@ -123,6 +109,35 @@ export async function createQueue(
   const deadLetterTopic =
     options.deadLetterTopic ?? ((await ownConfigs(cluster, group))[deadLetterConfig] || letters)
   return { name, isNew, ...size, deadLetterTopic }
+}
+
+/**
+ * Gives a queue's group its configs and its dead-letter topic, and returns that topic's name. The configs are validated
+ * before the first change. The queue's own topic need not exist yet.
+ */
+export async function setUpQueueGroup(
+  cluster: Cluster,
+  name: string,
+  options: QueueOptions,
+  mode: { validateOnly?: boolean } = {},
+): Promise<string> {
+  const given = configsOf(name, options)
+  const group = { type: 'group', name } as const
+  const stored = await ownConfigs(cluster, group)
+  const letters = options.deadLetterTopic ?? (stored[deadLetterConfig] || defaultDeadLetterTopic(name))
+  const groupConfigs = {
+    defaults: { ...groupDefaults, [deadLetterConfig]: letters },
+    given: { ...(stored[deadLetterConfig] === '' && { [deadLetterConfig]: letters }), ...given.group },
+  }
+  await setConfigs(cluster, group, stored, groupConfigs, { validateOnly: true })
+  const { replicationFactor } = options
+  await ensureDeadLetterTopic(
+    cluster,
+    { name: letters, partitions: 1, replicationFactor, configs: deadLetterDefaults },
+    mode,
+  )
+  if (mode.validateOnly !== true) await setConfigs(cluster, group, stored, groupConfigs)
+  return letters
 }
 
 /** The configs that the options stand for. @throws InvalidArgument */
@@ -153,7 +168,8 @@ function givenConfigs(configs: { readonly [name: string]: number | string | unde
   return plainConfigs(Object.fromEntries(given))
 }
 
-async function checkSupported(cluster: Cluster, name: string): Promise<void> {
+/** @throws KafkaError if the cluster has no queues, or the name belongs to a group of a different type */
+export async function checkQueueSupported(cluster: Cluster, name: string): Promise<void> {
   if ((await featureLevelOf(cluster)) < queuesSinceLevel)
     throw new KafkaError('UNSUPPORTED_VERSION', `queue ${name}: this cluster has no declared queues`, {
       advice: `they need lograft at feature level ${queuesSinceLevel}; elsewhere, use a topic and a share group`,
@@ -234,15 +250,23 @@ async function updateTopic(cluster: Cluster, topic: NewTopic, given: Configs): P
   return isNew
 }
 
-async function ensureDeadLetterTopic(cluster: Cluster, topic: NewTopic): Promise<void> {
+async function ensureDeadLetterTopic(
+  cluster: Cluster,
+  topic: NewTopic,
+  options: { validateOnly?: boolean } = {},
+): Promise<void> {
   const resource = { type: 'topic', name: topic.name } as const
   const stored = await unless('UNKNOWN_TOPIC_OR_PARTITION', ownConfigs(cluster, resource))
-  if (stored === null) await createIfMissing(cluster, topic)
-  else await setConfigs(cluster, resource, stored, { given: consent })
+  if (stored === null) await createIfMissing(cluster, topic, options)
+  else await setConfigs(cluster, resource, stored, { given: consent }, options)
 }
 
-async function createIfMissing(cluster: Cluster, topic: NewTopic): Promise<boolean> {
-  return (await unless('TOPIC_ALREADY_EXISTS', createTopics(cluster, [topic], {}))) !== null
+async function createIfMissing(
+  cluster: Cluster,
+  topic: NewTopic,
+  options: { validateOnly?: boolean } = {},
+): Promise<boolean> {
+  return (await unless('TOPIC_ALREADY_EXISTS', createTopics(cluster, [topic], options))) !== null
 }
 
 /** Creates the group, so that its jobs are counted before the first worker runs. Existing progress stays. */

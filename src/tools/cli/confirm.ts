@@ -32,10 +32,19 @@ export async function confirmOnCluster(question: string, flags: ConfirmFlags & C
 /** No person sits at a terminal under CI, but a program such as expect may respond. */
 const ciResponseMs = 5_000
 
-/** Asks before something that cannot be undone. @throws CommandError unless the response is yes */
-export async function confirm(question: string, flags: ConfirmFlags): Promise<void> {
+/**
+ * Asks before something that cannot be undone.
+ * @param awaitsPipe false for a command that scripts run without expecting a question, and so with a pipe left open
+ * @throws CommandError unless the response is yes
+ */
+export async function confirm(
+  question: string,
+  flags: ConfirmFlags,
+  { awaitsPipe = true } = {},
+): Promise<void> {
   if (flags.yes === true) return
-  const signal = process.stdin.isTTY && isCi(process.env) ? AbortSignal.timeout(ciResponseMs) : undefined
+  const isUnattended = process.stdin.isTTY ? isCi(process.env) : !awaitsPipe
+  const signal = isUnattended ? AbortSignal.timeout(ciResponseMs) : undefined
   printPrompt(`${question} Type yes to continue: `)
   for await (const line of createInterface({ input: process.stdin, signal })) {
     process.stdin.destroy()

@@ -6,6 +6,8 @@ export const habits: readonly (readonly [command: string, words: readonly string
   ['lograft', ['-C'], 'lograft consume'],
   ['lograft', ['-P'], 'lograft produce'],
   ['lograft', ['-L'], 'lograft topic describe'],
+  ['lograft', ['export'], 'lograft topic export'],
+  ['lograft topic', ['apply', 'import'], 'lograft apply'],
   ['lograft topic', ['consume'], 'lograft consume'],
   ['lograft topic', ['produce'], 'lograft produce'],
   ['lograft topic', ['alter-config', 'add-partitions'], 'lograft topic alter'],

@@ -7,6 +7,7 @@ import { Command, CommanderError } from 'commander'
 import { Faulted } from '../../base/errors.ts'
 import { readVersion } from '../../io/package-files.ts'
 import { addAcl } from './declarations/acl.ts'
+import { addApply } from './declarations/apply.ts'
 import { addBackup } from './declarations/backup.ts'
 import { addBench } from './declarations/bench.ts'
 import { addCluster } from './declarations/cluster.ts'
@@ -89,6 +90,7 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
     dev: () => addDev(root, version),
     run: () => addRun(root, words),
     topic: addTopic,
+    apply: addApply,
     produce: addProduce,
     consume: addConsume,
     group: addGroup,

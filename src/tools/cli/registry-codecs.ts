@@ -68,7 +68,7 @@ export class RegistryCodecs {
     const registry = await this.connect()
     try {
       const schema = await fetch(registry)
-      const source = await this.#sourceOf(registry, schema, new Map())
+      const source = await registeredSource(registry, schema)
       return await loadCodec(schema.id, {
         ...source,
         encryptionRule: encryptionRuleOf(parseRuleSet(schema.ruleSet)),
@@ -79,27 +79,30 @@ export class RegistryCodecs {
       throw isUnusable ? new UnusableSchema(`${what} cannot be used: ${error.message}`) : error
     }
   }
+}
 
-  /** @param sources null while the references of that version are being fetched */
-  async #sourceOf(
-    registry: SchemaRegistry,
-    registered: RegisteredSchema,
-    sources: Map<string, SchemaSource | null>,
-  ): Promise<SchemaSource> {
-    const references: { name: string; source: SchemaSource }[] = []
-    for (const { name, subject, version } of registered.references) {
-      const key = `${subject}@${version}`
-      let source = sources.get(key)
-      if (source === null) throw new UnusableSchema(`schema ${key} refers to itself`)
-      sources.set(key, null)
-      source ??= await this.#sourceOf(
-        registry,
-        await registry.version(subject, version, { deleted: true, qualified: true }),
-        sources,
-      )
-      sources.set(key, source)
-      references.push({ name, source })
-    }
-    return { schemaType: registered.schemaType, schema: registered.schema, references }
+/**
+ * Fetches all that a schema refers to.
+ * @param sources null while the references of that version are being fetched
+ */
+export async function registeredSource(
+  registry: SchemaRegistry,
+  registered: RegisteredSchema,
+  sources = new Map<string, SchemaSource | null>(),
+): Promise<SchemaSource> {
+  const references: { name: string; source: SchemaSource }[] = []
+  for (const { name, subject, version } of registered.references) {
+    const key = `${subject}@${version}`
+    let source = sources.get(key)
+    if (source === null) throw new UnusableSchema(`schema ${key} refers to itself`)
+    sources.set(key, null)
+    source ??= await registeredSource(
+      registry,
+      await registry.version(subject, version, { deleted: true, qualified: true }),
+      sources,
+    )
+    sources.set(key, source)
+    references.push({ name, source })
   }
+  return { schemaType: registered.schemaType, schema: registered.schema, references }
 }

@@ -58,7 +58,7 @@ export async function previewWarnings(client: Client, preview: RetentionPreview)
   ]
 }
 
-async function forecastsOf(client: Client, preview: RetentionPreview): Promise<Forecasts> {
+export async function forecastsOf(client: Client, preview: RetentionPreview): Promise<Forecasts> {
   const { topic, proposed, partitions, snapshots } = preview
   const pinned = snapshots.length === 0 ? [] : pinnedGroups(proposed)
   const commits = await Promise.all(pinned.map((groupId) => client.admin().committedOffsets(groupId)))

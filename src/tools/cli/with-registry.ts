@@ -19,7 +19,7 @@ export function withRegistry(
 }
 
 /** Names a registry whose address is not on the command line. @throws UsageError if a different one may be meant */
-async function announceRegistry(choice: ClusterChoice, address: string): Promise<void> {
+export async function announceRegistry(choice: ClusterChoice, address: string): Promise<void> {
   if (choice.by === '--command-config') return
   if (choice.by !== '--context' && process.env.SCHEMA_REGISTRY_URL) {
     await refuseAmbiguous(registryTargets(), process.env)

@@ -1,6 +1,5 @@
 /** Brings a cluster that has just started in line with its declaration file. */
-import type { Admin, Producer } from '../../../../client/client.ts'
-import { messageOf, Refused } from '../../../base/errors.ts'
+import type { Admin } from '../../../../client/client.ts'
 import { brokerPrincipal } from '../../../base/request-origin.ts'
 import type { LocalBroker } from '../../../broker/local-broker.ts'
 import type { BrokerServices } from '../../../main.ts'
@@ -8,8 +7,8 @@ import { GatewayClient } from '../../../services/gateway/gateway-client.ts'
 import { createMissingTopic } from '../initial-topics.ts'
 import { applySchemas } from './apply-schemas.ts'
 import type { ClusterDeclaration, DeclaredTopic } from './declaration.ts'
-import { DeclarationError } from './declaration-error.ts'
-import { type EncodedSeed, encodeSeed } from './seed-records.ts'
+import { encodeSeed, produceSeeds, seedProducerOptions } from './seed-records.ts'
+import { sizeConflictOf, topicError } from './topic-rules.ts'
 
 /** A broker of a cluster in which all brokers have registered. */
 export interface DeclarationTarget {
@@ -19,10 +18,6 @@ export interface DeclarationTarget {
   /** Resolves when the other brokers have caught up. */
   readonly replicated: () => Promise<void>
 }
-
-const seedsInFlightMax = 1000
-/** Above any record that a broker accepts, so that only max.message.bytes limits their size. */
-const requestBytesMax = 128 * 1024 * 1024
 
 /**
  * @param isFirstStart whether the brokers have started without data. A topic that exists then has just been created by
@@ -56,7 +51,7 @@ export async function applyDeclaration(
     }
     await replicated()
     await produceSeeds(
-      client.producer({ requestBytesMax }),
+      client.producer(seedProducerOptions),
       seeds.filter(({ record }) => isFirstStart || created.has(record.topic)),
     )
     await replicated()
@@ -70,38 +65,13 @@ export async function applyDeclaration(
   }
 }
 
-async function updateTopic(
-  admin: Admin,
-  { name, partitions, replicationFactor, configs }: DeclaredTopic,
-): Promise<void> {
+async function updateTopic(admin: Admin, declared: DeclaredTopic): Promise<void> {
+  const { name, partitions, configs } = declared
   const existing = (await admin.describeTopics([name])).flatMap((topic) => topic.partitions)
-  const replicas = existing[0]?.replicas.length
-  const conflict = (what: string) =>
-    new Error(`topic '${name}' exists with ${what}; declare that, or delete the topic or the data directory`)
-  if (partitions !== undefined && partitions < existing.length)
-    throw conflict(`${existing.length} partitions`)
-  if (replicationFactor !== undefined && replicationFactor !== replicas)
-    throw conflict(`a replication factor of ${replicas}`)
+  const replicationFactors = existing.slice(0, 1).map(({ replicas }) => replicas.length)
+  const conflict = sizeConflictOf(declared, { partitions: existing.length, replicationFactors })
+  if (conflict !== null)
+    throw new Error(`${conflict.reason}; declare that, or delete the topic or the data directory`)
   if (Object.keys(configs).length > 0) await admin.alterConfigs({ type: 'topic', name }, configs)
   if (partitions !== undefined && partitions > existing.length) await admin.createPartitions(name, partitions)
-}
-
-/** Points to the config that the broker's message names first, or else to the topic. */
-function topicError({ at, configLines }: DeclaredTopic, cause: unknown): DeclarationError {
-  const reason = cause instanceof Refused ? cause.detail : messageOf(cause)
-  const config = reason.match(/\w+(?:[.-]\w+)*/g)?.find((word) => configLines.has(word))
-  return new DeclarationError(configLines.get(config ?? '') ?? at, reason, { cause })
-}
-
-async function produceSeeds(producer: Producer, seeds: readonly EncodedSeed[]): Promise<void> {
-  const send = ({ at, record }: EncodedSeed) =>
-    producer.send(record).then(
-      () => null,
-      (cause: unknown) =>
-        new DeclarationError(at, `this record or its batch was rejected: ${messageOf(cause)}`, { cause }),
-    )
-  for (let from = 0; from < seeds.length; from += seedsInFlightMax) {
-    const failures = await Promise.all(seeds.slice(from, from + seedsInFlightMax).map(send))
-    for (const failure of failures) if (failure !== null) throw failure
-  }
 }

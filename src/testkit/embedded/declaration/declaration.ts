@@ -1,5 +1,5 @@
 /**
- * Reads and validates a declaration file, which lists the topics, schemas and seed records of a test cluster
+ * Reads and validates a declaration file, which lists the topics, schemas and seed records of a cluster
  * (docs/reference/declaration-file.md). No broker is needed.
  */
 import type { SchemaType } from '../../../../client/client.ts'
@@ -41,6 +41,8 @@ export interface DeclaredTopic extends TopicOptions {
   readonly at: FileLine
   readonly configs: Readonly<Record<string, string>>
   readonly configLines: ReadonlyMap<string, FileLine>
+  /** The line of the topic stands in for a key that it omits. */
+  readonly sizeLines: Readonly<Record<'partitions' | 'replicationFactor', FileLine>>
   readonly records: readonly SeedRecord[]
 }
 
@@ -122,8 +124,17 @@ function referenceOf(at: YamlValue): DeclaredReference {
 }
 
 function topicOf(at: YamlValue, subjects: ReadonlySet<string>, disk: Disk): DeclaredTopic {
-  if ('text' in at)
-    return { at, name: scalarText(at, 'a topic'), configs: {}, configLines: new Map(), records: [] }
+  if ('text' in at) {
+    const sizeLines = { partitions: at, replicationFactor: at }
+    return {
+      at,
+      name: scalarText(at, 'a topic'),
+      configs: {},
+      configLines: new Map(),
+      sizeLines,
+      records: [],
+    }
+  }
   const fields = new YamlFields(at, 'a topic', [
     'name',
     'partitions',
@@ -148,6 +159,10 @@ function topicOf(at: YamlValue, subjects: ReadonlySet<string>, disk: Disk): Decl
     replicationFactor: fields.integer('replicationFactor', 1),
     configs,
     configLines: new Map(entries.map(([config, { key }]) => [config, key])),
+    sizeLines: {
+      partitions: fields.get('partitions') ?? at,
+      replicationFactor: fields.get('replicationFactor') ?? at,
+    },
     records,
   }
 }

@@ -1,6 +1,7 @@
-/** The records of a declaration file, and their serialization. */
-import type { ProducerRecord } from '../../../../client/client.ts'
+/** The records of a declaration file, their serialization, and how they are written. */
+import type { Producer, ProducerRecord } from '../../../../client/client.ts'
 import { parseChoice } from '../../../base/choices.ts'
+import { messageOf } from '../../../base/errors.ts'
 import type { Disk } from '../../../io/world.ts'
 import {
   InvalidRecord,
@@ -189,4 +190,22 @@ function codecOf(
 /** The subjects, ids and GUIDs whose codecs `encodeSeed` may need. */
 export function seedSchemaNames({ key, value, schemas }: SeedRecord): (string | number | undefined)[] {
   return [key, value].filter(needsSchema).flatMap(({ part, schema }) => [schemas[part]?.subject, schema])
+}
+
+const seedsInFlightMax = 1000
+/** The size is above any record that a broker accepts, so that only max.message.bytes limits the records. */
+export const seedProducerOptions = { requestBytesMax: 128 * 1024 * 1024 }
+
+/** @throws DeclarationError */
+export async function produceSeeds(producer: Producer, seeds: readonly EncodedSeed[]): Promise<void> {
+  const send = ({ at, record }: EncodedSeed) =>
+    producer.send(record).then(
+      () => null,
+      (cause: unknown) =>
+        new DeclarationError(at, `this record or its batch was rejected: ${messageOf(cause)}`, { cause }),
+    )
+  for (let from = 0; from < seeds.length; from += seedsInFlightMax) {
+    const failures = await Promise.all(seeds.slice(from, from + seedsInFlightMax).map(send))
+    for (const failure of failures) if (failure !== null) throw failure
+  }
 }

@@ -34,6 +34,11 @@ export function addTopic(root: Command): void {
   addClientFlags(topic.command('describe [NAME...]'), 'reads')
     .description('Show the partitions, leaders, offsets and configs of topics, by default of all.')
     .action(async (names, options) => (await import('../commands/topic.ts')).runTopicDescribe(names, options))
+  addClientFlags(topic.command('export [NAME...]'), 'reads')
+    .description('Print topics, by default all, as a declaration file for lograft apply.')
+    .action(async (names, options) =>
+      (await import('../commands/topic-export.ts')).runTopicExport(names, options),
+    )
   addClientFlags(topic.command('alter <NAME>'), 'changes')
     .description('Add partitions or change configs.')
     .option('-p, --partitions <N>', 'the new total number of partitions', partitions)

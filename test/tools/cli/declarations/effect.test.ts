@@ -10,7 +10,7 @@ t.test('every command that connects declares whether it changes something', asyn
   const local =
     /^(lograft (start|dev|run|completion)|log (?!recover).*|context .*|cluster (recover|fork)|backup (verify|restore)|.* help)$/
   const reading =
-    / (list|describe|get|check|status|retention|find-hanging)$|^(bench consume|cluster (config|disks)|backup create|snapshot restore)$/
+    / (list|describe|export|get|check|status|retention|find-hanging)$|^(bench consume|cluster (config|disks)|backup create|snapshot restore)$/
   for (const command of leavesOf(program([]))) {
     const name = `${command.parent?.name()} ${command.name()}`
     const effect = effectOf(command)
@@ -23,6 +23,7 @@ t.test('the action learns what its flags and arguments change', async (t) => {
   const lines = {
     cluster: [
       'produce a',
+      'apply a',
       'bench end-to-end a',
       'consume a --group g',
       'dead-letter replay a',
@@ -34,6 +35,8 @@ t.test('the action learns what its flags and arguments change', async (t) => {
     registry: ['schema register a -', 'schema delete a', 'schema compatibility a --set FULL'],
     nothing: [
       'consume a',
+      'apply a --check',
+      'apply a --dry-run',
       'dead-letter replay a --dry-run',
       'topic restore --cluster-id x',
       'topic restore a --list',

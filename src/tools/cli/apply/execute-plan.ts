@@ -1,0 +1,93 @@
+/** Makes the changes of a validated plan. Nothing is undone after a failure, because a second run makes the rest. */
+import { setTimeout } from 'node:timers/promises'
+import { type Admin, KafkaError } from '../../../../client/client.ts'
+import { mapConcurrently } from '../../../../client/internal.ts'
+import { DeclarationError } from '../../../testkit/embedded/declaration/declaration-error.ts'
+import { produceSeeds, seedProducerOptions } from '../../../testkit/embedded/declaration/seed-records.ts'
+import { CommandError } from '../errors.ts'
+import { count, named } from '../format.ts'
+import { type ApplyPlan, type ApplyTarget, codecsFor, encodedSeedsOf, type TopicPlan } from './plan.ts'
+import { changeSchema, planSchemas } from './schema-plan.ts'
+import { changeTopic } from './topic-changes.ts'
+import { becomesQueue, differenceOf, isChange } from './topic-difference.ts'
+import { readTopicStates } from './topic-states.ts'
+
+/** How long the brokers may take to describe a change. Kafka's do so only some time after the response. */
+const settleMs = 10_000
+const settlePollMs = 100
+
+export const changeCount = ({ schemas, topics }: ApplyPlan): number =>
+  schemas.changes.length + topics.filter(isChange).length
+
+/** @throws CommandError that says how far it got */
+export async function executePlan({ client, registry }: ApplyTarget, plan: ApplyPlan): Promise<void> {
+  const admin = client.admin()
+  const changed = plan.topics.filter(isChange)
+  const unseeded = new Set<string>()
+  let done = 0
+  try {
+    let { schemas } = plan
+    if (registry !== null && schemas.changes.length > 0) {
+      for (const change of schemas.changes) {
+        await changeSchema(registry, change)
+        done++
+      }
+      // The records need the ids that the schemas have just got.
+      schemas = await planSchemas(registry, plan.declaration.schemas)
+    }
+    const codecs = await codecsFor(
+      changed.filter(({ state }) => state === null),
+      schemas,
+    )
+    const producer = client.producer({ ...seedProducerOptions, createTopics: false })
+    const change = async (topic: TopicPlan): Promise<void> => {
+      const seeds = topic.state === null ? encodedSeedsOf(topic.declared, codecs) : []
+      await changeTopic(admin, topic, { validateOnly: false })
+      unseeded.add(topic.declared.name)
+      await produceSeeds(producer, seeds)
+      unseeded.delete(topic.declared.name)
+      // This creates the group itself, so that its jobs are counted before the first worker runs.
+      if (becomesQueue(topic)) await admin.createQueue(topic.declared.name)
+      done++
+    }
+    // Queues come last, because each creates its dead-letter topic unless the file has done so.
+    await mapConcurrently(
+      changed.filter((topic) => !becomesQueue(topic)),
+      change,
+    )
+    await mapConcurrently(changed.filter(becomesQueue), change)
+  } catch (error) {
+    if (!(error instanceof DeclarationError || error instanceof KafkaError)) throw error
+    throw new CommandError([
+      error.message,
+      `${done} of ${count(changeCount(plan), 'change')} completed; run the command again to make the rest`,
+      ...(unseeded.size > 0
+        ? [`first delete ${named('topic', [...unseeded])}, whose records were not all written`]
+        : []),
+    ])
+  }
+  await awaitVisible(admin, changed, plan.options.prunes)
+}
+
+/** Waits until the cluster shows the changes, so that a check right afterwards finds no drift. */
+async function awaitVisible(admin: Admin, topics: readonly TopicPlan[], prunes: boolean): Promise<void> {
+  const deadline = performance.now() + settleMs
+  let left = topics.map(({ declared }) => declared)
+  for (;;) {
+    const states = await readTopicStates(
+      admin,
+      left.map(({ name }) => name),
+    )
+    left = left.filter((declared) => {
+      const state = states.get(declared.name) ?? null
+      // A user may be allowed to create a topic, but not to describe it.
+      return !(state instanceof KafkaError) && isChange(differenceOf(declared, state, prunes))
+    })
+    if (left.length === 0) return
+    if (performance.now() > deadline)
+      throw new CommandError(
+        `the cluster has accepted all changes, but still differs from the file in ${count(left.length, 'topic')}: --check shows how`,
+      )
+    await setTimeout(settlePollMs)
+  }
+}

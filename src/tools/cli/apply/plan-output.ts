@@ -1,0 +1,87 @@
+/** Shows a plan as text or JSON. `+` marks what is created, `~` what changes, and `!` what needs a confirmation. */
+import { withUnit } from '../../../testkit/embedded/declaration/declaration-text.ts'
+import { count } from '../format.ts'
+import type { ApplyPlan, TopicPlan } from './plan.ts'
+import type { SchemaChange } from './schema-plan.ts'
+import { becomesQueue, type ConfigChange, isChange } from './topic-difference.ts'
+
+function isWorthShowing(topic: TopicPlan): boolean {
+  return isChange(topic) || topic.notes.length > 0 || Object.keys(topic.kept).length > 0
+}
+
+export function planLines({ schemas, topics }: ApplyPlan): string[] {
+  return [...schemas.changes.map(schemaLine), ...topics.filter(isWorthShowing).flatMap(topicLines)]
+}
+
+function schemaLine(change: SchemaChange): string {
+  const { subject } = change.declared
+  return change.kind === 'version'
+    ? `+ schema ${subject}: version ${change.version}`
+    : `~ schema ${subject}: compatibility ${change.from} -> ${change.to}`
+}
+
+function topicLines(topic: TopicPlan): string[] {
+  const { declared, state, configs, partitions, kept, notes, risks } = topic
+  const details = [
+    ...(partitions === null ? [] : [`partitions: ${state?.partitions} -> ${partitions}`]),
+    ...configs.map((change) => `${change.name}: ${configText(change, topic)}`),
+    ...Object.entries(kept).map(
+      ([name, value]) => `${name}: ${valueText(name, value)} stays; the file omits it`,
+    ),
+    ...(becomesQueue(topic) ? ['as a queue, it gets a share group and a dead-letter topic'] : []),
+    ...notes,
+  ]
+  return [
+    state === null
+      ? `+ topic ${declared.name}${sizeText(topic)}`
+      : `${isChange(topic) ? '~' : '='} topic ${declared.name}`,
+    ...details.map((line) => `    ${line}`),
+    ...risks.map((risk) => `  ! ${risk}`),
+  ]
+}
+
+function sizeText({ size: { partitions, replicationFactor }, declared: { records } }: TopicPlan): string {
+  const parts = [
+    partitions !== undefined && count(partitions, 'partition'),
+    replicationFactor !== undefined && `replication factor ${replicationFactor}`,
+    records.length > 0 && count(records.length, 'record'),
+  ].filter(Boolean)
+  return parts.length === 0 ? '' : `: ${parts.join(', ')}`
+}
+
+function configText({ name, from, isInherited, to }: ConfigChange, { state }: TopicPlan): string {
+  const asDefault = (value: string | null) =>
+    value === null ? 'the default' : `${valueText(name, value)} (default)`
+  const after = to === null ? asDefault(state?.overrides.get(name) ?? null) : valueText(name, to)
+  return from === null ? after : `${isInherited ? asDefault(from) : valueText(name, from)} -> ${after}`
+}
+
+const valueText = (name: string, value: string): string => withUnit(name, value) || "''"
+
+export function planJson({ schemas, topics }: ApplyPlan): object[] {
+  return [...schemas.changes.map(schemaJson), ...topics.filter(isWorthShowing).map(topicJson)]
+}
+
+function schemaJson(change: SchemaChange): object {
+  const { subject } = change.declared
+  return change.kind === 'version'
+    ? { subject, action: 'register', version: change.version }
+    : { subject, action: 'alter', compatibility: { from: change.from, to: change.to } }
+}
+
+function topicJson(topic: TopicPlan): object {
+  const { declared, state, size, partitions, configs, kept, notes, risks } = topic
+  return {
+    topic: declared.name,
+    action: state === null ? 'create' : isChange(topic) ? 'alter' : 'none',
+    partitions: {
+      from: state?.partitions ?? null,
+      to: partitions ?? state?.partitions ?? size.partitions ?? null,
+    },
+    configs: Object.fromEntries(configs.map(({ name, from, to }) => [name, { from, to }])),
+    records: state === null ? declared.records.length : 0,
+    kept,
+    notes,
+    risks,
+  }
+}

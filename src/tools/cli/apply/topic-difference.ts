@@ -1,0 +1,125 @@
+/** Compares a declared topic with the one in a cluster. Everything here is pure. */
+import { Refused } from '../../../base/errors.ts'
+import { protectiveConfigs } from '../../../config/protective-configs.ts'
+import type { Row } from '../../../config/row.ts'
+import { table, topicSettingDefaults } from '../../../config/table.ts'
+import { topicConfigOf } from '../../../config/topic-settings.ts'
+import { initialPartitionsConfig } from '../../../config/topic-table.ts'
+import { listItems } from '../../../config/values.ts'
+import { queueConfig } from '../../../protocol/queues.ts'
+import type { TopicConfigs } from '../../../services/http/admin/retention-preview.ts'
+import type { DeclaredTopic } from '../../../testkit/embedded/declaration/declaration.ts'
+import { isSameValue } from '../../migrate/config-plan.ts'
+import type { TopicState } from './topic-states.ts'
+
+export interface ConfigChange {
+  readonly name: string
+  /** The value in force; null for a new topic. */
+  readonly from: string | null
+  /** Whether `from` is a default of the cluster. */
+  readonly isInherited: boolean
+  /** null restores the default. */
+  readonly to: string | null
+}
+
+export interface TopicDifference {
+  readonly declared: DeclaredTopic
+  /** null if the topic does not exist. */
+  readonly state: TopicState | null
+  readonly configs: readonly ConfigChange[]
+  /** The new total of an existing topic; null if it gets no more partitions. */
+  readonly partitions: number | null
+  /** The configs that only the cluster sets, and that stay. */
+  readonly kept: TopicConfigs
+}
+
+/** @param prunes whether the configs that the file omits go back to their defaults */
+export function differenceOf(
+  declared: DeclaredTopic,
+  state: TopicState | null,
+  prunes: boolean,
+): TopicDifference {
+  const changeOf = (name: string, to: string | null): ConfigChange => ({
+    name,
+    from: state?.configs[name] ?? null,
+    isInherited: state?.overrides.has(name) === false,
+    to,
+  })
+  const set = Object.entries(declared.configs)
+    .filter(([name, value]) => state === null || !holds(state, name, value))
+    .map(([name, value]) => changeOf(name, value))
+  const own = state === null ? {} : declarableConfigs(state)
+  const omitted = Object.entries(own).filter(([name]) => !Object.hasOwn(declared.configs, name))
+  const spared = protectedThroughout(own, declared.configs)
+  const isPruned = ([name]: [string, string]) => prunes && !spared.includes(name)
+  const { partitions = 0 } = declared
+  return {
+    declared,
+    state,
+    configs: [...set, ...omitted.filter(isPruned).map(([name]) => changeOf(name, null))],
+    partitions: state !== null && partitions > state.partitions ? partitions : null,
+    kept: Object.fromEntries(omitted.filter((config) => !isPruned(config))),
+  }
+}
+
+/** A value that the topic only inherits does not count, unless no setting of the brokers can change it. */
+function holds({ configs, overrides }: TopicState, name: string, value: string): boolean {
+  return (overrides.has(name) || rowOf(name)?.isTopicOnly === true) && isSame(name, value, configs[name])
+}
+
+function rowOf(name: string): Row<unknown> | undefined {
+  const setting = topicSettingDefaults.get(name)
+  return setting && table[setting]
+}
+
+export function isChange({ state, configs, partitions }: TopicDifference): boolean {
+  return state === null || configs.length > 0 || partitions !== null
+}
+
+export function becomesQueue({ declared, state }: TopicDifference): boolean {
+  return isQueue(declared.configs) && !isQueue(state?.configs ?? {})
+}
+
+export const isQueue = (configs: TopicConfigs): boolean => isSame(queueConfig, 'true', configs[queueConfig])
+
+export function hasPolicy(configs: TopicConfigs, policy: string): boolean {
+  return listItems(configs['cleanup.policy'] ?? '').includes(policy)
+}
+
+/** The configs that are set on a topic, sorted by name, without those that a broker or a running operation has set. */
+export function declarableConfigs({ configs, overrides }: TopicState): TopicConfigs {
+  const isDeclarable = (name: string) => name !== initialPartitionsConfig && rowOf(name)?.migrate !== 'never'
+  const own = Object.entries(configs).filter(([name]) => overrides.has(name) && isDeclarable(name))
+  return Object.fromEntries(own.sort(([a], [b]) => (a < b ? -1 : 1)))
+}
+
+/** The configs on which records depend, both before and after the declared configs are set. */
+function protectedThroughout(own: TopicConfigs, declared: TopicConfigs): string[] {
+  const protectiveOf = (configs: TopicConfigs): string[] => {
+    const values = new Map(
+      Object.entries(configs).map(([name, value]) => [name, canonicalValue(name, value)]),
+    )
+    return protectiveConfigs(values, values.get('errors.deadletterqueue.group.enable') === 'true')
+  }
+  const after = protectiveOf({ ...own, ...declared })
+  return protectiveOf(own).filter((name) => after.includes(name))
+}
+
+/** Brokers describe a value in their own spelling, such as 1.0 for 1. */
+export function isSame(name: string, declared: string, described: string | undefined): boolean {
+  if (described === undefined) return false
+  const [a, b] = [canonicalValue(name, declared), canonicalValue(name, described)]
+  // Whole numbers may have 64 bits, which `isSameValue` would round.
+  return /^-?\d+$/.test(a) && /^-?\d+$/.test(b) ? BigInt(a) === BigInt(b) : isSameValue(name, a, b)
+}
+
+export function canonicalValue(name: string, value: string): string {
+  try {
+    return topicConfigOf(name, value)
+  } catch (error) {
+    // Other brokers accept configs and values that lograft does not.
+    if (error instanceof Refused)
+      return /^\s*(true|false)\s*$/i.test(value) ? value.trim().toLowerCase() : value.trim()
+    throw error
+  }
+}

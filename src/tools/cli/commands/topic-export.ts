@@ -1,0 +1,58 @@
+/** `lograft topic export [NAME...]` */
+import { BrokerRefused, KafkaError } from '../../../../client/client.ts'
+import { throwErrors } from '../../../../client/internal.ts'
+import { isInternalTopic } from '../../../broker/partitions/internal-topics.ts'
+import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
+import { declarationText } from '../../../testkit/embedded/declaration/declaration-text.ts'
+import type { TopicOptions } from '../../../testkit/embedded/options.ts'
+import { declarableConfigs, isQueue } from '../apply/topic-difference.ts'
+import { readTopicStates, type TopicState } from '../apply/topic-states.ts'
+import { UsageError } from '../errors.ts'
+import { count } from '../format.ts'
+import { printBytes, printJson, printWarning } from '../terminal.ts'
+import { type ClientFlags, withClient } from '../with-client.ts'
+
+const isDeclarable = (name: string): boolean => !isInternalTopic(name) && name !== schemasTopicName
+
+export function runTopicExport(names: readonly string[], flags: ClientFlags): Promise<void> {
+  const internal = names.find((name) => !isDeclarable(name))
+  if (internal !== undefined) throw new UsageError(`topic ${internal} is internal, so no file can declare it`)
+  return withClient(flags, async (client) => {
+    const admin = client.admin()
+    const wanted =
+      names.length > 0 ? names : (await admin.listTopics()).map(({ name }) => name).filter(isDeclarable)
+    const states: TopicState[] = []
+    const failures: KafkaError[] = []
+    for (const [name, lookup] of await readTopicStates(admin, [...new Set(wanted)])) {
+      if (lookup instanceof KafkaError) failures.push(lookup)
+      else if (lookup !== null) states.push(lookup)
+      else if (names.length > 0)
+        failures.push(new BrokerRefused('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name}`))
+    }
+    // A file that lacks a topic's configs would look complete, so nothing is printed.
+    throwErrors(failures)
+    const queues = states.filter(({ configs }) => isQueue(configs)).length
+    if (queues > 0)
+      printWarning(
+        `the file omits the attempts, backoff and dead-letter topic of ${count(queues, 'queue')}, which are configs of a group`,
+      )
+    const topics = states.map(topicOf)
+    return flags.json === true ? printJson({ topics }) : printBytes(Buffer.from(declarationText(topics)))
+  })
+}
+
+function topicOf(state: TopicState): TopicOptions {
+  const { name, partitions, replicationFactors, overrides, configs } = state
+  const isUniform = replicationFactors.length === 1
+  if (!isUniform)
+    printWarning(`the file omits the replication factor of ${name}, which differs between its partitions`)
+  for (const config of overrides.keys())
+    if (!Object.hasOwn(configs, config))
+      printWarning(`the file omits ${config} of ${name}, whose value the broker hides`)
+  return {
+    name,
+    partitions,
+    ...(isUniform && { replicationFactor: replicationFactors[0] }),
+    configs: declarableConfigs(state),
+  }
+}

@@ -1,0 +1,82 @@
+// @slow starts a cluster
+// @release
+import t from 'tap'
+import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
+import { applierFor, topicsFile } from './fixture.ts'
+
+const cluster = await clusterFor(t, {
+  topics: [
+    'empty',
+    'plain',
+    { name: 'expiring', configs: { 'retention.ms': '10.5d' } },
+    { name: 'forever', configs: { 'retention.ms': -1 } },
+    { name: 'one-segment', configs: { 'retention.ms': -1, 'segment.ms': '99d' } },
+    { name: 'compacted', configs: { 'cleanup.policy': 'compact' } },
+    { name: 'ledger', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '30d' } },
+    { name: 'former', configs: { 'cleanup.policy': 'snapshot', 'retention.ms': -1 } },
+  ],
+})
+const client = clientFor(t, cluster)
+const admin = client.admin()
+const { risks, plan } = applierFor(t, client)
+const producer = client.producer()
+const write = (topic: string) =>
+  producer.sendAll(['1', '2', '3'].map((value) => ({ topic, key: 'k', value })))
+
+await admin.createQueue('jobs')
+await admin.alterConfigs({ type: 'topic', name: 'former' }, { 'cleanup.policy': 'delete' })
+for (const topic of ['expiring', 'forever', 'one-segment', 'compacted', 'ledger', 'former', 'jobs'])
+  await write(topic)
+await client.snapshots.save({ topic: 'ledger', partition: 0, offset: 2, content: '3' })
+await cluster.clock.advance('10d11h30m')
+for (const topic of ['plain', 'one-segment']) await write(topic)
+
+const cases: [topic: string, configs: string, expected: RegExp[]][] = [
+  ['empty', 'retention.ms: 1ms, cleanup.policy: [compact, delete]', []],
+  ['plain', 'retention.ms: 1d, max.message.bytes: 1kB', []],
+  ['plain', 'retention.ms: 10m', [/delete 3 records in the next/]],
+  ['plain', 'cleanup.policy: compact', [/^compaction would remove/]],
+  ['plain', 'cleanup.policy: snapshot', []],
+  ['expiring', 'retention.bytes: 1TB', []],
+  ['forever', 'retention.ms: 11d', []],
+  ['forever', 'retention.ms: 1d', [/delete 3 records now/]],
+  ['one-segment', 'retention.ms: 1d', [/up to 10 d old exceed the new retention/]],
+  ['compacted', 'cleanup.policy: delete', [/delete 3 records now/]],
+  ['compacted', 'delete.retention.ms: 2d', []],
+  ['compacted', 'delete.retention.ms: 1h', [/unknown .* does not cover delete\.retention\.ms/]],
+  ['ledger', 'lograft.snapshot.undo.ms: 0', [/delete 2 records now/]],
+  ['ledger', 'lograft.snapshot.undo.ms: 40d', []],
+  ['ledger', 'lograft.snapshot.rollback.ms: 1h', [/unknown/]],
+  ['ledger', 'cleanup.policy: delete, retention.ms: -1', [/no longer protected/]],
+  ['ledger', 'cleanup.policy: [snapshot, delete], retention.ms: 90d', [/tables would refuse/]],
+  [
+    'ledger',
+    'cleanup.policy: [snapshot, delete], retention.ms: 7d',
+    [/delete 3 records now/, /no snapshot covers 1 /, /tables/],
+  ],
+  ['former', 'cleanup.policy: snapshot', [/unknown .* snapshots from an earlier/]],
+  ['jobs', 'lograft.queue: false', [/also deletes unfinished jobs/, /3 records now/, /3 waiting jobs/]],
+]
+
+t.test('a change needs a confirmation if it deletes more, or if the preview cannot tell', async (t) => {
+  for (const [topic, configs, expected] of cases)
+    t.match(await risks(topic, configs), expected, `${topic}: ${configs}`)
+})
+
+t.test('a pruned config is previewed with its default', async (t) => {
+  t.strictSame(await risks('forever', ''), [])
+  t.match(await risks('forever', '', { prunes: true }), [/delete 3 records now/])
+})
+
+t.test('more partitions for a topic with snapshots need a confirmation', async (t) => {
+  const { topics } = await plan(
+    topicsFile('{ name: ledger, partitions: 2 }', '{ name: compacted, partitions: 2 }'),
+  )
+  t.match(topics, [{ risks: [/stop every table/] }, { risks: [], notes: [/stop every table/] }])
+})
+
+t.test('a preview that fails is not taken for one that found nothing', async (t) => {
+  cluster.faults.failRequests({ api: 'ListOffsets', topic: 'plain', error: 'POLICY_VIOLATION' })
+  t.match(await risks('plain', 'retention.ms: 1d'), [/^it is unknown which records this would delete/])
+  t.strictSame(await risks('plain', 'retention.ms: 8d'), [], 'a longer retention needs no preview')
+})
