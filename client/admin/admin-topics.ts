@@ -40,7 +40,7 @@ export interface CreatedTopic {
 export async function createTopics(
   cluster: Cluster,
   wanted: readonly WithConfigValues<NewTopic, 'configs'>[],
-  options: { validateOnly?: boolean },
+  options: { validateOnly?: boolean; ifNotExists?: boolean },
 ): Promise<CreatedTopic[]> {
   checkList('createTopics', wanted)
   const topics = wanted.map((topic): NewTopic => {
@@ -48,9 +48,10 @@ export async function createTopics(
     const { name, partitions, replicationFactor, configs } = topic
     return { name, partitions, replicationFactor, configs: plainConfigs(configs ?? {}) }
   })
-  checkOptions('createTopics', options, ['validateOnly'])
+  checkOptions('createTopics', options, ['validateOnly', 'ifNotExists'])
   const timeoutMs = cluster.settings.requestTimeoutMs
   const created = new Map<string, CreatedTopic>()
+  const existing = new Set<string>()
   const seen = new Set(topics.map(({ name }) => name).filter((name) => cluster.metadata.hasSeen(name)))
   const isCreated = ({ code }: KafkaError, { name }: NewTopic): boolean =>
     code === 'TOPIC_ALREADY_EXISTS' && !seen.has(name)
@@ -74,17 +75,19 @@ export async function createTopics(
         const { name, topicId, numPartitions: partitions, replicationFactor } = row
         created.set(name, { name, topicId, partitions, replicationFactor })
       }
-      return outcome
+      if (options.ifNotExists !== true || outcome.error?.code !== 'TOPIC_ALREADY_EXISTS') return outcome
+      existing.add(topic.name)
+      return { item: topic, error: null }
     })
   }
   await retryFailedItems(cluster, 'creation of topics', topics, create, isCreated)
   cluster.metadata.invalidate()
   if (options.validateOnly !== true) {
     const names = [...new Set(topics.map(({ name }) => name))]
-    for (const { name, configs = {} } of topics) warnOfLimits(cluster, name, configs)
+    for (const { name, configs = {} } of topics) if (!existing.has(name)) warnOfLimits(cluster, name, configs)
     await awaitLeaders(cluster, names)
     await describeMissing(cluster, names, created)
-  }
+  } else await describeMissing(cluster, [...existing], created)
   return topics.flatMap(({ name }) => created.get(name) ?? [])
 }
 
@@ -112,7 +115,7 @@ async function defaultsFor(cluster: Cluster, topics: readonly NewTopic[]) {
   return { partitions, replicationFactor }
 }
 
-/** Adds the topics whose response was lost. */
+/** Adds the topics that existed already, or whose response was lost. */
 async function describeMissing(
   cluster: Cluster,
   names: readonly string[],

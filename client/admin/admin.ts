@@ -104,10 +104,13 @@ export class Admin {
     return this.#cluster.runInScope(what, this.#options, call)
   }
 
-  /** Creates topics, each given as `{ name, partitions, replicationFactor, configs }`. */
+  /**
+   * Creates topics, each given as `{ name, partitions, replicationFactor, configs }`. With `{ ifNotExists: true }`, a
+   * topic that exists is no error. It stays as it is, and the result has its actual size.
+   */
   createTopics(
     list: readonly WithConfigValues<topics.NewTopic, 'configs'>[],
-    options: { validateOnly?: boolean } = {},
+    options: { validateOnly?: boolean; ifNotExists?: boolean } = {},
   ): Promise<topics.CreatedTopic[]> {
     return this.#run('createTopics', (cluster) => topics.createTopics(cluster, list, options))
   }
