@@ -34,5 +34,5 @@ t.test('the examples of docs/retention.md print what the page shows', async (t) 
   const settings = Object.fromEntries([...flags.matchAll(/--set (\S+)=(\S+)/g)].map(([, ...pair]) => pair))
   await using cluster = await startCluster({ settings })
   const lograft = `${quote(process.execPath)} ${quote(executable)} "$@" --bootstrap ${cluster.bootstrap.join(',')}`
-  t.equal(await runPage(t, page + statements, { lograft }, 60_000), 8)
+  t.equal(await runPage(t, page.replaceAll('```yaml', '```properties') + statements, { lograft }, 60_000), 9)
 })
