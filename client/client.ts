@@ -132,6 +132,7 @@ export type { ConsumerRecord, ProducerRecord, RecordMetadata } from './base/reco
 export { AuthenticationFailed, TlsFailed, type TlsFailure } from './base/security-errors.ts'
 export {
   bytes,
+  type JsonOptions,
   json,
   type KeyInputOf,
   type KeyOf,
@@ -306,7 +307,9 @@ export class Client {
 
   /** Declares the types of topics. The connections are shared with this client. */
   typed<T extends TopicTypes>(topics: T): TypedClient<T> {
-    return new TypedClient(this, topics, this.#pendingSends)
+    return new TypedClient(this, topics, this.#pendingSends, (message) =>
+      this.#cluster.delays.warn({}, message),
+    )
   }
 
   /**

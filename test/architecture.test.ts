@@ -289,6 +289,8 @@ const worldly = [
   'src/testkit/simulate',
   // Keys and certificates are for real TLS sockets.
   'src/testkit/embedded/security/certificate-issuer.ts',
+  // Its mark must be unpredictable, and never reaches any output.
+  'src/formats/json-numbers.ts',
   'client/base/transport.ts',
   'client/base/tls.ts',
   'client/base/https-fetch.ts',

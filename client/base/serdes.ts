@@ -2,17 +2,22 @@
  * Serializers and deserializers of keys and values. An application declares the types of a topic once, and
  * the compiler checks what it sends there and reads from there.
  */
+import { hasRoundedInteger, parseWithBigints, stringifyWithBigints } from '../../src/formats/json-numbers.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { describeValue } from './describe-value.ts'
 import { InvalidArgument, SerdeFailed } from './errors.ts'
 import { isPromise } from './is-promise.ts'
+import { checkBoolean, checkOptions } from './options.ts'
 import { isStandardSchema, parseWith, type StandardSchema } from './standard-schema.ts'
+import { processWarnings } from './transport.ts'
 
 export interface SerdeContext {
   readonly topic: string
   readonly part: 'key' | 'value'
   /** Those of the record that is being deserialized. */
   readonly headers?: readonly RecordHeader[]
+  /** Logs a warning with the client that deserializes the record. */
+  readonly warn?: ((message: string) => void) | undefined
 }
 
 /**
@@ -47,29 +52,61 @@ export const bytes: Serde<Buffer> = {
   deserialize: (value) => requireBytes(value),
 }
 
+export interface JsonOptions {
+  /**
+   * Reads integers beyond 2^53 as bigints, and writes bigints as integers. Smaller integers stay numbers. Without it,
+   * the serde rounds, and warns the first time.
+   */
+  readonly exactIntegers?: boolean
+}
+
 /**
  * Serializes as JSON. `check` is a Standard Schema, as of zod or valibot, or a function that returns the value or
  * throws. A value is checked in the form that its readers get, so whatever is written can be read. Without `check`
- * the value is assumed to be a T.
+ * the value is assumed to be a T, and the options may come first.
  */
-export function json<T>(check?: StandardSchema<T> | ((value: unknown) => T)): Serde<T> {
+export function json<T>(
+  check?: StandardSchema<T> | ((value: unknown) => T) | JsonOptions,
+  options: JsonOptions = {},
+): Serde<T> {
+  if (typeof check === 'object' && check !== null && 'exactIntegers' in check)
+    return json(undefined, { ...check, ...options })
   const parse = isStandardSchema(check)
     ? (value: unknown) => parseWith(check as StandardSchema<T>, value)
     : check
   if (parse !== undefined && typeof parse !== 'function')
-    throw new InvalidArgument(`json takes a Standard Schema or a function, not ${describeValue(check)}`)
+    throw new InvalidArgument(
+      `json takes a Standard Schema, a function or the option exactIntegers, not ${describeValue(check)}`,
+    )
+  checkOptions('json', options, ['exactIntegers'])
+  const { exactIntegers = false } = options
+  checkBoolean('exactIntegers', exactIntegers)
+  const fromText = (text: string): unknown => (exactIntegers ? parseWithBigints(text) : JSON.parse(text))
+  let mustWarn = !exactIntegers
   return {
     serialize(value) {
-      const text = JSON.stringify(value)
+      const text: string | undefined = exactIntegers ? stringifyWithBigints(value) : JSON.stringify(value)
       if (text === undefined) throw new SerdeFailed(`JSON cannot represent ${typeof value}`)
-      const checked = parse?.(JSON.parse(text))
+      const checked = parse?.(fromText(text))
       return isPromise(checked) ? checked.then(() => Buffer.from(text)) : Buffer.from(text)
     },
-    deserialize(encoded) {
-      const value: unknown = JSON.parse(requireBytes(encoded).toString())
+    deserialize(encoded, context?: SerdeContext) {
+      const text = requireBytes(encoded).toString()
+      const value = fromText(text)
+      if (mustWarn && hasRoundedInteger(text)) {
+        mustWarn = false
+        warnOfRounding(context)
+      }
       return parse === undefined ? (value as T) : parse(value)
     },
   }
+}
+
+function warnOfRounding(context: SerdeContext | undefined): void {
+  const place = context === undefined ? '' : ` in a ${context.part} of topic ${context.topic}`
+  const message = `an integer beyond 2^53${place} was rounded: json({ exactIntegers: true }) reads it as a bigint`
+  if (context?.warn === undefined) processWarnings.warn({}, message)
+  else context.warn(message)
 }
 
 /** Allows null: for records without a key, and for topics with tombstones. */

@@ -63,7 +63,7 @@ function formatOf(schema: unknown, references: readonly ReferencedSchema<unknown
   return {
     schemaType: 'JSON',
     writer: text === null ? null : { schema: text, write },
-    readerOf: () => (payload) => serde.deserialize(payload, context),
+    readerOf: () => (payload, given) => serde.deserialize(payload, given ?? context),
   }
 }
 

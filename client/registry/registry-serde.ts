@@ -36,7 +36,7 @@ export interface RegistrySerdeOptions<S> {
 }
 
 /** Decodes the bytes after the header. */
-export type Read = (payload: Buffer) => unknown
+export type Read = (payload: Buffer, context?: SerdeContext) => unknown
 
 interface SchemaWriter {
   readonly schema: string
@@ -112,8 +112,8 @@ export class RegistrySerde<T> implements Serde<T> {
     const named = context === undefined ? undefined : this.#options.subject?.(context)
     const subject = named?.startsWith(':.') === true ? named : undefined
     const read = this.#readers.get(readerKey(id, subject))
-    if (read !== undefined) return decode(framed, id, read)
-    return this.#reader(id, subject).then((found) => decode(framed, id, found))
+    if (read !== undefined) return decode(framed, id, read, context)
+    return this.#reader(id, subject).then((found) => decode(framed, id, found, context))
   }
 
   async #schemaId(subject: string, schema: string): Promise<number> {
@@ -177,9 +177,9 @@ function encode(writer: SchemaWriter, value: unknown): Buffer | Promise<Buffer> 
   }
 }
 
-function decode<T>(framed: Buffer, id: number | string, read: Read): T {
+function decode<T>(framed: Buffer, id: number | string, read: Read, context?: SerdeContext): T {
   try {
-    return read(framed.subarray(headerBytes)) as T
+    return read(framed.subarray(headerBytes), context) as T
   } catch (cause) {
     if (cause instanceof SerdeFailed) throw cause
     throw new SerdeFailed(`the bytes do not match their schema ${id}: ${messageOf(cause)}`, { cause })

@@ -11,6 +11,7 @@ import type { CallableJobHandler } from '../share/record-lock.ts'
 import type { ShareConsumer } from '../share/share-consumer.ts'
 import {
   asUnavailable,
+  type Deserializing,
   deserialize,
   isFaultOfRecord,
   isUnknownSchema,
@@ -29,7 +30,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
 {
   /** The same consumer without types. */
   readonly consumer: Consumer
-  readonly #topics: T
+  readonly #types: Deserializing
   readonly #onDeserializationError: DeserializationErrorHandler | undefined
 
   /** Use `client.typed(topics).consumer()`. */
@@ -37,9 +38,10 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
     consumer: Consumer,
     topics: T,
     onDeserializationError: DeserializationErrorHandler | undefined,
+    warn?: Deserializing['warn'],
   ) {
     this.consumer = consumer
-    this.#topics = topics
+    this.#types = { topics, warn }
     this.#onDeserializationError = onDeserializationError
   }
 
@@ -97,7 +99,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
    */
   async run(handler: Handler<TypedDeliveredRecord<T, N>>, ...extra: never[]): Promise<void> {
     refuseOptions(extra)
-    return this.consumer.runDecoded(handler, decoderOf(this.#topics, this.#onDeserializationError))
+    return this.consumer.runDecoded(handler, decoderOf(this.#types, this.#onDeserializationError))
   }
 
   commit(offsets?: readonly (OffsetToCommit & PartitionOf<N>)[], options: CallOptions = {}): Promise<void> {
@@ -146,7 +148,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
     record: ConsumerRecord,
     onBadRecord: () => void,
   ): TypedRecord<T, N> | Promise<TypedRecord<T, N> | null> {
-    const typed = deserialize<TypedRecord<T, N>>(this.#topics, record)
+    const typed = deserialize<TypedRecord<T, N>>(this.#types, record)
     if (!(typed instanceof Promise)) return typed
     return typed.catch((error: unknown) => {
       if (!isFaultOfRecord(error)) throw error
@@ -197,12 +199,12 @@ export type TypedShareRecord<
 export class TypedShareConsumer<T extends TopicTypes, N extends TopicName<T>> {
   /** For everything that has no types, such as `assignment`. */
   readonly consumer: ShareConsumer
-  readonly #topics: T
+  readonly #types: Deserializing
 
   /** Use `client.typed(topics).shareConsumer()`. */
-  constructor(consumer: ShareConsumer, topics: T) {
+  constructor(consumer: ShareConsumer, topics: T, warn?: Deserializing['warn']) {
     this.consumer = consumer
-    this.#topics = topics
+    this.#types = { topics, warn }
   }
 
   /**
@@ -214,7 +216,7 @@ export class TypedShareConsumer<T extends TopicTypes, N extends TopicName<T>> {
     ...extra: never[]
   ): Promise<void> {
     refuseOptions(extra)
-    return this.consumer.runDecoded(handler, decoderOf(this.#topics, undefined))
+    return this.consumer.runDecoded(handler, decoderOf(this.#types, undefined))
   }
 
   close(options: { timeoutMs?: number } = {}): Promise<void> {
@@ -234,9 +236,9 @@ function withRecords<T extends TopicTypes, N extends TopicName<T>>(
 }
 
 /** Turns the errors of serdes into those by which `run` decides what becomes of the record. */
-function decoderOf<R>(topics: TopicTypes, onError: DeserializationErrorHandler | undefined): Decoder<R> {
+function decoderOf<R>(types: Deserializing, onError: DeserializationErrorHandler | undefined): Decoder<R> {
   return (record) => {
-    const typed = deserialize<R>(topics, record)
+    const typed = deserialize<R>(types, record)
     if (!(typed instanceof Promise)) return typed
     return typed.catch((error: unknown) => {
       if (!isFaultOfRecord(error)) throw asUnavailable(error)

@@ -60,11 +60,17 @@ export function serialize(
   }
 }
 
+/** What a typed consumer needs of its client. */
+export interface Deserializing {
+  readonly topics: TopicTypes
+  readonly warn: SerdeContext['warn']
+}
+
 /**
  * Returns a typed copy of the record, and a promise only if a serde does or fails. It never throws.
  * @throws KafkaError; `isFaultOfRecord` tells whether another attempt is hopeless
  */
-export function deserialize<R>(topics: TopicTypes, record: ConsumerRecord): R | Promise<R> {
+export function deserialize<R>({ topics, warn }: Deserializing, record: ConsumerRecord): R | Promise<R> {
   const { topic, partition, offset, headers } = record
   const raw = { key: record.key, value: record.value }
   const fail = (cause: unknown) =>
@@ -76,13 +82,13 @@ export function deserialize<R>(topics: TopicTypes, record: ConsumerRecord): R | 
   try {
     const declared = declaredType(topics, topic)
     const withKey = (key: unknown): R | Promise<R> => {
-      const value = declared.value.deserialize(raw.value, { topic, part: 'value', headers })
+      const value = declared.value.deserialize(raw.value, { topic, part: 'value', headers, warn })
       return isPromise(value) ? Promise.resolve(value).then((found) => typed(key, found)) : typed(key, value)
     }
     const key =
       declared.key === undefined
         ? raw.key
-        : declared.key.deserialize(raw.key, { topic, part: 'key', headers })
+        : declared.key.deserialize(raw.key, { topic, part: 'key', headers, warn })
     const result = isPromise(key) ? Promise.resolve(key).then(withKey) : withKey(key)
     return result instanceof Promise ? result.catch(fail) : result
   } catch (cause) {

@@ -19,7 +19,7 @@ import type { EventTableOptions, TableOptions } from '../table/table-settings.ts
 import type { PendingSends } from './pending-sends.ts'
 import { type DeserializationErrorHandler, TypedConsumer, TypedShareConsumer } from './typed-consumer.ts'
 import { TypedProducer } from './typed-producer.ts'
-import { declaredType, type TopicName } from './typed-records.ts'
+import { type Deserializing, declaredType, type TopicName } from './typed-records.ts'
 
 /** What a typed consumer reads, and what it does with records of other types. */
 interface TypedSubscription<N extends string> {
@@ -69,14 +69,16 @@ export class TypedClient<T extends TopicTypes> {
   /** Like `Client.snapshots`, with a typed consumer. */
   readonly snapshots: TypedSnapshots<T> & Pick<Snapshots, 'series'>
   readonly #topics: T
+  readonly #warn: Deserializing['warn']
   readonly #client: UntypedClient
   readonly #pendingSends: PendingSends
 
   /** Use `client.typed(topics)`. */
-  constructor(client: UntypedClient, topics: T, pendingSends: PendingSends) {
+  constructor(client: UntypedClient, topics: T, pendingSends: PendingSends, warn?: Deserializing['warn']) {
     const { snapshots } = client
     this.#client = client
     this.#topics = topics
+    this.#warn = warn
     this.#pendingSends = pendingSends
     this.snapshots = {
       save: (snapshot, options) => snapshots.save(snapshot, options),
@@ -85,7 +87,7 @@ export class TypedClient<T extends TopicTypes> {
       restore: (from) => snapshots.restore(from),
       consumer: async ({ undecodable, onDeserializationError = undecodable, ...options }) => {
         this.#checkDeclared(options)
-        return new TypedConsumer(await snapshots.consumer(options), topics, onDeserializationError)
+        return new TypedConsumer(await snapshots.consumer(options), topics, onDeserializationError, warn)
       },
     }
   }
@@ -104,7 +106,12 @@ export class TypedClient<T extends TopicTypes> {
   ): TypedConsumer<T, N> {
     const { undecodable, onDeserializationError = undecodable, ...others } = options
     this.#checkDeclared(others)
-    return new TypedConsumer<T, N>(this.#client.consumer(others), this.#topics, onDeserializationError)
+    return new TypedConsumer<T, N>(
+      this.#client.consumer(others),
+      this.#topics,
+      onDeserializationError,
+      this.#warn,
+    )
   }
 
   /** Returns a worker for a queue of declared topics. */
@@ -112,7 +119,7 @@ export class TypedClient<T extends TopicTypes> {
     options: ShareConsumerOptions & { readonly topics: readonly N[] },
   ): TypedShareConsumer<T, N> {
     this.#checkDeclared(options)
-    return new TypedShareConsumer<T, N>(this.#client.shareConsumer(options), this.#topics)
+    return new TypedShareConsumer<T, N>(this.#client.shareConsumer(options), this.#topics, this.#warn)
   }
 
   /** Like `Client.table`, with the keys and the events or values that the topic declares. */

@@ -3,6 +3,7 @@
  * times the size of the text, and would alter numbers. Nothing here recurses, and all of it takes linear time.
  * @source RFC 8259
  */
+import { TextBuilder } from '../../base/text-builder.ts'
 
 const [quote, comma, colon, backslash] = [0x22, 0x2c, 0x3a, 0x5c]
 const [openList, closeList, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d]
@@ -319,20 +320,4 @@ function reorderedMembers({ names, separators }: OpenObject): number[] | null {
     ranges.push((separators[index] ?? 0) + 1, separators[index + 1] ?? 0)
   }
   return ranges.concat(separators.slice(-1))
-}
-
-/** Joins millions of small strings without holding them all, as `+=` and a single `join` would. */
-export class TextBuilder {
-  #joined = ''
-  #pieces: string[] = []
-
-  add(piece: string): void {
-    if (this.#pieces.push(piece) < 4096) return
-    this.#joined += this.#pieces.join('')
-    this.#pieces = []
-  }
-
-  toString(): string {
-    return this.#joined + this.#pieces.join('')
-  }
 }

@@ -49,3 +49,33 @@ t.test('a function checks both ways, and anything else is refused', async (t) =>
   t.throws(() => serde.deserialize(Buffer.from('"1"'), context), /expected number/)
   t.throws(() => json({ type: 'object' } as never), { code: 'INVALID_ARGUMENT' })
 })
+
+const rows =
+  '{"id":1800000000000000001,"parts":[-9007199254740993,9007199254740991,0.5],"text":"1800000000000000001"}'
+
+t.test('exactIntegers reads and writes integers beyond 2^53 as bigints', async (t) => {
+  const serde = json({ exactIntegers: true })
+  const row = await serde.deserialize(Buffer.from(rows), context)
+  t.strictSame(row, {
+    id: 1800000000000000001n,
+    parts: [-9007199254740993n, 9007199254740991, 0.5],
+    text: '1800000000000000001',
+  })
+  t.equal(String(await serde.serialize(row, context)), rows)
+  t.throws(() => serde.serialize(undefined, context), /cannot represent undefined/)
+  const checked = json(z.bigint(), { exactIntegers: true })
+  t.equal(await checked.deserialize(await checked.serialize(2n ** 63n, context), context), 2n ** 63n)
+  for (const options of [{ exactIntegers: 1 }, { exactIntegers: true, exact: true }])
+    t.throws(() => json(options as never), { code: 'INVALID_ARGUMENT' })
+})
+
+t.test('without exactIntegers, the first rounded integer causes a warning', async (t) => {
+  const warnings: string[] = []
+  const serde = json()
+  const read = (text: string) =>
+    serde.deserialize(Buffer.from(text), { ...context, warn: (message) => warnings.push(message) })
+  read(`[9007199254740991,0.30000000000000004,"a 1800000000000000001",${2 ** 60}]`)
+  t.strictSame(warnings, [])
+  for (const text of [rows, rows]) t.strictSame(read(text), JSON.parse(text))
+  t.match(warnings, [/value of topic orders was rounded.*exactIntegers/])
+})
