@@ -14,7 +14,8 @@ export const openTable = (client: Client, topic: string, every: number) =>
   client.table(topic, {
     initial: () => 0,
     evolve: (count, event: { change: number }) => count + event.change,
-    snapshot: { every },
+    snapshot: { name: 'counts', every, keepHistory: true },
+    isolateKeys: true,
   })
 
 export async function lograftCounters(bootstrap: string, topic: string): Promise<Counters> {

@@ -53,7 +53,7 @@ async function load(keyCount = 0) {
   await sleep(10)
   await table.close()
   delays.disable()
-  assert.equal((await client.snapshots.list(name)).length, 1)
+  assert.equal((await client.snapshots.list(name, { name: 'counts' })).length, 1)
   return { startMs, megabytes, stallMs: delays.max / 1e6 }
 }
 

@@ -6,27 +6,57 @@ import {
   seriesLabel,
 } from '../../src/protocol/snapshot-series.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
+import type { TableSettings } from './table-settings.ts'
 
 /** On the first record of an append: the version of an unnamed table. Clients that know no names use only this one. */
 const versionHeader = 'lograft.table.version'
 /** On the first record of an append: NAME/VERSION. */
 const writerHeader = 'lograft.table.writer'
-/** On an event that has not changed the writer's state, so that an earlier version is right to ignore it. */
+/** On an event: the NAME/VERSION that `minVersion` has declared for it. */
+const needsHeader = 'lograft.table.needs'
+/** On an event that an earlier version is right to ignore. Clients that know no `minVersion` use only this one. */
 const noEffectHeader = 'lograft.table.no.effect'
 
-export function writerHeaders(id: SeriesId, isFirst: boolean, hasEffect: boolean): Record<string, string> {
+export type WriterHeaders = Readonly<Record<string, string>>
+
+export function appendHeaders(id: SeriesId): WriterHeaders {
   return {
-    ...(isFirst && id.name === defaultName && { [versionHeader]: `${id.version}` }),
-    ...(isFirst && { [writerHeader]: seriesLabel(id) }),
-    ...(!hasEffect && id.version > 1 && { [noEffectHeader]: '' }),
+    ...(id.name === defaultName && { [versionHeader]: `${id.version}` }),
+    [writerHeader]: seriesLabel(id),
   }
+}
+
+/** With the option `minVersion`, only the declaration counts, and not whether the event has changed the state. */
+export function eventHeaders(
+  { name, version, snapshot }: TableSettings,
+  minVersion: number | undefined,
+  hasEffect: boolean,
+): WriterHeaders | undefined {
+  const mayBeIgnored =
+    version > 1 && (snapshot?.minVersion === undefined ? !hasEffect : (minVersion ?? 0) <= 1)
+  if (minVersion === undefined && !mayBeIgnored) return undefined
+  return {
+    ...(minVersion !== undefined && { [needsHeader]: seriesLabel({ name, version: minVersion }) }),
+    ...(mayBeIgnored && { [noEffectHeader]: '' }),
+  }
+}
+
+/** The oldest code that may apply an event; null if its writer has not declared any. */
+export function neededBy(headers: readonly RecordHeader[]): SeriesId | null {
+  const label = textOf(headers, needsHeader)
+  const needed = label === undefined ? null : parseSeriesLabel(label)
+  return needed?.version === undefined ? null : { name: needed.name, version: needed.version }
+}
+
+export function hadEffect(headers: readonly RecordHeader[]): boolean {
+  return textOf(headers, noEffectHeader) === undefined
 }
 
 /** A later version of the reader's name. */
 export interface LaterWriter {
   readonly version: number
-  /** Whether the event is known to have changed that version's state. */
-  hadEffect(headers: readonly RecordHeader[]): boolean
+  /** False for a client that knows no names, about whose events `hadEffect` cannot tell. */
+  readonly marksEffects: boolean
 }
 
 /** What a partition's events have told about their writers. */
@@ -47,7 +77,7 @@ export class EventWriters {
     }
     this.highestVersion = Math.max(this.highestVersion, version)
     if (version <= reader.version) return null
-    return { version, hadEffect: (own) => label !== undefined && textOf(own, noEffectHeader) === undefined }
+    return { version, marksEffects: label !== undefined }
   }
 }
 

@@ -1,10 +1,13 @@
 /** Finds the parts of an event or a value that do not come back from JSON as they were. */
+import { stringifyWithBigints } from '../../src/formats/json-numbers.ts'
 
 export interface JsonLoss {
   /** For example 'a Set' or 'NaN'. */
   readonly what: string
-  /** What is read back in its place; null if JSON empties it. */
-  readonly becomes: string | null
+  /** What is read back in its place. */
+  readonly becomes: string
+  /** Whether JSON drops content on which a state is likely to depend. */
+  readonly isSevere: boolean
 }
 
 /** Bounds the recursion. A serde other than JSON may accept a circular value. */
@@ -15,7 +18,7 @@ export function jsonLosses(value: unknown, encoded: Buffer): JsonLoss[] {
   const losses: JsonLoss[] = []
   try {
     collect(value, 0, losses)
-    return losses.length > 0 && encoded.toString().endsWith(JSON.stringify(value)) ? losses : []
+    return losses.length > 0 && encoded.toString().endsWith(stringifyWithBigints(value)) ? losses : []
   } catch {
     // JSON cannot represent the value at all.
     return []
@@ -23,16 +26,31 @@ export function jsonLosses(value: unknown, encoded: Buffer): JsonLoss[] {
 }
 
 function collect(value: unknown, depth: number, losses: JsonLoss[]): void {
-  if (typeof value === 'number' && !Number.isFinite(value)) losses.push({ what: `${value}`, becomes: 'null' })
+  if (typeof value === 'number' && !Number.isFinite(value))
+    losses.push({ what: `${value}`, becomes: 'null', isSevere: false })
   if (typeof value !== 'object' || value === null) return
   if (depth > depthMax) throw new RangeError('the value is too deep')
   const type = Object.prototype.toString.call(value).slice('[object '.length, -1)
+  const what = `${/^[AEIO]/.test(type) ? 'an' : 'a'} ${type}`
   if (type === 'Date' || ArrayBuffer.isView(value))
-    losses.push({ what: `a ${type}`, becomes: type === 'Date' ? 'a string' : 'an object' })
+    losses.push({ what, becomes: type === 'Date' ? 'a string' : 'an object', isSevere: false })
   else if (typeof Reflect.get(value, 'toJSON') !== 'function') {
     const items: unknown[] = Object.values(value)
     if (type !== 'Object' && type !== 'Array' && JSON.stringify(value) === '{}')
-      losses.push({ what: `a ${type}`, becomes: null })
+      losses.push({ what, becomes: '{}', isSevere: type !== 'Error' && Reflect.get(value, 'size') !== 0 })
     for (const item of items) collect(item, depth + 1, losses)
   }
+}
+
+/** Whether two texts have different long integers, which become the same numbers. */
+export function differOnlyBeforeRounding(one: string, other: string): boolean {
+  if (one === other) return false
+  const [a = [], b = []] = [one, other].map((text): string[] => text.match(/(?<![\d.])\d{16,}/g) ?? [])
+  const [sortedA, sortedB] = [a.toSorted(), b.toSorted()]
+  const rounded = (integers: string[]) =>
+    integers
+      .map(Number)
+      .sort((x, y) => x - y)
+      .join()
+  return sortedA.join() !== sortedB.join() && rounded(a) === rounded(b)
 }

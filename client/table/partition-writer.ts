@@ -1,10 +1,12 @@
 /**
  * Carries out the writes of one partition, in rounds. A round decides the waiting updates in order, each on the results
- * of those before it, and appends all their records on the condition that no record after the state has one of their keys.
+ * of those before it, and appends all their records on the condition that no record after the state could
+ * have changed a decision.
  *
  * A successful append proves that the state was current, and so also confirms the round's refusals. A round without
  * records needs the reader's barrier instead.
  */
+import { hashText } from '../../src/base/text-hash.ts'
 import { asKafkaError, KafkaError, OffsetConflict } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { TimeSlice } from '../base/time-slice.ts'
@@ -12,9 +14,9 @@ import type { Cluster } from '../connection/cluster.ts'
 import { ConditionalAppend } from '../producer/conditional-append.ts'
 import type { Producer } from '../producer/producer.ts'
 import { type ProducerSettings, producerSettingsOf } from '../producer/producer-settings.ts'
-import { writerHeaders } from './event-writers.ts'
+import { Drafts } from './drafts.ts'
+import { appendHeaders, eventHeaders, type WriterHeaders } from './event-writers.ts'
 import type { PendingWrite } from './pending-write.ts'
-import { hashOfKey } from './state-digests.ts'
 import { KeyFailed } from './table-errors.ts'
 import type { EncodedKey, StateText, TableModel } from './table-model.ts'
 import { entryBytes, entryOf, type TablePartition } from './table-partition.ts'
@@ -47,15 +49,17 @@ interface Queued {
   readonly key: EncodedKey
   /** A barrier has passed since the call, so the state contains all that was acknowledged before the call. */
   isCaughtUp: boolean
-  /** Its `decide` has read the table, so it may depend on any key. */
-  readsTable: boolean
+}
+
+interface DecidedRecord {
+  readonly key: Buffer
+  readonly value: Buffer | null
+  readonly headers: WriterHeaders | undefined
 }
 
 interface Decision {
   readonly call: PendingWrite
-  readonly records: readonly { readonly key: Buffer; readonly value: Buffer | null }[]
-  /** For each record, whether it changes the state. */
-  readonly effects: readonly boolean[]
+  readonly records: readonly DecidedRecord[]
   /** Reports the decision to the caller. */
   settle(): void
 }
@@ -84,7 +88,7 @@ export class PartitionWriter {
 
   add(call: PendingWrite, key: EncodedKey): void {
     if (call.stage === 'settled') return
-    const queued = { call, key, isCaughtUp: false, readsTable: false }
+    const queued = { call, key, isCaughtUp: false }
     this.#queue.add(queued)
     call.dequeue = () => this.#queue.delete(queued)
     if (!this.#isRunning) void this.#run()
@@ -128,7 +132,8 @@ export class PartitionWriter {
       await topic.checkUnchanged()
     const state = await reader.reach(this.#partition, 0)
     const { offset } = state
-    const decisions = await this.#decideAll(round, state)
+    const drafts = new Drafts()
+    const decisions = await this.#decideAll(round, state, drafts)
     const writing = decisions.filter(({ records }) => records.length > 0)
     const isVoid = () => state !== reader.liveState(this.#partition)
     // A call that has ended meanwhile must not be written, and later decisions may depend on it.
@@ -136,15 +141,16 @@ export class PartitionWriter {
     if (!isConditional) return this.#send(writing, offset)
     if (writing.length === 0) await this.#catchUp()
     const isConfirmed =
-      writing.length === 0 ? !isVoid() && state.offset === offset : await this.#append(writing, round, offset)
+      writing.length === 0
+        ? !isVoid() && state.offset === offset
+        : await this.#append(writing, drafts, offset)
     if (isConfirmed) for (const decision of decisions) decision.settle()
   }
 
   /** Returns the decisions that need a confirmation, and settles the others. */
-  async #decideAll(round: readonly Queued[], state: TablePartition): Promise<Decision[]> {
+  async #decideAll(round: readonly Queued[], state: TablePartition, drafts: Drafts): Promise<Decision[]> {
     const { model, reader, topic } = this.#context
     const decisions: Decision[] = []
-    const drafts = new Map<string, StateText>()
     let freeBytes = model.settings.bytesMax * writableShare - reader.sizeBytes
     let roundBytes = 0
     for (const queued of round) {
@@ -152,78 +158,73 @@ export class PartitionWriter {
       if (roundBytes >= roundBytesMax) break
       if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
       if (call.stage === 'settled') continue
-      const before = drafts.has(key.id) ? drafts.get(key.id) : state.entries.get(key.id)?.text
+      const before = drafts.read(key.id, state.entries.get(key.id)?.text)
       let decision: Decision
       try {
         if (reader.routingHazard !== null) throw reader.routingHazard
         const doubt = call.write.isConditional ? reader.doubtOf(key.id) : undefined
         if (doubt !== undefined) throw new KeyFailed(topic.name, doubt.why, doubt.advice)
-        const { values, effects, after } = await this.#preview(queued, before)
+        const { records, after } = await this.#preview(queued, before, drafts)
         const growth = entryBytes(entryOf(key, after)) - entryBytes(entryOf(key, before))
         if (growth > Math.max(0, freeBytes)) throw tableFull(model)
-        if (values.length > 0 && topic.hazard !== null) throw topic.hazard
-        if (values.length > 0) drafts.set(key.id, after)
+        if (records.length > 0 && topic.hazard !== null) throw topic.hazard
+        if (records.length > 0) drafts.texts.set(key.id, after)
         freeBytes -= growth
-        for (const value of values) roundBytes += key.bytes.length + (value?.length ?? 0)
-        decision = {
-          call,
-          records: values.map((value) => ({ key: key.bytes, value })),
-          effects,
-          settle: () => call.resolve(after),
-        }
+        for (const { value } of records) roundBytes += key.bytes.length + (value?.length ?? 0)
+        decision = { call, records, settle: () => call.resolve(after) }
       } catch (error) {
-        decision = { call, records: [], effects: [], settle: () => call.reject(error) }
+        decision = { call, records: [], settle: () => call.reject(error) }
       }
-      const isFinal = !call.write.isConditional || (isCaughtUp && !drafts.has(key.id))
+      const isFinal = !call.write.isConditional || (isCaughtUp && drafts.texts.size === 0)
       if (decision.records.length === 0 && isFinal) decision.settle()
       else decisions.push(decision)
     }
     return decisions
   }
 
-  #decide(queued: Queued, before: StateText) {
+  #decide({ call }: Queued, before: StateText, drafts: Drafts) {
     const { reader } = this.#context
-    const { reads } = reader
+    reader.deciding = drafts
     try {
-      return queued.call.write.values(before)
+      return call.write.values(before)
     } finally {
-      queued.readsTable = reader.reads !== reads
+      reader.deciding = null
     }
   }
 
   /** Folds the records as readers will, so that a record that would stop them is never written. */
-  async #preview(queued: Queued, before: StateText) {
-    const encoded = this.#decide(queued, before)
+  async #preview(queued: Queued, before: StateText, drafts: Drafts) {
+    const { model } = this.#context
+    const { id, bytes } = queued.key
+    const encoded = this.#decide(queued, before, drafts)
     const values = encoded.some(isPromise)
       ? await Promise.all(encoded.map(async (value) => value))
       : (encoded as (Buffer | null)[])
+    const records: DecidedRecord[] = []
     let after = before
-    const { model } = this.#context
-    const effects: boolean[] = []
     for (const value of values) {
       // `evolve` may change an event that shares memory with the bytes.
-      const next = await model.apply(queued.key.id, after, value && Buffer.from(value))
-      effects.push(model.differs(after, next))
+      const event = await model.decodeValue(value && Buffer.from(value))
+      const minVersion = model.minVersionOf(event)
+      const next = model.apply(id, after, event)
+      const headers = eventHeaders(model.settings, minVersion, model.differs(after, next))
+      records.push({ key: bytes, value, headers })
       after = next
     }
-    return { values, effects, after }
+    return { records, after }
   }
 
   /** Resolves with true when the records are committed and applied, and with false if they must be decided again. */
-  async #append(
-    writing: readonly Decision[],
-    round: readonly Queued[],
-    expectedOffset: number,
-  ): Promise<boolean> {
+  async #append(writing: readonly Decision[], drafts: Drafts, expectedOffset: number): Promise<boolean> {
     const { cluster, model, topic, reader } = this.#context
     const { settings } = model
-    const effects = writing.flatMap((decision) => decision.effects)
     const records = writing
       .flatMap((decision) => decision.records)
-      .map((record, i) => ({
-        ...record,
-        headers: settings.snapshot && writerHeaders(settings, i === 0, effects[i] === true),
-      }))
+      .map((record, i) =>
+        i === 0 && settings.snapshot !== undefined
+          ? { ...record, headers: { ...appendHeaders(settings), ...record.headers } }
+          : record,
+      )
     const append = {
       topic: topic.name,
       topicId: topic.topicId,
@@ -232,13 +233,11 @@ export class PartitionWriter {
       records,
     }
     for (const { call } of writing) call.moveTo('sent')
-    // Other instances may encode or identify a key with a serde differently.
-    const areKeysKnown = model.hasStringKeys && !round.some(({ readsTable }) => readsTable)
     const terms = {
+      ...this.#keyCondition(drafts),
       ...this.#requestTurn(),
       lastEpoch: reader.epochOf(this.#partition),
       partitionCount: topic.partitions.length,
-      keyHashes: areKeysKnown ? round.map(({ key }) => hashOfKey(key.id)) : [],
       wantsRecords: true,
     }
     let endOffset: number
@@ -260,6 +259,17 @@ export class PartitionWriter {
     if (committed !== null) reader.addCommitted(this.#partition, committed)
     await reader.reach(this.#partition, endOffset)
     return true
+  }
+
+  /** The keys with which the round conflicts. An empty list stands for all. */
+  #keyCondition({ readIds }: Drafts) {
+    const { model, reader } = this.#context
+    const { isStrict } = model.settings
+    // Other instances may encode or identify a key with a serde differently, and a listener may index any key.
+    const isKnown = readIds !== null && model.hasStringKeys && (isStrict || reader.watchers.size === 0)
+    const hashes = isKnown ? Array.from(readIds, (id) => hashText(id)) : []
+    // Only a conflict is worth the leader's work of reading the keys of produced batches.
+    return { keyHashes: isStrict ? hashes : [], producerKeyHashes: this.#contention === null ? [] : hashes }
   }
 
   /** Asks for twice the time of the last attempt, so that the turn fits a slow network or a slow `decide`. */

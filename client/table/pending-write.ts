@@ -36,7 +36,7 @@ export class PendingWrite {
       this.#reject = reject
     })
     const advice =
-      'check that the brokers are reachable, and that no transaction or plain producer occupies the partition'
+      'check that the brokers are reachable, that no transaction stays open, and that no producer keeps writing records that conflict with the update'
     const timer = cluster.clock.setTimer(timeoutMs, () =>
       this.interrupt(new TimedOut(what, timeoutMs, { advice })),
     )

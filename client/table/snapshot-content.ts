@@ -3,6 +3,7 @@ import { StringDecoder } from 'node:string_decoder'
 import type { TimeSlice } from '../base/time-slice.ts'
 import type { StateText } from './table-model.ts'
 import { type Entry, entryBytes } from './table-partition.ts'
+import type { Transition } from './transitions.ts'
 
 const format = 'lograft.table/1'
 const prefix = `{"format":"${format}",`
@@ -19,6 +20,8 @@ export interface SnapshotHeader {
   readonly initial: StateText
   /** The digest of the entries, as `StateDigests` computes it. */
   readonly digest: number | undefined
+  /** Absent from the snapshots of earlier clients. */
+  readonly transitions?: readonly Transition[]
 }
 
 export async function* encodeSnapshot(

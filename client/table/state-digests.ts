@@ -1,4 +1,5 @@
 /** Digests of a partition's state at its recent offsets, with which an instance compares the snapshots of others. */
+import { hashText, mix } from '../../src/base/text-hash.ts'
 
 /** The digests of at least this many batches are kept, and of at most twice as many. */
 const batchesKept = 8192
@@ -30,22 +31,5 @@ export class StateDigests {
 
 /** Snapshots contain sums of this hash, so it must not change. */
 function hashOf(id: string, text: string | undefined): number {
-  return text === undefined ? 0 : mix(mixText(mixText(1, id), text))
-}
-
-/** Leaders compare these hashes among all instances, so it must not change either. */
-export function hashOfKey(id: string): number {
-  return mixText(1, id)
-}
-
-function mixText(seed: number, text: string): number {
-  let hash = mix(seed + text.length)
-  for (let at = 0; at < text.length; at++) hash = mix(hash ^ text.charCodeAt(at))
-  return hash
-}
-
-/** The shift makes the hash nonlinear, so that opposite changes of two keys do not cancel out in the sum. */
-function mix(value: number): number {
-  const product = Math.imul(value, 0x9e3779b1)
-  return product ^ (product >>> 15)
+  return text === undefined ? 0 : mix(hashText(text, hashText(id)))
 }

@@ -5,11 +5,12 @@ import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { toBuffer } from '../base/record.ts'
-import { type Serde, string } from '../base/serdes.ts'
+import { type Serde, type SerdeContext, string } from '../base/serdes.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
 import { serialize } from '../typed/typed-records.ts'
-import { jsonLosses } from './json-losses.ts'
+import { differOnlyBeforeRounding, jsonLosses } from './json-losses.ts'
 import { fromText, toCanonicalText, toText } from './state-text.ts'
+import { KeysMerged } from './table-errors.ts'
 import type { TableSettings } from './table-settings.ts'
 
 /** A key's state as text; undefined when the table does not have the key. */
@@ -35,6 +36,9 @@ export function synchronous<T>(name: string, result: T): T {
   Promise.resolve(result).catch(() => {})
   throw new InvalidArgument(`${name} must not be async: await what it needs before you call the table`)
 }
+
+/** What a record without a value decodes to in a table of latest values. */
+const tombstone = Symbol('tombstone')
 
 export class TableModel {
   readonly settings: TableSettings
@@ -84,8 +88,22 @@ export class TableModel {
         throw new InvalidArgument('the key is not UTF-8')
       return { id, bytes }
     }
-    const key = this.#keySerde.deserialize(bytes, { topic: this.settings.topic, part: 'key', headers })
+    const key = this.#keySerde.deserialize(bytes, this.#contextOf('key', headers))
     return andThen(key, (decoded) => ({ id: this.idOf(decoded), bytes }))
+  }
+
+  #contextOf(part: 'key' | 'value', headers: readonly RecordHeader[]): SerdeContext {
+    return { topic: this.settings.topic, part, headers, warn: this.#warn }
+  }
+
+  /**
+   * Checks that a key is the one that the table has under its id.
+   * @param stored the bytes of that key, as Latin-1
+   * @throws KeysMerged
+   */
+  checkSameKey(stored: string | undefined, { bytes }: EncodedKey): void {
+    if (this.hasStringKeys || stored === undefined) return
+    if (differOnlyBeforeRounding(stored, bytes.toString('latin1'))) throw new KeysMerged(this.settings.topic)
   }
 
   partitionOf(key: Buffer, count: number): number {
@@ -108,8 +126,8 @@ export class TableModel {
   }
 
   #checkJson(given: unknown, encoded: Buffer): void {
-    for (const { what, becomes } of jsonLosses(given, encoded)) {
-      if (becomes === null)
+    for (const { what, becomes, isSevere } of jsonLosses(given, encoded)) {
+      if (isSevere && this.settings.isStrict)
         throw new InvalidArgument(`JSON would lose ${what} in an event or value: use lists and plain objects`)
       if (!this.#reported.has(what))
         this.#warn(`${what} in an event or value is stored as JSON, and is read back as ${becomes}`)
@@ -122,25 +140,34 @@ export class TableModel {
     return (before ?? this.initialText) !== (after ?? this.initialText)
   }
 
-  /** Returns a key's state after a record. @throws what the serde or `evolve` throws */
-  apply(
-    id: string,
-    before: StateText,
-    value: Buffer | null,
-    headers: readonly RecordHeader[] = [],
-  ): Awaitable<StateText> {
-    const { type, topic, fold } = this.settings
-    if (fold === null && value === null) return undefined
-    return andThen(type.value.deserialize(value, { topic, part: 'value', headers }), (event) => {
-      if (fold === null) return this.textOf(event)
-      const state = this.stateOf(before)
-      const next = synchronous('evolve', fold.evolve(state, event, this.keyOf(id)))
-      if (next === undefined && state !== undefined)
-        throw new InvalidArgument(
-          'evolve has returned undefined: return the next state, or null to delete the key',
-        )
-      return next === null ? undefined : this.textOf(next)
-    })
+  /** Returns the event or the latest value of a record. @throws what the serde throws */
+  decodeValue(value: Buffer | null, headers: readonly RecordHeader[] = []): Awaitable<unknown> {
+    const { type, fold } = this.settings
+    if (fold === null && value === null) return tombstone
+    return type.value.deserialize(value, this.#contextOf('value', headers))
+  }
+
+  /** Returns a key's state after a result of `decodeValue`. @throws what `evolve` throws */
+  apply(id: string, before: StateText, event: unknown): StateText {
+    const { fold } = this.settings
+    if (fold === null) return event === tombstone ? undefined : this.textOf(event)
+    const state = this.stateOf(before)
+    const next = synchronous('evolve', fold.evolve(state, event, this.keyOf(id)))
+    if (next === undefined && state !== undefined)
+      throw new InvalidArgument(
+        'evolve has returned undefined: return the next state, or null to delete the key',
+      )
+    return next === null ? undefined : this.textOf(next)
+  }
+
+  /** The version that the application declares for an event. @throws InvalidArgument, or what `minVersion` throws */
+  minVersionOf(event: unknown): number | undefined {
+    const { snapshot, version } = this.settings
+    const needed = synchronous('minVersion', snapshot?.minVersion?.(event))
+    if (needed === undefined || (Number.isInteger(needed) && needed >= 0 && needed <= version)) return needed
+    throw new InvalidArgument(
+      `minVersion must return undefined or a version up to this table's ${version}, not ${describeValue(needed)}`,
+    )
   }
 
   /** Returns a new copy of the state, or of the initial state. */

@@ -3,6 +3,7 @@
 import { EventWriters } from './event-writers.ts'
 import type { StateDigests } from './state-digests.ts'
 import type { EncodedKey, StateText } from './table-model.ts'
+import type { Transitions } from './transitions.ts'
 import { Unsaved } from './unsaved.ts'
 
 /** An entry never changes, so a list of entries is a consistent copy of the partition. */
@@ -60,11 +61,13 @@ export class TablePartition {
   /**
    * @param offset the state contains exactly the records below it
    * @param digests null for a table without snapshots
+   * @param transitions likewise
    */
   constructor(
     readonly partition: number,
     public offset: number,
     readonly digests: StateDigests | null = null,
+    readonly transitions: Transitions | null = null,
   ) {}
 
   advanceOrigin({ offset, checksum, savedAtMs }: Omit<Origin, 'isMigrated'>): void {

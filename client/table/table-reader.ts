@@ -20,9 +20,10 @@ import { findTruncations } from '../consumer/truncation.ts'
 import { hasAppendId } from '../producer/conditional-append.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
 import { isUnknownSchema } from '../typed/typed-records.ts'
-import type { LaterWriter } from './event-writers.ts'
+import type { Drafts } from './drafts.ts'
+import { hadEffect, neededBy } from './event-writers.ts'
 import { Feed } from './feed.ts'
-import { TableFailed } from './table-errors.ts'
+import { KeysMerged, TableFailed } from './table-errors.ts'
 import { type Awaitable, andThen, type EncodedKey, type StateText, type TableModel } from './table-model.ts'
 import { type Entry, entryOf, entryOverheadBytes, type KeyDoubt, TablePartition } from './table-partition.ts'
 import type { TableStart } from './table-start.ts'
@@ -39,7 +40,8 @@ interface StagedBatch {
   readonly state: TablePartition
   readonly entries: Map<string, Entry | undefined>
   readonly doubts: Map<string | null, KeyDoubt | undefined>
-  readonly laterWriter: LaterWriter | null
+  /** The later version that has written the batch, if the table checks which of its events `evolve` ignores. */
+  readonly guardedVersion: number | null
   /** Whether a conditional append has written it, as a table's updates do. */
   readonly isAppended: boolean
 }
@@ -48,8 +50,8 @@ export class TableReader {
   /** The visible state of each partition. Its offset is -1 before the first load. */
   readonly states: TablePartition[]
   readonly watchers = new Set<(id: string, text: StateText) => void>()
-  /** Counts the application's reads, by which a writer notices that `decide` has looked beyond its key. */
-  reads = 0
+  /** The round whose `decide` is running. The application's reads then go through its drafts. */
+  deciding: Drafts | null = null
   /** Set when latest values are partitioned by an unknown rule, such as librdkafka's. They can then only be read. */
   routingHazard: TableFailed | null = null
   /** The partition of each tombstone under such a rule. It is null after the first load, whose order is arbitrary. */
@@ -344,16 +346,18 @@ export class TableReader {
       settings.snapshot === undefined
         ? []
         : records.map(({ headers }) => state.writers.note(headers, settings))
-    if (laterWriter !== null)
+    if (laterWriter !== null && records.some(({ headers }) => neededBy(headers) === null))
       this.#topic.warn(
-        `version ${laterWriter.version} has written events, which this table applies with the evolve of version ${settings.version}`,
+        `version ${laterWriter.version} has written events, which this table applies with the evolve of version ${settings.version}. ` +
+          'If it may misread them, declare that in the later version with snapshot.minVersion',
       )
+    const isGuarded = settings.isStrict && settings.snapshot?.minVersion === undefined
     const changes: StagedBatch['entries'] = new Map()
     const staging: StagedBatch = {
       state,
       entries: changes,
       doubts: new Map(),
-      laterWriter,
+      guardedVersion: isGuarded && laterWriter?.marksEffects === true ? laterWriter.version : null,
       isAppended: hasAppendId(records[0]?.headers ?? []),
     }
     for (const record of records) {
@@ -399,7 +403,18 @@ export class TableReader {
       if (isFolding && doubt?.kind === 'failed') return
       const before = (entries.has(key.id) ? entries : state.entries).get(key.id)
       if (before === undefined) this.#checkPartition(state.partition, key)
-      return andThen(model.apply(key.id, before?.text, value, headers), (text) => {
+      else model.checkSameKey(before.key, key)
+      const needed = isFolding ? neededBy(headers) : null
+      if (needed?.name === model.settings.name && needed.version > model.settings.version)
+        return this.#failKey(staging, key.id, {
+          why: `the event at offset ${record.offset} of partition ${state.partition} needs version ${needed.version}, and this table has only version ${model.settings.version}`,
+          advice: `deploy version ${needed.version} or a later one`,
+        })
+      return andThen(model.decodeValue(value, headers), (event) => {
+        const text =
+          state.transitions === null
+            ? model.apply(key.id, before?.text, event)
+            : state.transitions.apply(key, before?.text, event, record, state.offset)
         entries.set(
           key.id,
           before === undefined || text === undefined ? entryOf(key, text) : { key: before.key, text },
@@ -412,22 +427,23 @@ export class TableReader {
     })
   }
 
-  /** An event that has changed a later version's state, and not this one's, is one that this code does not understand. */
+  /** Without `minVersion`, an event that has changed a later version's state, and not this one's, counts as misread. */
   #noteIgnored(
-    { state, doubts, laterWriter }: StagedBatch,
+    { state, doubts, guardedVersion }: StagedBatch,
     key: EncodedKey,
     { offset, headers }: RecordView,
   ): void {
-    if (laterWriter?.hadEffect(headers) !== true) return
+    if (guardedVersion === null || !hadEffect(headers) || neededBy(headers) !== null) return
     doubts.set(key.id, {
       kind: 'outdated',
-      why: `version ${laterWriter.version} has written the event at offset ${offset} of partition ${state.partition}, and version ${this.#model.settings.version} ignores it`,
-      advice: `use an instance of version ${laterWriter.version}, or deploy a later version that handles or deliberately ignores the event`,
+      why: `version ${guardedVersion} has written the event at offset ${offset} of partition ${state.partition}, and version ${this.#model.settings.version} ignores it`,
+      advice: `use version ${guardedVersion} or a later one, and declare with snapshot.minVersion which events old code may ignore`,
     })
   }
 
   async #skipOrFail(staging: StagedBatch, record: RecordView, error: unknown): Promise<void> {
     this.#cluster.scope.throwIfCancelled()
+    if (error instanceof KeysMerged) throw error
     // A registry that denies access says nothing about the record.
     if (error instanceof RegistryFailed && !isUnknownSchema(error)) throw error
     const { topic, skip, fold, isolateKeys = false } = this.#model.settings
@@ -445,13 +461,18 @@ export class TableReader {
       if (key !== null) this.#noteIgnored(staging, key, record)
       return
     }
-    const mayBeCorrected = fold === null && key !== null && !isMisplaced
-    if (!isolateKeys && !mayBeCorrected) throw new TableFailed(topic, why, advice, error)
+    // A later value corrects a bad one, and a declared event may be of a type that is new to this projection.
+    const isOfKey = key !== null && !isMisplaced && (fold === null || neededBy(record.headers) !== null)
+    if (!isolateKeys && !isOfKey) throw new TableFailed(topic, why, advice, error)
     if (record.key === null)
       return this.#topic.warn(`it ignores records without a key in partition ${partition}`)
-    staging.doubts.set(key?.id ?? null, { kind: 'failed', why, advice, cause: error })
-    if (key !== null) staging.entries.set(key.id, undefined)
-    this.#feeds.get(partition)?.unreportedKeys.add(key?.id ?? null)
+    this.#failKey(staging, key?.id ?? null, { why, advice, cause: error })
+  }
+
+  #failKey({ state, doubts, entries }: StagedBatch, id: string | null, reason: Omit<KeyDoubt, 'kind'>): void {
+    doubts.set(id, { kind: 'failed', ...reason })
+    if (id !== null) entries.set(id, undefined)
+    this.#feeds.get(state.partition)?.unreportedKeys.add(id)
   }
 
   async #keyOf({ key, headers }: RecordView): Promise<EncodedKey | null> {
@@ -480,7 +501,8 @@ export class TableReader {
     const [first] = failures
     unreportedKeys.clear()
     if (first === undefined) return
-    if (this.#model.settings.isolateKeys !== true)
+    const { fold, isolateKeys } = this.#model.settings
+    if (fold === null && isolateKeys !== true)
       throw new TableFailed(topic, first.why, first.advice, first.cause)
     // Keys stay out of the log, because they may be personal data.
     const subject =
@@ -502,6 +524,7 @@ export class TableReader {
       [...this.#feeds.values()].find(({ state }) => state.entries.has(id))?.partition ??
       this.#deletedIn?.get(id) ??
       partition
+    this.#model.checkSameKey(this.#feeds.get(holder)?.state.entries.get(id)?.key, { id, bytes })
     if (holder !== partition)
       throw new TableFailed(
         topic,

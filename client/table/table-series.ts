@@ -94,33 +94,46 @@ export class TableSeries {
     return isOther ? 'the stored snapshot has the same version, but a different initial state' : null
   }
 
+  /** Whether code with this initial state was the first to hold the series. */
+  hasClaimed(series: StoredSeries | undefined): boolean {
+    return series?.fingerprint === this.#fingerprint
+  }
+
   /**
    * Holds the log, and returns whether the table may save. It warns if not.
    * @param laterVersion the version whose events keep this one from saving, which the brokers tell operators
    */
   async hold(listing: SeriesListing, action: 'open' | 'renew', laterVersion = 0): Promise<boolean> {
     const { partition, own, hasNames } = listing
-    const { every, keepHistory = false } = this.#model.settings.snapshot ?? {}
+    const { snapshot, isStrict } = this.#model.settings
+    const { every, keepHistory = false } = snapshot ?? {}
     if (!hasNames) return true
     const exact = own !== undefined && isSameSeries(own, this.id) ? own : undefined
     const label = seriesLabel(this.id)
-    if (exact?.fingerprint && exact.fingerprint !== this.#fingerprint) {
-      this.#topic.warn(
-        `the snapshots ${label} belong to code with a different initial state, so this table saves none and does not hold the log: ` +
-          'give it its own snapshot.name, or raise snapshot.version',
-      )
-      return false
+    const isForeign = Boolean(exact?.fingerprint) && !this.hasClaimed(exact)
+    // A client without names leaves no fingerprint, so only the header of its snapshot tells which code has saved it.
+    const unclaimed = own?.fingerprint === '' || isForeign ? own?.snapshots.at(-1) : undefined
+    const header = unclaimed === undefined ? null : await this.headerOf(unclaimed)
+    const isAuthor = header?.version === this.id.version && this.objectionTo(header) === null
+    if (isForeign && !isAuthor) {
+      const yields = isStrict || unclaimed !== undefined
+      if (yields || action === 'open')
+        this.#topic.warn(
+          `the snapshots ${label} belong to code with a different initial state, ` +
+            (yields
+              ? 'so this table saves none and does not hold the log: '
+              : 'which has saved none yet. If that code still runs, ') +
+            'give this table its own snapshot.name, or raise snapshot.version',
+        )
+      if (yields) return false
     }
     const keeper = listing.versions.findLast(({ keepsHistory }) => keepsHistory)
     if (keeper !== undefined && !keepHistory && every !== undefined && action === 'open')
       this.#topic.warn(
         `it lacks snapshot.keepHistory, so the history is kept only until ${seriesLabel(keeper)} is retired, as it is some days after a new version`,
       )
-    // A client without names leaves no fingerprint, so only the header of its snapshot tells which code has saved it.
-    const unclaimed = own?.fingerprint === '' ? own.snapshots.at(-1) : undefined
-    const header = unclaimed === undefined ? null : await this.headerOf(unclaimed)
-    const isAuthor = header?.version === this.id.version && this.objectionTo(header) === null
-    const claims = every !== undefined && (isAuthor || unclaimed === undefined || exact === undefined)
+    const claims =
+      every !== undefined && !isForeign && (isAuthor || unclaimed === undefined || exact === undefined)
     const terms = {
       fingerprint: claims ? this.#fingerprint : '',
       keepsHistory: keepHistory,

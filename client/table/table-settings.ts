@@ -35,7 +35,7 @@ export interface TableOptions<S> {
   readonly skip?: (record: ConsumerRecord, error: unknown) => boolean
   /**
    * Makes a bad record fail only its key, instead of the table. The error is logged, `get` and `update` of that key throw
-   * KeyFailed, and `failedKeys` lists it.
+   * KeyFailed, and `failedKeys` lists it. Like `snapshot.name`, it also makes updates conflict only by key.
    */
   readonly isolateKeys?: boolean
   /** Converts a state that contains instances of your own classes to plain data, and back. */
@@ -51,10 +51,10 @@ export interface EventTableOptions<S, E, K = string> extends TableOptions<S> {
    */
   readonly evolve: (state: S, event: E, key: K) => NoInfer<S> | null
   /** Makes the table start from a snapshot. Without this option, the table needs every event since offset 0. */
-  readonly snapshot?: TableSnapshotOptions<NoInfer<S>>
+  readonly snapshot?: TableSnapshotOptions<NoInfer<S>, NoInfer<E>>
 }
 
-export interface TableSnapshotOptions<S> {
+export interface TableSnapshotOptions<S, E = unknown> {
   /** Names the code that folds the events, so that its snapshots stay apart from others. Defaults to 'default'. */
   readonly name?: string
   /** Keeps all events, so that snapshots only make the start fast. It lasts until this version is retired. */
@@ -63,6 +63,11 @@ export interface TableSnapshotOptions<S> {
   readonly every?: number
   /** Raise it whenever `initial`, `evolve` or `codec` gives different results. Defaults to 1. */
   readonly version?: number
+  /**
+   * Returns the oldest version that folds an event well enough to decide on its key. Older code fails that key when it
+   * reads the event. It gets each event that this instance writes, as `evolve` does.
+   */
+  readonly minVersion?: (event: E) => number | undefined
   /** Converts a key's state from a snapshot of the earlier `version`. The state has not passed `codec.decode`. */
   readonly migrate?: (state: never, version: number) => S
 }
@@ -84,6 +89,11 @@ export interface TableSettings extends TableOptions<unknown> {
   readonly snapshot: TableSnapshotOptions<unknown> | undefined
   readonly name: string
   readonly version: number
+  /**
+   * Whether the table has one of the options that turn on conflicts by key and the stricter refusals. Programs without
+   * them may rely on conflicts with the whole partition, and on writes that only cause a warning.
+   */
+  readonly isStrict: boolean
 }
 
 const optionNames = [
@@ -108,8 +118,8 @@ export function tableSettingsOf(topic: string, type: TopicType, options: Partial
   const { initial, evolve, snapshot, codec, partitionOf, skip, partitions, replicationFactor } = options
   const { bytesMax = 512 * 1024 * 1024, pendingMax = 100_000 } = options
   if (snapshot !== undefined)
-    checkOptions('snapshot', snapshot, ['name', 'every', 'version', 'migrate', 'keepHistory'])
-  const { name = defaultName, every, version = 1, migrate, keepHistory = false } = snapshot ?? {}
+    checkOptions('snapshot', snapshot, ['name', 'every', 'version', 'minVersion', 'migrate', 'keepHistory'])
+  const { name = defaultName, every, version = 1, minVersion, migrate, keepHistory = false } = snapshot ?? {}
   seriesIdOf({ name, version })
   checkBoolean('keepHistory', keepHistory)
   checkBoolean('isolateKeys', options.isolateKeys ?? false)
@@ -123,7 +133,7 @@ export function tableSettingsOf(topic: string, type: TopicType, options: Partial
     if (value !== undefined && !(Number.isSafeInteger(value) && value > 0))
       throw new InvalidArgument(`${option} must be a whole number from 1, not ${describeValue(value)}`)
   }
-  for (const [option, value] of Object.entries({ partitionOf, skip, migrate }))
+  for (const [option, value] of Object.entries({ partitionOf, skip, migrate, minVersion }))
     if (value !== undefined) checkFunction(option, value)
   if (codec !== undefined) {
     checkFunction('codec.encode', codec?.encode)
@@ -133,7 +143,10 @@ export function tableSettingsOf(topic: string, type: TopicType, options: Partial
   const fold = isFolding
     ? { evolve: checkFunction('evolve', evolve), initial: checkFunction('initial', initial) }
     : null
-  return { ...options, topic, type, bytesMax, pendingMax, fold, snapshot, name, version }
+  const isStrict = [options.isolateKeys, snapshot?.name, snapshot?.keepHistory, minVersion].some(
+    (option) => option !== undefined,
+  )
+  return { ...options, topic, type, bytesMax, pendingMax, fold, snapshot, name, version, isStrict }
 }
 
 /** @throws InvalidArgument */

@@ -71,7 +71,7 @@ export class TableSnapshots {
     // A replacement of the origin is not compared, because an operator's edit leaves the digest in its header unchanged.
     const comparedFrom = origin === null || origin.isMigrated ? 0 : origin.offset + 1
     const isNew = newest !== undefined && newest !== base && newest.offset >= comparedFrom
-    const comparison = isNew ? await this.#compare(state, newest) : 'unproven'
+    const comparison = isNew ? await this.#compare(state, newest, this.#series.hasClaimed(own)) : 'unproven'
     // All instances of a new version adopt its first snapshot. The earlier version moves on without them.
     if (origin?.isMigrated && own !== undefined && isSameSeries(own, id))
       return comparison === 'different' && own.disputedFrom < 0 ? 'suspect' : 'sound'
@@ -85,11 +85,14 @@ export class TableSnapshots {
     return comparison === 'equal' || comparison === 'incomparable' ? 'sound' : 'suspect'
   }
 
-  async #compare(state: TablePartition, snapshot: StoredSnapshot): Promise<Comparison> {
+  async #compare(state: TablePartition, snapshot: StoredSnapshot, isOwner: boolean): Promise<Comparison> {
     const { version, snapshot: options } = this.#model.settings
     const header = await this.#series.headerOf(snapshot)
-    if (header === null || this.#series.objectionTo(header) !== null || snapshot.offset > state.offset)
-      return 'incomparable'
+    if (header === null) return 'incomparable'
+    // Code with a different initial state has taken the series over, and would delete this table's events.
+    if (this.#series.objectionTo(header) !== null)
+      return isOwner && header.version === version ? this.#differs(snapshot) : 'incomparable'
+    if (snapshot.offset > state.offset) return 'incomparable'
     if (header.version < version) return options?.migrate === undefined ? 'incomparable' : 'unproven'
     const digest = state.digests?.at(snapshot.offset)
     if (digest !== undefined && digest === header.digest) {
@@ -99,8 +102,12 @@ export class TableSnapshots {
     // Equal states have different texts after a change in the order of properties, or in a Date of the initial state.
     if (digest === undefined || header.initial !== this.#model.initialText || state.doubts.size > 0)
       return 'unproven'
+    return this.#differs(snapshot)
+  }
+
+  #differs({ partition, offset }: StoredSnapshot): 'different' {
     this.#topic.warn(
-      `in partition ${state.partition}, the snapshot at offset ${snapshot.offset} differs from this instance's state. ` +
+      `in partition ${partition}, the snapshot at offset ${offset} differs from this instance's state. ` +
         'Unless a snapshot was discarded, another service uses this snapshot.name, or evolve is not deterministic or has ' +
         'changed without a new snapshot.version: correct that, and discard the wrong snapshots',
     )
@@ -145,6 +152,7 @@ export class TableSnapshots {
       )
     }
     const entries = [...state.entries.values()]
+    const noted = state.transitions?.list() ?? []
     const header = { version: id.version, initial: this.#model.initialText, digest: state.digests?.current }
     const listing = await this.#heldListing(state)
     const standing = await this.#standingOf(state, listing)
@@ -164,7 +172,10 @@ export class TableSnapshots {
         `one of version ${last?.version} has its offset, and replaces the events unless you discard it`,
       )
     const target = { topic: this.#topic.name, partition, offset, topicId: this.#topic.topicId }
-    const chunks = readChunks(encodeSnapshot(header, entries, this.#slice))
+    // Where events are deleted, one outlives its deletion by a single snapshot at most.
+    const keptFrom = this.#model.settings.snapshot?.keepHistory === true ? 0 : (predecessor?.offset ?? 0)
+    const transitions = noted.filter((transition) => transition.offset >= keptFrom)
+    const chunks = readChunks(encodeSnapshot({ ...header, transitions }, entries, this.#slice))
     const saved = await upload(this.#cluster, target, chunks, {
       series: listing.hasNames ? id : null,
       predecessor,

@@ -8,7 +8,7 @@ import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { StoredSeries } from '../snapshots/series.ts'
 import { readContent, retryIfMoved, type StoredSnapshot } from '../snapshots/stored-snapshots.ts'
-import { decodeEntries } from './snapshot-content.ts'
+import { decodeEntries, type SnapshotHeader } from './snapshot-content.ts'
 import { StateDigests } from './state-digests.ts'
 import { fromText } from './state-text.ts'
 import { TableFailed } from './table-errors.ts'
@@ -16,6 +16,7 @@ import { type EncodedKey, synchronous, type TableModel } from './table-model.ts'
 import { entryOf, TablePartition } from './table-partition.ts'
 import type { SeriesListing, TableSeries } from './table-series.ts'
 import type { TableTopic } from './table-topic.ts'
+import { Transitions } from './transitions.ts'
 
 /** Throws TableFailed if the key may not be added to the state. */
 type KeyCheck = (state: TablePartition, key: EncodedKey) => void
@@ -77,7 +78,7 @@ export class TableStart {
           const objection = this.#series.objectionTo(header)
           if (header === null || objection !== null) throw new Error(`${objection}`)
           if (migrates === header.version < this.#series.id.version)
-            return await this.#restore(snapshot, header.version, check)
+            return await this.#restore(snapshot, header, check)
         } catch (error) {
           if (error instanceof TableFailed || asKafkaError(error).retriable) throw error
           problems.push(`the snapshot at offset ${snapshot.offset} is unusable: ${messageOf(error)}`)
@@ -93,7 +94,7 @@ export class TableStart {
     const state =
       (await firstOf(newestFirst, false)) ??
       (logStart === 0
-        ? new TablePartition(partition, 0, new StateDigests())
+        ? this.#emptyState(partition, 0)
         : await firstOf(endsOf(this.#predecessor(listing)), true))
     if (state !== null) return state
     const others = series.filter((one) => endsOf(one).length > 0).map(seriesLabel)
@@ -126,12 +127,17 @@ export class TableStart {
     )
   }
 
-  async #restore(snapshot: StoredSnapshot, version: number, check: KeyCheck): Promise<TablePartition> {
+  #emptyState(partition: number, offset: number): TablePartition {
+    return new TablePartition(partition, offset, new StateDigests(), new Transitions(this.#model))
+  }
+
+  async #restore(snapshot: StoredSnapshot, header: SnapshotHeader, check: KeyCheck): Promise<TablePartition> {
     const model = this.#model
+    const { version } = header
     const migrate = version < model.settings.version ? model.settings.snapshot?.migrate : null
     if (migrate === undefined)
       throw new Error(`it has version ${version}, and the table has no snapshot.migrate`)
-    const state = new TablePartition(snapshot.partition, snapshot.offset, new StateDigests())
+    const state = this.#emptyState(snapshot.partition, snapshot.offset)
     const { offset, checksum, savedAtMs } = snapshot
     state.origin = { offset, checksum, savedAtMs, isMigrated: migrate !== null }
     if (migrate !== null) state.unsaved.makeDue()
@@ -144,13 +150,34 @@ export class TableStart {
             ? saved
             : model.textOf(synchronous('migrate', migrate(fromText(saved) as never, version)))
         if (text === undefined) throw new Error('migrate has returned undefined')
+        model.checkSameKey(state.entries.get(key.id)?.key, key)
         check(state, key)
         state.set(key.id, entryOf(key, text))
       }
       if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
     }
     state.digests?.record(state.offset)
+    if (migrate === null) await this.#checkTransitions(state, header)
     return state
+  }
+
+  async #checkTransitions(state: TablePartition, { transitions = [] }: SnapshotHeader): Promise<void> {
+    const differing: number[] = []
+    for (const transition of transitions) {
+      try {
+        const { id } = await this.#model.decodeKey(Buffer.from(transition.key, 'latin1'))
+        if (state.entries.has(id) && (await state.transitions?.restore(id, transition)) === false)
+          differing.push(transition.offset)
+      } catch {
+        // A serde that fails says nothing about `evolve`, and the start does not need the event.
+      }
+    }
+    if (differing.length > 0)
+      this.#topic.warn(
+        `evolve gives a different result for the event at offset ${differing[0]} of partition ${state.partition} than the code ` +
+          `that has saved the snapshots ${seriesLabel(this.#series.id)}, whose states this table continues. ` +
+          'If evolve has changed, raise snapshot.version; otherwise make it depend only on its arguments',
+      )
   }
 
   #eventsDeleted(partition: number, logStart: number, why: string): TableFailed {

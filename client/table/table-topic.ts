@@ -131,9 +131,12 @@ export class TableTopic {
   }
 
   warn(message: string): void {
-    if (!this.#cluster.scope.isCancelled)
-      this.#cluster.delays.warn({ topic: this.name }, `table ${this.name}: ${message}`)
+    warnOf(this.#cluster, this.name, message)
   }
+}
+
+export function warnOf({ scope, delays }: Cluster, topic: string, message: string): void {
+  if (!scope.isCancelled) delays.warn({ topic }, `table ${topic}: ${message}`)
 }
 
 async function create(cluster: Cluster, settings: TableSettings): Promise<void> {

@@ -24,7 +24,7 @@ import {
 } from './table-settings.ts'
 import { TableSnapshots } from './table-snapshots.ts'
 import { TableStart } from './table-start.ts'
-import { TableTopic } from './table-topic.ts'
+import { TableTopic, warnOf } from './table-topic.ts'
 
 /** The mean pauses of the background tasks. */
 const catchUpMs = 2_000
@@ -60,7 +60,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
 
   /** Use `client.table()`. */
   constructor(client: Cluster, settings: TableSettings) {
-    this.model = new TableModel(settings, (message) => this.#opened?.topic.warn(message))
+    this.model = new TableModel(settings, (message) => warnOf(client, settings.topic, message))
     const scope = new CancellationScope(client.clock)
     this.#cluster = client.within(scope)
     this.#currentAt = client.clock.monotonic()
@@ -116,20 +116,25 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     return this.#opened
   }
 
-  #readerForApplication(): TableReader {
+  /** The reader, for a read that makes a running `decide` depend on every key. */
+  get #wholeTable(): TableReader {
     const { reader } = this.#parts
-    reader.reads++
+    reader.deciding?.readAll()
     return reader
   }
 
   /** The number of keys. */
   get size(): number {
-    return this.#readerForApplication().states.reduce((sum, { entries }) => sum + entries.size, 0)
+    const reader = this.#wholeTable
+    let size = reader.states.reduce((sum, { entries }) => sum + entries.size, 0)
+    for (const [id, text] of reader.deciding?.texts ?? [])
+      size += Number(text !== undefined) - Number(reader.find(id) !== undefined)
+    return size
   }
 
   /** The estimated memory of the state, which `bytesMax` limits. */
   get sizeBytes(): number {
-    return this.#readerForApplication().sizeBytes
+    return this.#wholeTable.sizeBytes
   }
 
   /**
@@ -141,8 +146,8 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   }
 
   /**
-   * The keys that reject updates, each with its error. After a bad record, a key has no state either, and `size` and
-   * iteration leave it out. After an event of a later version that `evolve` has ignored, it can still be read.
+   * The keys that reject updates, each with its error. Such a key has no state either, and `size` and iteration leave it
+   * out, unless `evolve` has merely ignored an event of a later version without `minVersion`.
    */
   get failedKeys(): [K, KeyFailed][] {
     const { reader, model, topic } = this.#parts
@@ -161,8 +166,11 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   /** Iterates over `[key, state]`, in no particular order. Changes that arrive while the loop awaits may be included. */
   *[Symbol.iterator](): IterableIterator<[K, S]> {
     const { model } = this
-    for (const { entries } of this.#readerForApplication().states)
-      for (const [id, { text }] of entries) yield [model.keyOf(id) as K, model.stateOf(text) as S]
+    const { states, deciding } = this.#wholeTable
+    const pairOf = (id: string, text: string): [K, S] => [model.keyOf(id) as K, model.stateOf(text) as S]
+    for (const { entries } of states)
+      for (const [id, { text }] of entries) if (deciding?.texts.has(id) !== true) yield pairOf(id, text)
+    for (const [id, text] of deciding?.texts ?? []) if (text !== undefined) yield pairOf(id, text)
   }
 
   /**
@@ -225,10 +233,12 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   }
 
   #textOf(key: K): StateText {
-    const [reader, id] = [this.#readerForApplication(), this.model.idOf(key)]
+    const [reader, id] = [this.#parts.reader, this.model.idOf(key)]
+    const stored = reader.find(id)?.text
+    const text = reader.deciding === null ? stored : reader.deciding.read(id, stored)
     const doubt = reader.doubtOf(id)
     if (doubt?.kind === 'failed') throw new KeyFailed(this.model.settings.topic, doubt.why, doubt.advice)
-    return reader.find(id)?.text
+    return text
   }
 
   /** @internal Resolves with the key's state after the write. */
@@ -343,6 +353,7 @@ export class EventTable<S, E, K = string> extends Table<S, K> {
   /**
    * Calls `decide` with the key's current state, appends the events that it returns atomically, and resolves with the
    * state after them. `decide` must be synchronous. It runs again after a conflict, and only its last run counts.
+   * Reads of the table within it include the earlier updates of this instance in the same partition.
    * @throws what `decide` or `evolve` throws, or a KafkaError. Nothing is written unless its `mayHaveSucceeded` is true
    */
   async update(key: K, decide: (state: S) => readonly E[], options: TableCallOptions = {}): Promise<S> {

@@ -34,7 +34,7 @@ const chapters = {
   'Queues': ['QueueOptions', 'CreatedQueue', 'QueueDescription', 'DeleteQueueOptions', 'DeletedQueue', 'ShareConsumer', 'ShareConsumerOptions', 'JobContext', 'Acknowledgement'],
   'Tables': ['Table', 'EventTable', 'ValueTable', 'TableOptions', 'EventTableOptions', 'TableSnapshotOptions', 'TableCallOptions'],
   'Application state': ['Snapshots', 'NewSnapshot', 'RestoredSnapshot', 'SnapshotSeries'],
-  'Serdes': ['TypedClient', 'SchemaRegistry', 'SchemaRegistryOptions', 'RegistrySerdeOptions', 'AvroOptions', 'ProtobufOptions'],
+  'Serdes': ['TypedClient', 'JsonOptions', 'SchemaRegistry', 'SchemaRegistryOptions', 'RegistrySerdeOptions', 'AvroOptions', 'ProtobufOptions'],
   'Administration': ['Admin', 'AdminOptions'],
 }
 

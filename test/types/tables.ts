@@ -1,6 +1,6 @@
 /** The types that tables infer, and the errors that the compiler must report. This file never runs. */
 import { avro } from '../../client/avro/avro.ts'
-import { type Client, json, nullable, type SchemaRegistry } from '../../client/client.ts'
+import { type Client, json, nullable, type SchemaRegistry, type Serde } from '../../client/client.ts'
 
 type Equal<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 const is =
@@ -14,7 +14,11 @@ const stock = await client.table('stock', {
   initial: () => 0,
   evolve: (count, event: { type: 'add'; change: number } | { type: 'drop' }) =>
     event.type === 'add' ? count + event.change : null,
-  snapshot: { version: 2, migrate: (old: string) => Number(old) },
+  snapshot: {
+    version: 2,
+    migrate: (old: string) => Number(old),
+    minVersion: ({ type }) => (type === 'drop' ? 2 : undefined),
+  },
 })
 is<number>()(stock.get('lamp'))
 is<number>()(await stock.update('lamp', (count) => [{ type: 'add', change: -count }]))
@@ -28,6 +32,7 @@ await stock.put('lamp', 1)
 // @ts-expect-error: evolve needs initial
 await client.table('stock', { evolve: () => 1 })
 
+is<Serde<{ id: bigint }>>()(json<{ id: bigint }>({ exactIntegers: true }))
 is<unknown>()((await client.table('prices')).get('tea'))
 is<number | undefined>()((await client.table<number>('prices')).get('tea'))
 

@@ -129,7 +129,9 @@ export class BatchAdmission {
       overtaking,
       verdict,
     })
-    condition?.noteAppended(partition, appended)
+    if (condition !== undefined) condition.noteAppended(partition, appended)
+    else if (partition.onProduced !== null && !('code' in verdict))
+      partition.onProduced(appended, verdict.records)
     return appended
   }
 

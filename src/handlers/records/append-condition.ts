@@ -2,11 +2,12 @@
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { AppendResult, Partition } from '../../broker/partitions/partition.ts'
+import type { Clock } from '../../io/world.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { type Turn, takeTurn } from './append-turns.ts'
-import { RecentKeys } from './recent-keys.ts'
+import { type BatchSource, keyHashesOf, RecentKeys } from './recent-keys.ts'
 
 type Request = RequestOf<typeof ConditionalProduce>
 
@@ -32,6 +33,8 @@ const noKeys: ReadonlySet<number> = new Set()
 const keysMax = 1024
 /** A writer that has waited this long may be too far behind for the recent keys, so its turn stops all others. */
 const starvedMs = 200
+/** The leader reads the keys of produced batches for this long after an append has asked to pass them. */
+const watchMs = 10_000
 
 export class AppendCondition {
   /** The end of the log that the append has conflicted with. */
@@ -40,14 +43,19 @@ export class AppendCondition {
   appended: LeaderLogEnd | null = null
   readonly #request: Request
   readonly #broker: Broker
+  /** Whose records of other keys the append may pass. */
+  readonly #passes: Readonly<Record<BatchSource, boolean>>
   readonly #keys: ReadonlySet<number>
 
   constructor(request: Request, broker: Broker) {
-    const { keyHashes } = request
+    const { keyHashes, producerKeyHashes } = request
+    const isUsable = ({ length }: readonly number[]) =>
+      length > 0 && length <= keysMax && isEnabled(broker.image, 'keyConflicts')
     this.#request = request
     this.#broker = broker
-    this.#keys =
-      isEnabled(broker.image, 'keyConflicts') && keyHashes.length <= keysMax ? new Set(keyHashes) : noKeys
+    const passes = { append: isUsable(keyHashes), producer: isUsable(producerKeyHashes) }
+    this.#passes = passes
+    this.#keys = new Set([...(passes.append ? keyHashes : []), ...(passes.producer ? producerKeyHashes : [])])
   }
 
   /** Call it on the leader. @throws Refused with the errors of `ConditionalProduce` */
@@ -64,7 +72,9 @@ export class AppendCondition {
         `${name} lacks records of epoch ${lastEpoch} below offset ${expectedEnd}`,
       )
     const contest = contestOf(partition)
-    const isMet = expectedEnd === end || contest.recent.areUntouched(this.#keys, expectedEnd, end)
+    if (this.#passes.producer) watchProducers(partition, contest, this.#broker.world.clock)
+    const isMet =
+      expectedEnd === end || contest.recent.areUntouched(this.#keys, this.#passes, expectedEnd, end)
     if (!this.#mustYield(contest, isMet) && isMet) return
     this.conflict = { partition, endOffset: end, epoch: replica.epoch }
     const why = isMet
@@ -73,9 +83,9 @@ export class AppendCondition {
     throw new Refused('OFFSET_OUT_OF_RANGE', why)
   }
 
-  noteAppended(partition: Partition, { baseOffset, endOffset, epoch }: AppendResult): void {
-    this.appended = { partition, endOffset, epoch }
-    contestOf(partition).recent.add(this.#keys, baseOffset, endOffset)
+  noteAppended(partition: Partition, appended: AppendResult): void {
+    this.appended = { partition, endOffset: appended.endOffset, epoch: appended.epoch }
+    if (this.#keys.size > 0) contestOf(partition).recent.add(this.#keys, 'append', appended)
   }
 
   /** A retry never yields, because its refusal has to prove that no earlier attempt can still succeed. */
@@ -83,13 +93,27 @@ export class AppendCondition {
     const { writerId, waitedMs, isRetry } = this.#request
     if (writerId === 0 || isRetry) return false
     const { turn: held, reserved } = contest
-    const isApart =
-      reserved.size > 0 && this.#keys.size > 0 && ![...this.#keys].some((key) => reserved.has(key))
+    const keys = this.#passes.append ? this.#keys : noKeys
+    const isApart = reserved.size > 0 && keys.size > 0 && ![...keys].some((key) => reserved.has(key))
     if (isMet && isApart && held?.writerId !== writerId) return false
     const { mustYield, turn } = takeTurn(held, this.#request, isMet, this.#broker.world.clock.monotonic())
-    if (turn !== held) contest.reserved = turn !== null && waitedMs < starvedMs ? this.#keys : noKeys
+    if (turn !== held) contest.reserved = turn !== null && waitedMs < starvedMs ? keys : noKeys
     contest.turn = turn
     return mustYield
+  }
+}
+
+/** Adds the keys of produced batches to the window for a while. Other partitions never decode a batch for that. */
+function watchProducers(partition: Partition, { epoch, recent }: Contest, clock: Clock): void {
+  const until = clock.monotonic() + watchMs
+  recent.continueAt(partition.replica.log.end)
+  partition.onProduced = (appended, records) => {
+    if (appended.epoch !== epoch || clock.monotonic() > until) {
+      partition.onProduced = null
+      return
+    }
+    const keyHashes = records === undefined ? noKeys : keyHashesOf(records)
+    if (keyHashes !== null) recent.add(keyHashes, 'producer', appended)
   }
 }
 

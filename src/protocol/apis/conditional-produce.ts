@@ -16,8 +16,13 @@ export interface StateCondition {
   readonly lastEpoch: number
   /** The error is INVALID_PARTITIONS if the topic has more. */
   readonly partitionCount: number
-  /** The hashes of all keys that the writer has read or writes. The leader may then let it pass records of other keys. */
+  /**
+   * The `hashText` of each key that the writer has read or writes. The leader may then let it pass conditional appends
+   * of other keys.
+   */
   readonly keyHashes: readonly number[]
+  /** The same for the records of ordinary producers. A leader below level 9 ignores it, and reports a conflict. */
+  readonly producerKeyHashes: readonly number[]
 }
 
 export const stateConditionLevel = 8
@@ -53,6 +58,8 @@ export const ConditionalProduce = api({
     isRetry: bool.tag(6),
     /** Asks for `committedRecords`. */
     wantsRecords: bool.tag(7),
+    // A further field of a `StateCondition`.
+    producerKeyHashes: array(int32).tag(8),
   },
   response: {
     errorCode: int16,

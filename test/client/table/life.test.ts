@@ -1,42 +1,56 @@
 // @needs previous
 // @isolated plants bugs in prototypes
 /** Every instance equals a replay of all events, through months of changes. LOGRAFT_TABLE_SEEDS raises the number of seeds. */
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
-import type { Client } from '../../../client/client.ts'
+import { EventWriters } from '../../../client/table/event-writers.ts'
+import { TableModel } from '../../../client/table/table-model.ts'
 import { TableSeries } from '../../../client/table/table-series.ts'
 import { Snapshots } from '../../../src/broker/snapshots/snapshots.ts'
+import { importRelease, tableReleases } from '../../upgrade/programs/table-programs.ts'
 import { release } from '../../upgrade/releases.ts'
-import { live } from './life.ts'
+import { live, type OldClients } from './life.ts'
 import { plant } from './plant.ts'
 
 t.setTimeout(600_000)
 
-/** The last release whose snapshots had no names. */
-const { directory, skip } = release('e5a44734')
+const { skip } = release(tableReleases['0.9'])
 
-async function oldClient(): Promise<typeof Client> {
-  const module: { Client: typeof Client } = await import(
-    pathToFileURL(join(directory, 'build/bundle/client/client.js')).href
-  )
-  return module.Client
+async function oldClients(): Promise<OldClients> {
+  const clientOf = async (commit: string) => (await importRelease(commit)).Client
+  return { '0.8': await clientOf(tableReleases['0.8']), '0.9': await clientOf(tableReleases['0.9']) }
 }
 
 for (let seed = 0; seed < Number(process.env.LOGRAFT_TABLE_SEEDS ?? 2); seed++)
-  t.test(`seed ${seed}`, { skip }, async (t) => t.resolves(live(seed, await oldClient())))
+  t.test(`seed ${seed}`, { skip }, async (t) => t.resolves(live(seed, await oldClients())))
 
 const bugs: [name: string, seed: number, finding: RegExp, plantIn: (t: Test) => void][] = [
   [
     'a new version replaces the snapshots of the old one',
     0,
-    /the rolled-back ledger cannot start/,
+    /(ledger|0\.\d) cannot start/,
     (t) =>
       plant(t, Snapshots.prototype, 'save', async function (save, partition, request) {
         await save(partition, request)
         for (let version = 1; version < request.version; version++)
           await this.retire(partition, { ...request, version })
       }),
+  ],
+  [
+    "old code saves a snapshot over a canary's events",
+    0,
+    /version 1 of the ledger on 0.9 decides on an event that it misreads/,
+    (t) =>
+      plant(t, EventWriters.prototype, 'note', function (note, headers, reader) {
+        const later = note(headers, reader)
+        this.highestVersion = 0
+        return later
+      }),
+  ],
+  [
+    'a declaration does not reach old code',
+    0,
+    /decides on an event that it misreads/,
+    (t) => plant(t, TableModel.prototype, 'minVersionOf', () => undefined),
   ],
   [
     "a second service saves under the first one's name",
@@ -54,7 +68,7 @@ const bugs: [name: string, seed: number, finding: RegExp, plantIn: (t: Test) => 
   [
     'the name that saves last decides where the log starts',
     1,
-    /(the projection|the old client) cannot start/,
+    /(the projection|on 0\.8) cannot start/,
     (t) =>
       plant(t, Snapshots.prototype, 'save', async function (save, partition, request) {
         await save(partition, request)
@@ -66,6 +80,6 @@ const bugs: [name: string, seed: number, finding: RegExp, plantIn: (t: Test) => 
 for (const [name, seed, finding, plantIn] of bugs) {
   t.test(`the life shows that ${name}`, { skip }, async (t) => {
     plantIn(t)
-    await t.rejects(live(seed, await oldClient()), finding)
+    await t.rejects(live(seed, await oldClients()), finding)
   })
 }

@@ -1,22 +1,35 @@
-/** Months in the life of a ledger: deployments, rollbacks, other services, crashes and restores, in a seeded order. */
+/** Months in the life of a ledger: deployments, canaries, rollbacks, other services, crashes and restores, in a seeded order. */
 import assert from 'node:assert/strict'
 import { Client, type EventTable, type EventTableOptions, partitionOfKey } from '../../../client/client.ts'
 import { type Cluster, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 
-type Options = EventTableOptions<number, number>
+/** An event of a kind is understood from the ledger's version of that number on. Earlier versions ignore it. */
+interface Event {
+  readonly kind: number
+  readonly cents: number
+}
+
+type Options = EventTableOptions<number, Event>
+type Release = '0.8' | '0.9' | 'current'
+export type OldClients = Readonly<Record<Exclude<Release, 'current'>, typeof Client>>
 
 /** A release of a service, with the state that a replay of a key's events gives it. */
 interface Service {
   readonly title: string
-  readonly options: Options
-  readonly replay: (events: readonly number[]) => number
-  readonly Client: typeof Client
+  readonly options: Options & { readonly snapshot: NonNullable<Options['snapshot']> }
+  readonly replay: (events: readonly Event[]) => number
+  readonly client: Release
 }
 
 interface Instance extends AsyncDisposable {
   readonly service: Service
-  readonly table: EventTable<number, number>
+  readonly table: EventTable<number, Event>
+}
+
+interface Written extends Event {
+  readonly key: string
+  readonly writer: Service
 }
 
 const topic = 'ledger'
@@ -25,56 +38,93 @@ const keysOf = (partition: number) =>
 const [busyKeys, quietKeys] = [keysOf(0), keysOf(1)]
 const logger = { debug() {}, info() {}, warn() {}, error() {} }
 
+/** Only this key gets events of new kinds, so that old code always has others to write. */
+const [pilotKey = ''] = busyKeys
+
 /** Each version has its own unit, so that a state of the wrong version shows. */
-function ledger(name: string | undefined, version: number, isWrong = false): Service {
+function ledger(
+  name: string | undefined,
+  version: number,
+  { declares = false, isWrong = false } = {},
+): Service {
   const migrate = (old: number, from: number) => (isWrong ? 0 : (old / from) * version)
+  const evolve = (sum: number, { kind, cents }: Event) => (kind > version ? sum : sum + cents * version)
+  const snapshot = {
+    ...{ every: 3, version, migrate },
+    ...(name !== undefined && { name }),
+    ...(declares && { minVersion: ({ kind }: Event) => kind }),
+  }
   return {
     title: `version ${version} of the ledger`,
-    options: {
-      initial: () => 0,
-      evolve: (sum, cents) => sum + cents * version,
-      snapshot: { every: 3, version, migrate, ...(name !== undefined && { name }) },
-    },
-    replay: (events) => events.reduce((sum, cents) => sum + cents * version, 0),
-    Client,
+    options: { initial: () => 0, evolve, snapshot },
+    replay: (events) => events.reduce(evolve, 0),
+    client: 'current',
   }
 }
 
 function counter(title: string, snapshot: NonNullable<Options['snapshot']>): Service {
   const options = { initial: () => 100, evolve: (count: number) => count + 1, snapshot }
-  return { title, options, replay: (events) => 100 + events.length, Client }
+  return { title, options, replay: (events) => 100 + events.length, client: 'current' }
 }
 
-/** With an even seed the ledger has no name, and is taken over from the old client. Otherwise that client runs beside it. */
-export async function live(seed: number, OldClient: typeof Client): Promise<void> {
+/** The same code on an earlier client, which knows no `minVersion`. */
+function onClient(client: Release, service: Service, saves: boolean): Service {
+  const { minVersion: _, every, ...rest } = service.options.snapshot
+  const snapshot = { ...rest, ...(saves && every !== undefined && { every }) }
+  return {
+    ...service,
+    title: `${service.title} on ${client}`,
+    options: { ...service.options, snapshot },
+    client,
+  }
+}
+
+/** What a service may do with a key that has these events. */
+function accessOf({ options, client }: Service, events: readonly Written[]): 'update' | 'read' | 'none' {
+  const { name, version = 1, minVersion } = options.snapshot
+  const unknown = events.filter(({ kind, writer }) => kind > version && writer.options.snapshot.name === name)
+  const isDeclared = unknown.some(({ writer }) => writer.options.snapshot.minVersion !== undefined)
+  if (client === 'current' && isDeclared) return 'none'
+  const noticesIgnored =
+    client === '0.9' || (client === 'current' && name !== undefined && minVersion === undefined)
+  return noticesIgnored && unknown.some(({ writer }) => writer.client !== '0.8') ? 'read' : 'update'
+}
+
+/** With an even seed the ledger has no name, and is taken over from a client of 0.8. Otherwise that client runs beside it. */
+export async function live(seed: number, oldClients: OldClients): Promise<void> {
   await using cluster = await startCluster()
-  await new Life(cluster, seed, OldClient).run()
+  await new Life(cluster, seed, oldClients).run()
 }
 
 class Life {
   readonly #cluster: Cluster
   readonly #random: SeededRandom
   readonly #name: string | undefined
-  readonly #old: Service
+  readonly #clients: Readonly<Record<Release, typeof Client>>
+  readonly #old = onClient('0.8', ledger(undefined, 1), true)
   readonly #projection = counter('the projection', { name: 'counts', every: 2 })
   /** Every event that was acknowledged, and not undone by a restore. */
-  readonly #events: { readonly key: string; readonly cents: number }[] = []
+  readonly #events: Written[] = []
   #ledger: Service
   #lastVersion = 1
 
-  constructor(cluster: Cluster, seed: number, OldClient: typeof Client) {
+  constructor(cluster: Cluster, seed: number, oldClients: OldClients) {
     this.#cluster = cluster
     this.#random = new SeededRandom(seed)
     this.#name = seed % 2 === 0 ? undefined : 'balances'
     this.#ledger = ledger(this.#name, 1)
-    this.#old = { ...ledger(undefined, 1), title: 'the old client', Client: OldClient }
+    this.#clients = { ...oldClients, current: Client }
   }
 
   async run(): Promise<void> {
     await this.#begin()
+    await this.#firstCanary()
     const steps = [
       () => this.#deploy(),
       () => this.#deployAndRollBack(),
+      () => this.#canary(this.#nextVersion({ declares: true })),
+      () => this.#canaryOnOldClient(),
+      () => this.#visitOnPreviousClient(),
       () => this.#copyOptions(),
       () => this.#crash(),
       () => this.#restore(),
@@ -107,7 +157,7 @@ class Life {
   /** Old versions lapse, the log follows the snapshots, and the old client can still start. */
   async #end(): Promise<void> {
     // Code that was rolled back to keeps the later version's events, until the next deployment.
-    if (this.#ledger.options.snapshot?.version !== this.#lastVersion) await this.#deploy()
+    if (!this.#isLatest) await this.#deploy()
     for (let starts = 0; starts < 9; starts++) {
       await this.#pass(1)
       await this.#visit(this.#ledger)
@@ -116,8 +166,7 @@ class Life {
     await this.#visitAll()
     await this.#pass(2)
     await this.#visitAll()
-    if (this.#name === undefined)
-      await this.#visit({ ...this.#ledger, title: 'the old client', Client: this.#old.Client })
+    if (this.#name === undefined) await this.#visit(onClient('0.8', this.#ledger, true))
     await using client = new Client({ bootstrap: this.#cluster.bootstrap, logger })
     const versions = (await client.snapshots.series(topic)).filter(
       ({ name }) => name === (this.#name ?? 'default'),
@@ -127,19 +176,63 @@ class Life {
     assert.equal(left.length, 0, 'the log does not follow the snapshots')
   }
 
+  get #isLatest(): boolean {
+    return this.#ledger.options.snapshot.version === this.#lastVersion
+  }
+
+  #nextVersion({ declares = this.#below(2) === 0, isWrong = false } = {}): Service {
+    return ledger(this.#name, ++this.#lastVersion, { declares, isWrong })
+  }
+
+  /** Nothing but its version tells the first ledger, on either client, that it has misread the canary's event. */
+  async #firstCanary(): Promise<void> {
+    await this.#canary(this.#nextVersion({ declares: false }))
+    await this.#visit(this.#old, 3)
+    await this.#visitAll()
+    await this.#pass(2)
+    await this.#deploy()
+  }
+
+  /** A later version writes beside the ledger and is stopped. The ledger continues for longer than the undo period. */
+  async #canary(canary: Service): Promise<void> {
+    {
+      await using running = await this.#open(this.#ledger)
+      await using instance = await this.#open(canary)
+      await this.#writeNewKind(instance)
+      await this.#write(running, 3)
+      await this.#check(running)
+    }
+    await this.#visitOnPreviousClient()
+    await this.#pass(2)
+    await this.#visit(this.#ledger, 3)
+  }
+
+  /** A client of 0.8 saves nothing here, because it would replace the snapshots of the ledger's version. */
+  #canaryOnOldClient(): Promise<void> {
+    const client = this.#name === undefined && this.#below(2) === 0 ? '0.8' : '0.9'
+    return this.#canary(onClient(client, this.#nextVersion(), client === '0.9'))
+  }
+
+  /** A client of 0.9 would save over the events of a later version, so it saves only while there are none. */
+  #visitOnPreviousClient(): Promise<void> {
+    return this.#visit(onClient('0.9', this.#ledger, this.#isLatest), 3)
+  }
+
   async #deploy(): Promise<void> {
     await using before = await this.#open(this.#ledger)
-    this.#ledger = ledger(this.#name, ++this.#lastVersion)
+    this.#ledger = this.#nextVersion()
     await using after = await this.#open(this.#ledger)
+    await this.#writeNewKind(after)
     for (const instance of [before, after, before]) await this.#write(instance, 2)
     for (const instance of [before, after]) await this.#check(instance)
   }
 
   async #deployAndRollBack(): Promise<void> {
-    const wrong = ledger(this.#name, ++this.#lastVersion, true)
+    const wrong = this.#nextVersion({ isWrong: true })
     for (let days = 2 + this.#below(3); days > 0; days--) {
       await using instance = await this.#open(wrong)
-      await this.#write(instance, 3)
+      await this.#writeNewKind(instance)
+      await this.#write(instance, 2)
       await instance.table.close()
       await this.#pass(1)
     }
@@ -148,6 +241,8 @@ class Life {
 
   /** A new service copies the ledger's option `snapshot`. It may fail, but must not harm the ledger. */
   async #copyOptions(): Promise<void> {
+    // No code saves after the events of a later version.
+    if (!this.#isLatest) await this.#deploy()
     // The last event has no snapshot, so the copy is the first to save it.
     for (const writes of [3, 1]) await this.#visit(this.#ledger, writes)
     try {
@@ -191,13 +286,12 @@ class Life {
 
   async #visit(service: Service, writes = 0, keys = busyKeys): Promise<void> {
     await using instance = await this.#open(service)
-
     await this.#write(instance, writes, keys)
     await this.#check(instance)
   }
 
   async #open(service: Service): Promise<Instance> {
-    const client = new service.Client({ bootstrap: this.#cluster.bootstrap, logger })
+    const client = new this.#clients[service.client]({ bootstrap: this.#cluster.bootstrap, logger })
     try {
       const table = await client.table(topic, { partitions: 2, ...service.options })
       return { service, table, [Symbol.asyncDispose]: () => client.close() }
@@ -208,26 +302,46 @@ class Life {
   }
 
   /** The events form one batch, so that no snapshot falls between them by chance. */
-  async #write({ table }: Instance, count: number, keys = busyKeys): Promise<void> {
+  async #write({ table, service }: Instance, count: number, keys = busyKeys): Promise<void> {
+    const open = keys.filter((key) => accessOf(service, this.#eventsOf(key)) === 'update')
     const events = Array.from({ length: count }, () => ({
-      key: keys[this.#below(keys.length)] ?? '',
+      key: open[this.#below(open.length)] ?? '',
+      kind: 1,
       cents: 1 + this.#below(1000),
+      writer: service,
     }))
-    await Promise.all(events.map(({ key, cents }) => table.update(key, () => [cents])))
+    await Promise.all(events.map(({ key, kind, cents }) => table.update(key, () => [{ kind, cents }])))
     this.#events.push(...events)
+  }
+
+  async #writeNewKind({ table, service }: Instance): Promise<void> {
+    const event = { kind: service.options.snapshot.version ?? 1, cents: 1 + this.#below(1000) }
+    await table.update(pilotKey, () => [event])
+    this.#events.push({ ...event, key: pilotKey, writer: service })
+  }
+
+  #eventsOf(key: string): Written[] {
+    return this.#events.filter((event) => event.key === key)
   }
 
   async #check({ table, service }: Instance): Promise<void> {
     await table.refresh()
+    const access = accessOf(service, this.#eventsOf(pilotKey))
+    const probe = table.update(pilotKey, () => [])
+    if (access === 'update') await probe
+    else
+      await assert.rejects(
+        probe,
+        { code: 'KEY_FAILED' },
+        `${service.title} decides on an event that it misreads`,
+      )
     for (const key of [...busyKeys, ...quietKeys]) {
-      const replayed = service.replay(
-        this.#events.filter((event) => event.key === key).map(({ cents }) => cents),
-      )
-      assert.equal(
-        table.get(key),
-        replayed,
-        `${service.title} has ${table.get(key)} for ${key}, and a replay ${replayed}`,
-      )
+      if (key === pilotKey && access === 'none') {
+        assert.throws(() => table.get(key), { code: 'KEY_FAILED' }, `${service.title} reads a failed key`)
+        continue
+      }
+      const [state, replayed] = [table.get(key), service.replay(this.#eventsOf(key))]
+      assert.equal(state, replayed, `${service.title} has ${state} for ${key}, and a replay ${replayed}`)
     }
   }
 

@@ -167,6 +167,30 @@ test('a different evolve under the same name deletes nothing until its snapshot 
   t.strictSame(await cluster.records(topic), [])
 })
 
+test('a running table keeps its events from unnamed code with a different initial state', async (t, stage) => {
+  const { client, cluster, sleep, logged } = stage
+  const options = { snapshot: { every: 100 } }
+  const owner = await openStock(client, options)
+  await owner.update('lamp', () => [50, 50])
+  await add(client, { snapshot: { every: 1 }, initial: () => 7 })
+  t.match(await client.snapshots.list(topic), [{ offset: 2 }])
+  await sleep('16s')
+  await owner.close()
+  await cluster.clock.advance('2d')
+  t.match(logged.join(), /snapshot at offset 2 differs/)
+  t.equal(await add(client, options), 100)
+})
+
+test('a table whose initial state was edited before its first snapshot can become strict', async (t, stage) => {
+  const { client, logged } = stage
+  await add(client, { snapshot: { every: 100 } }, 1)
+  const edited = { initial: () => 7, snapshot: { every: 1 } }
+  await add(client, edited, 1)
+  t.equal(await add(client, { ...edited, isolateKeys: true }, 1), 10)
+  t.match(await client.snapshots.list(topic), [{ offset: 2 }, { offset: 3 }])
+  t.match(logged, [/different initial state, which has saved none yet/])
+})
+
 test('the order of properties and the time of a Date do not make an initial state different', async (t, {
   client,
 }) => {
@@ -265,17 +289,18 @@ test('no option hides the keys that were produced before partitions were added',
   t.equal((await openStock(client, { partitionOf: (key) => partitionOfKey(key, 1) })).size, 4)
 })
 
-test('what JSON would empty is refused, and a Date is reported once', async (t, {
+test('a strict table refuses what JSON would empty, and a Date is reported once', async (t, {
   client,
   logged,
   sleep,
 }) => {
-  const table = await client.typed({ stock: { value: json() } }).table(topic)
-  for (const value of [new Set([1]), [new Map()], /a/])
+  const table = await client.typed({ stock: { value: json() } }).table(topic, { isolateKeys: true })
+  for (const value of [new Set([1]), [new Map([[1, 2]])], /a/])
     await t.rejects(table.put('a', { value }), /JSON would lose/)
   await table.put('a', new Date(0))
   await sleep('61s')
   await table.put('a', new Date(0))
   t.equal(table.get('a'), '1970-01-01T00:00:00.000Z')
-  t.match(logged, [/a Date .* as a string/])
+  await table.put('a', [new Error('declined'), new Set()])
+  t.match(logged, [/a Date .* as a string/, /an Error .* as {}/, /a Set .* as {}/])
 })

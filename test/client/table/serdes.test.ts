@@ -65,3 +65,60 @@ test('an unavailable serde delays the table, and skips nothing', async (t, { cli
   }
   t.equal((await client.typed({ prices: { value } }).table('prices', { skip: () => true })).get('tea'), 3)
 })
+
+for (const partitions of [1, 4])
+  test(`JSON keys beyond 2^53 never merge rows in ${partitions} partitions`, async (t, {
+    client,
+    logged,
+  }) => {
+    const ids = Array.from({ length: 10 }, (_, i) => 1_800_000_000_000_000_001n + BigInt(i))
+    const open = (key: Serde<{ id: bigint | number }>) =>
+      client
+        .typed({ users: { key, value: json<number>() } })
+        .table('users', { partitions, isolateKeys: true, skip: () => true })
+    const exact = await open(json({ exactIntegers: true }))
+    await exact.put({ id: ids[0] ?? 0 }, 0)
+    const rounding = await open(json())
+    t.equal(rounding.get({ id: 1.8e18 }), 0)
+    t.match(logged, [/key of topic users was rounded/])
+    await Promise.all(ids.map((id, i) => exact.put({ id }, i)))
+    t.strictSame([exact.size, exact.get({ id: ids[7] ?? 0 })], [10, 7])
+    const merged = { code: 'TABLE_FAILED', message: /integers beyond 2\^53/, advice: /exactIntegers/ }
+    t.match(await rounding.closed, merged)
+    await t.rejects(open(json()), merged)
+  })
+
+test("a typed consumer warns of rounding with the client's logger", async (t, { client, logged }) => {
+  await client.producer().send({ topic: 'users', value: '1800000000000000001' })
+  const users = client.typed({ users: { value: json() } })
+  for await (const _ of users.consumer({ topics: ['users'], from: 'beginning' })) break
+  t.match(logged, [/value of topic users was rounded/])
+})
+
+test(
+  'a declared Avro branch fails only its key, in old code and in a projection',
+  async (t, { client, cluster }) => {
+    const registry = new SchemaRegistry({ url: cluster.brokers[0]?.http ?? '' })
+    const fold = { initial: () => 0, evolve: (count: number) => count + 1 }
+    const openOld = (name: string) =>
+      client
+        .typed({ ledger: { value: avro(registry, events) } })
+        .table('ledger', { ...fold, snapshot: { name } })
+    const running = await openOld('counts')
+    await running.update('ada', () => [{ Deposited: {} }])
+    const value = avro(registry, [...events, { type: 'record', name: 'Frozen', fields }])
+    const next = await client.typed({ ledger: { value } }).table('ledger', {
+      ...fold,
+      snapshot: { name: 'counts', version: 2, minVersion: (event) => ('Frozen' in event ? 2 : undefined) },
+    })
+    await Promise.all([
+      next.update('ada', () => [{ Frozen: {} }]),
+      next.update('bob', () => [{ Deposited: {} }]),
+    ])
+    for (const old of [running, await openOld('counts'), await openOld('projection')]) {
+      await old.refresh()
+      t.strictSame([old.failedKeys.map(([key]) => key), [...old]], [['ada'], [['bob', 1]]])
+    }
+  },
+  { http: true },
+)

@@ -110,9 +110,10 @@ test('a foreign or truncated snapshot is not restored', async (t, { client }) =>
   const whole = await text((await client.snapshots.restore(log))?.content ?? assert.fail())
   t.equal(
     whole,
-    '{"format":"lograft.table/1","version":1,"initial":"0","digest":623271371}\n[["lamp","1"]]\n"end"\n',
+    '{"format":"lograft.table/1","version":1,"initial":"0","digest":623271371,' +
+      '"transitions":[{"offset":0,"key":"lamp","value":"1","headers":[],"before":"0","after":1775668215}]}\n[["lamp","1"]]\n"end"\n',
   )
-  for (const content of ['{}', whole.slice(0, whole.indexOf('['))]) {
+  for (const content of ['{}', whole.slice(0, whole.indexOf('[['))]) {
     const offset = await addOne(client, {})
     await client.snapshots.save({ ...log, offset, content })
     t.equal((await openStock(client, { snapshot: {} })).get('lamp'), offset)

@@ -6,6 +6,7 @@ import { openStock, simulatedTests, takeOne, topic } from './fixture.ts'
 import { plant } from './plant.ts'
 
 const test = simulatedTests(t)
+const strict = { isolateKeys: true }
 const outcomesOf = async (calls: Promise<unknown>[]) =>
   (await Promise.allSettled(calls)).map((one) =>
     one.status === 'fulfilled' ? one.value : (one.reason.code ?? one.reason.message),
@@ -214,7 +215,7 @@ test('only the same key conflicts, also when the response to an append behind ot
   connect,
   cluster,
 }) => {
-  const [near, far] = [await openStock(client), await openStock(connect('far'))]
+  const [near, far] = [await openStock(client, strict), await openStock(connect('far'), strict)]
   cluster.faults.delayResponses({ api: 'Fetch', clientId: 'far', ms: 500 })
   await near.update('warm-up', () => [1])
   await far.refresh()
@@ -233,11 +234,37 @@ test('only the same key conflicts, also when the response to an append behind ot
   t.equal(far.get('lamp'), 114)
 })
 
-test('a decision that reads the table conflicts with every key', async (t, { client, connect }) => {
-  const tables = [await openStock(client), await openStock(connect())]
+test('a decision conflicts with every key that it reads', async (t, { client, connect }) => {
+  const tables = [await openStock(client, strict), await openStock(connect(), strict)]
   await Promise.all(tables.map((table, i) => table.update(`seat ${i}`, () => (table.size === 0 ? [1] : []))))
   await Promise.all(tables.map((table, i) => table.update(`${i}`, () => (table.has(`${1 - i}`) ? [] : [1]))))
   t.equal((await openStock(client)).size, 2)
+})
+
+test('reads within an update see the earlier updates of its round', async (t, { client }) => {
+  const prices = await client.table<number>('prices')
+  await Promise.all([prices.put('cake', 1), prices.put('tea', 2)])
+  let seen: unknown
+  const look = () => {
+    seen = [prices.has('cake'), prices.get('milk'), prices.size, Object.fromEntries(prices)]
+    return undefined
+  }
+  const create = () => prices.update('milk', () => (prices.has('milk') ? undefined : prices.size))
+  await Promise.all([
+    prices.update('cake', () => null),
+    prices.update('tea', () => 3),
+    create(),
+    create(),
+    prices.update('other', look),
+  ])
+  t.strictSame(seen, [false, 1, 2, { tea: 3, milk: 1 }])
+})
+
+test('a refusal that rests on an update which is never written is decided again', async (t, { client }) => {
+  const stock = await openStock(client, { configs: { 'max.message.bytes': 1_000 } })
+  const tooLarge = stock.update('lamp', () => Array.from({ length: 500 }, () => 1))
+  const unlessLamp = stock.update('desk', () => (stock.has('lamp') ? [] : [1]))
+  t.strictSame(await outcomesOf([tooLarge, unlessLamp]), ['MESSAGE_TOO_LARGE', 1])
 })
 
 test('neither a new key nor a conflict needs a further request', async (t, { client, connect, cluster }) => {
@@ -270,8 +297,8 @@ test('an update needs no Fetch to apply the records before it, in order and once
   connect,
   cluster,
 }) => {
-  const options = { snapshot: { every: 1 } }
-  const [near, far] = [await openStock(client), await openStock(connect('far'), options)]
+  const options = { snapshot: { every: 1 }, ...strict }
+  const [near, far] = [await openStock(client, strict), await openStock(connect('far'), options)]
   const changes: string[] = []
   far.watch((key, count) => changes.push(`${key} ${count}`))
   cluster.faults.delayResponses({ api: 'Fetch', clientId: 'far', ms: 2000 })

@@ -1,7 +1,9 @@
 import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
+import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
+import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { batchOf, startHandlers, topicId } from '../fixture.ts'
 import { grant, startSecured } from '../security/secured.ts'
 
@@ -22,6 +24,24 @@ t.test('of two batches for the same end, the first is appended even before it is
     errorName((await ask(ConditionalProduce, 0, append(5, { index: 2 })))?.errorCode ?? 0),
     'NOT_LEADER_OR_FOLLOWER',
   )
+})
+
+t.test('produced keys are read only for a while after an append has asked for them', async (t) => {
+  const { ask, broker, partitions, clock } = startHandlers()
+  Object.assign(broker.image, { finalizedLevel: newestLevel })
+  const produce = () => {
+    const partitionData = [{ index: 0, records: [batchOf(['x'])] }]
+    return ask(Produce, 9, { acks: 0, timeoutMs: 1000, topicData: [{ name: 'events', partitionData }] })
+  }
+  await produce()
+  await ask(ConditionalProduce, 0, append(0, { keyHashes: [1] }))
+  t.equal(partitions[0].onProduced, null)
+  await ask(ConditionalProduce, 0, append(0, { producerKeyHashes: [1] }))
+  await produce()
+  t.not(partitions[0].onProduced, null)
+  await clock.advance(11_000)
+  await produce()
+  t.equal(partitions[0].onProduced, null)
 })
 
 t.test('internal topics refuse it', async (t) => {

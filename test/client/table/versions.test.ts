@@ -1,0 +1,128 @@
+// @slow runs simulations
+// @release
+/** Events that need a later version, and versions that were not raised. */
+import { text } from 'node:stream/consumers'
+import t from 'tap'
+import type { Client, EventTableOptions } from '../../../client/client.ts'
+import { simulatedTests } from './fixture.ts'
+
+const test = simulatedTests(t)
+const topic = 'accounts'
+
+interface Event {
+  readonly type: string
+  readonly cents: number
+}
+type Options = Partial<EventTableOptions<number, Event>>
+
+/** Version 2 adds transfers. */
+const open = (client: Client, version: number, { snapshot, ...options }: Options = {}) =>
+  client.table(topic, {
+    initial: () => 0,
+    evolve: (sum, { type, cents }: Event) => {
+      if (type === 'Closed') return null
+      return type === 'Booked' || version >= 2 ? sum + cents : sum
+    },
+    snapshot: { every: 1, version, ...snapshot },
+    ...options,
+  })
+
+const booked = (cents: number) => [{ type: 'Booked', cents }]
+const transferred = () => [{ type: 'Transferred', cents: -100 }]
+const minVersion = ({ type }: Event) => (type === 'Transferred' ? 2 : undefined)
+
+for (const snapshot of [{}, { name: 'sums' }])
+  test(`old code with ${JSON.stringify(snapshot)} fails the key of a declared event`, async (t, stage) => {
+    const { client, logged } = stage
+    // The event changes this code's state too, and `skip` would accept any record.
+    const old = await open(client, 1, { snapshot, evolve: (count) => count + 1, skip: () => true })
+    const next = await open(client, 2, { snapshot: { ...snapshot, minVersion } })
+    await Promise.all([next.update('bob', () => booked(1)), next.update('ada', transferred)])
+    const failed = { code: 'KEY_FAILED', mayHaveSucceeded: false, message: /offset 1 .* needs version 2/ }
+    await t.rejects(
+      old.update('ada', () => booked(-100)),
+      failed,
+    )
+    t.throws(() => old.get('ada'), failed)
+    t.equal(await old.update('bob', () => booked(1)), 2)
+    t.match(logged.join(), /a key has failed because the event .* deploy version 2/)
+    await old.close()
+    t.strictSame(await client.snapshots.list(topic, { ...snapshot, version: 1 }), [])
+    t.match((await open(client, 1, { snapshot })).failedKeys, [['ada', failed]])
+    t.equal((await open(client, 3, { snapshot })).get('ada'), -100)
+    t.equal((await open(client, 1, { snapshot: { name: 'other' } })).get('ada'), 0)
+  })
+
+for (const declaring of ['old', 'next'])
+  test(`an ignored event only warns if the ${declaring} code has minVersion`, async (t, {
+    client,
+    logged,
+  }) => {
+    const optionsOf = (code: string) => ({
+      snapshot: { name: 'sums', ...(code === declaring && { minVersion: () => undefined }) },
+    })
+    const [old, next] = [await open(client, 1, optionsOf('old')), await open(client, 2, optionsOf('next'))]
+    await next.update('ada', transferred)
+    t.equal(await old.update('ada', () => booked(1)), 1)
+    t.match(logged.join(), /version 2 has written events.*minVersion/)
+  })
+
+test('a wrong minVersion writes nothing', async (t, { client, cluster }) => {
+  await t.rejects(open(client, 2, { snapshot: { minVersion: 2 as never } }), /minVersion must be a function/)
+  for (const needed of [3, 1.5, -1, '2', true, Promise.resolve(2)]) {
+    await using table = await open(client, 2, { snapshot: { minVersion: () => needed as never } })
+    await t.rejects(table.update('ada', transferred), { code: 'INVALID_ARGUMENT', message: /minVersion/ })
+  }
+  t.strictSame(await cluster.records(topic), [])
+})
+
+test('a changed evolve is noticed by a rare event, also after a restart', async (t, { client, logged }) => {
+  const options = { snapshot: { name: 'sums', keepHistory: true, version: 1 } }
+  for (const events of [transferred(), Array.from({ length: 100 }, (_, i) => booked(i)).flat(), booked(1)]) {
+    await using table = await open(client, 1, options)
+    await table.update('ada', () => events)
+  }
+  await open(client, 2, { snapshot: { ...options.snapshot, version: 2 } })
+  t.strictSame(logged, [])
+  await open(client, 2, options)
+  t.match(logged, [/evolve gives a different result for the event at offset 0 .* raise snapshot.version/])
+})
+
+test('a changed evolve is noticed after the events are deleted', async (t, { client, cluster, logged }) => {
+  const table = await open(client, 1, { configs: { 'lograft.snapshot.undo.ms': 0 } })
+  await table.update('ada', transferred)
+  await table.close()
+  t.strictSame(await cluster.records(topic), [])
+  await open(client, 1, { evolve: () => JSON.parse('throws') })
+  t.match(logged, [/evolve gives a different result/])
+})
+
+test('a different order of properties is no changed evolve', async (t, { client, logged }) => {
+  for (const state of [
+    { a: 1, b: 2 },
+    { b: 2, a: 1 },
+  ]) {
+    await using table = await client.table(topic, {
+      initial: () => ({}),
+      evolve: () => state,
+      snapshot: { every: 1 },
+    })
+    await table.update('ada', () => [1])
+  }
+  t.strictSame(logged, [])
+})
+
+test('a snapshot keeps no event of a deleted key, nor one that its predecessor covers', async (t, {
+  client,
+}) => {
+  const savedAfter = async (key: string, ...types: string[]): Promise<string> => {
+    const table = await open(client, 1)
+    await table.update(key, () => types.map((type) => ({ type, cents: 1 })))
+    await table.close()
+    const snapshot = await client.snapshots.restore({ topic, partition: 0 })
+    return snapshot === null ? '' : await text(snapshot.content)
+  }
+  t.match(await savedAfter('ada', 'Private'), /Private/)
+  t.notMatch(await savedAfter('bob', 'Booked'), /Private/)
+  t.notMatch(await savedAfter('eve', 'Private', 'Closed', 'Booked'), /Private|Closed/)
+})
