@@ -19,6 +19,7 @@ export class FakeReplica implements Replica {
   readonly membership = { voters: [1], outgoing: [], revision: 0 }
   readonly isMembershipCommitted = true
   readonly isNonElectable = false
+  readonly isInDoubt = false
   readonly voteFile = { path: '/fake/vote', isIntact: async () => true, storeAgain: async () => true }
   readonly name = 'fake'
   readonly batches: Buffer[] = []

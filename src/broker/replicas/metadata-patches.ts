@@ -109,7 +109,8 @@ async function connect(peers: readonly Peer[], log: Log, options: MetadataPatchO
     settings,
     image,
     calls,
-    replicaOf: ({ topicId }) => (topicId === clusterTopicId ? { log, maintenance: log } : undefined),
+    replicaOf: ({ topicId }) =>
+      topicId === clusterTopicId ? { log, maintenance: log, isInDoubt: false } : undefined,
   })
   network.refuseOtherCalls('it is repairing its metadata log')
   const own = [...voters, ...dataDirectory.identity.voters].find(({ id }) => id === nodeId)
