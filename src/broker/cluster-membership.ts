@@ -209,7 +209,7 @@ export class ClusterMembership {
     const fileScrubber = new FileScrubber(world.disk, onEvent)
     this.storageHealth = new StorageHealth({
       nodeId, dataDir: dataDirectory.path, image, partitions, clusterLog: replica, files: fileScrubber, space,
-      keptCopies: this.keptCopies, calls,
+      scrubFaults: () => this.scrubber.faults, keptCopies: this.keptCopies, calls,
     })
     this.scrubber = new Scrubber({
       clock, loopBudget, settings, partitions, clusterLog: replica, dataDirectory,

@@ -260,7 +260,7 @@ export interface LogMaintenance {
 export interface Repair {
   /** Makes the next `patch` scan the segment in which a read has failed. Returns false if that damage is known. */
   suspect(damage: { readonly path: string; readonly position: number }): boolean
-  /** Makes one attempt at each hole. @param committedOffset the high watermark */
+  /** Makes one attempt at each hole. @param committedOffset the high watermark, or Infinity not to wait for it */
   patch(sources: readonly PatchSource[], committedOffset: number): Promise<PatchResult>
   /** Whether a log that `lacksProducerStates` would have them all if it were opened again. */
   readonly canRebuildProducerStates: boolean

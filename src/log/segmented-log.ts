@@ -388,8 +388,8 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   }
 
   truncate(position: number): void {
-    // Only such a log replaces uncommitted batches. Its owner opens it again, and the leader repeats the truncation.
-    if (this.swap.isUnderWay && this.lacksProducerStates)
+    // Only a repair replaces uncommitted batches. The log's owner opens it again, and the leader repeats the truncation.
+    if (this.swap.isUnderWay && this.offsetAt(position) < (this.#repair?.copiedEnd ?? 0))
       throw damaged(this.directory, position, 'a damaged segment is being replaced')
     this.writer.truncate(position)
     this.#aborted.truncated()

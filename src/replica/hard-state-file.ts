@@ -68,6 +68,10 @@ export class HardStateFile implements StoredFile {
     })
   }
 
+  get isRequired(): boolean {
+    return this.#slots.value !== null
+  }
+
   isIntact(read: () => Promise<Buffer>): Promise<boolean> {
     return this.#slots.isIntact(read)
   }

@@ -1,5 +1,6 @@
 /** Reports this broker's unrepaired damage and its disk plan, for its metrics and to other brokers. */
 
+import type { Faulted } from '../../base/errors.ts'
 import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
 import { logNameOf, parentOf } from '../../log/files/names.ts'
@@ -21,6 +22,8 @@ export interface StorageHealthOptions {
   readonly partitions: Pick<HostedPartitions, 'all' | 'get' | 'fault'>
   readonly clusterLog: Replica
   readonly files: Pick<FileScrubber, 'damaged'>
+  /** See `Scrubber.faults`. */
+  readonly scrubFaults: () => ReadonlyMap<Replica, Faulted>
   readonly space: Pick<DiskSpace, 'plan'>
   readonly keptCopies: Pick<KeptCopySweeper, 'largestFirst'>
   readonly calls: Pick<PeerCalls, 'serve'>
@@ -44,10 +47,14 @@ export class StorageHealth {
       files.damaged.map(([{ path }]) => path),
       parentOf,
     )
+    const faults = this.#options.scrubFaults()
     const describe = (replica: Replica | undefined) =>
       replica === undefined
         ? null
-        : (describeBatches(replica) ?? describeFiles(paths.get(replica.log.directory)))
+        : (describeBatches(replica) ??
+          describeFiles(paths.get(replica.log.directory)) ??
+          faults.get(replica)?.description ??
+          null)
     const rows: UnrepairedDamage[] = []
     const add = (topic: string | null, partition: number, description: string | null): void => {
       if (description !== null) rows.push({ topic, partition, description })

@@ -1,5 +1,6 @@
-/** The scrubber's work on files other than segments. It remembers the damaged ones that it could not store again. */
-import { Faulted } from '../../base/errors.ts'
+/** The scrubber's work on files other than segments. It remembers those that it could not read or store again. */
+import { Faulted, OutOfResources } from '../../base/errors.ts'
+import { codeOf } from '../../io/directories.ts'
 import type { Disk } from '../../io/world.ts'
 import type { OnLogEvent } from '../../log/events.ts'
 import { checkStoredFile, reportRewritten, type StoredFile } from '../../log/files/stored-file.ts'
@@ -30,18 +31,28 @@ export class FileScrubber {
   async scrub(file: StoredFile, owner: FileOwner): Promise<number> {
     const { path } = file
     try {
+      if (file.isRequired === true && !owner.isClosed && this.#disk.stat(path) === null) {
+        this.#remember(file, owner)
+        return 0
+      }
       const { isIntact, bytes } = await checkStoredFile(this.#disk, file)
       if (!isIntact && !owner.isClosed) {
-        if (this.#damaged.size < damagedMax) this.#damaged.set(path, [file, owner])
+        this.#remember(file, owner)
         if (!(await file.storeAgain())) return bytes
         reportRewritten(this.#onEvent, path)
       }
       this.#damaged.delete(path)
       return bytes
     } catch (error) {
-      // The file was deleted meanwhile, or the disk is full or has failed, which others report.
-      if (error instanceof Faulted) return 0
-      throw error
+      if (!(error instanceof Faulted)) throw error
+      // A file that was deleted meanwhile is no fault, and others report a full or hung disk.
+      if (owner.isClosed) this.#damaged.delete(path)
+      else if (!(error instanceof OutOfResources) && codeOf(error) !== 'ENOENT') this.#remember(file, owner)
+      return 0
     }
+  }
+
+  #remember(file: StoredFile, owner: FileOwner): void {
+    if (this.#damaged.size < damagedMax) this.#damaged.set(file.path, [file, owner])
   }
 }

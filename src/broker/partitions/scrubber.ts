@@ -2,14 +2,14 @@
  * Reads all logs of the broker in repeated passes, a little at a time, so that damage is found while other replicas can
  * still repair it. A pass takes the logs in the order of their names, and continues after a restart.
  */
-import { Faulted } from '../../base/errors.ts'
+import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { Clock } from '../../io/world.ts'
 import { logNameOf } from '../../log/files/names.ts'
 import type { StoredFile } from '../../log/files/stored-file.ts'
-import type { LogMaintenance } from '../../log/log.ts'
+import type { LogMaintenance, ScrubStep } from '../../log/log.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import type { FileOwner, FileScrubber } from './file-scrubber.ts'
@@ -33,8 +33,17 @@ interface ScrubbedLog extends Pick<LogMaintenance, 'scrub'> {
   readonly isClosed: boolean
 }
 
+/** A step that could not verify its batches. */
+interface FailedStep {
+  readonly log: ScrubbedLog
+  readonly offset: number
+  readonly fault: Faulted
+}
+
+/** Further faults are found again by the next pass. */
+const failedStepsMax = 1000
 const stepBytes = 256 * 1024
-/** How often the scrubber checks whether a pass is due, and tries again to store damaged files. */
+/** How often the scrubber checks whether a pass is due, and repeats what has failed. */
 const pollMs = 10_000
 /** How often the progress is stored, and so how much of a pass a killed broker repeats. */
 const storeMs = 1000
@@ -48,6 +57,8 @@ export class Scrubber extends BackgroundLoop {
   #retriedMs = 0
   /** See `ScrubProgress.remaining`. */
   #remaining: ScrubRange | null
+  /** By the directory of the log and the offset. */
+  readonly #failedSteps = new Map<string, FailedStep>()
 
   constructor(options: ScrubberOptions) {
     super(options.clock)
@@ -60,6 +71,21 @@ export class Scrubber extends BackgroundLoop {
   /** How long the broker has run without completing a pass. A restart during a pass does not reset it. */
   get ageMs(): number {
     return this.#options.clock.monotonic() - this.#completedMs
+  }
+
+  /** The first fault in the segments of each replica that has been neither repaired nor disproved by a later read. */
+  get faults(): Map<Replica, Faulted> {
+    const steps = [...this.#failedSteps.values()].filter((step) => this.#isUnresolved(step))
+    return new Map(steps.toReversed().map(({ log, fault }) => [log.replica, fault]))
+  }
+
+  #isUnresolved({ log: { isClosed, replica }, offset, fault }: FailedStep): boolean {
+    if (isClosed || replica.fault !== null) return false
+    if (fault.source !== 'bytes') return true
+    // The metadata log is not patched. A new image replaces its batches.
+    return replica === this.#options.clusterLog
+      ? replica.log.start <= offset
+      : replica.maintenance.needsRepair
   }
 
   get #bytesPerSecond(): number {
@@ -81,7 +107,7 @@ export class Scrubber extends BackgroundLoop {
     const intervalMs = this.#options.settings.get('lograft.scrub.interval.ms')
     if (this.#isEnabled && this.#sinceBeginMs >= intervalMs) await this.#runPass()
     await this.scope.sleep(Math.min(pollMs, intervalMs))
-    await this.#retryDamagedFiles()
+    await this.#retryFailures()
   }
 
   async #runPass(): Promise<void> {
@@ -120,15 +146,28 @@ export class Scrubber extends BackgroundLoop {
   async #scrub(log: ScrubbedLog, range: ScrubRange): Promise<void> {
     this.#remaining = range
     for (let { offset } = range; offset < Infinity && this.#mayRead(log); ) {
-      // The log's owner reports a fault.
-      const { nextOffset, bytes } = await log.scrub(offset, stepBytes)
+      const { nextOffset, bytes } = await this.#step(log, offset)
       const to = nextOffset < range.endOffset ? nextOffset : Infinity
       await this.#scrubFiles(filesOf(log.replica, offset, to), log)
       offset = to
       this.#remaining = { ...range, offset: Math.min(to, range.endOffset) }
       await this.#pauseAfter(bytes)
-      await this.#retryDamagedFiles()
+      await this.#retryFailures()
     }
+  }
+
+  /** The log's owner reports a fault and starts its repair. A shortage is no fault of the log. */
+  async #step(log: ScrubbedLog, from: number): Promise<ScrubStep> {
+    const step = await log.scrub(from, stepBytes)
+    const { directory, start } = log.replica.log
+    const offset = Math.max(from, start)
+    const key = `${directory} ${offset}`
+    const { fault } = step
+    if (fault instanceof OutOfResources) return step
+    this.#failedSteps.delete(key)
+    if (fault !== undefined && this.#failedSteps.size < failedStepsMax)
+      this.#failedSteps.set(key, { log, offset, fault })
+    return step
   }
 
   async #scrubFiles(files: readonly StoredFile[], owner: FileOwner): Promise<void> {
@@ -137,10 +176,15 @@ export class Scrubber extends BackgroundLoop {
     await this.#pauseAfter(bytes)
   }
 
-  async #retryDamagedFiles(): Promise<void> {
+  async #retryFailures(): Promise<void> {
     const { clock, files } = this.#options
     if (clock.monotonic() - this.#retriedMs < pollMs) return
     for (const [file, owner] of files.damaged) await this.#scrubFiles([file], owner)
+    for (const [key, step] of [...this.#failedSteps]) {
+      const { log, offset, fault } = step
+      if (!this.#isUnresolved(step) || offset < log.replica.log.start) this.#failedSteps.delete(key)
+      else if (fault.source !== 'bytes' && this.#isEnabled) await this.#step(log, offset)
+    }
     this.#retriedMs = clock.monotonic()
   }
 

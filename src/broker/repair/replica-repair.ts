@@ -111,7 +111,9 @@ export class ReplicaRepair {
           return hasSeenAborts ? withoutOutcomes(patch, request) : patch
         },
     )
-    return replica.maintenance.repair.patch(sources, highWatermark)
+    // The commit may itself wait for the repair, if the followers need the damaged batches to catch up.
+    const waitsForCommit = this.#failedRounds < roundsOfPatience - 1
+    return replica.maintenance.repair.patch(sources, waitsForCommit ? highWatermark : Infinity)
   }
 
   #escalate({ isUnavailable, obstacle }: PatchResult, peers: ReadonlyMap<number, PeerState>): void {
@@ -145,7 +147,7 @@ export class ReplicaRepair {
     const { name: partition, replica } = this.#partition
     const reason = isUnavailable
       ? 'no running broker has supplied them. Unless a stopped replica has them, see "Corrupt bytes" in docs/recovery.md'
-      : (obstacle?.description ?? 'their segment is replaced when a leader has committed all of it')
+      : (obstacle?.description ?? 'their segment cannot be replaced yet')
     const message = `the repair of ${partition} has to wait: ${damageOf(replica.log).description}, and ${reason}`
     this.#context.onEvent({ level: 'warn', event: 'partition.repair.waiting', message, partition })
   }

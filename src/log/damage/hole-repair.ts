@@ -1,12 +1,14 @@
 /** Finds the holes of a log, and fills them with its peers' batches. @see docs/internals/repair.md */
 import { Faulted } from '../../base/errors.ts'
+import { sumOf } from '../../base/sum.ts'
 import * as batch from '../../records/batch.ts'
 import { LogChanged } from '../compaction/chunks.ts'
 import { type CompactedLog, rewriteBytesMax, rewriteShortage } from '../compaction/cleaning-round.ts'
 import type { LogCompaction } from '../compaction/compaction.ts'
 import type { DamagedRange, Log, PatchResult, PatchSource, Repair } from '../log.ts'
 import type { LogParts } from '../log-parts.ts'
-import { findHoles } from '../segment/holes.ts'
+import { holeOf, walkSegment } from '../recovery/inspection.ts'
+import { verdictOn } from '../recovery/verdict.ts'
 import { misplacedIn, scanFile } from '../segment/scan.ts'
 import { type Hole, type Segment, SegmentDamaged } from '../segment/segment.ts'
 import { readDamagedSegments, writeDamagedSegments } from './damage-file.ts'
@@ -30,6 +32,8 @@ export class HoleRepair implements Repair {
   readonly #compaction: LogCompaction
   /** The segments that have to be scanned for holes. */
   readonly #suspects: Set<Segment>
+  /** The segments whose files somebody has deleted. An open descriptor may still read them, so they may have no holes. */
+  readonly #unlinked = new WeakSet<Segment>()
   /** The base offsets in the file `damaged-segments`. */
   #stored: readonly number[]
   /** The first offset of each hole that the peers have not been seen to have. */
@@ -37,6 +41,8 @@ export class HoleRepair implements Repair {
   /** Ends the wait for a peer. */
   #cancelFetch: (error: LogChanged) => void = () => {}
   #isStopped = false
+  /** The offset at which the segment that is being copied ends; 0 if there is none. */
+  copiedEnd = 0
 
   constructor(log: RepairedLog, parts: LogParts, compaction: LogCompaction) {
     this.#log = log
@@ -47,7 +53,9 @@ export class HoleRepair implements Repair {
   }
 
   get #damagedSegments(): Segment[] {
-    return this.#parts.segments.list.filter(({ holes }) => holes.length > 0)
+    return this.#parts.segments.list.filter(
+      (segment) => segment.holes.length > 0 || this.#unlinked.has(segment),
+    )
   }
 
   /** See `LogView.damage`. */
@@ -62,7 +70,7 @@ export class HoleRepair implements Repair {
   }
 
   get canRebuildProducerStates(): boolean {
-    const last = this.#damagedSegments.at(-1)?.holes.at(-1)
+    const last = this.#damagedSegments.flatMap(({ holes }) => holes).at(-1)
     return last === undefined || last.to.offset <= this.#parts.snapshots.unknownFrom
   }
 
@@ -144,15 +152,35 @@ export class HoleRepair implements Repair {
     const { truncations } = this.#log
     const { position: fileSize, offset: endOffset } = segment.flushedEnd
     const start = { offset: segment.baseOffset, position: 0 }
-    const holes = await findHoles(
-      segment,
-      start,
-      { fileSize, endOffset, misplaced: this.#misplaced },
-      this.#checkOpen,
-    )
+    // An open log has had every batch in its files, and none of them can be torn.
+    const bounds = {
+      baseOffset: segment.baseOffset,
+      durableOffset: endOffset,
+      fileSize,
+      endOffset,
+      misplaced: this.#misplaced,
+    }
+    const holes: Hole[] = []
+    await walkSegment(segment, start, bounds, {
+      onBatch: this.#checkOpen,
+      onFlaw: (flaw) => {
+        const hole = verdictOn(flaw, true) === 'patch' ? holeOf(flaw) : null
+        if (hole !== null) holes.push(hole)
+        return hole !== null
+      },
+    })
     if (truncations !== this.#log.truncations) return
+    this.#lookForFile(segment)
     segment.setHoles(holes)
     this.#suspects.delete(segment)
+  }
+
+  /** Returns whether the segment has its file, and remembers that. An operator may have put it back. */
+  #lookForFile(segment: Segment): boolean {
+    const exists = this.#parts.context.disk.stat(segment.file.path) !== null
+    if (exists) this.#unlinked.delete(segment)
+    else this.#unlinked.add(segment)
+    return exists
   }
 
   async #patchSegment(
@@ -181,14 +209,19 @@ export class HoleRepair implements Repair {
       else gainsRecords = true
     }
     outcome.isUnavailable ||= keepsHole
+    // The intact batches of a deleted file last only as long as its descriptor.
+    const savedBytes = this.#lookForFile(segment)
+      ? 0
+      : sumOf(segment.intactRuns(), ({ from, to }) => to.position - from.position)
     // A copy needs disk space, which deleted records are worth only if no hole stays.
-    if (!gainsRecords && (!dropsDeleted || keepsHole)) return
+    if (!gainsRecords && (!dropsDeleted || keepsHole) && savedBytes === 0) return
     for (const hole of partial) {
       if ((await remainsOf(segment, hole)) !== null || (await this.#isSupplied(hole, fetcher))) continue
       outcome.isUnavailable = true
       return
     }
     outcome.bytes += await this.#copy(segment, fetcher, committedOffset)
+    if (segment.isRemoved) outcome.bytes += savedBytes
   }
 
   /** Whether the peers have all offsets of a hole. Asking first saves a copy that would be given up in each round. */
@@ -206,7 +239,7 @@ export class HoleRepair implements Repair {
 
   /** Returns whether the hole is gone. A torn write harms nothing, because it covers only the hole's bytes. */
   async #writeInPlace(segment: Segment, hole: Hole, batches: readonly Buffer[]): Promise<boolean> {
-    if (batches.length === 0) return false
+    if (batches.length === 0 || !this.#lookForFile(segment)) return false
     const { diskQueue } = this.#parts
     await diskQueue.enqueue(async () => {
       diskQueue.throwIfFaulted()
@@ -251,14 +284,14 @@ export class HoleRepair implements Repair {
     const log = this.#log
     const { context, segments } = this.#parts
     if (source === segments.active && !log.maybeRoll(Infinity)) return 0
-    // An election may truncate uncommitted batches, which must not happen during the swap. But a log that lacks
+    // An election may truncate uncommitted batches, which during the swap closes the log. But a log that lacks
     // producer states cannot wait for a commit, because its partition may have no leader until it is repaired.
     if (source.endOffset > committedOffset && !log.lacksProducerStates) return 0
     const { truncations } = log
     const bytesMax = rewriteBytesMax(context)
     if (source.bytes > bytesMax) throw rewriteShortage(context, source.baseOffset, source.bytes, bytesMax)
     await log.sync()
-    return await new PatchedCopy({
+    const copy = new PatchedCopy({
       log,
       context,
       source,
@@ -267,7 +300,13 @@ export class HoleRepair implements Repair {
         this.#checkOpen()
         if (truncations !== log.truncations) throw new LogChanged()
       },
-    }).replaceSource()
+    })
+    this.copiedEnd = source.endOffset
+    try {
+      return await copy.replaceSource()
+    } finally {
+      this.copiedEnd = 0
+    }
   }
 }
 

@@ -7,7 +7,7 @@ import { FilePool } from '../files/file-pool.ts'
 import { removalOffsetName } from '../files/names.ts'
 import type { AbortedTransaction, Patch, PatchRequest } from '../log.ts'
 import { type SegmentFile, segmentFiles } from '../recovery/dump.ts'
-import { findHoles } from '../segment/holes.ts'
+import { inspectSegment } from '../recovery/inspection.ts'
 import type { ScanOptions } from '../segment/scan.ts'
 import { needsMarker, noPatch, patchBytesMax } from './patch.ts'
 
@@ -106,11 +106,5 @@ async function scanIntactBatches(
   segment: SegmentFile,
   onBatch: ScanOptions['onBatch'],
 ): Promise<void> {
-  const file = disk.open(segment.path, 'read')
-  try {
-    const search = { fileSize: segment.bytes, endOffset: segment.nextBaseOffset ?? Infinity }
-    await findHoles(file, { offset: segment.baseOffset, position: 0 }, search, onBatch)
-  } finally {
-    file.close()
-  }
+  await inspectSegment(disk, segment, { baseOffset: 0, durableOffset: null }, onBatch)
 }

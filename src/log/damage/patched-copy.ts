@@ -1,5 +1,4 @@
 /** Replaces a segment by a copy whose holes are filled, for patches that do not fit in place. */
-import { putInt64 } from '../../base/big-endian.ts'
 import { sizeOf } from '../../base/bytes.ts'
 import { Faulted, isBadSector } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
@@ -9,7 +8,7 @@ import type { CompactedLog } from '../compaction/cleaning-round.ts'
 import type { DamagedRange } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import { isZeros } from '../segment/preallocation.ts'
-import type { Hole, OffsetPosition, Segment } from '../segment/segment.ts'
+import { type Hole, holeStub, type OffsetPosition, type Segment } from '../segment/segment.ts'
 import { patchBytesMax, rangeOf } from './patch.ts'
 import type { PatchFetcher } from './patch-fetcher.ts'
 
@@ -108,19 +107,19 @@ export class PatchedCopy {
 
   /**
    * Each part of a hole that stays keeps all of its bytes, because nothing tells which of them are that part's. An unchanged
-   * hole keeps its size too, so that a later patch can still fit in place. Any other begins with the base offset of a
-   * header, by which a scan recognizes the end of the batches before it.
+   * hole keeps its size too, so that a later patch can still fit in place. Any other begins with a stub.
    */
   async #keepHole(hole: Hole, { offset, endOffset }: DamagedRange): Promise<void> {
     const { source } = this.#options
     const remains = await remainsOf(source, hole)
     if (remains === null)
       throw new PatchUnusable(source, `its bytes of offset ${offset} can be neither patched nor copied`)
-    const isUnchanged = offset === hole.from.offset && endOffset === hole.to.offset && remains.length > 0
-    const baseOffset = Buffer.alloc(8)
-    putInt64(baseOffset, 0, offset)
+    const isUnchanged =
+      offset === hole.from.offset &&
+      endOffset === hole.to.offset &&
+      remains.length === hole.to.position - hole.from.position
     await this.#copy.segment.appendHole(
-      isUnchanged ? remains : Buffer.concat([baseOffset, remains]),
+      isUnchanged ? remains : Buffer.concat([holeStub(offset), remains]),
       endOffset,
       hole.detail,
     )
@@ -143,13 +142,11 @@ export class PatchedCopy {
 export async function remainsOf(segment: Segment, { from, to }: Hole): Promise<Buffer | null> {
   const size = to.position - from.position
   try {
-    if (size <= patchBytesMax) {
-      const bytes = Buffer.alloc(size)
-      await segment.readAsync(bytes, from.position)
-      return bytes
-    }
-    const end = Math.max(from.position, Math.min(to.position, segment.file.size()))
-    return (await isZeros(segment.file, from.position, end)) ? Buffer.alloc(0) : null
+    const bytes = Buffer.alloc(Math.min(size, patchBytesMax))
+    const got = await segment.readAsync(bytes, from.position)
+    if (got < bytes.length || got === size) return bytes.subarray(0, got)
+    const end = Math.min(to.position, segment.file.size())
+    return (await isZeros(segment, from.position, end)) ? Buffer.alloc(0) : null
   } catch (error) {
     if (isBadSector(error)) return null
     throw error

@@ -6,6 +6,8 @@ import { parentOf } from './names.ts'
 
 export interface StoredFile {
   readonly path: string
+  /** Whether the next start gives up the replica if the file is missing. */
+  readonly isRequired?: boolean
   /**
    * Whether the file is as its owner has stored it, or was changed during the check. The owner calls `read` itself, so
    * that it can note its state first. @throws Faulted

@@ -8,7 +8,7 @@ import * as batch from '../../records/batch.ts'
 import { reportRewritten } from '../files/stored-file.ts'
 import type { ScrubStep } from '../log.ts'
 import type { LogParts } from '../log-parts.ts'
-import { isDamage, type OffsetPosition, type Segment } from '../segment/segment.ts'
+import { damaged, isDamage, type OffsetPosition, type Segment } from '../segment/segment.ts'
 import { type ReadableLog, SegmentReader, StaleRead } from './segment-reader.ts'
 
 /** See `LogMaintenance.scrub`. */
@@ -48,6 +48,7 @@ class SegmentScrub {
     // After new damage, the pass continues at the next batch that the index knows, or else with the next segment.
     let next = flushedEnd
     try {
+      this.#requireFile()
       const from = segment.floorOfOffset(offset)
       const entry = segment.entryAfter(offset)
       if (entry.offset < next.offset) next = entry
@@ -60,6 +61,15 @@ class SegmentScrub {
       if (this.#isStale || !(error instanceof Faulted)) return { nextOffset: offset, bytes: bytesMax }
       return { nextOffset: segment.holeAt(offset)?.to.offset ?? next.offset, bytes: bytesMax, fault: error }
     }
+  }
+
+  /** No read notices that a file was deleted while the log has a descriptor of it. @throws Faulted */
+  #requireFile(): void {
+    const { path } = this.#segment.file
+    if (this.#parts.context.disk.stat(path) !== null) return
+    const fault = damaged(path, 0, 'the file is missing')
+    this.#log.onCorruption(fault)
+    throw fault
   }
 
   async #isIntact(from: OffsetPosition, to: OffsetPosition): Promise<boolean> {

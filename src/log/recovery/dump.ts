@@ -12,6 +12,7 @@ import { type RecordView, readRecords } from '../../records/records.ts'
 import * as names from '../files/names.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { Scan, type ScanProblem } from '../segment/scan.ts'
+import type { OffsetPosition } from '../segment/segment.ts'
 import type { OfflineTail, OfflineWal } from './offline-wal.ts'
 
 export interface SegmentFile {
@@ -21,6 +22,15 @@ export interface SegmentFile {
   readonly bytes: number
   /** The base offset of the next segment in the directory, if there is one. */
   readonly nextBaseOffset?: number | undefined
+}
+
+/** Consecutive intact batches. */
+export interface BatchRun {
+  readonly from: OffsetPosition
+  readonly to: OffsetPosition
+  /** The leader epoch and the CRC of the last batch. */
+  readonly lastEpoch: number
+  readonly lastCrc: number
 }
 
 /** The header of a batch. */
@@ -102,18 +112,21 @@ export interface SegmentProblem {
 
 /**
  * Yields the intact batches of a segment, and then those in `wal` that continue it. Returns null if its file has no other
- * bytes. @throws Faulted
+ * bytes.
+ * @param after the batches that the caller has read
+ * @throws Faulted
  */
 export async function* batchesOf(
   disk: Disk,
   segment: SegmentFile,
   wal?: OfflineWal,
+  after?: BatchRun,
 ): AsyncGenerator<FoundBatch, SegmentProblem | null, void> {
   // Scan the write-ahead log first, so that a batch that a running broker moves to the segment is found in one of them.
   const tail = (await wal?.tailOf(segment.directory)) ?? null
   const file = disk.open(segment.path, 'read')
   try {
-    return yield* new SegmentReader(segment, file).batches(tail)
+    return yield* new SegmentReader(segment, file, after).batches(tail)
   } finally {
     file.close()
   }
@@ -123,26 +136,29 @@ class SegmentReader {
   readonly #segment: SegmentFile
   readonly #file: File
   /** Where the next batch begins. */
-  #position = 0
+  #position: number
   #offset: number
   /** The epoch and the CRC of the batch before it. */
-  #epoch = -1
-  #lastCrc = 0
+  #epoch: number
+  #lastCrc: number
 
-  constructor(segment: SegmentFile, file: File) {
+  constructor(segment: SegmentFile, file: File, after: BatchRun | undefined) {
     this.#segment = segment
     this.#file = file
-    this.#offset = segment.baseOffset
+    this.#position = after?.to.position ?? 0
+    this.#offset = after?.to.offset ?? segment.baseOffset
+    this.#epoch = after?.lastEpoch ?? -1
+    this.#lastCrc = after?.lastCrc ?? 0
   }
 
   async *batches(tail: OfflineTail | null): AsyncGenerator<FoundBatch, SegmentProblem | null, void> {
     let problem = yield* this.#fromFile()
     while (tail !== null && (yield* this.#fromWal(tail)) === 'flushed') problem = yield* this.#fromFile()
     if (problem === null) return null
-    const { position, reason, detail } = problem
+    const { position, reason } = problem
     // A batch that the write-ahead log has in full was being flushed.
     if (reason === 'short' && this.#position > position) return null
-    return { position, detail: reason === 'misplaced' ? detail : `${reason}: ${detail}` }
+    return { position, detail: describeScanProblem(problem) }
   }
 
   async *#fromFile(): AsyncGenerator<FoundBatch, ScanProblem | null, void> {
@@ -202,7 +218,11 @@ export function recordsOf(buffer: Buffer, at: number, expandedBytesMax: number):
   return readRecords(buffer, at, { maxExpandedBytes: expandedBytesMax })
 }
 
-function unknownCodec(buffer: Buffer, at: number): string | null {
+export function describeScanProblem({ reason, detail }: ScanProblem): string {
+  return reason === 'misplaced' ? detail : `${reason}: ${detail}`
+}
+
+export function unknownCodec(buffer: Buffer, at: number): string | null {
   const id = batch.attributes(buffer, at) & batch.attributeBits.codec
   return codecOfId(id) === null ? `a batch with the unknown codec ${id}` : null
 }

@@ -17,7 +17,7 @@ import { WalFiles } from '../wal/wal-files.ts'
 
 const filesOpenMax = 16
 /** The directories to which a broker moves a log that it has completed from its write-ahead log, or no longer needs. */
-const finalParents = ['damaged', 'orphans', 'deleted']
+export const finalParents = ['damaged', 'orphans', 'deleted']
 
 export interface OfflineWalOptions {
   readonly disk: Disk

@@ -1,12 +1,9 @@
 /**
  * Opens the files in a partition's directory and brings them into a state that can be appended to.
  *
- * Recovery first reads everything and changes nothing. Then it either refuses to open the log and leaves the
- * files as they are, or it truncates the torn tail:
- *
- *     intact bytes ... | bad bytes     at or above the recovery point: torn by a crash, truncated (but see torn-writes.ts)
- *                                      below the recovery point: durable bytes are damaged. They become a hole, which
- *                                      the peers can fill (damage/), or else the log does not open
+ * Recovery first inspects the files and changes nothing. The table in verdict.ts then decides about each flaw: the log
+ * is refused and its files stay as they are, or a torn tail is truncated, or the flaw becomes a hole that the peers can
+ * fill (damage/).
  *
  * After a clean shutdown, recovery checks the file sizes and the batches after the last index entry. After a crash it
  * also checks every batch after the last producer snapshot below the recovery point, and the ends of the closed segments
@@ -17,25 +14,24 @@
  */
 import { Faulted } from '../../base/errors.ts'
 import * as names from '../files/names.ts'
-import { readExistingFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
-import { isDamage, type Segment } from '../segment/segment.ts'
+import { holeStub, type Segment } from '../segment/segment.ts'
 import { Segments } from '../segment/segments.ts'
-import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
-import { ControlLog } from '../state/control-log.ts'
+import type { ControlLog } from '../state/control-log.ts'
 import { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import { Producers } from '../state/producers.ts'
-import { type DurableEnd, RecoveryPoint } from '../state/recovery-point.ts'
+import { RecoveryPoint } from '../state/recovery-point.ts'
 import { readSegmentList } from '../state/segment-list.ts'
 import { type DoubtfulTail, findDoubtfulTail, type TailKeeper } from './doubtful-tail.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
-import { requireControlLog, requireRecoveryPoint } from './missing-files.ts'
 import {
   type CheckResult,
   damagedBelowRecoveryPoint,
   describeProblem,
   SegmentChecker,
 } from './segment-checker.ts'
+import { controlLogFlaw, endingAbove, type FileFlaw, inspectState } from './state-inspection.ts'
+import { verdictOn } from './verdict.ts'
 
 export interface Recovered {
   /** The state files in the directory before any repair. Their names have no suffix. */
@@ -74,28 +70,13 @@ export async function recover(
 ): Promise<Recovered> {
   const { disk, files, directory, settings } = context
   const fileNames = await completeSwaps(context, listOrCreate(context))
-  const controlLog = ControlLog.load(context, fileNames, ({ message }) => {
-    // An unreadable part of the journal must not be truncated as if a crash had torn it.
-    throw damagedBelowRecoveryPoint(directory, message)
-  })
+  const state = inspectState(context, fileNames, wasSynced)
+  for (const flaw of state.flaws) followVerdict(context, flaw)
+  const { controlLog, recoveryPoint, clean, durableEnd, bounds } = state
   const { controlEntries } = controlLog
   const { base } = controlEntries
   const baseOffsets = names.offsetsIn(fileNames, names.segmentSuffixes.batches)
-  // An interrupted advance of the log start leaves segments that lie wholly below the base.
-  const kept = endingAbove(baseOffsets, base.offset)
-
-  const marker = readCleanMarker(context, fileNames, controlLog, kept)
-  // The recovery point is a file that records how far the log was synced. After an unclean shutdown, only that file can
-  // prove that no synced data is missing.
-  if (wasSynced && marker === null) requireRecoveryPoint(context)
-  const recoveryPoint = readRecoveryPoint(context, fileNames)
-  // If the log was once synced beyond the end that the clean-shutdown marker states, then the marker and the segments
-  // are outdated copies. Ignore such a marker.
-  const clean = marker !== null && marker.position >= (recoveryPoint?.durable.position ?? 0) ? marker : null
   const syncedOffset = recoveryPoint?.durable.offset ?? 0
-  if (controlLog.bytes === 0 && (recoveryPoint === null || recoveryPoint.durable.position > 0))
-    requireControlLog(context)
-  const durableEnd = higherOf(clean ?? recoveryPoint?.durable ?? null, base)
 
   const producers = newProducers(context)
   const snapshots = new ProducerSnapshots(context, producers.transactions, fileNames, base.offset)
@@ -112,7 +93,7 @@ export async function recover(
     settings,
     fileNames: new Set(fileNames),
     controlEntries,
-    durableEnd,
+    bounds,
     syncedOffset,
     storedAppendMs: recoveryPoint?.storedAppendMs ?? null,
     clean,
@@ -122,19 +103,15 @@ export async function recover(
     snapshots,
   })
   // Without a snapshot at the base, the segments below it are the only ones that know some of the producers.
-  const from = snapshot?.offset ?? baseOffsets[0] ?? base.offset
+  const from = snapshot?.offset ?? Math.min(baseOffsets[0] ?? Infinity, base.offset)
   const checked = await checker.check(endingAbove(baseOffsets, Math.min(from, base.offset)), from)
   const end = Math.max(base.offset, checked.end)
-  const endPosition = controlEntries.positionOf(end)
-  if (durableEnd !== null && endPosition < durableEnd.position) {
-    throw damagedBelowRecoveryPoint(
-      directory,
-      `the journal ends at position ${endPosition}, but was durable up to ${durableEnd.position}`,
-    )
-  }
+  const flaw = controlLogFlaw(state, directory, end)
+  if (flaw !== null && verdictOn(flaw, false) === 'refuse')
+    throw damagedBelowRecoveryPoint(directory, flaw.detail)
 
   // An expired segment outlives a clean shutdown if another program holds it.
-  const hasObsolete = kept.length < baseOffsets.length
+  const hasObsolete = (baseOffsets[1] ?? Infinity) <= base.offset
   const isClean = clean !== null && !hasObsolete && checked.segments.every(({ isScanned }) => !isScanned)
   const doubtfulTail = isClean ? null : await findDoubtfulTail(context, checked)
   if (doubtfulTail !== null) await tailKeeper?.keep(doubtfulTail)
@@ -172,6 +149,15 @@ export async function recover(
   return Object.assign(recovered, { scanned, obsolete })
 }
 
+/** Refuses the log, or reports a file that it writes again. `repair` truncates a torn one. @throws Faulted 'bytes' */
+function followVerdict({ directory, allowsHoles, onEvent }: LogContext, flaw: FileFlaw): void {
+  const verdict = verdictOn(flaw, allowsHoles === true)
+  if (verdict === 'refuse')
+    throw new Faulted('bytes', `open log ${directory}: ${flaw.detail}; nothing was changed`)
+  if (verdict === 'rebuild')
+    onEvent({ level: 'error', event: 'log.barrier.damaged', message: flaw.detail, folder: directory })
+}
+
 /** Lists the log's directory, which it creates if necessary. @throws Faulted */
 function listOrCreate({ disk, directory, purpose }: LogContext): string[] {
   try {
@@ -189,20 +175,6 @@ function newProducers({ settings, clock, directory, producerMemory }: LogContext
     producerMemory?.added(directory, producers, states),
   )
   return producers
-}
-
-/** The base offsets of the segments that end above `offset`. The last one, whose end is unknown, always counts. */
-function endingAbove(baseOffsets: readonly number[], offset: number): number[] {
-  return baseOffsets.filter((_, i) => (baseOffsets[i + 1] ?? Infinity) > offset)
-}
-
-/** The end that the log must reach at least; null if it is not known. */
-function higherOf(durable: DurableEnd | null, base: DurableEnd): DurableEnd | null {
-  if (durable === null) return null
-  return {
-    offset: Math.max(durable.offset, base.offset),
-    position: Math.max(durable.position, base.position),
-  }
 }
 
 /** Brings the files in line with the intact part of the log. Returns the segments that were scanned. */
@@ -236,24 +208,25 @@ function repair(
     if (isEmpty || found.totals.endOffset <= controlLog.controlEntries.base.offset) {
       found.index?.file.close()
       const path = segments.path(found.baseOffset, 'batches')
-      if (found.problem !== null)
-        reportTornTail(path, 0, found.fileBytes, found.baseOffset, `: ${describeProblem(found.problem)}`)
+      if (found.flaw !== null)
+        reportTornTail(path, 0, found.fileBytes, found.baseOffset, `: ${describeProblem(found.flaw.problem)}`)
       // Delete an empty segment now, because the next one may begin at the same offset and need its file name.
       if (isEmpty) segments.removeFiles(found.baseOffset)
       continue
     }
     const segment = segments.add(found.baseOffset, found)
+    if (found.isMissing === true) segment.file.write([holeStub(found.baseOffset)], 0)
     found.index?.trim()
     if (found.isScanned) scanned.push(segment)
     if (found.fileBytes === segment.bytes) continue
     const { bytes, endOffset, file } = segment
-    if (found.problem !== null)
+    if (found.flaw !== null)
       reportTornTail(
         file.path,
         bytes,
         found.fileBytes - bytes,
         endOffset,
-        `: ${describeProblem(found.problem)}`,
+        `: ${describeProblem(found.flaw.problem)}`,
       )
     file.truncate(bytes)
   }
@@ -329,41 +302,6 @@ function setAside({ disk, directory, onEvent }: LogContext, baseOffset: number, 
   })
   disk.rename(path, `${path}${names.setAsideSuffix}`, 'control')
   disk.remove(names.segmentPath(directory, baseOffset, 'index'))
-}
-
-/** The marker of a clean close; null if there is none or the sizes of the files differ from it. */
-function readCleanMarker(
-  context: LogContext,
-  fileNames: readonly string[],
-  controlLog: ControlLog,
-  baseOffsets: readonly number[],
-): CleanState | null {
-  if (!fileNames.includes(names.cleanName)) return null
-  const { disk, directory } = context
-  const state = decodeCleanMarker(readExistingFile(context, `${directory}/${names.cleanName}`))
-  if (state === null || state.controlLogBytes !== controlLog.bytes || controlLog.tornBytes > 0) return null
-  const isSame =
-    baseOffsets.length === state.segments.length &&
-    state.segments.every(({ baseOffset, bytes }, index) => {
-      const path = names.segmentPath(directory, baseOffset)
-      return baseOffset === baseOffsets[index] && disk.stat(path)?.size === bytes
-    })
-  return isSame ? state : null
-}
-
-/**
- * Reads the recovery point, a file that records how far the log was synced. Returns null if that file is damaged. In
- * that case the log opens only if every batch is intact.
- */
-function readRecoveryPoint(context: LogContext, fileNames: readonly string[]): RecoveryPoint | null {
-  try {
-    return new RecoveryPoint(context, fileNames)
-  } catch (error) {
-    if (!isDamage(error)) throw error
-    const { directory, onEvent } = context
-    onEvent({ level: 'error', event: 'log.barrier.damaged', message: error.message, folder: directory })
-    return null
-  }
 }
 
 function newRecoveryPoint(context: LogContext): RecoveryPoint {

@@ -29,9 +29,13 @@ import { disowningControlEntry, uploadedEnd } from '../state/manifest.ts'
 import { RecoveryPoint } from '../state/recovery-point.ts'
 import { continuationOf, lastWrittenEnd, type WalRecords } from '../wal/replay.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
+import { segmentFiles } from './dump.ts'
+import { inspectSegments } from './inspection.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
 import { LostMarkers, type ReplacedMarker } from './lost-markers.ts'
+import { inspectState } from './state-inspection.ts'
 import { gapsIn, type IntactRun, type OffsetRange, Survey, type SurveyedSegment } from './survey.ts'
+import { verdictOn } from './verdict.ts'
 
 export interface SalvageOptions
   extends Pick<LogContext, 'disk' | 'clock' | 'files' | 'directory' | 'onEvent'> {
@@ -65,12 +69,27 @@ const batchOffsetsMax = 2 ** 31 - 1
 const copyBytes = 1_048_576
 
 /**
- * Finds what recovery does not look for: corrupt batches in closed segments, and an interrupted salvage. The log
- * must not be open. @throws Faulted
+ * Finds what recovery does not look for: corrupt batches in closed segments, and an interrupted salvage. A torn tail
+ * counts only if a salvage would keep more of it than a start. The log must not be open. @throws Faulted
  */
 export async function hasHiddenDamage(options: SalvageOptions): Promise<boolean> {
-  if (options.disk.stat(options.directory) === null) return false
-  return await withSalvage(options, (salvage) => salvage.hasHiddenDamage())
+  const { disk, files, directory } = options
+  if (disk.stat(directory) === null) return false
+  const fileNames = disk.list(directory)
+  if (fileNames.includes(names.salvagingName)) return true
+  try {
+    const { bounds } = inspectState(options, fileNames, false)
+    let isTruncated = false
+    for await (const { gap, flaws, runs } of inspectSegments(files, segmentFiles(disk, directory), bounds)) {
+      const verdicts = [...(gap === null ? [] : [gap]), ...flaws].map((flaw) => verdictOn(flaw, false))
+      if (verdicts.includes('refuse') || flaws.some(({ isBounded }) => isBounded)) return true
+      if ((isTruncated || gap !== null) && runs.length > 0) return true
+      isTruncated ||= verdicts.includes('truncate')
+    }
+    return false
+  } finally {
+    files.releaseDirectory(directory)
+  }
 }
 
 /** What `salvageLog` would give up. The log must not be open. @throws Faulted */
@@ -140,14 +159,6 @@ class Salvage {
       durable !== null && controlEntries.positionOf(durable.offset) >= durable.position
     // An only replica commits everything in its log.
     controlEntries.commit(Infinity)
-  }
-
-  async hasHiddenDamage(): Promise<boolean> {
-    if (this.#fileNames.includes(names.salvagingName)) return true
-    const segments = await this.#survey()
-    const runs = segments.flatMap((segment) => segment.runs)
-    const whole = { from: runs[0]?.from ?? 0, to: runs.at(-1)?.to ?? 0 }
-    return segments.some(({ isCorrupt }) => isCorrupt) || gapsIn(runs, whole).length > 0
   }
 
   async plan(): Promise<Plan> {
@@ -229,7 +240,8 @@ class Salvage {
   #survey(from = 0): Promise<SurveyedSegment[]> {
     const durable = this.#clean ?? this.#recoveryPoint?.durable ?? { offset: 0, position: 0 }
     const survey = new Survey({ ...this.#options, controlLog: this.#controlLog, durable })
-    return survey.segments(names.offsetsIn(this.#fileNames, names.segmentSuffixes.batches).slice(from))
+    const { disk, directory } = this.#options
+    return survey.segments(this.#fileNames.length === 0 ? [] : segmentFiles(disk, directory).slice(from))
   }
 
   /** Writes the batches of the write-ahead log into the gaps and after the end. Returns whether there were any. */

@@ -1,23 +1,21 @@
 /**
- * The first step of recovery: reads the segments in a directory and finds out how far they are intact. It
- * changes no file.
+ * The first step of recovery: inspects the segments in a directory as far as the clean marker, the segment list and
+ * the indexes do not vouch for them, and follows the verdict on each flaw. It changes no file.
  */
 
 import { Faulted, isBadSector } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
-import { offsetName, type SegmentFileKind, segmentPath, segmentSuffixes } from '../files/names.ts'
+import { offsetName, offsetsIn, type SegmentFileKind, segmentPath, segmentSuffixes } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
-import { type HoleSearch, headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
-import { isZeros } from '../segment/preallocation.ts'
 import { lastAppendAfterCrash } from '../segment/roll.ts'
-import { misplacedIn, type ScanProblem, scanFile } from '../segment/scan.ts'
+import { type ScanProblem, scanFile } from '../segment/scan.ts'
 import {
   type AppendTimes,
   damaged,
   type Hole,
   headerProblem,
-  type OffsetPosition,
+  holeStub,
   type SegmentContent,
   SegmentTotals,
 } from '../segment/segment.ts'
@@ -26,20 +24,27 @@ import type { CleanSegment, CleanState } from '../state/clean-marker.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import type { ProducerEntry, Producers } from '../state/producers.ts'
-import type { DurableEnd } from '../state/recovery-point.ts'
 import type { ListedSegment } from '../state/segment-list.ts'
-import { endOfCompleteWrite } from './torn-writes.ts'
+import {
+  gapAtEnd,
+  gapBefore,
+  holeOf,
+  type LogBounds,
+  type SegmentFlaw,
+  type SegmentGap,
+  walkSegment,
+} from './inspection.ts'
+import { verdictOn } from './verdict.ts'
 
 export interface CheckedSegment extends SegmentContent {
   readonly baseOffset: number
   readonly fileBytes: number
   /** Whether the segment's batches were scanned, either all of them or those after a producer snapshot. */
   readonly isScanned: boolean
-  /**
-   * What is wrong with the bytes after the last intact batch; null if there are none, or only preallocated
-   * zeros.
-   */
-  readonly problem: ScanProblem | null
+  /** The flaw at which the segment ends; null if no bytes follow its last batch or hole, or only preallocated zeros. */
+  readonly flaw: SegmentFlaw | null
+  /** Whether it has no file, and consists of a hole. */
+  readonly isMissing?: boolean
 }
 
 export interface CheckResult {
@@ -60,11 +65,10 @@ export interface SegmentCheckerOptions extends Pick<LogContext, 'disk' | 'files'
   /** The names of all files in the directory. */
   readonly fileNames: ReadonlySet<string>
   readonly controlEntries: ControlEntries
-  /** The end that the intact part must reach; null if it is not known. */
-  readonly durableEnd: DurableEnd | null
+  readonly bounds: LogBounds
   /** The offset below which the segments are known to be synced. */
   readonly syncedOffset: number
-  /** When the broker last appended to the log, as of `durableEnd`; null if it is not known. */
+  /** When the broker last appended to the log, as of the recovery point; null if it is not known. */
   readonly storedAppendMs: number | null
   readonly clean: CleanState | null
   /** The entries of the segment list, which may be outdated. */
@@ -89,24 +93,20 @@ export class SegmentChecker {
     this.#inList = new Map(options.listed.map((segment) => [segment.baseOffset, segment]))
   }
 
-  /** @throws Faulted 'bytes' when the intact part ends below `durableEnd` */
+  /** @throws Faulted 'bytes' when a flaw is refused */
   async check(baseOffsets: readonly number[], producersOffset: number): Promise<CheckResult> {
     this.#producersOffset = producersOffset
-    const { controlEntries, directory, durableEnd, snapshots } = this.#options
+    const { controlEntries, directory, bounds, snapshots, allowsHoles } = this.#options
     const segments: CheckedSegment[] = []
     const boundaries: CheckResult['boundaries'][number][] = []
-    const base = controlEntries.base.offset
-    let end = base
+    let end = bounds.baseOffset
     for (const [index, baseOffset] of baseOffsets.entries()) {
-      const expected = Math.max(end, base)
-      // Segments below the base are read for the producer states alone, and may have gaps.
-      if (baseOffset > base && baseOffset !== expected) {
-        const problem = `${this.#path(baseOffset)} begins where offset ${expected} comes next`
-        this.#throwIfDurable(
-          expected,
-          baseOffset > expected ? `${this.#gapAt(expected)}: ${problem}` : problem,
-        )
-        return { segments, end, detached: baseOffsets.slice(index), boundaries }
+      const gap = gapBefore(baseOffset, end, bounds)
+      if (gap !== null) {
+        const verdict = verdictOn(gap, allowsHoles)
+        if (verdict === 'truncate') return { segments, end, detached: baseOffsets.slice(index), boundaries }
+        if (verdict !== 'patch') throw this.#gapRefused(gap, baseOffset)
+        for (const missing of this.#missingSegments(gap, baseOffset)) segments.push(missing)
       }
       const next = baseOffsets[index + 1]
       const segment =
@@ -115,13 +115,11 @@ export class SegmentChecker {
         this.#withAppendTime(await this.#checkSegment(baseOffset, next), next)
       segments.push(segment)
       end = segment.totals.endOffset
-      if (segment.problem !== null && !(next !== undefined && next <= base)) {
-        const problem = `${this.#path(baseOffset)} at ${segment.totals.bytes}: ${describeProblem(segment.problem)}`
-        this.#throwIfDurable(Math.max(end, base), problem)
-        // A bad sector is no sign of an interrupted write, so the batches on it may have been acknowledged.
-        if (segment.problem.reason === 'unreadable')
-          throw new Faulted('bytes', `open log ${directory}: ${problem}; nothing was changed`)
-        return { segments, end, detached: baseOffsets.slice(index + 1), boundaries }
+      if (segment.flaw !== null) {
+        const verdict = verdictOn(segment.flaw, allowsHoles)
+        if (verdict === 'truncate')
+          return { segments, end, detached: baseOffsets.slice(index + 1), boundaries }
+        if (verdict !== 'ignore') throw this.#flawRefused(segment.flaw, baseOffset)
       }
       if (
         end === next &&
@@ -132,13 +130,45 @@ export class SegmentChecker {
         boundaries.push({ offset: end, entries, lastAppendMs: segment.lastAppendMs })
       }
     }
-    if (durableEnd !== null && Math.max(end, base) < durableEnd.offset) {
+    const gap = gapAtEnd(end, bounds)
+    if (gap !== null && verdictOn(gap, allowsHoles) === 'refuse') {
       throw damagedBelowRecoveryPoint(
         directory,
-        `${this.#gapAt(Math.max(end, base))}: the segments end at offset ${end}, but were durable up to ${durableEnd.offset}`,
+        `${this.#gapAt(gap.offset)}: the segments end at offset ${end}, but were durable up to ${bounds.durableOffset}`,
       )
     }
     return { segments, end, detached: [], boundaries }
+  }
+
+  /** Returns the segments that fill a gap with holes. The indexes that are left tell where the lost ones began. */
+  #missingSegments(gap: SegmentGap, endOffset: number): CheckedSegment[] {
+    const { fileNames, snapshots } = this.#options
+    const indexed = offsetsIn([...fileNames], segmentSuffixes.index)
+    const baseOffsets = [gap.offset, ...indexed.filter((offset) => gap.offset < offset && offset < endOffset)]
+    return baseOffsets.map((baseOffset, at): CheckedSegment => {
+      const to = { offset: baseOffsets[at + 1] ?? endOffset, position: holeStub(baseOffset).length }
+      const totals = new SegmentTotals(baseOffset)
+      const entries = new EntryList()
+      const hole = { from: totals.end, to, detail: 'the segment is missing' }
+      this.#skip(hole, totals, entries)
+      const lastAppendMs = snapshots.lastAppendMs(to.offset) ?? this.#stat(endOffset).lastAppendMs
+      const times = { firstAppendMs: lastAppendMs, lastAppendMs }
+      return {
+        ...unscanned(baseOffset, totals, times, null),
+        entries,
+        holes: [hole],
+        isScanned: true,
+        isMissing: true,
+      }
+    })
+  }
+
+  /** Adds a hole to a segment's totals. The producer states are unknown from its first batch that they lack. */
+  #skip({ from, to }: Hole, totals: SegmentTotals, entries: EntryList): void {
+    const { snapshots } = this.#options
+    if (to.offset > this.#producersOffset)
+      snapshots.unknownFrom = Math.min(snapshots.unknownFrom, Math.max(from.offset, this.#producersOffset))
+    totals.skipTo(to, entries.add)
   }
 
   /** Names the file in which the log should continue at `offset`. */
@@ -151,13 +181,27 @@ export class SegmentChecker {
       : `${path} is missing, or the segment before it is truncated`
   }
 
-  /** @throws Faulted for `problem`, which ends the intact part at `end`, unless nothing after it was durable */
-  #throwIfDurable(end: number, problem: string): void {
-    const { durableEnd, directory } = this.#options
-    if (durableEnd !== null && end >= durableEnd.offset) return
+  #gapRefused({ offset }: SegmentGap, baseOffset: number): Faulted {
+    const problem = `${this.#path(baseOffset)} begins where offset ${offset} comes next`
+    return this.#refused(offset, baseOffset > offset ? `${this.#gapAt(offset)}: ${problem}` : problem)
+  }
+
+  #flawRefused({ from, zone, problem }: SegmentFlaw, baseOffset: number): Faulted {
+    const { directory, bounds } = this.#options
+    const what = `${this.#path(baseOffset)} at ${from.position}: ${describeProblem(problem)}`
+    if (zone === 'unsynced')
+      return new Faulted('bytes', `open log ${directory}: ${what}; nothing was changed`)
+    return this.#refused(Math.max(from.offset, bounds.baseOffset), what)
+  }
+
+  #refused(offset: number, problem: string): Faulted {
+    const {
+      bounds: { durableOffset },
+      directory,
+    } = this.#options
     const bound =
-      durableEnd === null ? 'its durable end is unknown' : `it was durable up to offset ${durableEnd.offset}`
-    throw damagedBelowRecoveryPoint(directory, `${problem} (offset ${end}; ${bound})`)
+      durableOffset === null ? 'its durable end is unknown' : `it was durable up to offset ${durableOffset}`
+    return damagedBelowRecoveryPoint(directory, `${problem} (offset ${offset}; ${bound})`)
   }
 
   /** A closed segment that the clean marker describes. It needs no I/O, and a start may find a great many. */
@@ -190,11 +234,11 @@ export class SegmentChecker {
   }
 
   async #checkSegment(baseOffset: number, nextBase: number | undefined): Promise<CheckedSegment> {
-    const { durableEnd, syncedOffset } = this.#options
+    const { bounds, syncedOffset } = this.#options
     const known = this.#inMarker.get(baseOffset)
     const expectedEnd = known?.endOffset ?? nextBase
     const isDurable =
-      known !== undefined || (nextBase !== undefined && durableEnd !== null && nextBase <= durableEnd.offset)
+      known !== undefined || (nextBase !== undefined && nextBase <= (bounds.durableOffset ?? 0))
     if (isDurable && expectedEnd !== undefined && expectedEnd <= this.#producersOffset) {
       const checked = await this.#checkEnd(baseOffset, expectedEnd, known, nextBase === undefined)
       if (checked !== null) return checked
@@ -229,7 +273,7 @@ export class SegmentChecker {
         position: from.bytes,
         offset: from.endOffset,
         fileSize: fileBytes,
-        misplaced: (buffer, at) => this.#misplaced(buffer, at),
+        misplaced: this.#options.bounds.misplaced,
         onBatch: (buffer, at) => {
           maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp(buffer, at))
         },
@@ -285,18 +329,13 @@ export class SegmentChecker {
 
   /** Checks the batches after the last entry of `index`, or all without one. */
   async #scan(baseOffset: number, index: SegmentIndex | null, endOffset = Infinity): Promise<CheckedSegment> {
-    const { files, settings, producers, snapshots } = this.#options
+    const { files, settings, producers, bounds, allowsHoles } = this.#options
     const { bytes: fileBytes, firstAppendMs, lastAppendMs } = this.#stat(baseOffset)
     const interval = settings().indexIntervalBytes
     const totals =
       index === null ? new SegmentTotals(baseOffset) : totalsAt(baseOffset, index, index.count - 1)
     const entries = new EntryList()
     const file = files.open(this.#path(baseOffset), 'read')
-    const search = {
-      fileSize: fileBytes,
-      endOffset,
-      misplaced: (buffer: Buffer, at: number) => this.#misplaced(buffer, at),
-    }
     const onBatch = (buffer: Buffer, at: number): void => {
       totals.add(buffer, at, interval, entries.add)
       if (batch.baseOffset(buffer, at) < this.#producersOffset) return
@@ -304,21 +343,19 @@ export class SegmentChecker {
       this.#producersOffset = batch.nextOffset(buffer, at)
     }
     const holes: Hole[] = []
-    let { problem } = await scanFile(file, { ...search, ...totals.end, onBatch })
-    // Before the producer checkpoint, a problem may come from a wrong index. The caller then scans without it.
-    while (problem !== null && (index === null || totals.endOffset >= this.#producersOffset)) {
-      const to = await this.#endOfHole(file, totals.end, problem, search)
-      if (to === null) break
-      holes.push({ from: totals.end, to, detail: problem.detail })
-      if (to.offset > this.#producersOffset)
-        snapshots.unknownFrom = Math.min(
-          snapshots.unknownFrom,
-          Math.max(totals.endOffset, this.#producersOffset),
-        )
-      totals.skipTo(to, entries.add)
-      ;({ problem } = await scanFile(file, { ...search, ...to, onBatch }))
+    let last: SegmentFlaw | null = null
+    const onFlaw = (flaw: SegmentFlaw): boolean => {
+      // Before the producer checkpoint, a flaw may come from a wrong index. The caller then scans without it.
+      const isCertain = index === null || flaw.from.offset >= this.#producersOffset
+      const hole = isCertain && verdictOn(flaw, allowsHoles) === 'patch' ? holeOf(flaw) : null
+      if (hole === null) last = flaw
+      else {
+        holes.push(hole)
+        this.#skip(hole, totals, entries)
+      }
+      return hole !== null
     }
-    const isPreallocated = problem?.reason === 'zeros' && (await isZeros(file, totals.bytes, fileBytes))
+    await walkSegment(file, totals.end, { ...bounds, fileSize: fileBytes, endOffset }, { onBatch, onFlaw })
     file.close()
     return {
       baseOffset,
@@ -330,38 +367,8 @@ export class SegmentChecker {
       lastAppendMs,
       isScanned: true,
       holes,
-      problem: isPreallocated ? null : problem,
+      flaw: last,
     }
-  }
-
-  /**
-   * Returns where the damage at `from` ends, if the log can open with it as a hole. Returns null for a torn tail, and if
-   * the damage hides where the log ended: the replica could then vote for a leader that lacks what it has acknowledged.
-   */
-  async #endOfHole(
-    file: File,
-    from: OffsetPosition,
-    { reason }: ScanProblem,
-    search: HoleSearch,
-  ): Promise<OffsetPosition | null> {
-    const { allowsHoles, durableEnd, controlEntries } = this.#options
-    const { fileSize, endOffset } = search
-    if (!allowsHoles || durableEnd === null || Math.max(from.offset, controlEntries.base.offset) >= endOffset)
-      return null
-    if (Math.max(from.offset, controlEntries.base.offset) >= durableEnd.offset && reason !== 'unreadable')
-      return reason === 'zeros' || from.offset < controlEntries.base.offset
-        ? null
-        : await endOfCompleteWrite(file, from, search)
-    const next = await nextIntactBatch(file, from, search)
-    if (next !== null) return next
-    if (endOffset <= durableEnd.offset) return { offset: endOffset, position: fileSize }
-    let end = await placeAfter(file, from)
-    while (end !== null && end.offset < durableEnd.offset && end.position < fileSize)
-      end = await placeAfter(file, end)
-    if (end === null || end.offset !== durableEnd.offset || end.position > fileSize) return null
-    // A header there shows that the damage ends at the recovery point, even if a crash has torn the batch of that header.
-    const isFollowed = batch.baseOffset(await headerAt(file, end.position), 0) === end.offset
-    return isFollowed || (await isZeros(file, end.position, fileSize)) ? end : null
   }
 
   /**
@@ -369,11 +376,11 @@ export class SegmentChecker {
    * file's modification time is only a fallback, because it is wrong after a copy or a restore.
    */
   #withAppendTime(segment: CheckedSegment, nextBase: number | undefined): CheckedSegment {
-    const { clean, durableEnd, snapshots, storedAppendMs, settings } = this.#options
+    const { clean, bounds, snapshots, storedAppendMs, settings } = this.#options
     if (clean !== null) return segment
     const storedMs = nextBase === undefined ? storedAppendMs : snapshots.lastAppendMs(nextBase)
     if (storedMs === null) return segment
-    const durableOffset = durableEnd?.offset ?? 0
+    const durableOffset = bounds.durableOffset ?? 0
     const lastAppendMs =
       nextBase !== undefined || segment.totals.endOffset <= durableOffset
         ? storedMs
@@ -381,10 +388,6 @@ export class SegmentChecker {
           ? lastAppendAfterCrash(storedMs, segment.lastAppendMs, settings())
           : Math.max(storedMs, segment.lastAppendMs)
     return { ...segment, firstAppendMs: lastAppendMs, lastAppendMs }
-  }
-
-  #misplaced(buffer: Buffer, at: number): string | null {
-    return misplacedIn(this.#options.controlEntries, buffer, at)
   }
 
   #stat(baseOffset: number): AppendTimes & { bytes: number } {
@@ -416,7 +419,7 @@ function unscanned(
     firstAppendMs,
     lastAppendMs,
     isScanned: false,
-    problem: null,
+    flaw: null,
   }
 }
 

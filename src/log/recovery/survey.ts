@@ -1,15 +1,12 @@
-/** The first step of a salvage: reads every batch of a log and finds the intact ones. It changes no file. */
+/** The first step of a salvage: inspects a log whose control log may have lost entries. It changes no file. */
 
 import { brokerOf } from '../../base/member.ts'
 import * as batch from '../../records/batch.ts'
-import * as names from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
-import { nextIntactBatch } from '../segment/holes.ts'
-import { isZeros } from '../segment/preallocation.ts'
-import { scanFile } from '../segment/scan.ts'
-import type { OffsetPosition } from '../segment/segment.ts'
 import type { ControlLog } from '../state/control-log.ts'
 import type { DurableEnd } from '../state/recovery-point.ts'
+import type { SegmentFile } from './dump.ts'
+import { inspectSegment, type LogBounds } from './inspection.ts'
 
 /** The offsets in [from, to). */
 export interface OffsetRange {
@@ -34,7 +31,7 @@ export interface SurveyedSegment {
   readonly isCorrupt: boolean
 }
 
-export interface SurveyOptions extends Pick<LogContext, 'files' | 'directory'> {
+export interface SurveyOptions extends Pick<LogContext, 'files'> {
   readonly member: number
   /**
    * The log's Raft entries that are not records. If the entry that started a leader epoch is lost, `Survey` recreates
@@ -57,62 +54,42 @@ export class Survey {
   }
 
   /** @throws Faulted */
-  async segments(baseOffsets: readonly number[]): Promise<SurveyedSegment[]> {
+  async segments(files: readonly SegmentFile[]): Promise<SurveyedSegment[]> {
     const segments: SurveyedSegment[] = []
     let end = 0
-    for (const [index, baseOffset] of baseOffsets.entries()) {
-      const segment =
-        baseOffset < end
-          ? { baseOffset, runs: [], isCorrupt: true }
-          : await this.#segment(baseOffset, baseOffsets[index + 1] ?? Infinity)
+    for (const file of files) {
+      const { baseOffset } = file
+      const segment = baseOffset < end ? { baseOffset, runs: [], isCorrupt: true } : await this.#segment(file)
       end = segment.runs.at(-1)?.to ?? end
       segments.push(segment)
     }
     return segments
   }
 
-  async #segment(baseOffset: number, nextBase: number): Promise<SurveyedSegment> {
-    const { files, directory, controlLog } = this.#options
-    const path = names.segmentPath(directory, baseOffset)
-    const file = files.open(path, 'read')
-    try {
-      const fileSize = file.size()
-      const runs: IntactRun[] = []
-      const misplaced = (buffer: Buffer, at: number): string | null =>
-        this.#fitsControlLog(buffer, at) ? null : 'it contradicts the journal'
-      let isCorrupt = false
-      let start: OffsetPosition | null = { position: 0, offset: baseOffset }
-      while (start !== null && start.offset < nextBase) {
-        let lastCrc = 0
-        const { position, nextOffset } = await scanFile(file, {
-          ...start,
-          fileSize,
-          misplaced,
-          onBatch: (buffer, at) => {
-            lastCrc = batch.crc(buffer, at)
-            this.#startEpoch(buffer, at)
-          },
-        })
-        if (nextOffset > Math.max(start.offset, controlLog.controlEntries.base.offset))
-          runs.push({
-            from: start.offset,
-            to: nextOffset,
-            path,
-            position: start.position,
-            endPosition: position,
-            lastCrc,
-          })
-        if (position === fileSize || (await isZeros(file, position, fileSize))) break
-        isCorrupt = true
-        start = await nextIntactBatch(
-          file,
-          { position, offset: nextOffset },
-          { fileSize, endOffset: nextBase, misplaced },
-        )
-      }
-      return { baseOffset, runs, isCorrupt }
-    } finally {
-      file.close()
+  async #segment(file: SegmentFile): Promise<SurveyedSegment> {
+    const { files, controlLog, durable } = this.#options
+    const base = controlLog.controlEntries.base.offset
+    const bounds: LogBounds = {
+      baseOffset: base,
+      durableOffset: durable.offset,
+      misplaced: (buffer, at) => (this.#fitsControlLog(buffer, at) ? null : 'it contradicts the journal'),
+    }
+    const { runs, flaws } = await inspectSegment(files, file, bounds, (buffer, at) =>
+      this.#startEpoch(buffer, at),
+    )
+    return {
+      baseOffset: file.baseOffset,
+      runs: runs
+        .filter(({ to }) => to.offset > base)
+        .map(({ from, to, lastCrc }) => ({
+          from: from.offset,
+          to: to.offset,
+          path: file.path,
+          position: from.position,
+          endPosition: to.position,
+          lastCrc,
+        })),
+      isCorrupt: flaws.some(({ kind }) => kind !== 'missing'),
     }
   }
 

@@ -4,28 +4,18 @@
  * @source etcd, isTornEntry in server/storage/wal/decoder.go
  */
 import { putInt64 } from '../../base/big-endian.ts'
-import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
-import { type HoleSearch, headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
+import { type HoleSearch, headerAt, placeAfter } from '../segment/holes.ts'
+import type { Readable } from '../segment/scan.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
 
 const sectorBytes = 512
 const windowBytes = 2048 * sectorBytes
 
-/** Returns where the bad bytes at `from` end if they were written completely; null if they may be torn. @throws Faulted */
-export async function endOfCompleteWrite(
-  file: File,
-  from: OffsetPosition,
-  search: HoleSearch,
-): Promise<OffsetPosition | null> {
-  const end = (await nextIntactBatch(file, from, search)) ?? (await endOfLastBatch(file, from, search))
-  return end === null || (await hasEmptySector(file, from.position, end.position)) ? null : end
-}
-
-/** No batch confirms the end of the last one, so its header must agree with the log and with itself. */
-async function endOfLastBatch(
-  file: File,
+/** Returns where a damaged last batch ends. No batch confirms that, so its header must agree with the log and with itself. */
+export async function endOfLastBatch(
+  file: Readable,
   from: OffsetPosition,
   search: HoleSearch,
 ): Promise<OffsetPosition | null> {
@@ -38,7 +28,7 @@ async function endOfLastBatch(
 }
 
 /** Whether the part of any sector that lies between the two positions consists of zeros. */
-async function hasEmptySector(file: File, from: number, to: number): Promise<boolean> {
+export async function hasEmptySector(file: Readable, from: number, to: number): Promise<boolean> {
   for (let start = from - (from % sectorBytes); start < to; start += windowBytes) {
     const window = Buffer.alloc(Math.min(windowBytes, to - start))
     await readAroundBadSectorsAsync(file, window, start)

@@ -1,23 +1,30 @@
 /**
- * Checks logs offline, for `lograft log verify`. It reads every segment, the control log, the recovery point and the
- * write-ahead log, changes nothing, and reports with each finding how a broker would treat it at its next start.
+ * Checks logs offline, for `lograft log verify`. It inspects every file of a log and the write-ahead log, changes nothing,
+ * and reports with each finding how a broker would treat it at its next start.
  */
 import { Faulted, Refused } from '../../base/errors.ts'
+import { basename, dirname } from '../../io/paths.ts'
 import type { Disk } from '../../io/world.ts'
-import { batchHeaderSize } from '../../records/batch.ts'
+import * as batch from '../../records/batch.ts'
 import { expand } from '../../records/codecs.ts'
 import { checkStoredRecords } from '../../records/record-scan.ts'
 import { FilePool } from '../files/file-pool.ts'
 import * as names from '../files/names.ts'
-import type { ControlEntries } from '../state/control-entries.ts'
-import { ControlLog } from '../state/control-log.ts'
-import { type DurableEnd, RecoveryPoint } from '../state/recovery-point.ts'
-import { type BatchSummary, batchesOf, type SegmentFile, segmentFiles } from './dump.ts'
-import { OfflineWal, type OfflineWalOptions } from './offline-wal.ts'
+import { batchesOf, describeScanProblem, type SegmentFile, segmentFiles, unknownCodec } from './dump.ts'
+import {
+  gapAtEnd,
+  type InspectedSegment,
+  inspectSegments,
+  type LogBounds,
+  type OnStoredBatch,
+} from './inspection.ts'
+import { finalParents, OfflineWal, type OfflineWalOptions } from './offline-wal.ts'
+import { controlLogFlaw, type InspectedState, inspectState } from './state-inspection.ts'
+import { type FlawFacts, type FlawVerdict, verdictOn } from './verdict.ts'
 
 export interface Finding {
   /**
-   * - `damage`: durable bytes have changed. A broker does not open this log.
+   * - `damage`: durable bytes have changed or are gone. A broker repairs that, or does not open this log.
    * - `torn`: the bytes lie above the recovery point. A broker truncates them at its next start, and restores what
    *   was acknowledged from the write-ahead log.
    * - `unreadable`: the batch is as the producer sent it, but its records do not parse. Consumers fail at it.
@@ -37,20 +44,36 @@ export interface VerifyReport {
   readonly findings: readonly Finding[]
 }
 
+/** What a broker knows about a log when it opens it. */
+export interface KnownLog {
+  /** See `OpenLogOptions.wasSynced`. */
+  readonly wasSynced: boolean
+  readonly hasPeers: boolean
+}
+
 export interface VerifyOptions extends OfflineWalOptions {
   /** A segment, a partition's directory, or any directory above them. */
   readonly path: string
   /** The data directories whose write-ahead logs are checked even if they have no segments; `path` by default. */
   readonly dataDirs?: readonly string[]
+  readonly knownLog?: (directory: string) => KnownLog | undefined
   readonly expandedBytesMax: number
   /** Called after each segment with the number of bytes that were read, and of all bytes. */
   readonly onProgress?: (bytes: number, total: number) => void
 }
 
+const findingKinds: Readonly<Record<FlawVerdict, Finding['kind'] | null>> = {
+  ignore: null,
+  truncate: 'torn',
+  rebuild: 'damage',
+  patch: 'damage',
+  refuse: 'damage',
+}
+
 /** Segments are read one at a time. */
 const filesOpenMax = 8
 
-/** How often a directory is checked while a running broker deletes or replaces its segments. */
+/** How often a directory is checked while a running broker deletes or replaces its files. */
 const attemptsMax = 5
 
 export async function verify(options: VerifyOptions): Promise<VerifyReport> {
@@ -63,10 +86,10 @@ export async function verify(options: VerifyOptions): Promise<VerifyReport> {
   try {
     if (disk.stat(path)?.isFolder === false) {
       // The path names one segment file, so the checks that need the log's other files are skipped.
-      await new DirectoryCheck(options, wal, nothingKnown, counts).run(all, () => onProgress?.(total, total))
+      add(counts, await new LogCheck(options, wal, dirname(path), onSegment).ofSegments(all))
     } else {
       for (const dataDir of options.dataDirs ?? [path]) await wal.open(dataDir)
-      for (const directory of new Set(all.map((segment) => segment.directory)))
+      for (const directory of logDirectories(disk, path))
         add(counts, await checkDirectory(options, wal, directory, onSegment))
     }
   } finally {
@@ -77,70 +100,41 @@ export async function verify(options: VerifyOptions): Promise<VerifyReport> {
   return counts
 }
 
+/** The directories in and below `path` that have a file of a log. @throws Faulted */
+export function logDirectories(disk: Disk, path: string): string[] {
+  if (disk.stat(path)?.isFolder !== true) return []
+  const fileNames = disk.list(path)
+  const isSegment = (name: string): boolean =>
+    (names.offsetInName(name, names.segmentSuffixes.batches) ?? names.offsetsInSwapName(name)) !== null
+  const hasState = [names.journalName, names.barrierName].some(
+    (name) => disk.stat(`${path}/${name}`)?.isFolder === false,
+  )
+  const below = fileNames
+    .filter((name) => !isSegment(name))
+    .flatMap((name) => logDirectories(disk, `${path}/${name}`))
+  return fileNames.some(isSegment) || (hasState && !isSetAside(path)) ? [path, ...below] : below
+}
+
+/** No broker opens a log that was set aside, so it needs no file but its segments. */
+const isSetAside = (directory: string): boolean => finalParents.includes(basename(dirname(directory)))
+
 async function checkDirectory(
   options: VerifyOptions,
   wal: OfflineWal,
   directory: string,
   onSegment: (bytes: number) => void,
 ): Promise<Counts> {
-  const { disk } = options
-  const list = (): SegmentFile[] =>
-    disk.stat(directory) === null
-      ? []
-      : segmentFiles(disk, directory).filter((one) => one.directory === directory)
-  for (let attempt = 1; ; attempt++) {
-    const counts = noCounts()
-    // Read the recovery point before the segments, so that a running broker cannot raise it past the data read here.
-    const context = contextOf(disk, directory, counts.findings)
-    const segments = list()
-    const mayRepeat = (): boolean => attempt < attemptsMax && segments.some((one) => isReplaced(disk, one))
+  for (let attempt = 1; options.disk.stat(directory) !== null; attempt++) {
+    const check = new LogCheck(options, wal, directory, onSegment)
+    const mayRepeat = (): boolean => attempt < attemptsMax && check.isOutdated
     try {
-      await new DirectoryCheck(options, wal, context, counts).run(segments, () => onSegment(counts.bytes))
+      const counts = await check.ofDirectory()
       if (counts.findings.length === 0 || !mayRepeat()) return counts
     } catch (error) {
       if (!(error instanceof Faulted) || !mayRepeat()) throw error
     }
   }
-}
-
-/** Whether a running broker has deleted, compacted or truncated a segment since it was listed. */
-function isReplaced(disk: Disk, { path, bytes, nextBaseOffset }: SegmentFile): boolean {
-  const size = disk.stat(path)?.size ?? -1
-  return nextBaseOffset === undefined ? size < bytes : size !== bytes
-}
-
-/**
- * What the segments of a log are checked against: the Raft entries that are not records, and the recovery point. A
- * field is null if its file is missing or damaged.
- */
-interface Context {
-  readonly controlEntries: ControlEntries | null
-  readonly durable: DurableEnd | null
-}
-
-const nothingKnown: Context = { controlEntries: null, durable: null }
-
-function contextOf(disk: Disk, directory: string, findings: Finding[]): Context {
-  const files = new FilePool({ disk, openMax: filesOpenMax })
-  const orFinding = <T>(name: string, read: () => T): T | null => {
-    const path = `${directory}/${name}`
-    try {
-      return disk.stat(path) === null ? null : read()
-    } catch (error) {
-      if (!(error instanceof Faulted)) throw error
-      findings.push({ kind: 'damage', path, position: null, detail: error.message })
-      return null
-    }
-  }
-  const controlLog = orFinding(names.journalName, () => ControlLog.load({ disk, files, directory }))
-  const recoveryPoint = orFinding(names.barrierName, () => new RecoveryPoint({ disk, files, directory }))
-  const durable = recoveryPoint?.exists === true ? recoveryPoint.durable : null
-  if (controlLog !== null && controlLog.tornBytes > 0) {
-    const detail = `${controlLog.tornBytes} bytes after the last complete control entry`
-    findings.push({ kind: 'torn', path: `${directory}/${names.journalName}`, position: null, detail })
-  }
-  recoveryPoint?.close()
-  return { controlEntries: controlLog?.controlEntries ?? null, durable }
+  return noCounts()
 }
 
 /** A report that is being collected. */
@@ -155,103 +149,161 @@ function add(total: Counts, part: Counts): void {
   for (const finding of part.findings) total.findings.push(finding)
 }
 
-/** Checks the segments of one partition, oldest first. */
-class DirectoryCheck {
+/** One attempt to check a log. */
+class LogCheck {
   readonly #options: VerifyOptions
   readonly #wal: OfflineWal
-  readonly #context: Context
-  readonly #counts: Counts
-  /** The offset after the last intact batch. */
+  readonly #directory: string
+  readonly #known: KnownLog | undefined
+  readonly #onSegment: (bytes: number) => void
+  readonly #counts = noCounts()
+  /** The size of each file when it was listed or read; -1 if it was missing. */
+  readonly #sizes = new Map<string, number>()
+  /** The path of the last segment, which may grow. */
+  #lastPath: string | undefined
+  /** The offset after the last segment's batches, with those in the write-ahead log. */
   #end: number | null = null
 
-  constructor(options: VerifyOptions, wal: OfflineWal, context: Context, counts: Counts) {
+  constructor(
+    options: VerifyOptions,
+    wal: OfflineWal,
+    directory: string,
+    onSegment: (bytes: number) => void,
+  ) {
     this.#options = options
     this.#wal = wal
-    this.#context = context
-    this.#counts = counts
+    this.#directory = directory
+    this.#known = options.knownLog?.(directory)
+    this.#onSegment = onSegment
   }
 
-  async run(segments: readonly SegmentFile[], onSegment: () => void): Promise<void> {
-    for (const segment of segments) {
-      this.#checkBaseOffset(segment)
-      await this.#checkBatches(segment)
+  /** Whether a running broker has deleted, compacted or truncated a segment, or changed another file, since it was read. */
+  get isOutdated(): boolean {
+    return [...this.#sizes].some(([path, bytes]) =>
+      path === this.#lastPath ? this.#sizeOf(path) < bytes : this.#sizeOf(path) !== bytes,
+    )
+  }
+
+  async ofDirectory(): Promise<Counts> {
+    const directory = this.#directory
+    const state = this.#inspectState()
+    const segments = segmentFiles(this.#options.disk, directory).filter((one) => one.directory === directory)
+    await this.ofSegments(segments, state?.bounds)
+    if (state === null) return this.#counts
+    const end = this.#end ?? state.bounds.baseOffset
+    const gap = gapAtEnd(end, state.bounds)
+    const flaw = gap === null ? controlLogFlaw(state, directory, end) : null
+    if (flaw !== null) this.#report(flaw, flaw.path, null, flaw.detail)
+    if (gap !== null) {
+      const detail = `the log ends at offset ${end}, and was durable up to ${state.bounds.durableOffset}`
+      this.#report(gap, this.#lastPath ?? directory, null, detail)
+    }
+    return this.#counts
+  }
+
+  async ofSegments(segments: readonly SegmentFile[], stored?: LogBounds): Promise<Counts> {
+    for (const { path, bytes } of segments) this.#sizes.set(path, bytes)
+    this.#lastPath = segments.at(-1)?.path
+    const bounds: LogBounds = {
+      baseOffset: segments[0]?.baseOffset ?? 0,
+      durableOffset: null,
+      ...stored,
+      misplaced: (buffer, at) => unknownCodec(buffer, at) ?? stored?.misplaced?.(buffer, at) ?? null,
+    }
+    for await (const segment of inspectSegments(this.#options.disk, segments, bounds, this.#checkBatch)) {
+      this.#reportGap(segment)
+      await this.#finishSegment(segment, bounds)
       this.#counts.segments++
-      onSegment()
+      this.#onSegment(this.#counts.bytes)
     }
-    const { durable } = this.#context
-    const last = segments.at(-1)
-    if (durable !== null && last !== undefined && (this.#end ?? 0) < durable.offset) {
-      const detail = `the log ends at offset ${this.#end ?? 0}, and was durable up to ${durable.offset}`
-      this.#report('damage', last.path, null, detail)
+    return this.#counts
+  }
+
+  /** Reports the flaws of the files other than segments. Returns null if the segments cannot be compared with them. */
+  #inspectState(): InspectedState | null {
+    const { disk } = this.#options
+    const directory = this.#directory
+    const journalPath = `${directory}/${names.journalName}`
+    for (const path of [journalPath, `${directory}/${names.cleanName}`])
+      this.#sizes.set(path, this.#sizeOf(path))
+    const files = new FilePool({ disk, openMax: filesOpenMax })
+    try {
+      const state = inspectState(
+        { disk, files, directory },
+        disk.list(directory),
+        this.#known?.wasSynced === true,
+      )
+      for (const flaw of state.flaws)
+        if (!isSetAside(directory) || this.#sizeOf(flaw.path) >= 0)
+          this.#report(flaw, flaw.path, null, flaw.detail)
+      const isLost = state.flaws.some(({ kind }) => kind === 'lostState')
+      return isLost || this.#sizeOf(journalPath) < 0 ? null : state
+    } catch (error) {
+      if (!(error instanceof Faulted)) throw error
+      this.#counts.findings.push({ kind: 'damage', path: journalPath, position: null, detail: error.message })
+      return null
+    } finally {
+      files.releaseDirectory(directory)
     }
   }
 
-  #checkBaseOffset({ path, baseOffset }: SegmentFile): void {
-    const base = this.#context.controlEntries?.base.offset
-    if (this.#end === null && base !== undefined && baseOffset > base) {
-      this.#report('damage', path, null, `the log begins at ${base}, but its first segment at ${baseOffset}`)
-    }
-    if (this.#end !== null && baseOffset !== this.#end) {
-      this.#report('damage', path, null, `begins at offset ${baseOffset} where ${this.#end} comes next`)
-    }
+  #reportGap({ file: { path, baseOffset }, gap }: InspectedSegment): void {
+    // The write-ahead log may have the end of the previous segment.
+    if (gap === null || this.#end === baseOffset) return
+    const detail =
+      this.#end === null
+        ? `the log begins at ${gap.offset}, but its first segment at ${baseOffset}`
+        : `begins at offset ${baseOffset} where ${gap.offset} comes next`
+    this.#report(gap, path, null, detail)
   }
 
-  async #checkBatches(segment: SegmentFile): Promise<void> {
-    let fileEnd = segment.baseOffset
-    let end = fileEnd
-    let { bytes } = segment
-    const batches = batchesOf(this.#options.disk, segment, this.#wal)
-    let next = await batches.next()
-    for (; next.done !== true; next = await batches.next()) {
-      const { summary, buffer, at, isInWal } = next.value
-      end = summary.lastOffset + 1
-      if (!isInWal) fileEnd = end
-      bytes = Math.max(bytes, summary.position + summary.bytes)
-      this.#counts.batches++
-      this.#counts.records += summary.count
-      this.#checkEpoch(segment, summary)
-      this.#checkRecords(segment, summary, buffer, at)
+  /** Adds the batches that follow a segment's in the write-ahead log, or were written meanwhile, and reports its flaws. */
+  async #finishSegment({ file, runs, flaws, endOffset }: InspectedSegment, bounds: LogBounds): Promise<void> {
+    const last = runs.at(-1)
+    const tail = flaws.find(({ from }) => from.position >= (last?.to.position ?? 0))
+    let { bytes } = file
+    let end = endOffset
+    let isTailFlawed = true
+    if (tail === undefined || (tail.kind === 'torn' && tail.problem.reason !== 'misplaced')) {
+      const batches = batchesOf(this.#options.disk, file, this.#wal, last)
+      let next = await batches.next()
+      for (; next.done !== true; next = await batches.next()) {
+        const { summary, buffer, at } = next.value
+        this.#checkBatch(buffer, at, file, summary.position)
+        end = summary.lastOffset + 1
+        bytes = Math.max(bytes, summary.position + summary.bytes)
+      }
+      isTailFlawed = next.value !== null
     }
     this.#counts.bytes += bytes
     // A broker replays nothing into a segment that has lost synced batches.
-    this.#end = fileEnd < (this.#context.durable?.offset ?? 0) ? fileEnd : end
-    const problem = next.value
-    if (problem === null) return
-    this.#report(this.#kindAt(fileEnd), segment.path, problem.position, problem.detail)
+    this.#end = endOffset < (bounds.durableOffset ?? 0) ? endOffset : end
+    for (const flaw of flaws)
+      if (flaw !== tail || isTailFlawed)
+        this.#report(flaw, file.path, flaw.from.position, describeScanProblem(flaw.problem))
   }
 
-  #checkEpoch({ path }: SegmentFile, { baseOffset, leaderEpoch, position }: BatchSummary): void {
-    const { controlEntries } = this.#context
-    if (controlEntries === null || baseOffset < controlEntries.base.offset) return
-    const expected = controlEntries.epochAt(baseOffset)
-    if (leaderEpoch !== expected) {
-      this.#report(
-        this.#kindAt(baseOffset),
-        path,
-        position,
-        `epoch ${leaderEpoch} where the journal has ${expected}`,
-      )
-    }
-  }
-
-  /** Bad bytes at or after the recovery point are torn: a record there may be durable only in the write-ahead log. */
-  #kindAt(offset: number): Finding['kind'] {
-    const { durable } = this.#context
-    return durable !== null && offset >= durable.offset ? 'torn' : 'damage'
-  }
-
-  #checkRecords({ path }: SegmentFile, summary: BatchSummary, buffer: Buffer, at: number): void {
-    const { position, bytes, codec } = summary
-    const payload = buffer.subarray(at + batchHeaderSize, at + bytes)
+  readonly #checkBatch: OnStoredBatch = (buffer, at, { path }, position) => {
+    this.#counts.batches++
+    this.#counts.records += batch.recordCount(buffer, at)
+    const payload = buffer.subarray(at + batch.batchHeaderSize, at + batch.batchSize(buffer, at))
     try {
-      checkStoredRecords(buffer.subarray(at), expand(codec, payload, this.#options.expandedBytesMax))
+      checkStoredRecords(
+        buffer.subarray(at),
+        expand(batch.codecOf(buffer, at), payload, this.#options.expandedBytesMax),
+      )
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      this.#report('unreadable', path, position, error.message)
+      this.#counts.findings.push({ kind: 'unreadable', path, position, detail: error.message })
     }
   }
 
-  #report(kind: Finding['kind'], path: string, position: number | null, detail: string): void {
-    this.#counts.findings.push({ kind, path, position, detail })
+  #report(flaw: FlawFacts, path: string, position: number | null, detail: string): void {
+    const kind = findingKinds[verdictOn(flaw, this.#known?.hasPeers === true)]
+    if (kind !== null) this.#counts.findings.push({ kind, path, position, detail })
+  }
+
+  #sizeOf(path: string): number {
+    return this.#options.disk.stat(path)?.size ?? -1
   }
 }

@@ -1,10 +1,10 @@
-/** Finds the holes of a segment's file: the damaged bytes between its intact batches. @see docs/internals/repair.md */
+/** Finds where a hole ends: the next intact batch after damaged bytes in a segment's file. @see docs/internals/repair.md */
 import { putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import * as batch from '../../records/batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import { type Readable, type ScanOptions, scanFile } from './scan.ts'
-import { type Hole, headerProblem, type OffsetPosition } from './segment.ts'
+import { headerProblem, type OffsetPosition } from './segment.ts'
 
 export interface HoleSearch extends Pick<ScanOptions, 'fileSize' | 'misplaced'> {
   /** The offset at which the segment ends; Infinity if that is unknown. */
@@ -15,26 +15,6 @@ const windowBytes = 1024 * 1024
 const magicAt = 16
 /** A batch's checksum covers its bytes from here on. */
 const checkedFrom = 21
-
-/** Scans from the batch at `start` to the end, and passes the intact batches to `onBatch`. @throws Faulted */
-export async function findHoles(
-  file: Readable,
-  start: OffsetPosition,
-  search: HoleSearch,
-  onBatch: ScanOptions['onBatch'] = () => {},
-): Promise<Hole[]> {
-  const holes: Hole[] = []
-  for (let place = start; ; ) {
-    const { problem, position, nextOffset } = await scanFile(file, { ...search, ...place, onBatch })
-    if (problem === null || nextOffset >= search.endOffset) return holes
-    const from = { position, offset: nextOffset }
-    place = (await nextIntactBatch(file, from, search)) ?? {
-      position: search.fileSize,
-      offset: search.endOffset,
-    }
-    holes.push({ from, to: place, detail: problem.detail })
-  }
-}
 
 /** Returns the first intact batch after the damaged one at `from`; null if there is none. @throws Faulted */
 export async function nextIntactBatch(
@@ -105,7 +85,15 @@ async function endByLength(
 
 /** Whether an intact batch begins at `place`, or the file ends there. */
 async function endsHole(file: Readable, place: OffsetPosition, search: HoleSearch): Promise<boolean> {
-  if (place.position === search.fileSize) return true
+  return place.position === search.fileSize || (await beginsBatch(file, place, search))
+}
+
+/** Whether an intact batch begins at `place`. @throws Faulted */
+export async function beginsBatch(
+  file: Readable,
+  place: OffsetPosition,
+  search: HoleSearch,
+): Promise<boolean> {
   const next = await placeAfter(file, place)
   if (next === null || next.position > search.fileSize) return false
   return (await intactRun(file, place, { ...search, fileSize: next.position })).count > 0

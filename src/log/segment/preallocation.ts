@@ -79,7 +79,11 @@ function zerosOf(bytes: number): Buffer {
 }
 
 /** Whether a file holds only zeros from `position` to `end`. */
-export async function isZeros(file: File, position: number, end: number): Promise<boolean> {
+export async function isZeros(
+  file: Pick<File, 'readAsync'>,
+  position: number,
+  end: number,
+): Promise<boolean> {
   const chunk = Buffer.allocUnsafe(Math.min(65_536, end - position))
   for (let at = position; at < end; ) {
     const got = await file.readAsync(chunk.subarray(0, end - at), at).catch((error: unknown) => {

@@ -26,7 +26,7 @@ export interface ScanOptions {
   readonly offset: number
   readonly fileSize: number
   /** Returns what is wrong with the place or the epoch of a batch that is intact in itself, or null. */
-  readonly misplaced?: (buffer: Buffer, at: number) => string | null
+  readonly misplaced?: ((buffer: Buffer, at: number) => string | null) | undefined
   readonly onBatch: (buffer: Buffer, at: number) => void
   /** Provides the memory for each chunk. By default all chunks share one buffer. */
   readonly allocate?: Allocate

@@ -6,9 +6,11 @@
  */
 
 import { assert } from '../../base/assert.ts'
+import { putInt64 } from '../../base/big-endian.ts'
 import { releaseAll, retainAll } from '../../base/buffer-pool.ts'
 import { Faulted, isBadSector, OutOfResources } from '../../base/errors.ts'
 import { noItems, withItem } from '../../base/short-list.ts'
+import { codeOf } from '../../io/directories.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import type { SegmentSummary } from '../log.ts'
@@ -52,6 +54,13 @@ export interface Hole {
   readonly to: OffsetPosition
   /** What is wrong with the first of them. */
   readonly detail: string
+}
+
+/** Stands in for the bytes of a hole: the base offset of a header, by which a scan recognizes the end of the batches before it. */
+export function holeStub(offset: number): Buffer {
+  const stub = Buffer.alloc(8)
+  putInt64(stub, 0, offset)
+  return stub
 }
 
 /** The batches between two holes, or between a hole and an end of the segment. There may be none. */
@@ -308,7 +317,7 @@ export class Segment implements SegmentSummary {
       const got = inFile.length === 0 ? 0 : this.file.read(inFile, position)
       return got < inFile.length ? got : got + copied
     } catch (error) {
-      throw this.#asDamage(error, position)
+      return this.#readFailed(error, position)
     }
   }
 
@@ -320,12 +329,14 @@ export class Segment implements SegmentSummary {
       const got = inFile.length === 0 ? 0 : await this.file.readAsync(inFile, position)
       return got < inFile.length ? got : got + copied
     } catch (error) {
-      throw this.#asDamage(error, position)
+      return this.#readFailed(error, position)
     }
   }
 
-  #asDamage(error: unknown, position: number): unknown {
-    return isBadSector(error)
+  /** A deleted file reads as an empty one, so that its batches are missing like those of a truncated file. */
+  #readFailed(error: unknown, position: number): number {
+    if (codeOf(error) === 'ENOENT' && !this.isRemoved) return 0
+    throw isBadSector(error)
       ? new SegmentDamaged(this.file.path, position, 'a bad sector', error.cause)
       : error
   }

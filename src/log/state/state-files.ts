@@ -32,6 +32,7 @@ export class StateFiles {
     const { context, controlLog } = this.#parts
     return {
       path: `${context.directory}/${journalName}`,
+      isRequired: controlLog.bytes > 0,
       isIntact: (read) => controlLog.isIntact(read),
       storeAgain: () => this.#change(() => controlLog.compact()),
     }

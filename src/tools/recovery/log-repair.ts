@@ -5,7 +5,6 @@ import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
 import { checkAcceptable } from '../../broker/replicas/only-replica-loss.ts'
 import { hasOnlyCopyOfHolds, lostHoldsBatch } from '../../broker/snapshots/lost-holds.ts'
-import { requireImage } from '../../log/recovery/missing-files.ts'
 import {
   hasHiddenDamage,
   type Loss,
@@ -16,6 +15,7 @@ import {
 import { historyOf, moveOf, type Topic } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import { type StoppedBroker, unlessDamaged } from './stopped-broker.ts'
+import { replicaFault } from './stored-replicas.ts'
 
 export { describeLoss } from '../../broker/replicas/only-replica-loss.ts'
 
@@ -69,13 +69,11 @@ export class LogRepair {
   async isDamaged(): Promise<boolean> {
     const { directory } = this.#broker
     if (!directory.hasPartition(this.#name) && !directory.standings.lists(this.#name)) return false
+    const { disk, hasMachine, endOffsetMin } = this.#options
+    const replica = { name: this.#name, directory: this.directory, hasMachine }
+    if (replicaFault(disk, directory.standings, replica) !== null) return true
     if ((await unlessDamaged(hasHiddenDamage(this.#options))) !== false) return true
-    const opened = this.#broker.withLog(this.#name, (log) => {
-      if (this.#options.hasMachine) requireImage(this.#options, log.start)
-      return log.end
-    })
-    const end = await unlessDamaged(opened)
-    const { hasMachine, endOffsetMin } = this.#options
+    const end = await unlessDamaged(this.#broker.withLog(this.#name, (log) => log.end))
     return end === null || (this.replicas === 1 && !hasMachine && end < endOffsetMin)
   }
 

@@ -213,3 +213,36 @@ t.test("a coordinator's damaged log or image is stored again from memory", (t) =
     },
   ),
 )
+
+t.test('every fault of the scrubber shows in the status for as long as it lasts', (t) =>
+  SimulatedCluster.run({ brokers: 1, settings }, async (cluster) => {
+    const { directory } = await fill(cluster, 1)
+    const machine = cluster.machine(1)
+    const segment = `${directory}/${'0'.repeat(20)}.log`
+    const untilStatus = (pattern: RegExp) =>
+      cluster.withClient((client) =>
+        cluster.until(async () => {
+          const brokers = await client.admin().describeStorage()
+          return pattern.test(
+            brokers.flatMap(({ damage }) => damage.map(({ description }) => description)).join(),
+          )
+        }),
+      )
+    for (const [file, shown] of [
+      [segment, /ESTALE/],
+      [`${directory}/journal`, /^file journal$/],
+    ] as const) {
+      machine.onDisk = ({ kind, path }) =>
+        kind === 'read' && path.endsWith(file) ? { code: 'ESTALE' } : undefined
+      await untilStatus(shown)
+      machine.onDisk = () => undefined
+      await untilStatus(/^$/)
+    }
+    machine.mount.remove(`${machine.dataDir}/${segment}`)
+    await untilEvent(cluster, 1, 'partition.repaired')
+    await untilStatus(/^$/)
+    t.strictSame(await cluster.consume(topic), all)
+    machine.mount.remove(`${machine.dataDir}/${directory}/journal`)
+    await untilStatus(/^file journal$/)
+  }),
+)

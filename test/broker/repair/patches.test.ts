@@ -86,6 +86,25 @@ t.test('the last intact copy of a batch may be in a replica that was set aside',
   }),
 )
 
+t.test('a segment is copied without a commit if the commit needs its batches', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    const directory = await createOrders(cluster)
+    await cluster.stop()
+    await cluster.remove(1, `${directory}/watermark`)
+    await cluster.remove(2, directory)
+    await cluster.remove(3, `${directory}/journal`)
+    cluster.acceptLoss(2, directory)
+    flipBit(cluster, 1, directory, 'a-5.')
+    // The patch cannot be written in place.
+    const isRefused = (path: string) => path.endsWith(segmentPath(directory, 0))
+    cluster.machine(1).onDisk = ({ kind, path }) =>
+      kind === 'write' && isRefused(path) ? { code: 'EIO' } : undefined
+    await cluster.start()
+    await untilEvent(cluster, 'partition.repaired', [1, 3])
+    t.strictSame(await cluster.consume('orders'), written)
+  }),
+)
+
 t.test('a replica that was set aside supplies a part of a hole inside a transaction', (t) =>
   SimulatedCluster.run(three, async (cluster) => {
     const directory = await createOrders(cluster)

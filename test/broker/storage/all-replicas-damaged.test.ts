@@ -5,8 +5,8 @@ import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 
 const three = { brokers: 3, settings: { 'log.segment.bytes': 1024 } }
 
-/** Writes nine records in three segments, and removes the second from each replica. All brokers are stopped. */
-async function damageAll(cluster: SimulatedCluster, replicas: readonly number[]) {
+/** Writes nine records in three segments, and removes one from each replica. All brokers are stopped. */
+async function damageAll(cluster: SimulatedCluster, replicas: readonly number[], lost = 2) {
   await cluster.start()
   const directory = await cluster.createTopic('orders', replicas.length)
   if (replicas.length < cluster.ids.length) await cluster.reassign('orders', replicas)
@@ -14,8 +14,8 @@ async function damageAll(cluster: SimulatedCluster, replicas: readonly number[])
   const records = await cluster.consume('orders')
   await cluster.untilInSync()
   await cluster.stop()
-  for (const id of replicas) await cluster.remove(id, segmentsIn(cluster, id, directory)[1] ?? '')
-  return { directory, intact: [...records.slice(0, 3), ...records.slice(6)] }
+  for (const id of replicas) await cluster.remove(id, segmentsIn(cluster, id, directory)[lost] ?? '')
+  return { directory, intact: records.toSpliced(3 * lost, 3) }
 }
 
 function segmentsIn(cluster: SimulatedCluster, id: number, prefix: string): string[] {
@@ -69,6 +69,22 @@ for (const replicas of [
     }),
   )
 }
+
+t.test(
+  'a partition whose replicas all lack an old segment keeps a leader, whose replica can be salvaged',
+  (t) =>
+    SimulatedCluster.run(three, async (cluster) => {
+      const { directory, intact } = await damageAll(cluster, [1, 2, 3], 1)
+      await cluster.start()
+      t.equal(await cluster.produce('orders', ['b']), 9)
+      await cluster.reassign('orders', [1])
+      await cluster.stop(1)
+      cluster.acceptLoss(1, directory)
+      await cluster.start(1)
+      await cluster.reassign('orders', [1, 2, 3])
+      t.strictSame(await cluster.consume('orders'), [...intact, '9 b'])
+    }),
+)
 
 t.test('a replica that started empty can lead once it has the log', (t) =>
   SimulatedCluster.run(three, async (cluster) => {

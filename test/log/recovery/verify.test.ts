@@ -102,8 +102,24 @@ t.test('each kind of damage is found at its position, and no file changes', asyn
   const last = names.at(-1) ?? ''
   t.match(await damaged((directory) => flip(join(directory, names[1] ?? ''), 100)), [
     { kind: 'damage', position: 0, detail: /checksum/ },
-    { kind: 'damage', detail: /comes next/ },
   ])
+  t.match(
+    await damaged((directory) => {
+      const path = join(directory, names[0] ?? '')
+      for (const at of [100, readFileSync(path).length - 5]) flip(path, at)
+    }),
+    [{ position: 0 }, { kind: 'damage', path: /00\.log$/, detail: /checksum/ }],
+    'the second corrupt batch of a segment is found too',
+  )
+  t.match(await damaged((directory) => rmSync(join(directory, 'journal'))), [
+    { kind: 'damage', detail: /journal is missing/ },
+  ])
+  t.match(
+    await damaged((directory) => {
+      for (const name of names) rmSync(join(directory, name))
+    }),
+    [{ kind: 'damage', detail: /ends at offset 0, and was durable up to 36/ }],
+  )
   t.match(await damaged((directory) => rmSync(join(directory, names[1] ?? ''))), [
     { kind: 'damage', detail: /comes next/ },
   ])

@@ -28,7 +28,7 @@ export const lostStateBugs: readonly Bug[] = [
     scenario: lostFiles('directory'),
     edits: [
       edit('broker/replicas/local-replicas', 'standings.check(directoryName)', 'void 0'),
-      edit('log/recovery/recovery', 'wasSynced && marker === null', 'false'),
+      edit('log/recovery/state-inspection', 'wasSynced && marker === null', 'false'),
     ],
   },
   {

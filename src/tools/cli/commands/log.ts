@@ -12,7 +12,8 @@ import {
   segmentFiles,
 } from '../../../log/recovery/dump.ts'
 import { OfflineWal } from '../../../log/recovery/offline-wal.ts'
-import { type Finding, verify } from '../../../log/recovery/verify.ts'
+import type { Finding } from '../../../log/recovery/verify.ts'
+import { verifyReplicas } from '../../recovery/stored-replicas.ts'
 import { CommandError } from '../errors.ts'
 import { count, visibleJson } from '../format.ts'
 import { storedRecordToJson } from '../record-format.ts'
@@ -24,14 +25,16 @@ import { interruptSignal, print, printJson, printMessage, startProgressBar } fro
  */
 export const expandedBytesMax = 1_073_741_824
 
-/** @throws CommandError when there is no log, which would otherwise count as an intact one */
-function existingSegments(disk: NodeDisk, path: string): readonly SegmentFile[] {
+/** The error for a path without a log, which would otherwise count as an intact one. */
+function noSegments(path: string): CommandError {
+  return new CommandError(
+    `${path} has no log segments: name a data directory, the directory of a partition in it, or a .log file`,
+  )
+}
+
+/** Lists the segments, and warns of logs that lack their write-ahead log. */
+function listSegments(disk: NodeDisk, path: string): readonly SegmentFile[] {
   const segments = segmentFiles(disk, path)
-  if (segments.length === 0) {
-    throw new CommandError(
-      `${path} has no log segments: name a data directory, the directory of a partition in it, or a .log file`,
-    )
-  }
   const wal = new OfflineWal({ disk, resolve })
   const last = segments.filter(({ nextBaseOffset }) => nextBaseOffset === undefined)
   const [separated, ...others] = last.filter(({ directory }) => wal.isSeparated(directory))
@@ -54,9 +57,11 @@ export async function runLogDump(path: string, flags: DumpFlags): Promise<void> 
   const disk = new NodeDisk()
   const interrupted = interruptSignal()
   const wal = new OfflineWal({ disk, resolve })
+  const segments = listSegments(disk, path)
+  if (segments.length === 0) throw noSegments(path)
   let damaged = 0
   try {
-    for (const segment of existingSegments(disk, path)) {
+    for (const segment of segments) {
       // A running broker may have deleted it.
       if (disk.stat(segment.path) === null) continue
       if (!(await printSegment(segment, batchesOf(disk, segment, wal), flags, interrupted))) damaged++
@@ -141,9 +146,9 @@ function formatBatch(summary: BatchSummary): string {
 
 export async function runLogVerify(path: string, flags: { json?: boolean }): Promise<void> {
   const disk = new NodeDisk()
-  const total = existingSegments(disk, path).reduce((bytes, segment) => bytes + segment.bytes, 0)
+  const total = listSegments(disk, path).reduce((bytes, segment) => bytes + segment.bytes, 0)
   const bar = await startProgressBar('verify', total)
-  const verified = await verify({
+  const verified = await verifyReplicas({
     disk,
     resolve,
     path,
@@ -153,6 +158,7 @@ export async function runLogVerify(path: string, flags: { json?: boolean }): Pro
   })
   bar.stop()
   const { findings, segments, batches, records, bytes } = verified
+  if (segments === 0 && findings.length === 0) throw noSegments(path)
   if (flags.json === true) {
     for (const finding of findings) await printJson(finding)
     await printJson({ segments, batches, records, bytes, findings: findings.length })

@@ -13,7 +13,7 @@ export function addLog(root: Command): void {
     .action(async (path, options) => (await import('../commands/log.ts')).runLogDump(path, options))
   log
     .command('verify <PATH>')
-    .description('Check every batch of a segment, or of all segments in a directory.')
+    .description('Check a segment, or every batch and required file of the logs in a directory.')
     .option('--json', 'print JSON, one value per line')
     .action(async (path, options) => (await import('../commands/log.ts')).runLogVerify(path, options))
   addLogRepair(log)
