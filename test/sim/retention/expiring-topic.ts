@@ -11,6 +11,7 @@ import { RetentionBounds } from './bounds.ts'
 import { type ExpiringTopicPlan, expiringTopic } from './configs.ts'
 
 const lookEveryMs = 50
+const listEveryMs = 200
 const configsByKind = {
   plain: {},
   compacted: { 'cleanup.policy': 'compact,delete', 'min.cleanable.dirty.ratio': '0' },
@@ -47,7 +48,12 @@ export class ExpiringTopicWorkload implements Workload {
   }
 
   start(): Promise<void>[] {
-    return [this.#write(), this.#watch(), ...(this.#plan.hasTransactions ? [this.#transact()] : [])]
+    return [
+      this.#write(),
+      this.#list(),
+      this.#watch(),
+      ...(this.#plan.hasTransactions ? [this.#transact()] : []),
+    ]
   }
 
   async check(): Promise<string | null> {
@@ -81,6 +87,22 @@ export class ExpiringTopicWorkload implements Workload {
         if (!(error instanceof KafkaError)) throw error
       }
       await sleep(context, random.below(pick([200, 600, 600, 3000], random)))
+    }
+    await client.close({ timeoutMs: 0 }).catch(() => {})
+  }
+
+  /** Each lookup begins a notice period, which must not delay a deletion beyond the grace. */
+  async #list(): Promise<void> {
+    const context = this.#context
+    const client = clientOf(context, 'lister of the expiring topic')
+    const admin = client.admin({ timeoutMs: 2000 })
+    while (!context.isStopping) {
+      await admin
+        .listOffsets([{ topic: expiringTopic, partition: 0, at: 'beginning' }])
+        .catch((error: unknown) => {
+          if (!(error instanceof KafkaError)) throw error
+        })
+      await sleep(context, listEveryMs)
     }
     await client.close({ timeoutMs: 0 }).catch(() => {})
   }
