@@ -134,6 +134,8 @@ async function deletionsOf(
     )
       risks.push(unknown(`the preview does not cover ${name}`))
   }
+  if (hasPolicy(present, 'compact') && !hasPolicy(present, 'delete') && hasPolicy(proposed, 'delete'))
+    risks.push('with the policy delete, even the latest record of a key expires')
   if (!hasSnapshots && hasPolicy(proposed, 'snapshot') && (await hadSnapshots(client, topic)))
     risks.push(unknown('snapshots from an earlier cleanup.policy would count again'))
   return risks
