@@ -54,7 +54,7 @@ t.test(
     t.match(await apply(['full'], '--prune', '--yes'), { code: 0 })
     t.match(await apply(['{ name: q, configs: { lograft.queue: true } }']), {
       code: 1,
-      stderr: /line 2: .*lograft\.queue/,
+      stderr: /line 2: .*no declared queues/,
     })
   },
 )
