@@ -250,7 +250,7 @@ t.test('a timestamp that no Date can hold names the option that reads it', async
   const registry = new SchemaRegistry({ url: server.url })
   const schema = { type: 'long', logicalType: 'timestamp-millis' } as const
   const infinity = await avro(registry, schema, { logicalTypes: 'base' }).serialize(
-    9_223_372_036_825_200_000n,
+    Number.MAX_SAFE_INTEGER,
     context,
   )
   await t.rejects(
