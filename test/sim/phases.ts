@@ -130,6 +130,13 @@ export class Phases {
     })
   }
 
+  async allReady(): Promise<void> {
+    await this.eventually('all brokers', async () => {
+      const unready = this.#cluster.machines.find(({ isReady }) => !isReady)
+      return unready === undefined ? null : `n${unready.nodeId} is not ready`
+    })
+  }
+
   async settle(): Promise<void> {
     await this.eventually('settlement', () => notSettled(this.#context.plan, this.#cluster))
   }

@@ -235,6 +235,9 @@ class Simulation {
       this.#enter('restore')
       return await restoreQueue(parts, restore, queue, workloads)
     }
+    // The next three steps begin with a healthy cluster, and a broker stays fenced for a moment after its hang.
+    if (this.#plan.hungMinority && (this.#plan.fullMajority ?? this.#plan.damage ?? this.#plan.damageWaves))
+      await this.#phases.allReady()
     if (this.#plan.fullMajority !== undefined) {
       this.#enter('full majority')
       await new FullMajority(parts, this.#plan.fullMajority).run()

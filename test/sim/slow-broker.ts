@@ -18,12 +18,28 @@ export interface SlowBrokerPlan {
 /** The manual promises about 20 s. */
 const demotionMsMax = 40_000
 const writeEveryMs = 1000
+/**
+ * A broker learns of its demotion from its own metadata log. These limits keep their defaults, because with the tiny
+ * ones of a plan a slow disk falls ever further behind that log. With two open files, it serves one call at a time.
+ */
+const throttlingLimits = [
+  'lograft.files.open.max',
+  'syncsInFlightMax',
+  'appendBytesMax',
+  'appendsInFlightMax',
+  'imageChangesMax',
+]
 
 /** A broker needs two neighbors to compare itself with, which a controller among three always has. */
 export function withSlowBroker(plan: Plan): Plan | null {
   if (plan.voters.length < 3 || plan.startsAtPreviousLevel) return null
   const random = new SeededRandom(plan.seed).fork('slow broker')
-  return { ...plan, slowBroker: { node: pick(plan.voters, random), syncMaxMs: pick([900, 1400], random) } }
+  const settings = Object.entries(plan.settings).filter(([name]) => !throttlingLimits.includes(name))
+  return {
+    ...plan,
+    settings: Object.fromEntries(settings),
+    slowBroker: { node: pick(plan.voters, random), syncMaxMs: pick([900, 1400], random) },
+  }
 }
 
 export async function demoteSlowBroker(
