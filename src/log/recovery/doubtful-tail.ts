@@ -41,7 +41,7 @@ export async function findDoubtfulTail(
   { segments, detached }: CheckResult,
 ): Promise<DoubtfulTail | null> {
   const last = segments.at(-1)
-  if (last === undefined || (last.problem === null && detached.length === 0)) return null
+  if (last === undefined || (last.flaw === null && detached.length === 0)) return null
   const { fileBytes, totals } = last
   const path = segmentPath(directory, last.baseOffset)
   const detachedBytes = detached.reduce(

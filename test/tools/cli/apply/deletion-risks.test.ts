@@ -1,5 +1,4 @@
 // @slow starts a cluster
-// @release
 import t from 'tap'
 import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
 import { applierFor, topicsFile } from './fixture.ts'

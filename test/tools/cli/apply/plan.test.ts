@@ -1,5 +1,4 @@
 // @slow starts a cluster
-// @release
 import t from 'tap'
 import { planLines } from '../../../../src/tools/cli/apply/plan-output.ts'
 import { clientFor, clusterFor, valuesOf } from '../../../testkit/embedded/fixture.ts'
