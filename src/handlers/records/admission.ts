@@ -129,8 +129,8 @@ export class BatchAdmission {
       overtaking,
       verdict,
     })
-    if (condition !== undefined) condition.noteAppended(partition, appended)
-    else if (partition.onProduced !== null && !('code' in verdict))
+    condition?.noteAppended(partition, appended)
+    if (partition.onProduced !== null && condition?.isUpdate !== true && !('code' in verdict))
       partition.onProduced(appended, verdict.records)
     return appended
   }

@@ -58,6 +58,11 @@ export class AppendCondition {
     this.#keys = new Set([...(passes.append ? keyHashes : []), ...(passes.producer ? producerKeyHashes : [])])
   }
 
+  /** Whether it comes from a table. Any other append takes no turns, and so counts as a producer's batch. */
+  get isUpdate(): boolean {
+    return this.#request.writerId !== 0
+  }
+
   /** Call it on the leader. @throws Refused with the errors of `ConditionalProduce` */
   check(partition: Partition): void {
     const { topicId, expectedEnd, lastEpoch, partitionCount } = this.#request

@@ -6,7 +6,7 @@ import { Refused } from '../../base/errors.ts'
 import { hashText } from '../../base/text-hash.ts'
 import { forEachRecord } from '../../records/records.ts'
 
-/** A batch comes from a conditional append, or from an ordinary producer. */
+/** A batch comes from a table's conditional append, or from any other producer. */
 export type BatchSource = 'append' | 'producer'
 
 interface BatchRange {

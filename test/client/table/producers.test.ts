@@ -42,6 +42,19 @@ for (const [title, options, producerOptions] of variants)
     await t.rejects(stock.update('desk', takeOne, briefly), { code: 'REQUEST_TIMED_OUT' })
   })
 
+test('appends at an expected offset starve no update', async (t, stage) => {
+  const stock = await openStock(stage.connect('far'))
+  const producer = stage.client.producer()
+  const records = [{ key: 'desk', value: '1' }]
+  let expectedOffset = 0
+  await using _ = keepWriting(stage, async () => {
+    await producer.append({ topic, partition: 0, expectedOffset, records }).catch(() => {})
+    expectedOffset++
+  })
+  t.equal(await stock.update('lamp', () => [1], soon), 1)
+  await t.rejects(stock.update('desk', takeOne, briefly), { code: 'REQUEST_TIMED_OUT' })
+})
+
 test('an update does not pass the keys that it may depend on', async (t, stage) => {
   const stock = await openStock(stage.connect('far'))
   const producer = stage.client.producer()
