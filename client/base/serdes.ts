@@ -60,6 +60,9 @@ export interface JsonOptions {
   readonly exactIntegers?: boolean
 }
 
+/** These serdes are synchronous, and the size of an integer alone decides whether they read a number or a bigint. */
+export const plainExactJson = new WeakSet<object>()
+
 /**
  * Serializes as JSON. `check` is a Standard Schema, as of zod or valibot, or a function that returns the value or
  * throws. A value is checked in the form that its readers get, so whatever is written can be read. Without `check`
@@ -83,7 +86,7 @@ export function json<T>(
   checkBoolean('exactIntegers', exactIntegers)
   const fromText = (text: string): unknown => (exactIntegers ? parseWithBigints(text) : JSON.parse(text))
   let mustWarn = !exactIntegers
-  return {
+  const serde: Serde<T> = {
     serialize(value) {
       const text: string | undefined = exactIntegers ? stringifyWithBigints(value) : JSON.stringify(value)
       if (text === undefined) throw new SerdeFailed(`JSON cannot represent ${typeof value}`)
@@ -100,6 +103,8 @@ export function json<T>(
       return parse === undefined ? (value as T) : parse(value)
     },
   }
+  if (exactIntegers && parse === undefined) plainExactJson.add(serde)
+  return serde
 }
 
 function warnOfRounding(context: SerdeContext | undefined): void {

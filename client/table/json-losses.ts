@@ -42,15 +42,15 @@ function collect(value: unknown, depth: number, losses: JsonLoss[]): void {
   }
 }
 
-/** Whether two texts have different long integers, which become the same numbers. */
+const longIntegers = /(?<![\d.])\d{16,}/g
+
+/** Whether two texts of one key have different long integers, which become the same numbers. */
 export function differOnlyBeforeRounding(one: string, other: string): boolean {
   if (one === other) return false
-  const [a = [], b = []] = [one, other].map((text): string[] => text.match(/(?<![\d.])\d{16,}/g) ?? [])
-  const [sortedA, sortedB] = [a.toSorted(), b.toSorted()]
-  const rounded = (integers: string[]) =>
-    integers
-      .map(Number)
-      .sort((x, y) => x - y)
-      .join()
-  return sortedA.join() !== sortedB.join() && rounded(a) === rounded(b)
+  const [a = '', b = ''] = [one, other].map((text) =>
+    text.replace(longIntegers, (digits) => `${Number(digits)}`),
+  )
+  // Writers may order the properties differently, and then only the sets of integers can be compared.
+  const integersOf = (text: string) => text.match(longIntegers)?.sort().join()
+  return a === b || (integersOf(one) !== integersOf(other) && integersOf(a) === integersOf(b))
 }

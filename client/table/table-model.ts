@@ -5,7 +5,7 @@ import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { toBuffer } from '../base/record.ts'
-import { type Serde, type SerdeContext, string } from '../base/serdes.ts'
+import { plainExactJson, type Serde, type SerdeContext, string } from '../base/serdes.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
 import { serialize } from '../typed/typed-records.ts'
 import { differOnlyBeforeRounding, jsonLosses } from './json-losses.ts'
@@ -60,7 +60,14 @@ export class TableModel {
     return this.#keySerde === string
   }
 
+  /** The id of a key that the application reads. In exact JSON, 5 and 5n are one key. */
   idOf(key: unknown): string {
+    return plainExactJson.has(this.#keySerde)
+      ? (this.encodeKey(key) as EncodedKey).id
+      : this.#idOfDecoded(key)
+  }
+
+  #idOfDecoded(key: unknown): string {
     if (!this.hasStringKeys) return toCanonicalText(key)
     if (typeof key !== 'string') throw new InvalidArgument(`key must be a string, not ${describeValue(key)}`)
     return key
@@ -89,7 +96,7 @@ export class TableModel {
       return { id, bytes }
     }
     const key = this.#keySerde.deserialize(bytes, this.#contextOf('key', headers))
-    return andThen(key, (decoded) => ({ id: this.idOf(decoded), bytes }))
+    return andThen(key, (decoded) => ({ id: this.#idOfDecoded(decoded), bytes }))
   }
 
   #contextOf(part: 'key' | 'value', headers: readonly RecordHeader[]): SerdeContext {

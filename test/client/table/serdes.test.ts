@@ -88,6 +88,24 @@ for (const partitions of [1, 4])
     await t.rejects(open(json()), merged)
   })
 
+test('keys whose large integers are swapped do not merge', async (t, { client }) => {
+  await client.table('follows')
+  const [a, b] = ['1800000000000000001', '1800000000000000002']
+  const keys = [`{"from":${a},"to":${b}}`, `{"from":${b},"to":${a}}`]
+  await client.producer().sendAll(keys.map((key) => ({ topic: 'follows', key, value: '1' })))
+  const typed = client.typed({ follows: { key: json(), value: json() } })
+  await t.rejects(typed.table('follows'), { code: 'TABLE_FAILED', advice: /exactIntegers/ })
+})
+
+test('an exact JSON key is found as it was written', async (t, { client }) => {
+  const key = json<{ id: bigint | number }>({ exactIntegers: true })
+  const users = await client.typed({ users: { key, value: json<number>() } }).table('users')
+  for (const id of [5n, 1e18]) {
+    await users.put({ id }, 1)
+    t.strictSame([users.get({ id: BigInt(id) }), users.has({ id: Number(id) })], [1, true])
+  }
+})
+
 test("a typed consumer warns of rounding with the client's logger", async (t, { client, logged }) => {
   await client.producer().send({ topic: 'users', value: '1800000000000000001' })
   const users = client.typed({ users: { value: json() } })
