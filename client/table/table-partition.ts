@@ -42,6 +42,8 @@ export interface KeyDoubt {
   readonly why: string
   readonly advice: string
   readonly cause?: unknown
+  /** The later version that has a state for the key. */
+  readonly neededVersion?: number
 }
 
 /** About what the texts of a doubt and the stack of its cause need. */

@@ -409,6 +409,7 @@ export class TableReader {
         return this.#failKey(staging, key.id, {
           why: `the event at offset ${record.offset} of partition ${state.partition} needs version ${needed.version}, and this table has only version ${model.settings.version}`,
           advice: `deploy version ${needed.version} or a later one`,
+          neededVersion: needed.version,
         })
       return andThen(model.decodeValue(value, headers), (event) => {
         const text =
@@ -446,7 +447,7 @@ export class TableReader {
     if (error instanceof KeysMerged) throw error
     // A registry that denies access says nothing about the record.
     if (error instanceof RegistryFailed && !isUnknownSchema(error)) throw error
-    const { topic, skip, fold, isolateKeys = false } = this.#model.settings
+    const { topic, name, skip, fold, isolateKeys = false } = this.#model.settings
     const { partition } = staging.state
     const key = await this.#keyOf(record)
     const isMisplaced = error instanceof TableFailed
@@ -462,7 +463,9 @@ export class TableReader {
       return
     }
     // A later value corrects a bad one, and a declared event may be of a type that is new to this projection.
-    const isOfKey = key !== null && !isMisplaced && (fold === null || neededBy(record.headers) !== null)
+    const needed = neededBy(record.headers)
+    const mayBeNew = needed !== null && needed.version > 1 && needed.name !== name
+    const isOfKey = key !== null && !isMisplaced && (fold === null || mayBeNew)
     if (!isolateKeys && !isOfKey) throw new TableFailed(topic, why, advice, error)
     if (record.key === null)
       return this.#topic.warn(`it ignores records without a key in partition ${partition}`)

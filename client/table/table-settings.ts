@@ -143,7 +143,7 @@ export function tableSettingsOf(topic: string, type: TopicType, options: Partial
   const fold = isFolding
     ? { evolve: checkFunction('evolve', evolve), initial: checkFunction('initial', initial) }
     : null
-  const isStrict = [options.isolateKeys, snapshot?.name, snapshot?.keepHistory, minVersion].some(
+  const isStrict = [options.isolateKeys, snapshot?.name, snapshot?.keepHistory].some(
     (option) => option !== undefined,
   )
   return { ...options, topic, type, bytesMax, pendingMax, fold, snapshot, name, version, isStrict }

@@ -18,6 +18,9 @@ import type { SeriesListing, TableSeries } from './table-series.ts'
 import type { TableTopic } from './table-topic.ts'
 import { Transitions } from './transitions.ts'
 
+/** How long a start waits for a serde, and so for its registry, to check a snapshot's transitions. */
+const decodeMsMax = 2_000
+
 /** Throws TableFailed if the key may not be added to the state. */
 type KeyCheck = (state: TablePartition, key: EncodedKey) => void
 
@@ -162,19 +165,18 @@ export class TableStart {
   }
 
   async #checkTransitions(state: TablePartition, { transitions = [] }: SnapshotHeader): Promise<void> {
-    const differing: number[] = []
-    for (const transition of transitions) {
-      try {
-        const { id } = await this.#model.decodeKey(Buffer.from(transition.key, 'latin1'))
-        if (state.entries.has(id) && (await state.transitions?.restore(id, transition)) === false)
-          differing.push(transition.offset)
-      } catch {
-        // A serde that fails says nothing about `evolve`, and the start does not need the event.
-      }
-    }
-    if (differing.length > 0)
+    const { entries, transitions: kept } = state
+    if (kept === null || transitions.length === 0) return
+    // A serde that fails or hangs says nothing about `evolve`, and the start does not need these events.
+    const outcomes = await this.#cluster.scope
+      .withTimeout(Promise.allSettled(transitions.map((one) => kept.decode(one))), decodeMsMax, 'decoding')
+      .catch(() => [])
+    const [differing] = outcomes
+      .flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
+      .filter((decoded) => entries.has(decoded.id) && !kept.restore(decoded))
+    if (differing !== undefined)
       this.#topic.warn(
-        `evolve gives a different result for the event at offset ${differing[0]} of partition ${state.partition} than the code ` +
+        `evolve gives a different result for the event at offset ${differing.transition.offset} of partition ${state.partition} than the code ` +
           `that has saved the snapshots ${seriesLabel(this.#series.id)}, whose states this table continues. ` +
           'If evolve has changed, raise snapshot.version; otherwise make it depend only on its arguments',
       )

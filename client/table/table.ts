@@ -116,10 +116,17 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     return this.#opened
   }
 
-  /** The reader, for a read that makes a running `decide` depend on every key. */
+  /**
+   * The reader, for a read that makes a running `decide` depend on every key.
+   * @throws KeyFailed if that `decide` would overlook a key that a later version has
+   */
   get #wholeTable(): TableReader {
-    const { reader } = this.#parts
-    reader.deciding?.readAll()
+    const { reader, topic } = this.#parts
+    if (reader.deciding === null) return reader
+    reader.deciding.readAll()
+    for (const { doubts } of reader.states)
+      for (const { neededVersion, why, advice } of doubts.values())
+        if (neededVersion !== undefined) throw new KeyFailed(topic.name, why, advice)
     return reader
   }
 

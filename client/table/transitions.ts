@@ -23,6 +23,12 @@ export interface Transition extends Input {
   readonly after: number
 }
 
+export interface DecodedTransition {
+  readonly transition: Transition
+  readonly id: string
+  readonly event: unknown
+}
+
 interface Noted {
   readonly id: string
   readonly input: Input
@@ -86,14 +92,16 @@ export class Transitions {
     }))
   }
 
-  /**
-   * Takes over a saved transition of an existing key, and returns false if this code gives a different result.
-   * @throws what the serde throws
-   */
-  async restore(id: string, transition: Transition): Promise<boolean> {
-    const { value, before, after } = transition
+  /** @throws what the serdes throw */
+  async decode(transition: Transition): Promise<DecodedTransition> {
     const headers = transition.headers.map(([key, text]) => ({ key, value: fromLatin1(text) }))
-    const event = await this.#model.decodeValue(fromLatin1(value), headers)
+    const { id } = await this.#model.decodeKey(Buffer.from(transition.key, 'latin1'))
+    return { transition, id, event: await this.#model.decodeValue(fromLatin1(transition.value), headers) }
+  }
+
+  /** Takes over a saved transition of an existing key, and returns false if this code gives a different result. */
+  restore({ transition, id, event }: DecodedTransition): boolean {
+    const { before, after } = transition
     this.#note(shapeOf(event), { id, input: transition, after })
     try {
       const text = this.#model.apply(id, before, event)

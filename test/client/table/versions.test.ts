@@ -3,7 +3,7 @@
 /** Events that need a later version, and versions that were not raised. */
 import { text } from 'node:stream/consumers'
 import t from 'tap'
-import type { Client, EventTableOptions } from '../../../client/client.ts'
+import { type Client, type EventTableOptions, json, type Serde } from '../../../client/client.ts'
 import { simulatedTests } from './fixture.ts'
 
 const test = simulatedTests(t)
@@ -44,6 +44,10 @@ for (const snapshot of [{}, { name: 'sums' }])
       failed,
     )
     t.throws(() => old.get('ada'), failed)
+    await t.rejects(
+      old.update('eve', () => (old.size < 2 ? booked(1) : [])),
+      failed,
+    )
     t.equal(await old.update('bob', () => booked(1)), 2)
     t.match(logged.join(), /a key has failed because the event .* deploy version 2/)
     await old.close()
@@ -125,4 +129,34 @@ test('a snapshot keeps no event of a deleted key, nor one that its predecessor c
   t.match(await savedAfter('ada', 'Private'), /Private/)
   t.notMatch(await savedAfter('bob', 'Booked'), /Private/)
   t.notMatch(await savedAfter('eve', 'Private', 'Closed', 'Booked'), /Private|Closed/)
+})
+
+test('a start from a snapshot does not wait for the serde of its events', async (t, { client }) => {
+  const openWith = (value: Serde<number>) =>
+    client
+      .typed({ [topic]: { value } })
+      .table(topic, { initial: () => 0, evolve: (sum, cents) => sum + cents, snapshot: { every: 1 } })
+  const table = await openWith(json())
+  await table.update('ada', () => [5])
+  await table.close()
+  t.equal((await openWith({ ...json(), deserialize: () => new Promise(() => {}) })).get('ada'), 5)
+})
+
+test('a declaration does not weaken conflicts', async (t, { client, connect }) => {
+  const tables = await Promise.all(
+    [client, connect()].map((one) => open(one, 2, { snapshot: { minVersion } })),
+  )
+  const claims = tables.map((table, i) => {
+    let isTaken = false
+    table.watch(() => (isTaken = true))
+    return table.update(`${i}`, () => (isTaken ? [] : booked(1)))
+  })
+  t.strictSame((await Promise.all(claims)).sort(), [0, 1])
+})
+
+test('an event that is not new fails the table whose evolve throws', async (t, { client }) => {
+  const table = await open(client, 2, { snapshot: { every: 100, minVersion: () => 1 } })
+  await table.update('ada', () => booked(1))
+  const broken = open(client, 1, { snapshot: { name: 'other' }, evolve: () => JSON.parse('throws') })
+  await t.rejects(broken, { code: 'TABLE_FAILED' })
 })
