@@ -26,6 +26,9 @@ interface RepairedLog
 /** The result of a round of patches, while it is collected. */
 type Outcome = { -readonly [Key in keyof PatchResult]: PatchResult[Key] }
 
+/** An index has 32 bits for a position. */
+const copyBytesMax = 2 ** 32 - 1
+
 export class HoleRepair implements Repair {
   readonly #log: RepairedLog
   readonly #parts: LogParts
@@ -38,6 +41,8 @@ export class HoleRepair implements Repair {
   #stored: readonly number[]
   /** The first offset of each hole that the peers have not been seen to have. */
   readonly #suppliedEnds = new WeakMap<Hole, number>()
+  /** The size that a copy of each segment has reached. A missing segment's is not known before. */
+  readonly #copySizes = new WeakMap<Segment, number>()
   /** Ends the wait for a peer. */
   #cancelFetch: (error: LogChanged) => void = () => {}
   #isStopped = false
@@ -289,13 +294,19 @@ export class HoleRepair implements Repair {
     if (source.endOffset > committedOffset && !log.lacksProducerStates) return 0
     const { truncations } = log
     const bytesMax = rewriteBytesMax(context)
-    if (source.bytes > bytesMax) throw rewriteShortage(context, source.baseOffset, source.bytes, bytesMax)
+    const checkSize = (bytes: number): void => {
+      this.#copySizes.set(source, bytes)
+      if (bytes > copyBytesMax) throw new PatchUnusable(source, 'its copy would be too large for a segment')
+      if (bytes > bytesMax) throw rewriteShortage(context, source.baseOffset, bytes, bytesMax)
+    }
+    checkSize(Math.max(source.bytes, this.#copySizes.get(source) ?? 0))
     await log.sync()
     const copy = new PatchedCopy({
       log,
       context,
       source,
       fetcher,
+      checkSize,
       checkOpen: () => {
         this.#checkOpen()
         if (truncations !== log.truncations) throw new LogChanged()

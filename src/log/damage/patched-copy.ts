@@ -15,15 +15,14 @@ import type { PatchFetcher } from './patch-fetcher.ts'
 export interface PatchedCopyOptions {
   readonly log: CompactedLog
   readonly context: LogContext
-  /** The damaged segment, which must be closed, committed and synced. */
+  /** The damaged segment, which must be closed and synced. */
   readonly source: Segment
   readonly fetcher: Pick<PatchFetcher, 'exactFit' | 'firstPiece'>
   /** Called after each chunk. It throws to cancel the copy. */
   readonly checkOpen: () => void
+  /** Called before each write of a patch, with the size that the copy will reach at least. It throws to cancel the copy. */
+  readonly checkSize: (bytes: number) => void
 }
-
-/** An index has 32 bits for a position. */
-const copyBytesMax = 2 ** 32 - 1
 
 /** The peers' batches do not yield a segment that may replace the damaged one. */
 export class PatchUnusable extends Faulted {
@@ -94,8 +93,7 @@ export class PatchedCopy {
         this.#copy.add(bytes)
         if (batch.isControl(bytes, 0)) this.#markers.add(batch.baseOffset(bytes, 0))
       }
-      if (this.#copy.bytes + source.bytes - hole.to.position > copyBytesMax)
-        throw new PatchUnusable(source, 'its copy would be too large for a segment')
+      this.#options.checkSize(this.#copy.bytes + source.bytes - hole.to.position)
       await this.#copy.write(source)
       // On a disk that fails every read, a copy would count as progress, and a leader would never hand over.
       await this.#copy.segment.file.readAsync(Buffer.alloc(1), 0)

@@ -1,5 +1,6 @@
 /** A closed segment that is gone or ends early is a hole, like any other damage. */
 import t from 'tap'
+import { OutOfResources } from '../../../src/base/errors.ts'
 import { append, Bench, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
 import { type Copy, copyOf, flip, patch, placeOf } from './replicas.ts'
 
@@ -77,6 +78,21 @@ t.test('the peers fill what they have of a deleted segment', async (t) => {
   const log = await copy.bench.open()
   await patch(log, peer.log)
   t.strictSame(log.damage, [{ offset: second + 1, endOffset: second + 2 }])
+})
+
+t.test('a deleted segment is fetched only when the disk has space for it', async (t) => {
+  const { leader, copy, bases } = await replicas()
+  const { bench } = copy
+  await copy.log.close()
+  bench.mount.remove(segmentPath(bases[1] ?? 0))
+  const log = await bench.open()
+  bench.disk.fill(300)
+  const { obstacle } = await patch(log, leader)
+  t.type(obstacle, OutOfResources)
+  t.match(obstacle?.message, /bytes of disk space are available/)
+  bench.disk.fill(null)
+  await patch(log, leader)
+  t.strictSame(await readAll(log), await readAll(leader))
 })
 
 t.test('a deleted segment may be put back', async (t) => {
