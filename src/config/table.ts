@@ -140,8 +140,8 @@ export const table = {
   ),
   'lograft.preallocate.bytes.max': int(
     262_144,
-    'Space that is preallocated with zeros after small batches, in bytes, so that a sync does not have to grow the file; only where flush.messages is 1. Lower ' +
-      'it when thousands of partitions share a small disk; 0 turns it off.',
+    'Space that is preallocated with zeros after small batches, in bytes, so that a sync does not have to grow the file; only where flush.messages is 1. It has ' +
+      'almost no effect in a cluster. Lower it when thousands of partitions share a small disk; 0 turns it off.',
     { min: 0, max: 16_777_216 },
   ),
   'lograft.disk.free.bytes.min': long(
