@@ -61,16 +61,37 @@ async function trimTopic(
   const adviser = new Admin(cluster, { timeoutMs: adviceTimeoutMs })
   const full = await fullBrokersOf(adviser, placed)
   for (const nodeId of full) await warnOfFutileTrims(adviser, nodeId, placed)
-  if (flags.dryRun === true || moved.length === 0) return printTrims(trims, flags)
-  if (willAsk(flags)) {
+  if (flags.dryRun === true) return printTrims(trims, flags)
+  if (moved.length > 0 && willAsk(flags)) {
     await printTrims(moved, {})
     await confirmOnCluster(`delete the records of topic ${topic} before the new start?`, flags)
     if ((await admin.describeTopics([topic]))[0]?.topicId !== described?.topicId)
       throw new CommandError(`nothing was changed: topic ${topic} has been deleted and created again`)
   }
-  await admin.deleteRecords(moved.map(({ partition, to }) => ({ topic, partition, before: to })))
+  const carryOut = async (some: readonly Trim[]): Promise<void> => {
+    if (some.length > 0)
+      await admin.deleteRecords(some.map(({ partition, to }) => ({ topic, partition, before: to })))
+  }
+  await carryOut(moved)
+  await carryOut(await withSparedRecords(adviser, trims))
   await printTrims(trims, flags)
   if (full.length > 0) await warnIfStillFull(adviser, placed)
+}
+
+/**
+ * Finds the trims that seem to have nothing to do, because ListOffsets leaves out the expired records that retention
+ * still spares. A broker that does not describe its retention spares none, or deletes them within a minute.
+ */
+async function withSparedRecords(admin: Admin, trims: readonly Trim[]): Promise<Trim[]> {
+  const idle = trims.filter(({ from, to }) => to === from && from > 0)
+  const described = await admin
+    .describeRetention(idle.map(({ topic, partition }) => ({ topic, partition })))
+    .catch((error: unknown) => {
+      if (error instanceof KafkaError) return []
+      throw error
+    })
+  const starts = new Map(described.map(({ partition, logStart }) => [partition, logStart]))
+  return idle.filter(({ partition, to }) => (starts.get(partition) ?? to) < to)
 }
 
 /** The policy must be known, because a broker lets DeleteRecords remove records that no snapshot covers. */

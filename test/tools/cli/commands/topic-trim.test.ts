@@ -22,3 +22,15 @@ t.test('a snapshot topic keeps its records when its policy may not be read', asy
   )
   t.match(await admin.listOffsets([{ topic: 'state', partition: 0, at: 'beginning' }]), [{ offset: 0 }])
 })
+
+t.test('a trim also deletes the records that retention spares for a listed offset', async (t) => {
+  const cluster = await clusterFor(t, { topics: [{ name: 'orders', configs: { 'retention.bytes': 1000 } }] })
+  const client = clientFor(t, cluster)
+  const orders = { topic: 'orders', partition: 0 }
+  await client.admin().listOffsets([{ ...orders, at: 'beginning' }])
+  const producer = client.producer({ compression: 'none' })
+  for (const letter of 'xy') await producer.send({ topic: 'orders', value: letter.repeat(5000) })
+  t.match(await client.admin().describeRetention([orders]), [{ logStart: 0 }])
+  await runTopicTrim('orders', 1, { bootstrap: cluster.bootstrap.join(), yes: true })
+  t.match(await client.admin().describeRetention([orders]), [{ logStart: 1 }])
+})
