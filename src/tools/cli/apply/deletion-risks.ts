@@ -4,6 +4,7 @@
  */
 import type { Client, TopicPartition } from '../../../../client/client.ts'
 import { asKafkaError, type RetentionForecast } from '../../../../client/internal.ts'
+import { retentionLimits } from '../../../base/cleanup-policy.ts'
 import { listItems } from '../../../config/values.ts'
 import { queueConfig } from '../../../protocol/queues.ts'
 import { snapshotsTopicOf } from '../../../protocol/snapshot-format.ts'
@@ -14,7 +15,14 @@ import {
 } from '../../../services/http/admin/retention-preview.ts'
 import { duration } from '../format.ts'
 import { forecastsOf, previewWarnings, type RetentionPreview } from '../retention-warnings.ts'
-import { canonicalValue, hasPolicy, isQueue, isSame, type TopicDifference } from './topic-difference.ts'
+import {
+  canonicalValue,
+  defaultAfter,
+  hasPolicy,
+  isQueue,
+  isSame,
+  type TopicDifference,
+} from './topic-difference.ts'
 import type { TopicState } from './topic-states.ts'
 
 /**
@@ -59,14 +67,17 @@ export async function risksOf(client: Client, difference: TopicDifference): Prom
   const { state, configs, partitions } = difference
   if (state === null) return []
   const edits = configs.map(({ name, to }): Edit => {
-    const value = to ?? state.overrides.get(name) ?? undefined
+    const value = to ?? defaultAfter(difference, name) ?? undefined
     return {
       name,
       from: state.configs[name],
       to: value === undefined ? value : canonicalValue(name, value),
     }
   })
-  const proposed = { ...state.configs, ...knownValues(edits) }
+  const inheritedLimits = retentionLimits
+    .filter((name) => !state.overrides.has(name))
+    .map((name) => ({ name, to: defaultAfter(difference, name) ?? undefined }))
+  const proposed = { ...state.configs, ...knownValues([...inheritedLimits, ...edits]) }
   const risks = kindRisks(state.configs, proposed)
   if (partitions !== null && hasPolicy(state.configs, 'snapshot')) risks.push(movedKeys)
   if (!edits.some(mayKeepLess)) return risks
@@ -86,7 +97,7 @@ export const movedKeys =
 
 const unknown = (why: string): string => `it is unknown which records this would delete: ${why}`
 
-function knownValues(edits: readonly Edit[]): TopicConfigs {
+function knownValues(edits: readonly Omit<Edit, 'from'>[]): TopicConfigs {
   return Object.fromEntries(edits.flatMap(({ name, to }) => (to === undefined ? [] : [[name, to]])))
 }
 
@@ -113,10 +124,11 @@ async function deletionsOf(
   proposed: TopicConfigs,
 ): Promise<string[]> {
   const partitions = Array.from({ length: count }, (_, partition) => ({ topic, partition }))
-  if (await isEmpty(client, partitions)) return []
+  const hasSnapshots = hasPolicy(present, 'snapshot')
+  // A log that snapshots cover completely is empty too, but the topic is not.
+  if (!hasSnapshots && (await isEmpty(client, partitions))) return []
   const admin = client.admin()
   const described = await admin.describeRetention(partitions, { settings: knownValues(edits) })
-  const hasSnapshots = hasPolicy(present, 'snapshot')
   const snapshots = hasSnapshots ? await snapshotsOf(client, topic, described, Date.now()) : []
   const preview = { topic, present, proposed, partitions: described, snapshots }
   const baseline = { ...preview, proposed: present, partitions: await admin.describeRetention(partitions) }

@@ -3,7 +3,7 @@ import { withUnit } from '../../../testkit/embedded/declaration/declaration-text
 import { count } from '../format.ts'
 import type { ApplyPlan, TopicPlan } from './plan.ts'
 import type { SchemaChange } from './schema-plan.ts'
-import { becomesQueue, type ConfigChange, isChange } from './topic-difference.ts'
+import { becomesQueue, type ConfigChange, defaultAfter, isChange } from './topic-difference.ts'
 
 function isWorthShowing(topic: TopicPlan): boolean {
   return isChange(topic) || topic.notes.length > 0 || Object.keys(topic.kept).length > 0
@@ -49,10 +49,10 @@ function sizeText({ size: { partitions, replicationFactor }, declared: { records
   return parts.length === 0 ? '' : `: ${parts.join(', ')}`
 }
 
-function configText({ name, from, isInherited, to }: ConfigChange, { state }: TopicPlan): string {
+function configText({ name, from, isInherited, to }: ConfigChange, topic: TopicPlan): string {
   const asDefault = (value: string | null) =>
     value === null ? 'the default' : `${valueText(name, value)} (default)`
-  const after = to === null ? asDefault(state?.overrides.get(name) ?? null) : valueText(name, to)
+  const after = to === null ? asDefault(defaultAfter(topic, name)) : valueText(name, to)
   return from === null ? after : `${isInherited ? asDefault(from) : valueText(name, from)} -> ${after}`
 }
 

@@ -1,9 +1,10 @@
 /** The requests that create or change one topic. Each is first sent as a validation. */
 import type { Admin, CreatedTopic } from '../../../../client/client.ts'
 import { asKafkaError, checkQueueSupported, setUpQueueGroup } from '../../../../client/internal.ts'
+import { queueConfig } from '../../../protocol/queues.ts'
 import type { DeclaredTopic } from '../../../testkit/embedded/declaration/declaration.ts'
 import { topicError } from '../../../testkit/embedded/declaration/topic-rules.ts'
-import { becomesQueue, type TopicDifference } from './topic-difference.ts'
+import { becomesQueue, isQueue, type TopicDifference } from './topic-difference.ts'
 
 /** Resolves with the size of a new topic, and with null for an existing one. @throws DeclarationError */
 export async function changeTopic(
@@ -22,7 +23,8 @@ export async function changeTopic(
         await setUpQueueGroup(cluster, name, { replicationFactor }, options)
       }, 'createQueue')
     if (state === null) {
-      const topic = { name, partitions: declared.partitions, replicationFactor, configs: declared.configs }
+      const own = options.validateOnly ? declared.configs : configsToCreate(declared)
+      const topic = { name, partitions: declared.partitions, replicationFactor, configs: own }
       ;[created] = await admin.createTopics([topic], options)
     } else if (configs.length > 0) {
       const changes = Object.fromEntries(configs.map(({ name, to }) => [name, to]))
@@ -33,6 +35,15 @@ export async function changeTopic(
   } catch (cause) {
     throw topicError(declared, cause, lineOf(declared, asKafkaError(cause).code))
   }
+}
+
+/**
+ * A request with every config counts as a description that is written back, whose defaults stay inherited. Leaving out
+ * `lograft.queue: false`, which no default can change, makes the brokers store all the others.
+ */
+function configsToCreate({ configs }: DeclaredTopic): DeclaredTopic['configs'] {
+  if (isQueue(configs)) return configs
+  return Object.fromEntries(Object.entries(configs).filter(([name]) => name !== queueConfig))
 }
 
 function lineOf({ at, sizeLines }: DeclaredTopic, code: string) {

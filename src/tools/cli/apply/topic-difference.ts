@@ -1,4 +1,5 @@
 /** Compares a declared topic with the one in a cluster. Everything here is pure. */
+import { isLimitedSnapshotPolicy, isRetentionLimit } from '../../../base/cleanup-policy.ts'
 import { Refused } from '../../../base/errors.ts'
 import { protectiveConfigs } from '../../../config/protective-configs.ts'
 import type { Row } from '../../../config/row.ts'
@@ -62,9 +63,27 @@ export function differenceOf(
   }
 }
 
-/** A value that the topic only inherits does not count, unless no setting of the brokers can change it. */
+/** A value that the topic only inherits does not count, because the brokers' default may change. */
 function holds({ configs, overrides }: TopicState, name: string, value: string): boolean {
-  return (overrides.has(name) || rowOf(name)?.isTopicOnly === true) && isSame(name, value, configs[name])
+  return (overrides.has(name) || isNeutral(name, value)) && isSame(name, value, configs[name])
+}
+
+/** Whether a config that is meant for single topics has its built-in value, such as `lograft.queue: false`. */
+function isNeutral(name: string, value: string): boolean {
+  const row = rowOf(name)
+  return row?.isTopicOnly === true && isSame(name, value, String(row.default))
+}
+
+/** Returns the value of a config that the topic does not set, once it has the declared policy; null if that is unknown. */
+export function defaultAfter({ declared, state }: TopicDifference, name: string): string | null {
+  if (state === null) return null
+  if (isRetentionLimit(name)) {
+    const policy = state.configs['cleanup.policy']
+    if (isLimitedSnapshotPolicy(declared.configs['cleanup.policy'] ?? policy)) return '-1'
+    // Under `snapshot,delete`, a description does not tell the brokers' limits.
+    if (isLimitedSnapshotPolicy(policy)) return null
+  }
+  return (state.overrides.has(name) ? state.overrides.get(name) : state.configs[name]) ?? null
 }
 
 function rowOf(name: string): Row<unknown> | undefined {

@@ -12,6 +12,10 @@ const cluster = await clusterFor(t, {
     { name: 'one-segment', configs: { 'retention.ms': -1, 'segment.ms': '99d' } },
     { name: 'compacted', configs: { 'cleanup.policy': 'compact' } },
     { name: 'ledger', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '30d' } },
+    { name: 'covered', configs: { 'cleanup.policy': 'snapshot' } },
+    { name: 'idle-limit', configs: { 'cleanup.policy': 'snapshot', 'retention.ms': '20d' } },
+    { name: 'unlimited', configs: { 'cleanup.policy': 'snapshot' } },
+    { name: 'capped', configs: { 'cleanup.policy': 'snapshot,delete', 'retention.ms': '90d' } },
     { name: 'former', configs: { 'cleanup.policy': 'snapshot', 'retention.ms': -1 } },
   ],
 })
@@ -26,6 +30,8 @@ await admin.createQueue('jobs')
 await admin.alterConfigs({ type: 'topic', name: 'former' }, { 'cleanup.policy': 'delete' })
 for (const topic of ['expiring', 'forever', 'one-segment', 'compacted', 'ledger', 'former', 'jobs'])
   await write(topic)
+for (const topic of ['covered', 'idle-limit', 'unlimited', 'capped']) await write(topic)
+await client.snapshots.save({ topic: 'covered', partition: 0, offset: 3, content: '6' })
 await client.snapshots.save({ topic: 'ledger', partition: 0, offset: 2, content: '3' })
 await cluster.clock.advance('10d11h30m')
 for (const topic of ['plain', 'one-segment']) await write(topic)
@@ -54,6 +60,9 @@ const cases: [topic: string, configs: string, expected: RegExp[]][] = [
     'cleanup.policy: [snapshot, delete], retention.ms: 7d',
     [/delete 3 records now/, /no snapshot covers 1 /, /tables/],
   ],
+  ['covered', 'lograft.snapshot.rollback.ms: 1h', [/unknown/]],
+  ['covered', 'cleanup.policy: [snapshot, delete], retention.ms: 90d', [/tables would refuse/]],
+  ['unlimited', 'cleanup.policy: [snapshot, delete]', []],
   ['former', 'cleanup.policy: snapshot', [/unknown .* snapshots from an earlier/]],
   ['jobs', 'lograft.queue: false', [/also deletes unfinished jobs/, /3 records now/, /3 waiting jobs/]],
 ]
@@ -66,6 +75,15 @@ t.test('a change needs a confirmation if it deletes more, or if the preview cann
 t.test('a pruned config is previewed with its default', async (t) => {
   t.strictSame(await risks('forever', ''), [])
   t.match(await risks('forever', '', { prunes: true }), [/delete 3 records now/])
+})
+
+t.test('the default of a pruned limit follows the new policy', async (t) => {
+  const prunes = { prunes: true }
+  t.match(await risks('capped', 'cleanup.policy: delete', prunes), [
+    /no longer protected/,
+    /unknown .* default of retention.ms/,
+  ])
+  t.strictSame(await risks('idle-limit', 'cleanup.policy: [snapshot, delete]', prunes), [])
 })
 
 t.test('more partitions for a topic with snapshots need a confirmation', async (t) => {

@@ -176,3 +176,15 @@ t.test(
     t.equal(await ann.apply(topicsFile('own', 'seen')), 1)
   },
 )
+
+t.test(
+  'a file that sets every config, as the export of a cloned topic does, is applied in one run',
+  async (t) => {
+    const entries = await admin.describeConfigs({ type: 'topic', name: 'other' })
+    const configs = Object.fromEntries(
+      entries.flatMap((one) => (one.isReadOnly ? [] : [[one.name, one.value]])),
+    )
+    const file = topicsFile(JSON.stringify({ name: 'clone', configs }))
+    t.strictSame([await apply(file), await apply(file)], [1, 0])
+  },
+)

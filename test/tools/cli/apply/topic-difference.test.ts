@@ -4,7 +4,8 @@ import { differenceOf } from '../../../../src/tools/cli/apply/topic-difference.t
 
 type Configs = Record<string, string>
 
-const inherited = { 'retention.ms': '604800000', 'lograft.queue': 'false' }
+const changeable = { 'retention.ms': '604800000', 'lograft.snapshot.keep': '3' }
+const inherited = { ...changeable, 'lograft.queue': 'false' }
 
 /** Returns what a file with these configs would send for a topic with these configs of its own. */
 function changesOf(configs: Configs, own: Configs, prunes = false) {
@@ -23,7 +24,7 @@ function changesOf(configs: Configs, own: Configs, prunes = false) {
 }
 
 t.test('an inherited value is set if a setting of the brokers could change it', async (t) => {
-  t.strictSame(changesOf(inherited, {}), { 'retention.ms': '604800000' })
+  t.strictSame(changesOf(inherited, {}), changeable)
 })
 
 t.test('a config that only other brokers have is compared too', async (t) => {
