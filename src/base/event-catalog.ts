@@ -32,6 +32,8 @@ export const eventCatalog = {
     'topic.created': ['info', 'A topic was created. Fields: `topic`, `topicId`, `partitions`, `replicationFactor`, `configs`. [One broker](operations.md#logged-changes) logs each change.'],
     'topic.partitions.added': ['info', 'A topic has grown. Fields: `topic`, `topicId`, `partitions` (the new total).'],
     'topic.configs.kept': ['warn', 'A Kafka tool has asked to remove [protective configs](retention.md#protective-configs), which have stayed. Fields: `topic`, `configs`.', 'Declare them in the tool, or remove them with `lograft topic alter`.'],
+    'group.configs.kept': ['warn', 'A Kafka tool has asked to remove [protective configs](retention.md#protective-configs) of the group of a queue, which have stayed. Fields: `groupId`, `configs`.', 'Declare them in the tool, or remove them with `lograft group config`.'],
+    'broker.configs.kept': ['warn', 'A Kafka tool has asked to remove [protective configs](retention.md#protective-configs) of a `broker` (empty for all brokers), which have stayed. Field: `configs`.', 'Declare them in the tool, or remove them with `lograft cluster alter`.'],
     'topic.limit.ineffective': ['warn', 'A topic with snapshots was given a limit that has no effect. Field: `topic`.', 'See [time and snapshots](../retention.md#time-and-snapshots).'],
     'topic.deleted': ['info', 'A topic was deleted. Fields: `topic`, `topicId`.'],
     'config.changed': ['info', 'Configs of a `topic`, `groupId` or `broker` (empty for all brokers) were changed. `from` and `to` have the values that differ: null if not set, `[hidden]` for a secret.'],

@@ -1,5 +1,6 @@
-/** The topic configs on which records depend, and which Kafka's tools would remove because they do not know them. */
+/** The configs on which records depend, and which Kafka's tools would remove because they do not know them. */
 import { hasSnapshotPolicy, isLimitedSnapshotPolicy, isRetentionLimit } from '../base/cleanup-policy.ts'
+import { topicSettingDefaults } from './table.ts'
 import { initialPartitionsConfig } from './topic-table.ts'
 
 /**
@@ -19,4 +20,14 @@ export function protectiveConfigs(own: ReadonlyMap<string, string>, holdsDeadLet
     if (isRetentionLimit(name)) return isLimitedSnapshotPolicy(policy) || holdsDeadLetters
     return name === 'errors.deadletterqueue.group.enable' && holdsDeadLetters
   })
+}
+
+/** Whether a config of a queue's group keeps failed jobs, delays their retries, or withholds aborted jobs. */
+export function protectsJobs(name: string): boolean {
+  return /^(errors\.deadletterqueue|lograft)\./.test(name) || name === 'share.isolation.level'
+}
+
+/** Whether a setting of the brokers tells which snapshots and records all topics with snapshots keep. */
+export function isSnapshotDefault(name: string): boolean {
+  return name.startsWith('lograft.snapshot.') && topicSettingDefaults.has(name)
 }

@@ -63,7 +63,7 @@ export interface Row<T> extends ConfigLevels {
   /** The topic setting that this row is the default of: `segment.bytes` for `log.segment.bytes`. */
   readonly topic?: string
   readonly migrate?: MigrationRule
-  /** Kafka has the setting for topics only, so a broker does not list it. */
+  /** Kafka has the setting for topics only, so a broker lists it only while it is set. */
   readonly isTopicOnly?: boolean
   /** The value is a password, or contains one. It is never described, logged or quoted in an error. */
   readonly secret?: boolean

@@ -37,6 +37,9 @@ t.test(
     t.equal(await tools.strimziReconcile('jobs', edit), 'NONE')
     t.equal(await tools.terraformApply('ledger', edit), 'NONE')
     t.match(await tools.kafbatEdit('ledger', edit), /keeps snapshots/)
+    const group = { resourceType: 32, resourceName: 'jobs' }
+    t.equal(await tools.replace(group, {}), 'NONE')
+    t.match(await tools.describe(group, ['errors.deadletterqueue.topic.name']), [{ value: 'dlq.jobs' }])
     t.strictSame(await tools.own('jobs'), { ...queue, ...edit })
     t.strictSame(await tools.own('ledger'), { 'cleanup.policy': 'snapshot', ...edit })
 

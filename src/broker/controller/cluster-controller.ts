@@ -13,10 +13,15 @@ import { checkTieredConfigs, isTiered } from '../../config/tiered-configs.ts'
 import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { Clock, Random } from '../../io/world.ts'
-import type { ClusterReplies } from '../../machines/cluster/commands.ts'
+import type { ClusterCommand, ClusterReplies } from '../../machines/cluster/commands.ts'
+import type { RemainingConfigs } from '../../machines/cluster/config-removals.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { skippableProducerIds } from '../../machines/cluster/producer-id-ranges.ts'
-import { afterRemovals, type RemainingConfigs } from '../../machines/cluster/protected-topics.ts'
+import {
+  afterBrokerRemovals,
+  afterGroupRemovals,
+  afterTopicRemovals,
+} from '../../machines/cluster/protected-topics.ts'
 import { checkScramEnabled } from '../../machines/cluster/scram.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Acl, AclFilter } from '../../protocol/acl.ts'
@@ -55,6 +60,17 @@ export interface ClusterControllerOptions {
   /** The ids of the controllers that the cluster began with. */
   readonly controllers: readonly number[]
   readonly onEvent: (event: BrokerEvent) => void
+}
+
+type ConfigCommand = Extract<ClusterCommand, { type: `alter${'Topic' | 'Group' | 'Broker'}Configs` }>
+
+/** How the warning about spared configs names their owner. */
+interface AlteredResource {
+  readonly event: `${'topic' | 'group' | 'broker'}.configs.kept`
+  readonly subject: string
+  /** The command of lograft that changes its configs. */
+  readonly command: string
+  readonly fields: { readonly [name: string]: string }
 }
 
 /** The heap that an open partition takes, including the metadata of its topic if it is the only partition. */
@@ -143,39 +159,45 @@ export class ClusterController implements Controller {
 
   async alterTopicConfigs(change: Parameters<Controller['alterTopicConfigs']>[0]): Promise<void> {
     checkSchemasTopicConfigs(change.topic, change.set)
-    const { image, commands } = this.#options
-    const topic = image.topics.byName(change.topic)
-    const { remaining, spared }: RemainingConfigs =
-      topic === undefined ? { remaining: new Map(), spared: [] } : afterRemovals(image, topic, change)
-    const after = new Map([...remaining, ...change.set])
-    if (topic !== undefined) this.#checkTiered(topic.name, topic.configs, after)
-    // A controller of an older release removes whatever it is asked to, so it is given the spared configs again.
-    const restated = isEnabled(image, 'protectiveConfigs')
-      ? []
-      : [...after].filter(([name]) => spared.includes(name))
-    await commands.execute({
-      type: 'alterTopicConfigs',
-      ...change,
-      set: new Map([...change.set, ...restated]),
+    const { image } = this.#options
+    const name = change.topic
+    const topic = image.topics.byName(name)
+    const removals =
+      topic === undefined
+        ? { remaining: new Map<string, string>(), spared: [], removed: [] }
+        : afterTopicRemovals(image, topic, change)
+    const after = new Map([...removals.remaining, ...change.set])
+    if (topic !== undefined) this.#checkTiered(name, topic.configs, after)
+    await this.#alterConfigs({ type: 'alterTopicConfigs', ...change }, removals, {
+      event: 'topic.configs.kept',
+      subject: `topic '${name}'`,
+      command: `topic alter ${name}`,
+      fields: { topic: name },
     })
-    if (!change.validateOnly) {
-      this.#reportSpared(change.topic, spared)
-      this.#reportIneffectiveLimits(change.topic, after)
-    }
-    await this.#inForce(change.topic)
+    if (!change.validateOnly) this.#reportIneffectiveLimits(name, after)
+    await this.#inForce(name)
   }
 
-  #reportSpared(topic: string, spared: readonly string[]): void {
+  /** Sends an alteration to the controller, and warns of the protective configs that stay. */
+  async #alterConfigs(
+    alteration: ConfigCommand,
+    { spared, removed }: RemainingConfigs,
+    { event, subject, command, fields }: AlteredResource,
+  ): Promise<void> {
+    const { image, commands } = this.#options
+    // A controller of an older release removes whatever it is asked to, so it is asked only for the other removals.
+    const isNarrowed = spared.length > 0 && !isEnabled(image, 'protectiveConfigs')
+    await commands.execute(isNarrowed ? { ...alteration, replace: false, remove: removed } : alteration)
     // The recorded number of partitions is not described as a config of the topic, so nobody has asked to remove it.
     const configs = spared.filter((name) => name !== initialPartitionsConfig)
-    if (configs.length === 0) return
-    this.#configEvents.reportLimited(topic, {
+    if (alteration.validateOnly || configs.length === 0) return
+    this.#configEvents.reportLimited(subject, {
       level: 'warn',
-      event: 'topic.configs.kept',
+      event,
       message:
-        `a client has asked to remove ${configs.join(', ')} from topic '${topic}', which was ignored to protect its records. ` +
-        `Declare these configs in the tool that manages the topic, or remove them with \`lograft topic alter ${topic} --delete-config NAME\``,
-      topic,
+        `a client has asked to remove ${configs.join(', ')} from ${subject}, which was ignored to protect records. ` +
+        `Declare these configs in the tool that manages them, or remove them with \`lograft ${command} --delete-config NAME\``,
+      ...fields,
       configs,
     })
   }
@@ -206,11 +228,25 @@ export class ClusterController implements Controller {
   }
 
   async alterBrokerConfigs(change: Parameters<Controller['alterBrokerConfigs']>[0]): Promise<void> {
-    await this.#options.commands.execute({ type: 'alterBrokerConfigs', ...change })
+    const { broker } = change
+    const removals = afterBrokerRemovals(this.#options.image, change)
+    await this.#alterConfigs({ type: 'alterBrokerConfigs', ...change }, removals, {
+      event: 'broker.configs.kept',
+      subject: broker === '' ? 'all brokers' : `broker ${broker}`,
+      command: broker === '' ? 'cluster alter' : `cluster alter --broker ${broker}`,
+      fields: { broker },
+    })
   }
 
   async alterGroupConfigs(change: Parameters<Controller['alterGroupConfigs']>[0]): Promise<void> {
-    await this.#options.commands.execute({ type: 'alterGroupConfigs', ...change })
+    const { groupId } = change
+    const removals = afterGroupRemovals(this.#options.image, change)
+    await this.#alterConfigs({ type: 'alterGroupConfigs', ...change }, removals, {
+      event: 'group.configs.kept',
+      subject: `the group of queue '${groupId}'`,
+      command: `group config ${groupId}`,
+      fields: { groupId },
+    })
   }
 
   async alterQuotas(change: Parameters<Controller['alterQuotas']>[0]): Promise<void> {

@@ -10,8 +10,9 @@ import { isDynamicStore, parseScopedName, scopedName } from '../../config/scoped
 import { isSettingName } from '../../config/settings.ts'
 import { table, topicSettingDefaults } from '../../config/table.ts'
 import { invalidSetting, listItems } from '../../config/values.ts'
+import type { ConfigAlteration } from '../../machines/cluster/config-removals.ts'
 import { checkGroupConfigsEnabled } from '../../machines/cluster/group-configs.ts'
-import { unintendedLoss } from '../../machines/cluster/protected-topics.ts'
+import { afterGroupRemovals, unintendedLoss } from '../../machines/cluster/protected-topics.ts'
 import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
 import { handler, type RequestContext } from '../handler.ts'
@@ -26,11 +27,8 @@ interface Resource {
   readonly resourceType: number
   readonly resourceName: string
 }
-interface Alteration {
-  readonly set: ReadonlyMap<string, string>
+interface Alteration extends ConfigAlteration {
   readonly ifAbsent?: readonly string[]
-  readonly remove: readonly string[]
-  readonly replace: boolean
   readonly validateOnly: boolean
 }
 
@@ -43,6 +41,7 @@ export const alterConfigsHandler = handler(AlterConfigs, alterConfigsAccess, asy
           () => '',
         ),
         replace: true,
+        isGuarded: !isOwnClient(context),
         validateOnly: request.validateOnly,
       })),
     ),
@@ -57,10 +56,14 @@ export const incrementalAlterConfigsHandler = handler(
     const responses = await Promise.all(
       request.resources.map((resource) =>
         alter(resource, request.resources, context, () => {
-          const operations = operationsOf(resource.configs, (name) => currentOf(resource, name, context))
-          if (!isOwnClient(context)) checkAppendedPolicy(resource, resource.configs, operations.set)
+          const current = (name: string) => currentOf(resource, name, context)
+          const isGuarded = !isOwnClient(context)
+          const { set, remove } = operationsOf(resource.configs, current)
+          if (isGuarded) guardComputedPolicy(resource, resource.configs, set, current)
           return {
-            ...operations,
+            set,
+            remove,
+            isGuarded,
             ifAbsent: resource.configs.filter(({ ifAbsent }) => ifAbsent).map(({ name }) => name),
             replace: false,
             validateOnly: request.validateOnly,
@@ -72,22 +75,26 @@ export const incrementalAlterConfigsHandler = handler(
   },
 )
 
-/**
- * lograft's client, command line and HTTP API send only the changes that their user has named, so such a change is
- * deliberate. AlterConfigs never is: the client uses it only to behave like KafkaJS.
- */
+/** lograft's client, command line and HTTP API send only the values and deletions that their user has named. */
 const isOwnClient = ({ software }: RequestContext): boolean => software.name === 'lograft'
 
-/** Appending `delete` to the policy of a topic with snapshots does not show that the client knows about them. */
-function checkAppendedPolicy(
-  resource: Resource,
+/**
+ * A policy that results from an append or a subtraction names snapshots even if the client does not know them. It must
+ * therefore neither gain an item, nor pass for the intent to lower a limit.
+ */
+function guardComputedPolicy(
+  { resourceName }: Resource,
   operations: readonly Operation[],
-  set: Alteration['set'],
+  set: Map<string, string>,
+  current: (name: string) => string,
 ): void {
-  const operation = operations.find(({ name }) => name === 'cleanup.policy')
-  const policy = set.get('cleanup.policy') ?? ''
-  if (operation?.configOperation !== configOperation.append || hasSnapshotPolicy(operation.value)) return
-  if (hasSnapshotPolicy(policy)) throw unintendedLoss(resource.resourceName, 'cleanup.policy', policy)
+  const name = 'cleanup.policy'
+  const operation = operations.find((one) => one.name === name)
+  const policy = set.get(name) ?? ''
+  if (!hasSnapshotPolicy(policy) || hasSnapshotPolicy(operation?.value)) return
+  if (policy === current(name)) set.delete(name)
+  else if (operation?.configOperation === configOperation.append)
+    throw unintendedLoss(resourceName, name, policy)
 }
 
 /** Turns the inherited values that a client writes back into removals, so that they remain inherited. */
@@ -123,7 +130,7 @@ async function alter(
       refuseRepeated(times > 1, `'${resourceName}'`)
       const describe = () => describeResource({ ...resourceFields, configurationKeys: null }, context)
       if (type === resourceType.topic) {
-        await alterTopic(context, resourceName, alteration())
+        await alterTopic(broker, resourceName, alteration())
       } else if (type === resourceType.group) {
         await alterGroup(broker, resourceName, keepingInherited('group', describe(), alteration(), broker))
       } else {
@@ -139,8 +146,7 @@ async function alter(
   )
 }
 
-async function alterTopic(context: RequestContext, name: string, alteration: Alteration): Promise<void> {
-  const { broker } = context
+async function alterTopic(broker: Broker, name: string, alteration: Alteration): Promise<void> {
   if (isInternalTopic(name) && !isOnlyThrottles(alteration))
     throw new Refused('INVALID_REQUEST', `topic '${name}' is internal: its settings are fixed`)
   const topic = broker.image.topics.byName(name)
@@ -155,7 +161,6 @@ async function alterTopic(context: RequestContext, name: string, alteration: Alt
   await broker.controller.alterTopicConfigs({
     topic: name,
     ...keepingInherited('topic', described, alteration, broker),
-    isGuarded: alteration.replace || !isOwnClient(context),
   })
 }
 
@@ -178,9 +183,7 @@ async function alterGroup(broker: Broker, groupId: string, alteration: Alteratio
   const { image, settings } = broker
   // Check the feature level first, because the controller may run a release that does not know the command.
   checkGroupConfigsEnabled(image, alteration.set, broker.features.level)
-  const kept = new Map(alteration.replace ? [] : image.groupConfigs.get(groupId))
-  for (const name of alteration.remove) kept.delete(name)
-  checkGroupConfigs(settings, kept, alteration.set)
+  checkGroupConfigs(settings, afterGroupRemovals(image, { groupId, ...alteration }).remaining, alteration.set)
   await checkDeadLetterTopic(broker, alteration.set.get(deadLetterTopicConfig)?.trim() ?? '')
   const groupsMax = settings.get('lograft.groups.max')
   await broker.controller.alterGroupConfigs({ groupId, ...alteration, groupsMax })

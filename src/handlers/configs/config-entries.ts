@@ -77,7 +77,7 @@ export function describeTopic(
       const byPolicy = defaultByPolicy(configs, name)
       const all =
         byPolicy === undefined
-          ? synonymsOf(settings, broker)
+          ? synonymsOf(settings, broker).map((one) => ({ ...one, value: inheritedValue(row, one.value) }))
           : [{ name, value: byPolicy, source: source.default }]
       const inherited =
         broker === 'lograft.retention.prompt'
@@ -90,6 +90,11 @@ export function describeTopic(
   if (keys?.includes(autoCreatedConfig) !== true) return entries
   const row = boolean(isAutoCreated, 'Whether the topic was created by auto.create.topics.enable.')
   return [...entries, entry(autoCreatedConfig, row, [], true)]
+}
+
+/** A broker accepts any negative retention for no limit. A topic accepts only -1, and so must not describe another. */
+function inheritedValue({ topicMin }: Row<unknown>, text: string): string {
+  return topicMin !== undefined && Number(text) < topicMin ? String(topicMin) : text
 }
 
 /** All configs of a group, or those in `keys`. */
@@ -121,7 +126,7 @@ const throttleRates: readonly string[] = [
 /** All settings of this broker, or those in `keys`. */
 export function describeBroker(broker: Broker, keys: readonly string[] | null): ConfigEntry[] {
   return (Object.keys(table) as SettingName[])
-    .filter((name) => (table[name] as Row<unknown>).isTopicOnly !== true)
+    .filter((name) => table[name].isTopicOnly !== true || broker.settings.describe(name).source !== 'default')
     .filter((name) => !addressSettings.some((address) => address === name))
     .filter((name) => keys === null || keys.includes(name))
     .map((name) => {

@@ -12,6 +12,7 @@ import type { ClusterCommand } from './commands.ts'
 import { checkNamedControllers, namedControllers } from './controllers.ts'
 import { featureLevels, isEnabled } from './features.ts'
 import { firstFreeProducerId } from './producer-id-ranges.ts'
+import { afterBrokerRemovals } from './protected-topics.ts'
 import { diskHistoryOf, registerDisk, replicasOn } from './replaced-disks.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 import { checkDynamic, storedBrokerConfig } from './stored-configs.ts'
@@ -158,13 +159,10 @@ export function retireBroker(state: Readonly<ClusterState>, command: Command<'re
 }
 
 export function alterBrokerConfigs(state: Readonly<ClusterState>, command: Command<'alterBrokerConfigs'>) {
-  const configs = new Map(command.replace ? [] : state.brokerConfigs.get(command.broker))
-  for (const name of command.remove) {
-    // Accept the removal of any setting, because Kafka's tools remove the throttles of every broker after a
-    // reassignment, whether they were set or not.
-    if (isSettingName(name)) checkDynamic(name)
-    configs.delete(name)
-  }
+  // Accept the removal of any setting, because Kafka's tools remove the throttles of every broker after a
+  // reassignment, whether they were set or not.
+  for (const name of command.remove) if (isSettingName(name)) checkDynamic(name)
+  const configs = afterBrokerRemovals(state, command).remaining
   for (const [name, value] of command.set) configs.set(name, storedBrokerConfig(state, name, value))
   checkNamedControllers(state, command.broker, command.set)
   const change: ClusterChange = { type: 'brokerConfigsChanged', broker: command.broker, configs }

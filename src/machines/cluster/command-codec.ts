@@ -52,6 +52,7 @@ const configChange = {
  * field, and so overwrites existing values.
  */
 const ifAbsent = array(string).tag(0)
+const isGuarded = bool.tag(1)
 
 const commands = changeCodec<ForwardedCommand>({
   registerBroker: {
@@ -131,19 +132,19 @@ const commands = changeCodec<ForwardedCommand>({
   },
   alterTopicConfigs: {
     kind: 5,
-    layout: layout({ topic: string, ...configChange, ifAbsent, isGuarded: bool.tag(1) }, v0),
+    layout: layout({ topic: string, ...configChange, ifAbsent, isGuarded }, v0),
     toWire: setToWire,
     fromWire: setFromWire<Fields<'alterTopicConfigs'>>,
   },
   alterBrokerConfigs: {
     kind: 6,
-    layout: layout({ broker: string, ...configChange }, v0),
+    layout: layout({ broker: string, ...configChange, isGuarded }, v0),
     toWire: setToWire,
     fromWire: setFromWire<Fields<'alterBrokerConfigs'>>,
   },
   alterGroupConfigs: {
     kind: 20,
-    layout: layout({ groupId: string, ...configChange, groupsMax: int32, ifAbsent }, v0),
+    layout: layout({ groupId: string, ...configChange, groupsMax: int32, ifAbsent, isGuarded }, v0),
     toWire: setToWire,
     fromWire: setFromWire<Fields<'alterGroupConfigs'>>,
   },

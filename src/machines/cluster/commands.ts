@@ -96,7 +96,7 @@ export type ClusterCommand =
       readonly remove: readonly string[]
       /** Whether to remove every setting that `set` does not name, as AlterConfigs does. */
       readonly replace: boolean
-      /** Whether the sender may not know queues and snapshots (protected-topics.ts). Older controllers ignore it. */
+      /** Whether the sender may not know queues and snapshots (config-removals.ts). Older controllers ignore it. */
       readonly isGuarded?: boolean
       readonly validateOnly: boolean
     }
@@ -107,6 +107,7 @@ export type ClusterCommand =
       readonly set: ReadonlyMap<string, string>
       readonly remove: readonly string[]
       readonly replace: boolean
+      readonly isGuarded?: boolean
       readonly validateOnly: boolean
     }
   | {
@@ -117,6 +118,7 @@ export type ClusterCommand =
       readonly ifAbsent?: readonly string[]
       readonly remove: readonly string[]
       readonly replace: boolean
+      readonly isGuarded?: boolean
       readonly validateOnly: boolean
       /** Limit for the groups that have configs. */
       readonly groupsMax: number

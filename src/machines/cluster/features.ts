@@ -95,7 +95,7 @@ export const featureLevels = {
   degradedBrokers: 8,
   /** A catalog of snapshots notes since when a name holds the log without use, and why a version saves none. */
   holdNotes: 9,
-  /** Every controller keeps the protective configs of a topic. */
+  /** Every controller keeps the protective configs. */
   protectiveConfigs: 9,
 } as const
 

@@ -5,6 +5,7 @@ import { levelOfValue } from '../../config/row.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkEnabled, levelTooLow } from './features.ts'
+import { afterGroupRemovals } from './protected-topics.ts'
 import type { ClusterState } from './state.ts'
 import { configsToSet } from './stored-configs.ts'
 
@@ -31,8 +32,7 @@ export function alterGroupConfigs(
 ): { changes: ClusterChange[]; reply: null } {
   checkGroupConfigsEnabled(state, command.set)
   const { groupId, groupsMax } = command
-  const configs = new Map(command.replace ? [] : state.groupConfigs.get(groupId))
-  for (const name of command.remove) configs.delete(name)
+  const configs = afterGroupRemovals(state, command).remaining
   for (const [name, value] of configsToSet(configs, command))
     configs.set(name, storedGroupConfig(name, value))
   if (configs.size > 0 && !state.groupConfigs.has(groupId) && state.groupConfigs.size >= groupsMax) {

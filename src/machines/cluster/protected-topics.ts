@@ -11,44 +11,53 @@ import {
 } from '../../base/cleanup-policy.ts'
 import { Refused } from '../../base/errors.ts'
 import { deadLetterTopicConfig } from '../../config/group-settings.ts'
-import { protectiveConfigs } from '../../config/protective-configs.ts'
+import { isSnapshotDefault, protectiveConfigs, protectsJobs } from '../../config/protective-configs.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
 import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import { invalidSetting } from '../../config/values.ts'
 import { queueConfig } from '../../protocol/queues.ts'
-import type { ClusterCommand } from './commands.ts'
+import { applyRemovals, type ConfigAlteration, type RemainingConfigs } from './config-removals.ts'
 import type { ClusterState, Topic } from './state.ts'
 
-type Alteration = Pick<
-  Extract<ClusterCommand, { type: 'alterTopicConfigs' }>,
-  'set' | 'remove' | 'replace' | 'isGuarded'
->
+type Configs = ConfigAlteration['set']
 
-export interface RemainingConfigs {
-  /** The configs to which the alteration adds those that it sets. */
-  readonly remaining: Map<string, string>
-  /** The protective configs among them that the alteration has asked to remove. */
-  readonly spared: readonly string[]
-}
-
-/** Applies the removals of an alteration. @throws Refused INVALID_CONFIG if it would end a protection by accident */
-export function afterRemovals(
+/** @throws Refused INVALID_CONFIG if the alteration would end a protection by accident */
+export function afterTopicRemovals(
   state: Readonly<ClusterState>,
   topic: Topic,
-  { set, remove, replace, isGuarded }: Alteration,
+  alteration: ConfigAlteration,
 ): RemainingConfigs {
-  const isRemoved = (name: string): boolean => !set.has(name) && (replace || remove.includes(name))
+  const { set, isGuarded } = alteration
   if (isGuarded === true) {
     checkSnapshotsRespected(topic, set)
     checkFactKept(topic, set)
   }
-  const spared = isGuarded === true ? protectedThroughout(state, topic, set).filter(isRemoved) : []
-  const remaining = new Map([...topic.configs].filter(([name]) => !isRemoved(name) || spared.includes(name)))
-  return { remaining, spared }
+  const protective = protectedThroughout(state, topic, set)
+  return applyRemovals(topic.configs, (name) => protective.includes(name), alteration)
+}
+
+export function afterGroupRemovals(
+  state: Readonly<ClusterState>,
+  alteration: ConfigAlteration & { readonly groupId: string },
+): RemainingConfigs {
+  const { groupId } = alteration
+  const isProtective = (name: string) => isQueue(state, groupId) && protectsJobs(name)
+  return applyRemovals(state.groupConfigs.get(groupId), isProtective, alteration)
+}
+
+export function afterBrokerRemovals(
+  state: Readonly<ClusterState>,
+  alteration: ConfigAlteration & { readonly broker: string },
+): RemainingConfigs {
+  return applyRemovals(state.brokerConfigs.get(alteration.broker), isSnapshotDefault, alteration)
+}
+
+function isQueue({ topics }: Readonly<ClusterState>, name: string): boolean {
+  return topics.byName(name)?.configs.get(queueConfig) === 'true'
 }
 
 /** The configs that are protective both before and after `set`, which may end a queue with lograft.queue=false. */
-function protectedThroughout(state: Readonly<ClusterState>, topic: Topic, set: Alteration['set']): string[] {
+function protectedThroughout(state: Readonly<ClusterState>, topic: Topic, set: Configs): string[] {
   const hasLetters = holdsDeadLetters(state, topic)
   const after = new Map(topic.configs)
   for (const name of [queueConfig, 'cleanup.policy']) {
@@ -59,16 +68,14 @@ function protectedThroughout(state: Readonly<ClusterState>, topic: Topic, set: A
   return protectiveConfigs(topic.configs, hasLetters).filter((name) => protective.includes(name))
 }
 
-function holdsDeadLetters({ topics, groupConfigs }: Readonly<ClusterState>, { name }: Topic): boolean {
-  for (const [groupId, configs] of groupConfigs) {
-    if (configs.get(deadLetterTopicConfig) !== name) continue
-    if (topics.byName(groupId)?.configs.get(queueConfig) === 'true') return true
-  }
+function holdsDeadLetters(state: Readonly<ClusterState>, { name }: Topic): boolean {
+  for (const [groupId, configs] of state.groupConfigs)
+    if (configs.get(deadLetterTopicConfig) === name && isQueue(state, groupId)) return true
   return false
 }
 
 /** A request shows that it knows snapshots by setting a cleanup policy that names them. */
-function checkSnapshotsRespected({ name: topic, configs }: Topic, set: Alteration['set']): void {
+function checkSnapshotsRespected({ name: topic, configs }: Topic, set: Configs): void {
   const [policy, wanted] = [configs.get('cleanup.policy'), set.get('cleanup.policy')]
   if (!hasSnapshotPolicy(policy) || hasSnapshotPolicy(wanted)) return
   if (wanted !== undefined)
@@ -82,7 +89,7 @@ function checkSnapshotsRespected({ name: topic, configs }: Topic, set: Alteratio
   }
 }
 
-function checkFactKept({ name: topic, configs }: Topic, set: Alteration['set']): void {
+function checkFactKept({ name: topic, configs }: Topic, set: Configs): void {
   const name = initialPartitionsConfig
   const [recorded, wanted] = [Number(configs.get(name) ?? 0), set.get(name)]
   if (recorded === 0 || wanted === undefined || Number(wanted) === recorded) return

@@ -9,7 +9,7 @@ import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand, CreatedTopic } from './commands.ts'
 import { checkEnabled, isEnabled } from './features.ts'
 import { checkAssignment, place } from './placement.ts'
-import { afterRemovals } from './protected-topics.ts'
+import { afterTopicRemovals } from './protected-topics.ts'
 import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
 import type { ClusterState, Topic } from './state.ts'
 import { configsToSet, storedTopicConfig } from './stored-configs.ts'
@@ -183,7 +183,7 @@ export function alterTopicConfigs(
   command: Command<'alterTopicConfigs'>,
 ): Outcome<null> {
   const topic = topicNamed(state, command.topic)
-  const configs = afterRemovals(state, topic, command).remaining
+  const configs = afterTopicRemovals(state, topic, command).remaining
   for (const [name, value] of configsToSet(configs, command)) {
     // A stored value is not checked again, because the release that stored it may have been more lenient.
     if (configs.get(name) !== value) configs.set(name, storedTopicConfig(state, name, value))

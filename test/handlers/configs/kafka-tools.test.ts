@@ -3,8 +3,9 @@
 import t from 'tap'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { CreatePartitions } from '../../../src/protocol/apis/create-partitions.ts'
+import { IncrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts'
 import { Node } from '../../support/node.ts'
-import { type Configs, KafkaTools, topicNamed } from './kafka-tools.ts'
+import { type Configs, KafkaTools, topicNamed, valuesOf } from './kafka-tools.ts'
 
 const node = await Node.start(t, { settings: { 'log.retention.ms': 3000 } })
 const tools = new KafkaTools(await node.client)
@@ -103,6 +104,20 @@ t.test('a policy or limit that ignores snapshots is refused, and the refusal nam
   t.equal(await tools.strimziReconcile(capped, { 'retention.ms': '99000000' }), 'NONE', 'a higher limit')
 })
 
+t.test('a list operation shows no knowledge of snapshots, and may leave the policy as it is', async (t) => {
+  const topic = await create(limited)
+  const [set, append, subtract] = [0, 2, 3]
+  const configs = [
+    { name: 'cleanup.policy', value: 'compact', configOperation: subtract },
+    { name: 'retention.ms', value: '1000', configOperation: set },
+  ]
+  const request = { resources: [{ ...topicNamed(topic), configs }], validateOnly: false }
+  const { responses } = await node.ask(IncrementalAlterConfigs, request)
+  t.match(responses, [{ errorMessage: /retention.ms=1000 may delete/ }])
+  t.equal(await tools.change(topicNamed(topic), { 'cleanup.policy': 'delete' }, append), 'NONE')
+  t.strictSame(await tools.own(topic), limited)
+})
+
 t.test('an omitted limit that had no effect does not come into force', async (t) => {
   const topic = await create({ 'cleanup.policy': 'snapshot', 'retention.ms': '1' })
   t.ok(node.events.some((one) => one.event === 'topic.limit.ineffective' && one.topic === topic))
@@ -125,6 +140,48 @@ t.test(
   },
 )
 
+t.test("a queue's group keeps its dead letters and backoff, unlike another share group", async (t) => {
+  const protective = {
+    'errors.deadletterqueue.topic.name': 'dlq.jobs',
+    'errors.deadletterqueue.copy.record.enable': 'true',
+    'lograft.share.backoff.ms': '5000',
+    'share.isolation.level': 'read_committed',
+  }
+  const lock = { 'share.record.lock.duration.ms': '20000' }
+  const deletions = Object.fromEntries(Object.keys(protective).map((name) => [name, null]))
+  const own = await lograftClient('0.9.0')
+  for (const configs of [queue, {}]) {
+    const group = { resourceType: 32, resourceName: await create(configs) }
+    const stored = async () => valuesOf((await tools.describe(group)).filter((one) => one.configSource === 8))
+    await tools.change(group, { ...protective, 'share.delivery.count.limit': '3' })
+    t.equal(await tools.replace(group, lock), 'NONE')
+    t.equal(await tools.change(group, deletions), 'NONE')
+    t.strictSame(await stored(), configs === queue ? { ...protective, ...lock } : lock)
+    await own.change(group, deletions)
+    t.strictSame(await stored(), lock)
+  }
+  t.match(
+    node.events.filter(({ event }) => event === 'group.configs.kept'),
+    [{ message: /lograft group config/ }],
+  )
+})
+
+t.test("the brokers' defaults for snapshots are described, and stay", async (t) => {
+  const undo = 'lograft.snapshot.undo.ms'
+  const topic = await create({ 'cleanup.policy': 'snapshot' })
+  const own = await lograftClient('0.9.0')
+  for (const resourceName of ['', '1']) {
+    const brokers = { resourceType: 4, resourceName }
+    await tools.change(brokers, { [undo]: '5000' })
+    t.equal(valuesOf(await tools.describe(brokers))[undo], '5000')
+    t.equal(await tools.replace(brokers, {}), 'NONE')
+    t.equal(await tools.change(brokers, { [undo]: null }), 'NONE')
+    t.equal((await tools.all(topic))[undo], '5000')
+    await own.change(brokers, { [undo]: null })
+    t.equal((await tools.all(topic))[undo], '0')
+  }
+})
+
 t.test("lograft's own client changes a topic's kind, also that of 0.9", async (t) => {
   for (const version of ['0.9.0', '0.10.0']) {
     const own = await lograftClient(version)
@@ -135,6 +192,8 @@ t.test("lograft's own client changes a topic's kind, also that of 0.9", async (t
     t.strictSame(await tools.own(events), { 'cleanup.policy': 'delete', 'lograft.snapshot.undo.ms': '60000' })
     await own.replace(topicNamed(other), edit)
     t.strictSame(await tools.own(other), { ...ledger, ...edit }, 'but not by an omission in AlterConfigs')
+    t.equal(await own.replace(topicNamed(other), { 'cleanup.policy': 'delete' }), 'NONE')
+    t.strictSame(await tools.own(other), { 'cleanup.policy': 'delete' }, 'as lograft/kafkajs sends it')
   }
 })
 

@@ -40,6 +40,7 @@ const brokerChanges = changesOf({
   'log.cleanup.policy': ['compact', 'delete'],
   'log.retention.ms': ['-5', '3600000'],
   'log.segment.bytes': ['2000000'],
+  'lograft.value.schema.validation': ['false'],
   'log.cleaner.max.compaction.lag.ms': ['10'],
   'log.cleaner.min.cleanable.ratio': ['0.00001'],
 })
@@ -123,6 +124,13 @@ t.test('a single config with its default value becomes the own config of a topic
   const declared = { 'segment.ms': '604800000', 'cleanup.policy': 'delete' }
   await node.createTopic('orders', 1, declared)
   t.strictSame(await new KafkaTools(await node.client).own('orders'), declared)
+})
+
+t.test('a topic accepts the retention that it inherits from a negative default', async (t) => {
+  const node = await Node.start(t, { settings: { 'log.retention.ms': -5 } })
+  const tools = new KafkaTools(await node.client)
+  await node.createTopic('orders')
+  t.equal(await tools.kafbatEdit('orders', {}), 'NONE')
 })
 
 t.test('a single broker accepts the default replication factor that it describes', async (t) => {

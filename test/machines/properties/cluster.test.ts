@@ -141,6 +141,7 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
   command('alterBrokerConfigs', {
     broker: textOf('', '1'),
     set: configsOf(brokerConfigNames),
+    isGuarded: fc.boolean(),
     ...altering(brokerConfigNames),
   }),
   command('setScramCredentials', {
@@ -362,6 +363,7 @@ t.test(
       groupId: textOf('g', 'h'),
       set: configsOf(names),
       ifAbsent: fc.subarray(names),
+      isGuarded: fc.boolean(),
       ...altering(names),
       groupsMax: numberOf(1, 2),
     })

@@ -1,0 +1,34 @@
+/** Which configs an alteration removes from a topic, a group or a broker. Protective ones go only on purpose. */
+
+export interface ConfigAlteration {
+  readonly set: ReadonlyMap<string, string>
+  readonly remove: readonly string[]
+  /** Whether to remove every config that `set` does not name, as AlterConfigs does. */
+  readonly replace: boolean
+  /** Whether the sender may not know queues and snapshots. Older controllers ignore it. */
+  readonly isGuarded?: boolean
+}
+
+export interface RemainingConfigs {
+  /** The configs to which the alteration adds those that it sets. */
+  readonly remaining: Map<string, string>
+  /** The protective configs among them that the alteration has asked to remove. */
+  readonly spared: readonly string[]
+  readonly removed: readonly string[]
+}
+
+/** An omission never shows an intent, and a deletion does so only if its sender knows what the config protects. */
+export function applyRemovals(
+  stored: ReadonlyMap<string, string> | undefined,
+  isProtective: (name: string) => boolean,
+  { set, remove, replace, isGuarded }: ConfigAlteration,
+): RemainingConfigs {
+  const remaining = new Map(stored)
+  const unwanted = [...remaining.keys()].filter(
+    (name) => !set.has(name) && (replace || remove.includes(name)),
+  )
+  const spared = replace || isGuarded === true ? unwanted.filter(isProtective) : []
+  const removed = unwanted.filter((name) => !spared.includes(name))
+  for (const name of removed) remaining.delete(name)
+  return { remaining, spared, removed }
+}
