@@ -4,7 +4,7 @@
  */
 import { Refused } from '../base/errors.ts'
 import type { Settings } from './settings.ts'
-import { topicConfigOf } from './topic-settings.ts'
+import { defaultByPolicy, topicConfigOf } from './topic-settings.ts'
 import { sameAsTotal } from './topic-table.ts'
 import { listItems } from './values.ts'
 
@@ -41,7 +41,7 @@ export function checkTieredConfigs(settings: Settings, before: Configs, after: C
   if (checkedNames.every((name) => before.get(name) === after.get(name))) return
   const own = (name: string): string | undefined => {
     const text = after.get(name)
-    return text === undefined ? undefined : topicConfigOf(name, text)
+    return text === undefined ? defaultByPolicy(after, name) : topicConfigOf(name, text)
   }
   checkTieredPolicy(own('cleanup.policy') ?? settings.get('log.cleanup.policy'))
   const isReadOnly =

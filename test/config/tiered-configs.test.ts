@@ -95,3 +95,8 @@ t.test('the settings in force', async (t) => {
   settings.set('remote.log.storage.system.enable', '', 'environment')
   t.equal(settings.get('remote.log.storage.system.enable'), false)
 })
+
+t.test("the brokers' retention does not limit the local one of snapshot,delete", async (t) => {
+  const { alter } = await nodeWithTopic(t, { 'log.retention.ms': 5000 })
+  t.equal(await alter({ ...tiered, 'cleanup.policy': 'snapshot,delete', 'local.retention.ms': '6000' }), 'ok')
+})
