@@ -3,7 +3,7 @@ import type { Bug } from './bugs/bug.ts'
 import { bugs, planAgainst } from './bugs/bugs.ts'
 import { bugsAffectedBy, filesChangedSince } from './bugs/changed.ts'
 import { type Attempt, hunt } from './bugs/hunt.ts'
-import { combinedPlanFor, flagsOf, modeNames, overlayNames } from './modes.ts'
+import { type Combination, combinedPlanFor, flagsOf, modeNames, overlayNames } from './modes.ts'
 import type { Plan } from './plan.ts'
 import { type Result, runAll, type Task } from './pool.ts'
 import { findingsOf, planFor } from './simulation.ts'
@@ -103,7 +103,7 @@ const kinds = modeNames.filter((name) => name !== 'default')
 const [mode = 'default', ...otherModes] = kinds.filter(
   (name) => values[name] && !(name === 'life-cycle' && values.balancer),
 )
-const combination = { mode, overlays: overlayNames.filter((name) => values[name]) }
+const combination: Combination = { mode, overlays: overlayNames.filter((name) => values[name]) }
 refuseWith(`--${mode}: each draws plans of its own`, otherModes)
 if (wanted !== undefined || values.bugs)
   refuseWith('a planted bug, which has a plan of its own', [...kinds, ...overlayNames])
