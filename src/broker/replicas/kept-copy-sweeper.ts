@@ -8,7 +8,7 @@ import type { Settings } from '../../config/settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { World } from '../../io/world.ts'
 import type { Log } from '../../log/log.ts'
-import { batchesOf, type SegmentFile, segmentFiles } from '../../log/recovery/dump.ts'
+import { batchesOf, intactSummaries, type SegmentFile, segmentFiles } from '../../log/recovery/dump.ts'
 import { openLog } from '../../log/segmented-log.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, historyOf, type Topic } from '../../machines/cluster/state.ts'
@@ -305,7 +305,7 @@ export class KeptCopySweeper {
     if (measures.newestTimestamp !== undefined) return measures.newestTimestamp
     let newest = -1
     for (const segment of segmentFiles(disk, path).toReversed()) {
-      for await (const { summary } of batchesOf(disk, segment))
+      for await (const summary of intactSummaries(disk, segment))
         newest = Math.max(newest, summary.maxTimestamp)
       if (newest >= 0) break
     }
@@ -315,7 +315,8 @@ export class KeptCopySweeper {
 
   async #endOf(segment: SegmentFile): Promise<number> {
     let end = segment.baseOffset
-    for await (const { summary } of batchesOf(this.#options.world.disk, segment)) end = summary.lastOffset + 1
+    for await (const summary of intactSummaries(this.#options.world.disk, segment))
+      end = summary.lastOffset + 1
     return end
   }
 

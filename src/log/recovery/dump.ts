@@ -10,6 +10,7 @@ import * as batch from '../../records/batch.ts'
 import { type Codec, codecOfId } from '../../records/codecs.ts'
 import { type RecordView, readRecords } from '../../records/records.ts'
 import * as names from '../files/names.ts'
+import { nextIntactBatch } from '../segment/holes.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { Scan, type ScanProblem } from '../segment/scan.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
@@ -132,6 +133,31 @@ export async function* batchesOf(
   }
 }
 
+/** Like `batchesOf` without a write-ahead log, but yields each problem, and continues at the next intact batch. @throws Faulted */
+export async function* batchesAcrossDamage(
+  disk: Disk,
+  segment: SegmentFile,
+): AsyncGenerator<FoundBatch | (SegmentProblem & { readonly isLast: boolean })> {
+  const file = disk.open(segment.path, 'read')
+  try {
+    const search = { fileSize: file.size(), endOffset: segment.nextBaseOffset ?? Infinity }
+    for (let place: OffsetPosition | null = { offset: segment.baseOffset, position: 0 }; place !== null; ) {
+      const reader: SegmentReader = new SegmentReader(segment, file, { to: place, lastEpoch: -1, lastCrc: 0 })
+      const problem = yield* reader.batches(null)
+      if (problem === null) return
+      place = await nextIntactBatch(file, reader.end, search)
+      yield { ...problem, isLast: place === null }
+    }
+  } finally {
+    file.close()
+  }
+}
+
+/** Yields the headers of all intact batches, also of those after damage. @throws Faulted */
+export async function* intactSummaries(disk: Disk, segment: SegmentFile): AsyncGenerator<BatchSummary> {
+  for await (const found of batchesAcrossDamage(disk, segment)) if ('summary' in found) yield found.summary
+}
+
 class SegmentReader {
   readonly #segment: SegmentFile
   readonly #file: File
@@ -142,13 +168,18 @@ class SegmentReader {
   #epoch: number
   #lastCrc: number
 
-  constructor(segment: SegmentFile, file: File, after: BatchRun | undefined) {
+  constructor(segment: SegmentFile, file: File, after: Omit<BatchRun, 'from'> | undefined) {
     this.#segment = segment
     this.#file = file
     this.#position = after?.to.position ?? 0
     this.#offset = after?.to.offset ?? segment.baseOffset
     this.#epoch = after?.lastEpoch ?? -1
     this.#lastCrc = after?.lastCrc ?? 0
+  }
+
+  /** Where the batches that were read so far end. */
+  get end(): OffsetPosition {
+    return { offset: this.#offset, position: this.#position }
   }
 
   async *batches(tail: OfflineTail | null): AsyncGenerator<FoundBatch, SegmentProblem | null, void> {

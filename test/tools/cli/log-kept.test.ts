@@ -1,6 +1,6 @@
 // @slow starts the executable many times
 /** `lograft log kept` and `log recover`, with copies of a running broker's replicas. */
-import { cpSync, mkdirSync, readdirSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
@@ -63,6 +63,18 @@ t.test('a repeated recovery appends only what earlier runs have not', async (t) 
   cpSync(copy, later, { recursive: true })
   const plan = await json('log', 'recover', later, '--topic', 'other', '--from-offset', '0', '--dry-run')
   t.match(plan, [{ records: 3 }], 'the notes do not apply to a later copy of the same files')
+})
+
+t.test('the intact records of a copy that begins with damage are recovered on request', async (t) => {
+  const tail = join(newDirectory(t), 'damaged', `${replica}.3000.tail`)
+  const name = '00000000000000000000.log'
+  mkdirSync(tail, { recursive: true })
+  writeFileSync(join(tail, name), readFileSync(join(copy, name)).fill(0, 0, 40))
+  await run('topic', 'create', 'rest')
+  const words = ['log', 'recover', tail, '--topic', 'rest', '--from-offset', '0', '--yes']
+  t.match(await lograft([...words, '--bootstrap', cluster.bootstrap]), { code: 1, stderr: /--skip-corrupt/ })
+  t.match(await run(...words, '--skip-corrupt'), { stdout: /Appended 2 records/, stderr: /1 corrupt place/ })
+  t.equal(await valuesOf('rest'), 'bc')
 })
 
 t.test('a recovery that has failed can be repeated', async (t) => {

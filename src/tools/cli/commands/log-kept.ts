@@ -16,8 +16,9 @@ import {
 import { NodeDisk } from '../../../io/node-disk.ts'
 import {
   type BatchSummary,
-  batchesOf,
+  batchesAcrossDamage,
   type FoundBatch,
+  intactSummaries,
   recordsOf,
   segmentFiles,
 } from '../../../log/recovery/dump.ts'
@@ -95,14 +96,14 @@ async function offsetsOf({ path }: KeptCopy): Promise<Offsets> {
   try {
     const segments = segmentFiles(disk, path)
     for (const segment of segments) {
-      for await (const { summary } of batchesOf(disk, segment)) {
+      for await (const summary of intactSummaries(disk, segment)) {
         offset = summary.baseOffset
         break
       }
       if (offset !== null) break
     }
     for (const segment of segments.toReversed()) {
-      for await (const { summary } of batchesOf(disk, segment)) endOffset = summary.lastOffset + 1
+      for await (const summary of intactSummaries(disk, segment)) endOffset = summary.lastOffset + 1
       if (endOffset !== null) break
     }
     return { offset, endOffset }
@@ -131,6 +132,7 @@ function existingCopy(path: string): KeptCopy {
 interface RecoverFlags extends ClientFlags, ConfirmFlags {
   readonly topic?: string
   readonly fromOffset?: number
+  readonly skipCorrupt?: boolean
   readonly dryRun?: boolean
 }
 
@@ -179,14 +181,15 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   const [first] = origin === null ? [] : await client.admin().listOffsets([{ ...origin, at: 'beginning' }])
   const logStart = first?.offset ?? 0
   const recovered = new RecoveredRanges(disk, copy, target.topicId)
-  const survey = await surveyCopy(copy, isMissing, recovered, logStart)
-  const { isCommitted, records, isRecovered, uncommitted, uncompared, missingFrom } = survey
+  const survey = await surveyCopy(batchesIn(copy, flags), isMissing, recovered, logStart)
+  const { isCommitted, records, isRecovered, uncommitted, uncompared, missingFrom, corruptPlaces } = survey
   const name = `${target.name}-${partition}`
   if (isRecovered)
     printMessage(
       'Leaving out the records that an earlier run has appended. When you no longer need the copy, ' +
         'delete it with lograft log discard.',
     )
+  if (corruptPlaces > 0) printMessage(`Leaving out the records in ${count(corruptPlaces, 'corrupt place')}.`)
   if (uncommitted > 0)
     printMessage(`Leaving out ${count(uncommitted, 'record')} of aborted or open transactions.`)
   if (uncompared > 0)
@@ -202,7 +205,9 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   if (records > 0 && flags.dryRun !== true) {
     await confirm(`${count(records, 'record')} will be appended to ${name}, at new offsets.`, flags)
     const producer = client.producer({ createTopics: false, compression: 'gzip', ...largeRecords })
-    for await (const { summary, buffer, at } of batchesIn(copy)) {
+    for await (const found of batchesIn(copy, flags)) {
+      if (found === 'corrupt') continue
+      const { summary, buffer, at } = found
       if (summary.isControl || !isCommitted(summary) || recovered.has(summary)) continue
       if (!(await isMissing(summary))) continue
       const lost = recordsOf(buffer, at, expandedBytesMax).map(({ key, value, headers, timestamp }) => ({
@@ -232,7 +237,7 @@ const largeRecords = { requestBytesMax: 104_857_600, bufferBytesMax: 2 * 104_857
  * @param logStart the offset below which the partition has forgotten its epochs, so that a loss may not show
  */
 async function surveyCopy(
-  copy: KeptCopy,
+  content: ReturnType<typeof batchesIn>,
   isMissing: (batch: BatchSummary) => Promise<boolean>,
   recovered: RecoveredRanges,
   logStart: number,
@@ -245,7 +250,19 @@ async function surveyCopy(
   let isRecovered = false
   /** The offset of the first batch, if the partition lacks even that one; else 0. */
   let missingFrom: number | undefined
-  for await (const { summary, buffer, at } of batchesIn(copy)) {
+  let corruptPlaces = 0
+  const leaveOutOpen = (): void => {
+    for (const one of [...open.values()].flat()) leftOut.set(...one)
+    open.clear()
+  }
+  for await (const found of content) {
+    if (found === 'corrupt') {
+      // The corrupt bytes may hold an abort marker, so a later commit says nothing about the open transactions.
+      leaveOutOpen()
+      corruptPlaces++
+      continue
+    }
+    const { summary, buffer, at } = found
     missingFrom ??= (await isMissing(summary)) ? summary.baseOffset : 0
     const batches = open.get(summary.producerId) ?? []
     if (summary.isControl) {
@@ -261,7 +278,7 @@ async function surveyCopy(
       open.set(summary.producerId, batches)
     } else if (summary.lastOffset < logStart) uncompared += summary.count
   }
-  for (const one of [...open.values()].flat()) leftOut.set(...one)
+  leaveOutOpen()
   const uncommitted = [...leftOut.values()].reduce((sum, records) => sum + records, 0)
   const isCommitted = ({ baseOffset }: BatchSummary): boolean => !leftOut.has(baseOffset)
   return {
@@ -271,18 +288,26 @@ async function surveyCopy(
     uncommitted,
     uncompared,
     missingFrom: missingFrom ?? 0,
+    corruptPlaces,
   }
 }
 
-/** @throws CommandError at corrupt bytes */
-async function* batchesIn({ path }: KeptCopy): AsyncGenerator<FoundBatch> {
+/** @throws CommandError at corrupt bytes, unless they are to be skipped */
+async function* batchesIn(
+  { path }: KeptCopy,
+  { skipCorrupt }: RecoverFlags,
+): AsyncGenerator<FoundBatch | 'corrupt'> {
   for (const segment of segmentFiles(disk, path)) {
-    const problem = yield* batchesOf(disk, segment)
-    // A crash may have torn the last batch, which was then never acknowledged.
-    const isTorn = segment.nextBaseOffset === undefined && problem?.detail.startsWith('short') === true
-    if (problem !== null && !isTorn)
-      throw new CommandError(
-        `${segment.path} is corrupt at position ${problem.position}: lograft log dump --records prints what is intact`,
-      )
+    for await (const found of batchesAcrossDamage(disk, segment)) {
+      if ('summary' in found) yield found
+      // A crash may have torn the last batch, which was then never acknowledged.
+      else if (segment.nextBaseOffset === undefined && found.isLast && found.detail.startsWith('short'))
+        return
+      else if (skipCorrupt === true) yield 'corrupt'
+      else
+        throw new CommandError(
+          `${segment.path} is corrupt at position ${found.position}: --skip-corrupt appends the intact records`,
+        )
+    }
   }
 }
