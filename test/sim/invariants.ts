@@ -167,6 +167,8 @@ export function* overestimatedVoters(
     const isCounted = isVoter(raft.membership, id) && !isCatchingUp
     // A voter in a later epoch may have truncated its log since, and this leader will not commit any more.
     if (voter === undefined || voter.epoch > epoch || !isCounted) continue
+    // A leader learns only from the next reply that a start has truncated damaged batches (docs/concepts.md).
+    if (voter.raft.isInDoubt) continue
     if (durable > log.endPosition)
       yield `counts on ${durable} of n${formatMember(id)}, and ends at ${log.endPosition} itself`
     else if (durable < log.base.position) continue

@@ -13,6 +13,8 @@ export interface HoleSearch extends Pick<ScanOptions, 'fileSize' | 'misplaced'> 
 
 const windowBytes = 1024 * 1024
 const magicAt = 16
+/** Bounds the reads for each run that the search finds. */
+const confirmingHeadersMax = 16
 /** A batch's checksum covers its bytes from here on. */
 const checkedFrom = 21
 
@@ -122,12 +124,15 @@ async function searchBytes(
 ): Promise<OffsetPosition | null> {
   const unconfirmed: Run[] = []
   let first: OffsetPosition | null = null
+  let previousEnd = -1
   for await (const run of runsAfter(file, from, search)) {
-    if (await isConfirmed(file, run, search)) {
+    const { position } = run.start
+    if (await isConfirmed(file, run, search, followed.has(position) || position === previousEnd)) {
       first = run.start
       break
     }
-    if (!followed.has(run.start.position)) unconfirmed.push(run)
+    if (!followed.has(position)) unconfirmed.push(run)
+    previousEnd = run.end.position
   }
   const end = { offset: search.endOffset, position: search.fileSize }
   for (const run of unconfirmed.toReversed())
@@ -188,14 +193,30 @@ async function intactRun(file: Readable, from: OffsetPosition, search: HoleSearc
 /**
  * Whether the bytes after a run show that it is the segment's own, and not stored inside a record. No checksum covers a
  * base offset, so they must also confirm that of a single batch.
+ * @param isContradicted whether the header before the run expects a different offset
  */
-async function isConfirmed(file: Readable, run: Run, search: HoleSearch): Promise<boolean> {
+async function isConfirmed(
+  file: Readable,
+  run: Run,
+  search: HoleSearch,
+  isContradicted: boolean,
+): Promise<boolean> {
   const { count, end } = run
   if (end.position === search.fileSize)
-    return count > 1 || search.endOffset === Infinity || end.offset === search.endOffset
+    return count > 1 || end.offset === search.endOffset || (search.endOffset === Infinity && !isContradicted)
+  if (await leadsToItsOffset(file, end)) return true
   const header = await headerAt(file, end.position)
-  if (batch.baseOffset(header, 0) === end.offset) return true
   return count > 1 && end.position + header.length <= search.fileSize && mayFollow(header, run)
+}
+
+/** Whether one of the next headers from `from` on has the base offset that those before it predict. */
+async function leadsToItsOffset(file: Readable, from: OffsetPosition): Promise<boolean> {
+  let place: OffsetPosition | null = from
+  for (let step = 0; place !== null && step < confirmingHeadersMax; step++) {
+    if (batch.baseOffset(await headerAt(file, place.position), 0) === place.offset) return true
+    place = await placeAfter(file, place)
+  }
+  return false
 }
 
 /** Whether `header` consists of zeros, or is what is left of the header after a run. */

@@ -179,6 +179,18 @@ t.test('a lone intact batch between two damaged headers is found', async (t) => 
   }
 })
 
+t.test(
+  'lone batches confirm each other across wrong offsets, and the last one cannot move the end',
+  async (t) => {
+    const copy = await copyOf(await leaderWith(12), oneSegment)
+    const { zeros, 'a high bit of the offset': highBit } = headerDamages
+    damageHeaders(copy, { 6: zeros, 8: highBit, 9: headerDamages['a low bit of the offset'], 11: highBit })
+    await restart(copy, 'kill')
+    t.equal(copy.log.end, 12)
+    t.strictSame(copy.log.damage, [range(6), range(8, 10), range(11)])
+  },
+)
+
 t.test('a lone batch whose own offset is damaged stays in the hole', async (t) => {
   const leader = await leaderWith(12)
   const { zeros, 'a low bit of the offset': lowBit } = headerDamages
