@@ -72,6 +72,8 @@ export function json<T>(
   check?: StandardSchema<T> | ((value: unknown) => T) | JsonOptions,
   options: JsonOptions = {},
 ): Serde<T> {
+  // As the callback of `map` or `mapValues`, this function gets an index or a name in the place of the options.
+  if (typeof options === 'number' || typeof options === 'string') return json(check)
   if (typeof check === 'object' && check !== null && 'exactIntegers' in check)
     return json(undefined, { ...check, ...options })
   const parse = isStandardSchema(check)

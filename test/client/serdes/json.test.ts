@@ -79,3 +79,8 @@ t.test('without exactIntegers, the first rounded integer causes a warning', asyn
   for (const text of [rows, rows]) t.strictSame(read(text), JSON.parse(text))
   t.match(warnings, [/value of topic orders was rounded.*exactIntegers/])
 })
+
+t.test('json works as the callback of map', async (t) => {
+  const [serde] = [z.number()].map(json as (check: z.ZodNumber) => ReturnType<typeof json<number>>)
+  t.equal(await serde?.deserialize(Buffer.from('1'), context), 1)
+})
