@@ -35,6 +35,8 @@ export const eventCatalog = {
     'group.configs.kept': ['warn', 'A Kafka tool has asked to remove [protective configs](retention.md#protective-configs) of the group of a queue, which have stayed. Fields: `groupId`, `configs`.', 'Declare them in the tool, or remove them with `lograft group config`.'],
     'broker.configs.kept': ['warn', 'A Kafka tool has asked to remove [protective configs](retention.md#protective-configs) of a `broker` (empty for all brokers), which have stayed. Field: `configs`.', 'Declare them in the tool, or remove them with `lograft cluster alter`.'],
     'topic.limit.ineffective': ['warn', 'A topic with snapshots was given a limit that has no effect. Field: `topic`.', 'See [time and snapshots](../retention.md#time-and-snapshots).'],
+    'topic.limit.lowered': ['warn', 'A Kafka tool has lowered `retention.ms` or `retention.bytes` of the dead-letter `topic` of a queue.', 'If a form has only submitted its default, raise the limit with `lograft topic alter`.'],
+    'config.refused': ['warn', 'A Kafka tool has asked for invalid configs of a `topic` or `groupId`. Some clients do not show the reason. Repeated at most once an hour.', 'Follow the message.'],
     'topic.deleted': ['info', 'A topic was deleted. Fields: `topic`, `topicId`.'],
     'config.changed': ['info', 'Configs of a `topic`, `groupId` or `broker` (empty for all brokers) were changed. `from` and `to` have the values that differ: null if not set, `[hidden]` for a secret.'],
     'copy.ended': ['info', 'Copied topics have become [live](migrate.md#the-end-of-a-migration). Fields: `topic` (the first), `topics` (their number), `reason` (`written` or `promoted`).'],

@@ -1,6 +1,7 @@
 /** AlterConfigs, which resets settings that it does not name, and IncrementalAlterConfigs (KIP-339). */
 
 import { hasSnapshotPolicy } from '../../base/cleanup-policy.ts'
+import { errorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { namingFault } from '../../broker/dead-letters/target-rules.ts'
@@ -12,11 +13,16 @@ import { table, topicSettingDefaults } from '../../config/table.ts'
 import { invalidSetting, listItems } from '../../config/values.ts'
 import type { ConfigAlteration } from '../../machines/cluster/config-removals.ts'
 import { checkGroupConfigsEnabled } from '../../machines/cluster/group-configs.ts'
-import { afterGroupRemovals, unintendedLoss } from '../../machines/cluster/protected-topics.ts'
+import {
+  afterGroupRemovals,
+  type LoweredLimit,
+  loweredDeadLetterLimits,
+  unintendedLoss,
+} from '../../machines/cluster/protected-topics.ts'
 import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { catchRefused, noError, refuseRepeated } from '../request-parts.ts'
+import { catchRefused, type ErrorFields, noError, refuseRepeated } from '../request-parts.ts'
 import { alterConfigsAccess, incrementalAlterConfigsAccess } from './access.ts'
 import { type ConfigEntry, describeTopic } from './config-entries.ts'
 import { brokerNameOf, configOperation, isThrottle, resourceType } from './config-resource.ts'
@@ -142,8 +148,25 @@ async function alter(
       }
       return { ...resourceFields, ...noError }
     },
-    (error) => ({ ...resourceFields, ...error }),
+    (error) => {
+      if (!isOwnClient(context)) reportRefusal(broker, resource, error)
+      return { ...resourceFields, ...error }
+    },
   )
+}
+
+/** Some clients, such as kafkajs, show only the error code. Brokers are left out, because their values may be secrets. */
+function reportRefusal(broker: Broker, resource: Resource, { errorCode, errorMessage }: ErrorFields): void {
+  const { resourceType: type, resourceName: name } = resource
+  const isTopic = type === resourceType.topic
+  if (errorName(errorCode) !== 'INVALID_CONFIG' || !(isTopic || type === resourceType.group)) return
+  const subject = `${isTopic ? 'topic' : 'group'} '${name}'`
+  broker.hourlyEvents.reportLimited(`refused ${subject} ${errorMessage}`, {
+    level: 'warn',
+    event: 'config.refused',
+    message: `a change of the configs of ${subject} was refused: ${errorMessage}`,
+    ...(isTopic ? { topic: name } : { groupId: name }),
+  })
 }
 
 async function alterTopic(broker: Broker, name: string, alteration: Alteration): Promise<void> {
@@ -158,10 +181,19 @@ async function alterTopic(broker: Broker, name: string, alteration: Alteration):
           { ...topic, configs: withSnapshotPolicyOf(topic.configs, alteration.set) },
           null,
         )
-  await broker.controller.alterTopicConfigs({
-    topic: name,
-    ...keepingInherited('topic', described, alteration, broker),
-  })
+  const change = keepingInherited('topic', described, alteration, broker)
+  const isReported = topic !== undefined && change.isGuarded === true && !change.validateOnly
+  const lowered = isReported ? loweredDeadLetterLimits(broker.image, topic, change.set) : []
+  await broker.controller.alterTopicConfigs({ topic: name, ...change })
+  for (const limit of lowered) reportLoweredLimit(broker, name, limit)
+}
+
+/** A request that names a limit is accepted, although a form may only have submitted its default. */
+function reportLoweredLimit(broker: Broker, topic: string, { name, from, to }: LoweredLimit): void {
+  const message =
+    `a client has changed ${name} of the dead-letter topic '${topic}' from ${from ?? 'the default'} to ${to}, ` +
+    `so failed jobs beyond that limit are deleted. If that was not intended, raise it with \`lograft topic alter ${topic} --config ${name}=VALUE\``
+  broker.hourlyEvents.reportLimited(message, { level: 'warn', event: 'topic.limit.lowered', message, topic })
 }
 
 /**

@@ -81,12 +81,32 @@ function checkSnapshotsRespected({ name: topic, configs }: Topic, set: Configs):
   if (wanted !== undefined)
     throw unintendedLoss(topic, 'cleanup.policy', topicConfigOf('cleanup.policy', wanted))
   if (!isLimitedSnapshotPolicy(policy)) return
+  const [lowered] = loweredLimits(configs, set)
+  if (lowered !== undefined) throw unintendedLoss(topic, lowered.name, lowered.to)
+}
+
+export interface LoweredLimit {
+  readonly name: string
+  readonly from: string | undefined
+  readonly to: string
+}
+
+/** A limit that the topic does not set counts as none. */
+function loweredLimits(configs: Configs, set: Configs): LoweredLimit[] {
   const limitOf = (value: string | undefined): number => (isLimit(value) ? Number(value) : Infinity)
-  for (const name of retentionLimits) {
-    const value = set.get(name)
-    if (value !== undefined && limitOf(topicConfigOf(name, value)) < limitOf(configs.get(name)))
-      throw unintendedLoss(topic, name, value.trim())
-  }
+  return retentionLimits.flatMap((name) => {
+    const [from, to] = [configs.get(name), set.get(name)?.trim()]
+    return to !== undefined && limitOf(topicConfigOf(name, to)) < limitOf(from) ? [{ name, from, to }] : []
+  })
+}
+
+/** Returns the limits that `set` lowers on the dead-letter topic of a queue; none for other topics. */
+export function loweredDeadLetterLimits(
+  state: Readonly<ClusterState>,
+  topic: Topic,
+  set: Configs,
+): LoweredLimit[] {
+  return holdsDeadLetters(state, topic) ? loweredLimits(topic.configs, set) : []
 }
 
 function checkFactKept({ name: topic, configs }: Topic, set: Configs): void {

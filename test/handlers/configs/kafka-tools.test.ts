@@ -101,6 +101,9 @@ t.test('a policy or limit that ignores snapshots is refused, and the refusal nam
   for (const refusal of refusals)
     t.match(refusal, /^INVALID_CONFIG.*`lograft topic alter topic-\d+ --config \S+=/)
   t.strictSame([await tools.own(plain), await tools.own(capped)], [ledger, limited])
+  const logged = node.events.filter((one) => one.event === 'config.refused' && one.topic === plain)
+  t.match(logged[0], { message: /`lograft topic alter topic-\d+ --config cleanup.policy=delete`/ })
+  t.equal(logged.length, 3, 'the log has each reason once')
   t.equal(await tools.strimziReconcile(capped, { 'retention.ms': '99000000' }), 'NONE', 'a higher limit')
 })
 
@@ -136,6 +139,9 @@ t.test(
       t.equal(await tools.change(group, { 'errors.deadletterqueue.topic.name': topic }), 'NONE')
       await tools.strimziReconcile(topic, edit)
       t.strictSame(await tools.own(topic), configs === queue ? { ...letters, ...edit } : edit)
+      t.equal(await tools.change(topicNamed(topic), { 'retention.ms': '60000' }), 'NONE')
+      const warnings = node.events.filter((one) => one.event === 'topic.limit.lowered' && one.topic === topic)
+      t.equal(warnings.length, configs === queue ? 1 : 0, 'a lower limit for failed jobs causes a warning')
     }
   },
 )
