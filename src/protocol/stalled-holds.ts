@@ -50,10 +50,11 @@ export function describeStalledHold(topic: string, hold: StalledHold): string {
       `The log grows until all instances run version ${laterVersion}, or a later one that understands those events`
     )
   const fact = `the snapshot name ${name} holds the log, and has had no recorded use for ${Math.floor(stalledMs / dayMs)} days`
-  const retire = `run \`lograft snapshot retire ${topic} --name ${name}\``
+  const retire = `lograft snapshot retire ${topic} --name ${name}`
   if (cause === 'all unused')
     return `${fact}. No other name is in use: start its application, or delete the topic if nobody needs it`
-  if (name === lostHoldsName) return `${fact}. When every application has started or saved again, ${retire}`
+  if (name === lostHoldsName)
+    return `${fact}. When every application has started or saved again, run \`${retire}\``
   const users = name === defaultName ? ', which may be a table without the option snapshot,' : ''
-  return `${fact}. If its application${users} is gone for good, ${retire}. Otherwise let it save snapshots`
+  return `${fact}. If its application${users} is gone for good, run \`${retire} --allow-loss\`, which gives up its state and any history that it keeps. Otherwise let it save snapshots`
 }

@@ -43,7 +43,7 @@ await t.test('a table that was opened once', async (t) => {
   await add('stock', counts)
   await cluster.clock.advance('1h')
   const remedy =
-    /name default holds the log, and has had no recorded use for 30 days.*retire stock --name default/
+    /name default holds the log, and has had no recorded use for 30 days.*retire stock --name default --allow-loss/
   t.match((await run('cluster', 'status', '--check')).stdout, remedy)
   t.match(await json('cluster', 'status'), [
     { isHealthy: true, stalledHolds: [{ topic: 'stock', partitions: [0] }] },
