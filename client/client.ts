@@ -194,6 +194,7 @@ export type {
   RestoredSnapshot,
   Snapshot,
   SnapshotConsumerOptions,
+  SnapshotGap,
   SnapshotSeries,
   Snapshots,
 } from './snapshots/snapshots.ts'

@@ -87,6 +87,8 @@ export interface RetentionOutlook {
 export interface PartitionRetention extends TopicPartition {
   readonly logStart: number
   readonly highWatermark: number
+  /** The leader's time, in milliseconds since 1970. Ages count up to it, and waiting times from it. */
+  readonly timeMs: number
   /** Absent from brokers of older releases. */
   readonly outlook?: RetentionOutlook
   /** From oldest to newest; the last one is written to. */
@@ -147,6 +149,7 @@ function toRetention({ topic, partition }: TopicPartition, row: Row, timeMs: num
     ...{ topic, partition },
     logStart: row.logStartOffset,
     highWatermark: row.highWatermark,
+    timeMs,
     ...(row.outlook !== null && { outlook: toOutlook(row.outlook, timeMs) }),
     segments: row.segments.map(
       ({

@@ -31,8 +31,13 @@ export interface RetentionForecast {
 /**
  * Returns what retention will delete from one partition.
  * @param logStartMin the offset below which records are deleted regardless of age and size, as after a snapshot
+ * @param soonMin the value to which `logStartMin` rises within `soonMs`, and when
  */
-export function forecastOf({ logStart, segments }: PartitionRetention, logStartMin = 0): RetentionForecast {
+export function forecastOf(
+  { logStart, segments }: PartitionRetention,
+  logStartMin = 0,
+  soonMin = { logStart: 0, inMs: 0 },
+): RetentionForecast {
   const filled = segments.filter(({ bytes }) => bytes > 0)
   const between = (from: number, to: number) =>
     filled.filter(({ endOffset }) => from < endOffset && endOffset <= to)
@@ -51,12 +56,14 @@ export function forecastOf({ logStart, segments }: PartitionRetention, logStartM
   }
   const byRules = segments.findLast(({ rule, heldBy }) => rule !== null && heldBy === null)?.endOffset ?? 0
   const nowEnd = Math.max(logStart, byRules, logStartMin)
-  const soonEnd = endOfRun(nowEnd, (segment) => isDueSoon(segment) && holdOf(segment) === null)
+  const soonEndMin = Math.max(nowEnd, soonMin.logStart)
+  const soonEnd = endOfRun(soonEndMin, (segment) => isDueSoon(segment) && holdOf(segment) === null)
   const heldEnd = endOfRun(soonEnd, isDueSoon)
   const [firstHeld] = between(soonEnd, heldEnd)
+  const inMs = between(soonEndMin, soonEnd).at(-1)?.expiresInMs ?? (soonEndMin > nowEnd ? soonMin.inMs : 0)
   return {
     now: deletionOf(logStart, nowEnd),
-    soon: { ...deletionOf(nowEnd, soonEnd), inMs: between(nowEnd, soonEnd).at(-1)?.expiresInMs ?? 0 },
+    soon: { ...deletionOf(nowEnd, soonEnd), inMs },
     held: { ...deletionOf(soonEnd, heldEnd), heldBy: firstHeld === undefined ? null : holdOf(firstHeld) },
   }
 }

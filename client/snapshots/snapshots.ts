@@ -90,6 +90,16 @@ export interface SnapshotSeries extends TopicPartition {
   }
   /** The oldest first. */
   readonly snapshots: readonly Snapshot[]
+  /** Present if records after its newest snapshot were deleted. `snapshots` is then empty. */
+  readonly gap?: SnapshotGap
+}
+
+/** Deleted records that a snapshot does not contain. */
+export interface SnapshotGap {
+  /** The offset of the snapshot. */
+  readonly from: number
+  /** The log start offset. */
+  readonly to: number
 }
 
 export interface ListSnapshotsOptions extends CallOptions {
@@ -101,6 +111,8 @@ export interface ListSnapshotsOptions extends CallOptions {
 export interface RestoredSnapshot extends Snapshot {
   /** Can be read once. Throws at its end if the content is damaged, so use the state only after that. */
   readonly content: AsyncIterable<Buffer>
+  /** Present if records after it were deleted, so that the log cannot bring its state up to date. */
+  readonly gap?: SnapshotGap
 }
 
 export type SnapshotConsumerOptions = Omit<ConsumerOptions, 'groupId' | 'from' | 'offsetReset'> &
@@ -199,7 +211,7 @@ export class Snapshots {
 
   /** Every name and version that holds the log of a partition, with its snapshots. The most recently used is last. */
   async series(topic: string, options: ListSnapshotsOptions = {}): Promise<SnapshotSeries[]> {
-    return (await this.#describe(topic, options)).flatMap(({ series, stalled }) =>
+    return (await this.#describe(topic, options)).flatMap(({ series, stalled, logStart }) =>
       series.map(({ fingerprint: _fingerprint, isIndexed: _isIndexed, ...one }) => {
         const hold = stalled.find((other) => isSameSeries(other, one))
         const stall = hold && {
@@ -207,7 +219,12 @@ export class Snapshots {
           stalledMs: hold.stalledMs,
           message: describeStalledHold(topic, hold),
         }
-        return { ...one, snapshots: withTails(one.snapshots), ...(stall && { stall }) }
+        return {
+          ...one,
+          snapshots: withTails(one.snapshots),
+          ...(stall && { stall }),
+          ...gapAfter(one.snapshots.at(-1), logStart),
+        }
       }),
     )
   }
@@ -235,12 +252,17 @@ export class Snapshots {
     const id = seriesIdOf(from)
     checkWholeNumber('offset', from.offset ?? 0)
     const topic = await findSnapshottedTopic(this.#cluster, from)
-    const found = snapshotsIn((await describeSeries(this.#cluster, topic, from.partition)).series, id)
+    const { series, logStart } = await describeSeries(this.#cluster, topic, from.partition)
+    const found = snapshotsIn(series, id)
     const snapshot = found
       .filter(({ hasTail }, i) => hasTail || i === found.length - 1)
       .findLast(({ offset }) => offset === (from.offset ?? offset))
     if (snapshot === undefined) return null
-    return { ...toSnapshot(snapshot), content: readContent(this.#cluster, snapshot) }
+    return {
+      ...toSnapshot(snapshot),
+      content: readContent(this.#cluster, snapshot),
+      ...gapAfter(snapshot, logStart),
+    }
   }
 
   /**
@@ -402,6 +424,11 @@ export async function upload(
 
 function withTails(stored: readonly StoredSnapshot[]): Snapshot[] {
   return stored.filter(({ hasTail }) => hasTail).map(toSnapshot)
+}
+
+function gapAfter(snapshot: StoredSnapshot | undefined, logStart: number): { gap?: SnapshotGap } {
+  if (snapshot === undefined || snapshot.offset >= logStart) return {}
+  return { gap: { from: snapshot.offset, to: logStart } }
 }
 
 function toSnapshot({

@@ -13,6 +13,7 @@ import {
 import { messageOf } from '../../base/errors.ts'
 import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
+import { queueConfig } from '../../protocol/queues.ts'
 import {
   delayedJobsOf,
   type ListedSeries,
@@ -24,7 +25,7 @@ import {
   uncoveredBelow,
 } from '../../services/http/admin/retention-preview.ts'
 import { describeHold } from '../../services/http/operations/retention-holds.ts'
-import { count, duration } from './format.ts'
+import { count, duration, named } from './format.ts'
 
 export interface RetentionPreview {
   readonly topic: string
@@ -100,6 +101,27 @@ function deletionWarnings(
   if (isCompacted(proposed) && !isCompacted(present))
     warnings.push('compaction would remove every record that has no key, or whose key has a newer record')
   return warnings
+}
+
+/** A queue deletes no unfinished job for its size limit, and refuses producers instead. */
+export function queueLimitWarnings({ present, proposed, partitions }: RetentionPreview): string[] {
+  const limitOf = ({ [queueConfig]: isQueue, 'retention.bytes': bytes }: TopicConfigs): number =>
+    isQueue === 'true' && isLimit(bytes) ? Number(bytes) : Infinity
+  const limit = limitOf(proposed)
+  if (limit >= limitOf(present)) return []
+  const full = partitions.filter(({ segments }) => {
+    // This is an upper bound, because the first of these segments may begin with finished jobs.
+    const bytes = sumOf(segments, (one) => (one.holdAtExpiry === 'unfinished jobs' ? one.bytes : 0))
+    return bytes > 0 && bytes >= limit
+  })
+  if (full.length === 0) return []
+  const where = named(
+    'partition',
+    full.map(({ partition }) => partition),
+  )
+  return [
+    `unfinished jobs may already fill retention.bytes in ${where}, so producers would be refused until workers catch up`,
+  ]
 }
 
 /** Warns when the limits of cleanup.policy=snapshot,delete overrule the snapshots. */

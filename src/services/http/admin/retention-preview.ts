@@ -20,6 +20,7 @@ import {
 } from '../../../base/cleanup-policy.ts'
 import { type AgedSnapshot, logStartOfSeries } from '../../../broker/snapshots/snapshot-log-start.ts'
 import { listItems } from '../../../config/values.ts'
+import { soonMs } from '../../../protocol/apis/describe-retention.ts'
 import { defaultName } from '../../../protocol/snapshot-series.ts'
 import type { LogHolder } from '../operations/retention-holds.ts'
 
@@ -57,16 +58,20 @@ export interface ListedSeries extends SnapshotSeries {
   readonly snapshots: readonly (Snapshot & AgedSnapshot)[]
 }
 
+/** The ages follow the clocks of the partition leaders, which decide on deletions. */
 export async function snapshotsOf(
   client: Client,
   topic: string,
   described: readonly PartitionRetention[],
-  nowMs: number,
 ): Promise<ListedSeries[]> {
-  const partitions = described.map(({ partition }) => partition)
+  const times = new Map(described.map(({ partition, timeMs }) => [partition, timeMs]))
+  const partitions = [...times.keys()]
   try {
     const all = await client.snapshots.series(topic, { partitions, timeoutMs: snapshotsTimeoutMs })
-    const aged = (one: Snapshot) => ({ ...one, ageMs: Math.max(0, Math.round(nowMs) - one.savedAtMs) })
+    const aged = (one: Snapshot) => ({
+      ...one,
+      ageMs: Math.max(0, (times.get(one.partition) ?? 0) - one.savedAtMs),
+    })
     return all.map((series) => ({ ...series, snapshots: series.snapshots.map(aged) }))
   } catch (error) {
     // The topic keeps no snapshots.
@@ -182,7 +187,14 @@ export function previewOf(
   // Turning tiering off deletes the records that are only in the object store.
   const isTiered = configs['remote.storage.enable']?.toLowerCase() === 'true'
   const byTiering = isTiered ? 0 : (retention.tiers?.localStart ?? 0)
-  return forecastOf(retention, Math.max(byTiering, logStartBySnapshots(snapshots, configs, pins)))
+  const undoMs = undoMsOf(configs)
+  // The passing of time has the same effect as a shorter undo period.
+  const startIn = (ms: number): number =>
+    logStartBySnapshots(snapshots, { ...configs, 'lograft.snapshot.undo.ms': String(undoMs - ms) }, pins)
+  const logStart = startIn(soonMs)
+  const undoEnds = snapshots.flatMap((series) => series.snapshots.map(({ ageMs }) => undoMs - ageMs))
+  const inMs = undoEnds.sort((a, b) => a - b).find((ms) => ms > 0 && startIn(ms) >= logStart) ?? 0
+  return forecastOf(retention, Math.max(byTiering, startIn(0)), { logStart, inMs })
 }
 
 /**

@@ -40,12 +40,10 @@ export function retentionRoutes(
   serve(app, retentionApi['GET /api/topics/:topic/retention'], access, async (request) => {
     const { topic, described, configs } = await describeRetention(request)
     // The segments are of use without the snapshots, whose partitions may have no leader.
-    const snapshots = await snapshotsOf(brokerClient, topic.name, described, clock.now()).catch(
-      (error: unknown) => {
-        if (error instanceof KafkaError) return null
-        throw error
-      },
-    )
+    const snapshots = await snapshotsOf(brokerClient, topic.name, described).catch((error: unknown) => {
+      if (error instanceof KafkaError) return null
+      throw error
+    })
     return described.map((retention) =>
       snapshots === null ? withTimestamps(retention) : withSnapshots(retention, snapshots, configs),
     )
@@ -55,7 +53,7 @@ export function retentionRoutes(
     const { topic, present, configs, warnings, partitions, described } = await describeRetention(request)
     const timeMs = Math.round(clock.now())
     const [snapshots, groups] = await Promise.all([
-      snapshotsOf(brokerClient, topic.name, described, clock.now()),
+      snapshotsOf(brokerClient, topic.name, described),
       reports.groups([topic.topicId]),
     ])
     const available = described.map(({ partition }) => partition)

@@ -6,15 +6,22 @@ import type { Client, TopicPartition } from '../../../../client/client.ts'
 import { asKafkaError, type RetentionForecast } from '../../../../client/internal.ts'
 import { retentionLimits } from '../../../base/cleanup-policy.ts'
 import { listItems } from '../../../config/values.ts'
+import { soonMs } from '../../../protocol/apis/describe-retention.ts'
 import { queueConfig } from '../../../protocol/queues.ts'
 import { snapshotsTopicOf } from '../../../protocol/snapshot-format.ts'
 import {
   shortensRetention,
   snapshotsOf,
   type TopicConfigs,
+  undoMsOf,
 } from '../../../services/http/admin/retention-preview.ts'
 import { duration } from '../format.ts'
-import { forecastsOf, previewWarnings, type RetentionPreview } from '../retention-warnings.ts'
+import {
+  forecastsOf,
+  previewWarnings,
+  queueLimitWarnings,
+  type RetentionPreview,
+} from '../retention-warnings.ts'
 import {
   canonicalValue,
   defaultAfter,
@@ -129,7 +136,7 @@ async function deletionsOf(
   if (!hasSnapshots && (await isEmpty(client, partitions))) return []
   const admin = client.admin()
   const described = await admin.describeRetention(partitions, { settings: knownValues(edits) })
-  const snapshots = hasSnapshots ? await snapshotsOf(client, topic, described, Date.now()) : []
+  const snapshots = hasSnapshots ? await snapshotsOf(client, topic, described) : []
   const preview = { topic, present, proposed, partitions: described, snapshots }
   const baseline = { ...preview, proposed: present, partitions: await admin.describeRetention(partitions) }
   const [before, after] = await Promise.all([forecastsOf(client, baseline), forecastsOf(client, preview)])
@@ -139,6 +146,7 @@ async function deletionsOf(
   )
   const risks = await previewWarnings(client, { ...preview, partitions: affected })
   if (affected.length === 0) risks.push(...expiredRecords(preview))
+  risks.push(...queueLimitWarnings(preview), ...unknownAges(preview))
   for (const { name, to } of edits.filter(mayKeepLess)) {
     if (to === undefined) risks.push(unknown(`the broker does not tell the default of ${name}`))
     else if (
@@ -171,6 +179,16 @@ function expiredRecords({ present, proposed, partitions }: RetentionPreview): st
   const ageMs = partitions.reduce((most, { outlook }) => Math.max(most, outlook?.oldestAgeMs ?? 0), 0)
   if (!shortensRetention(present, proposed) || ageMs <= Number(proposed['retention.ms'])) return []
   return [`records that are up to ${duration(ageMs)} old exceed the new retention, and go with their segment`]
+}
+
+/** The leader counts the age of a snapshot with a time in the future from when it first saw it, and does not tell that. */
+function unknownAges({ present, proposed, partitions, snapshots }: RetentionPreview): string[] {
+  if (undoMsOf(proposed) >= undoMsOf(present)) return []
+  const times = new Map(partitions.map(({ partition, timeMs }) => [partition, timeMs]))
+  const isAhead = snapshots
+    .flatMap((series) => series.snapshots)
+    .some(({ partition, savedAtMs }) => savedAtMs > (times.get(partition) ?? 0) + soonMs)
+  return isAhead ? [unknown('a snapshot was saved with a time in the future, which hides its age')] : []
 }
 
 async function hadSnapshots(client: Client, topic: string): Promise<boolean> {

@@ -17,8 +17,9 @@ import { count, dashIfUnknown, named, nullIfUnknown } from '../format.ts'
 import { jobsOf, printJobs } from '../group-jobs.ts'
 import { totalLags } from '../group-lags.ts'
 import type { TopicSelection } from '../option-values.ts'
+import { findOvertaken, overtakenWarnings } from '../overtaken-group.ts'
 import { warnOfQueues } from '../queue-warnings.ts'
-import { print, printJson, printTable } from '../terminal.ts'
+import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
 interface ListFlags extends ClientFlags {
@@ -64,9 +65,16 @@ export function runGroupDescribe(
       admin.groupOffsets(group),
       hasJobs ? jobsOf(admin, group, flags.jobs === true) : undefined,
     ])
+    // A share group continues at the log start offset by itself.
+    const overtaken = await findOvertaken(admin, group.type === 'share' ? [] : offsets)
+    for (const warning of overtakenWarnings(groupId, offsets, overtaken)) printWarning(warning)
     if (flags.json === true) {
       const { groupId: name, members, ...rest } = group
-      return printJson({ group: name, ...rest, members, partitions: offsets.map(toJson), jobs })
+      const partitions = offsets.map((row) => ({
+        ...toJson(row),
+        overtaken: overtaken.get(partitionName(row)),
+      }))
+      return printJson({ group: name, ...rest, members, partitions, jobs })
     }
     const assignor = group.protocol === '' ? '' : `, ${group.protocol}`
     const members = count(group.members.length, 'member')

@@ -17,6 +17,7 @@ import { defaultName, seriesLabel } from '../../../protocol/snapshot-series.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
 import { visibleBytes } from '../format.ts'
+import { warnOfGap } from '../snapshot-gaps.ts'
 import {
   interruptSignal,
   isOutputClosed,
@@ -180,6 +181,7 @@ export async function runSnapshotRestore(topic: string, flags: RestoreFlags): Pr
   const signal = interruptSignal()
   await withClient(flags, async (client) => {
     const snapshot = await findSnapshot(client, topic, flags)
+    warnOfGap(snapshot)
     if (file === '-') {
       for await (const chunk of snapshot.content) {
         await printBytes(process.stdout.isTTY ? Buffer.from(visibleBytes(chunk)) : chunk)

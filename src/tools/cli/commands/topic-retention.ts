@@ -21,7 +21,8 @@ import {
   type LogHolder,
 } from '../../../services/http/operations/retention-holds.ts'
 import { byteSize, count, duration, named } from '../format.ts'
-import { previewWarnings } from '../retention-warnings.ts'
+import { previewWarnings, queueLimitWarnings } from '../retention-warnings.ts'
+import { warnOfGap } from '../snapshot-gaps.ts'
 import { printStalls } from '../stalled-holds.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
@@ -53,6 +54,7 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
     if (flags.json === true) for (const partition of found) await printJson(partition)
     else await printRetention(name, found, proposed, Object.keys(assumed))
     for (const warning of ineffective) printWarning(warning)
+    for (const series of snapshots ?? []) warnOfGap(series)
     if (flags.set === undefined) return
     const preview = { topic: name, present, proposed, partitions: described, snapshots: snapshots ?? [] }
     // A failure here is only a warning, because reading group offsets needs more permissions
@@ -60,7 +62,7 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
     const warnings = await previewWarnings(client, preview).catch((error: unknown) => [
       `it is unknown who would lose records: ${messageOf(error)}`,
     ])
-    for (const warning of warnings) printWarning(warning)
+    for (const warning of [...warnings, ...queueLimitWarnings(preview)]) printWarning(warning)
   })
 }
 
@@ -71,7 +73,7 @@ async function readableSnapshots(
   partitions: readonly PartitionRetention[],
 ): Promise<ListedSeries[] | null> {
   try {
-    return await snapshotsOf(client, topic, partitions, Date.now())
+    return await snapshotsOf(client, topic, partitions)
   } catch (error) {
     printWarning(`the snapshots of ${topic} are unknown: ${messageOf(error)}`)
     return null

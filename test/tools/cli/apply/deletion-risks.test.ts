@@ -51,6 +51,9 @@ const cases: [topic: string, configs: string, expected: RegExp[]][] = [
   ['compacted', 'delete.retention.ms: 2d', []],
   ['compacted', 'delete.retention.ms: 1h', [/unknown .* does not cover delete\.retention\.ms/]],
   ['ledger', 'lograft.snapshot.undo.ms: 0', [/delete 2 records now/]],
+  ['ledger', 'lograft.snapshot.undo.ms: 1d', [/delete 2 records now/]],
+  ['ledger', 'lograft.snapshot.undo.ms: 10.5d', [/delete 2 records in the next (29|30) min/]],
+  ['ledger', 'lograft.snapshot.undo.ms: 11d', []],
   ['ledger', 'lograft.snapshot.undo.ms: 40d', []],
   ['ledger', 'lograft.snapshot.rollback.ms: 1h', [/unknown/]],
   ['ledger', 'cleanup.policy: delete, retention.ms: -1', [/no longer protected/]],
@@ -64,12 +67,17 @@ const cases: [topic: string, configs: string, expected: RegExp[]][] = [
   ['covered', 'cleanup.policy: [snapshot, delete], retention.ms: 90d', [/tables would refuse/]],
   ['unlimited', 'cleanup.policy: [snapshot, delete]', []],
   ['former', 'cleanup.policy: snapshot', [/unknown .* snapshots from an earlier/]],
+  ['jobs', 'retention.bytes: 10', [/producers would be refused/]],
+  ['jobs', 'retention.bytes: 1MB', []],
   ['jobs', 'lograft.queue: false', [/also deletes unfinished jobs/, /3 records now/, /3 waiting jobs/]],
 ]
 
 t.test('a change needs a confirmation if it deletes more, or if the preview cannot tell', async (t) => {
-  for (const [topic, configs, expected] of cases)
-    t.match(await risks(topic, configs), expected, `${topic}: ${configs}`)
+  for (const [topic, configs, expected] of cases) {
+    const found = await risks(topic, configs)
+    t.match(found, expected, `${topic}: ${configs}`)
+    if (expected.length === 0) t.strictSame(found, [], `${topic}: ${configs}`)
+  }
 })
 
 t.test('a pruned config is previewed with its default', async (t) => {

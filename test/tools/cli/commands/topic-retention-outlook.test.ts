@@ -178,3 +178,32 @@ t.test('a preview of a queue tells what its jobs hold back, and what would be re
     /this change would be refused: .*must be delete in a queue/,
   )
 })
+
+t.test('a snapshot whose following records are deleted causes warnings', async (t) => {
+  const configs = { 'cleanup.policy': 'snapshot,delete', 'retention.ms': '1min' }
+  await admin.createTopics([{ name: 'gap', configs }])
+  await write('gap', '1', '2', '3')
+  await client.snapshots.save({ topic: 'gap', partition: 0, offset: 1, content: '1' })
+  await cluster.clock.advance('3min')
+  const warning = /snapshot of gap-0 is at offset 1, but the log starts at 3.* lacks 2 deleted records/
+  t.match((await run('topic', 'retention', 'gap')).stderr, warning)
+  t.match(await run('snapshot', 'restore', 'gap', '--partition', '0', '--file', '-'), {
+    stdout: '1',
+    stderr: warning,
+  })
+})
+
+t.test(
+  'a group that retention has overtaken is told what it has lost, and how to read the rest',
+  async (t) => {
+    await admin.createTopics([{ name: 'invoices' }])
+    await write('invoices', '1', '2', '3', '4', '5')
+    await admin.resetOffsets('accounting', { topics: ['invoices'], to: 1 })
+    await admin.deleteRecords([{ topic: 'invoices', partition: 0, before: 2 }])
+    const { stdout, stderr } = await run('group', 'describe', 'accounting', '--json')
+    t.match(JSON.parse(stdout).partitions, [{ lag: 4, overtaken: { logStart: 2, deleted: 1, retained: 3 } }])
+    t.match(stderr, /includes 1 deleted record.*skips 3 retained records/)
+    await run(...(/`lograft (.*)`/.exec(stderr)?.[1]?.split(' ') ?? []))
+    t.equal((await run('group', 'describe', 'accounting')).stderr, '')
+  },
+)
