@@ -127,7 +127,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     const recoveredBytes = log.sizeBytes
     if (walFiles !== undefined) await log.attach(walFiles)
     const { doubtfulTail } = recovered
-    if (doubtfulTail !== null && log.sizeBytes - recoveredBytes >= doubtfulTail.bytes)
+    if (doubtfulTail?.hasControlEntries === false && log.sizeBytes - recoveredBytes >= doubtfulTail.bytes)
       await options.tailKeeper?.release()
     return log
   } catch (error) {

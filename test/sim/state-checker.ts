@@ -284,6 +284,12 @@ export class StateChecker {
     return null
   }
 
+  /** The write-ahead log may have restored the first batches of a doubtful tail, so the damage may lie before the end. */
+  #isDamagedAtEnd({ log, isInDoubt }: QuorumMember): boolean {
+    if (this.damagedBatches.has(`${log.directory} ${log.end}`)) return true
+    return isInDoubt && [...this.damagedBatches].some((one) => one.startsWith(`${log.directory} `))
+  }
+
   #hasJoined(node: number): boolean {
     return this.#quorums.get(clusterLogName)?.latest.get(node)?.member.hasLeader === true
   }
@@ -350,7 +356,7 @@ export class StateChecker {
       return
     }
     for (const violation of hasRestarted ? lostAtRestart(quorum, before, now) : []) {
-      if (this.damagedBatches.has(`${log.directory} ${log.end}`)) {
+      if (this.#isDamagedAtEnd(member)) {
         this.#recorder.count('damage: truncated as a torn tail')
         this.damagedEnds.add(name)
       } else violate(violation)

@@ -11,6 +11,7 @@ import { segmentPath } from '../files/names.ts'
 import type { LogFiles } from '../log-context.ts'
 import { headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 import type { CheckResult } from './segment-checker.ts'
 
 export interface DoubtfulTail {
@@ -21,6 +22,8 @@ export interface DoubtfulTail {
   readonly fileBytes: number
   /** How much the log loses, including later segments and excluding preallocated zeros. */
   readonly bytes: number
+  /** Whether the log loses control entries too, which the write-ahead log cannot restore. */
+  readonly hasControlEntries: boolean
 }
 
 export interface TailKeeper {
@@ -38,7 +41,8 @@ const checkedFrom = 21
 /** @throws Faulted */
 export async function findDoubtfulTail(
   { disk, files, directory }: LogFiles,
-  { segments, detached }: CheckResult,
+  { segments, detached, end }: CheckResult,
+  controlEntries: Pick<ControlEntries, 'list'>,
 ): Promise<DoubtfulTail | null> {
   const last = segments.at(-1)
   if (last === undefined || (last.flaw === null && detached.length === 0)) return null
@@ -52,7 +56,14 @@ export async function findDoubtfulTail(
   try {
     const written = await endOfWrittenBytes(file, totals.bytes, fileBytes)
     if (detachedBytes === 0 && (await isUnfinishedWrite(file, totals.end, written, fileBytes))) return null
-    return { path, from: totals.end, fileBytes, bytes: written - totals.bytes + detachedBytes }
+    const hasControlEntries = (controlEntries.list.at(-1)?.offset ?? 0) > end
+    return {
+      path,
+      from: totals.end,
+      fileBytes,
+      bytes: written - totals.bytes + detachedBytes,
+      hasControlEntries,
+    }
   } finally {
     file.close()
   }

@@ -113,7 +113,7 @@ export async function recover(
   // An expired segment outlives a clean shutdown if another program holds it.
   const hasObsolete = (baseOffsets[1] ?? Infinity) <= base.offset
   const isClean = clean !== null && !hasObsolete && checked.segments.every(({ isScanned }) => !isScanned)
-  const doubtfulTail = isClean ? null : await findDoubtfulTail(context, checked)
+  const doubtfulTail = isClean ? null : await findDoubtfulTail(context, checked, controlLog.controlEntries)
   if (doubtfulTail !== null) await tailKeeper?.keep(doubtfulTail)
   const segments = new Segments(context)
   const recovered: Recovered = {

@@ -3,7 +3,7 @@ import assert from 'node:assert'
 import t from 'tap'
 import type { DoubtfulTail } from '../../../src/log/recovery/doubtful-tail.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
-import { append, Bench, flush, openOn, segmentPath, startEpoch } from '../fixture.ts'
+import { append, Bench, directory, flush, openOn, segmentPath, startEpoch } from '../fixture.ts'
 
 type Change = (bytes: Buffer, batches: number[]) => Buffer
 
@@ -56,3 +56,21 @@ const doubtful: Record<string, [Change, number]> = {
 }
 for (const [name, [change, offset]] of Object.entries(doubtful))
   t.test(`${name} is doubtful`, async (t) => t.strictSame(await doubtsAfter(change), [offset]))
+
+t.test('a tail with a later epoch cannot be restored from the write-ahead log', async (t) => {
+  const bench = new Bench({ settings: { segmentBytesMax: 1 << 20 } })
+  const log = await bench.open()
+  startEpoch(log)
+  await flush(log)
+  const barrier = Buffer.from(bench.disk.bytesOf(`${directory}/barrier`))
+  append(log, { size: 1500 })
+  startEpoch(log)
+  await flush(log)
+  bench.kill()
+  bench.disk.damage(`${directory}/barrier`, () => barrier)
+  bench.disk.damage(segmentPath(0), (bytes) => bytes.fill(0, 512, 1024))
+  const tails: DoubtfulTail[] = []
+  const tailKeeper = { keep: async (tail: DoubtfulTail) => void tails.push(tail), release: async () => {} }
+  await openOn(bench.mount, { ...bench, tailKeeper })
+  t.match(tails, [{ hasControlEntries: true }])
+})

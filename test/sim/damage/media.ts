@@ -49,6 +49,8 @@ export class Media {
   readonly #badSectors = new Map<unknown, Damage[]>()
   /** The headers that damage has changed, although their batches may still match their checksums. */
   readonly #wrongHeaders = new Set<string>()
+  /** The same for a changed base offset. Such a header can equal the right one of a neighboring empty batch. */
+  readonly #wrongOffsets = new Set<string>()
 
   damage(disk: SimDisk, segment: SegmentFile, damage: Damage, random: SeededRandom): void {
     const { kind, from, to } = damage
@@ -58,8 +60,11 @@ export class Media {
       if (kind === 'header' || kind === 'records')
         bytes.writeUInt8(bytes.readUInt8(from) ^ (1 << random.below(8)), from)
       else bytes.fill(0, from, to)
-      for (const { from: at } of batches)
-        if (identityAt(bytes, at) !== identityAt(before, at)) this.#wrongHeaders.add(identityAt(bytes, at))
+      for (const { from: at, offset } of batches) {
+        if (identityAt(bytes, at) === identityAt(before, at)) continue
+        const changed = batch.baseOffset(bytes, at) === offset ? this.#wrongHeaders : this.#wrongOffsets
+        changed.add(identityAt(bytes, at))
+      }
       return bytes
     })
     if (kind !== 'badSector' && kind !== 'deadSector') return
@@ -127,7 +132,10 @@ export class Media {
     const found: StoredBatch[] = []
     for (let from = 0; from + batch.batchHeaderSize <= bytes.length; from++) {
       if (bytes[from + magicAt] !== batch.currentMagic || !checkBatch(bytes, from, bytes.length).ok) continue
-      if (this.#wrongHeaders.has(identityAt(bytes, from))) continue
+      const previous = found.at(-1) ?? { to: 0, endOffset: segment.baseOffset }
+      const isNext = from === previous.to && batch.baseOffset(bytes, from) === previous.endOffset
+      const identity = identityAt(bytes, from)
+      if (this.#wrongHeaders.has(identity) || (this.#wrongOffsets.has(identity) && !isNext)) continue
       const to = from + batch.batchSize(bytes, from)
       found.push({
         segment,
