@@ -6,7 +6,15 @@
  * Usage: node scripts/compile.js DIRECTORY...
  */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -31,6 +39,10 @@ function sourcesIn(directory) {
   })
 }
 
+function remove(path) {
+  if (existsSync(path)) unlinkSync(path)
+}
+
 function outputOf(source) {
   return join('build', source.replace(/\.ts$/, '.js'))
 }
@@ -52,7 +64,7 @@ function compile(sources) {
   writeFileSync(project, JSON.stringify({ extends: '../tsconfig.json', compilerOptions, files, include: [] }))
   const tsc = ['node_modules/typescript/bin/tsc', '--project', project]
   const { status } = spawnSync(process.execPath, tsc, { stdio: 'inherit' })
-  rmSync(project)
+  remove(project)
   if (status !== 0) process.exit(1)
 }
 
@@ -63,7 +75,7 @@ const current = new Map(directories.flatMap(sourcesIn).map((path) => [path, `${s
 
 for (const path of Object.keys(stamps)) {
   if (current.has(path) || !directories.includes(path.split(sep)[0])) continue
-  for (const output of [outputOf(path), `${outputOf(path)}.map`]) rmSync(output, { force: true })
+  for (const output of [outputOf(path), `${outputOf(path)}.map`]) remove(output)
   delete stamps[path]
 }
 const changed = [...current.keys()].filter(
@@ -71,7 +83,7 @@ const changed = [...current.keys()].filter(
 )
 if (changed.length > 0) {
   // A compilation that fails still writes output, which must not pass for that of the earlier source.
-  for (const path of changed) rmSync(outputOf(path), { force: true })
+  for (const path of changed) remove(outputOf(path))
   compile(changed)
 }
 writeFileSync(stampsFile, JSON.stringify({ ...stamps, ...Object.fromEntries(current) }))

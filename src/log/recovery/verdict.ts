@@ -1,7 +1,7 @@
 /**
  * Decides what is done about each flaw that an inspection finds in a log. A start and the repair of a running log act on
  * the verdict, and `log verify` and `log repair` report it. @see docs/internals/repair.md
- * @source TigerBeetle, the table of recovery cases in src/vsr/journal.zig
+ * @source TigerBeetle, the table of recovery cases in its journal.zig
  */
 
 export type FlawKind =

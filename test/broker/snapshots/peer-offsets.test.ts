@@ -10,7 +10,7 @@ t.test('a leader trims no open transaction, and no topic that has left the snaps
     start: 0,
     lastStableOffset: 4,
     highWatermark: 9,
-    settings: { cleanupPolicy: 'snapshot' },
+    settings: { cleanupPolicy: 'snapshot', keepsSnapshots: true },
     replica: { confirmLeadership: async () => {} },
     deleteRecords: async (offset: number) => Object.assign(partition, { start: offset }),
   }
