@@ -54,8 +54,8 @@ export const bytes: Serde<Buffer> = {
 
 export interface JsonOptions {
   /**
-   * Reads integers beyond 2^53 as bigints, and writes bigints as integers. Smaller integers stay numbers. Without it,
-   * the serde rounds, and warns the first time.
+   * Reads integers beyond 2^53 as bigints, and writes bigints as integers. Smaller integers stay numbers, and
+   * larger numbers below 1e21 are refused. Without it, the serde rounds, and warns the first time.
    */
   readonly exactIntegers?: boolean
 }
@@ -90,7 +90,9 @@ export function json<T>(
   let mustWarn = !exactIntegers
   const serde: Serde<T> = {
     serialize(value) {
-      const text: string | undefined = exactIntegers ? stringifyWithBigints(value) : JSON.stringify(value)
+      const text: string | undefined = exactIntegers
+        ? stringifyWithBigints(value, refuseRounded)
+        : JSON.stringify(value)
       if (text === undefined) throw new SerdeFailed(`JSON cannot represent ${typeof value}`)
       const checked = parse?.(fromText(text))
       return isPromise(checked) ? checked.then(() => Buffer.from(text)) : Buffer.from(text)
@@ -107,6 +109,12 @@ export function json<T>(
   }
   if (exactIntegers && parse === undefined) plainExactJson.add(serde)
   return serde
+}
+
+/** From 1e21 on, JSON writes a number with an exponent, so it is read back as a float and not as an exact integer. */
+function refuseRounded(value: number): void {
+  if (Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) < 1e21)
+    throw new SerdeFailed('a number beyond 2^53 may already be rounded: pass a bigint')
 }
 
 function warnOfRounding(context: SerdeContext | undefined): void {

@@ -7,6 +7,8 @@ export class Drafts {
   /** null once a decision has read the whole table. */
   readIds: Set<string> | null = new Set()
 
+  constructor(readonly partition: number) {}
+
   /** Returns the state of a key as the round's next decision sees it. */
   read(id: string, stored: StateText): StateText {
     this.readIds?.add(id)

@@ -6,6 +6,7 @@ import {
   seriesLabel,
 } from '../../src/protocol/snapshot-series.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
+import type { RecordView } from '../../src/records/records.ts'
 import type { TableSettings } from './table-settings.ts'
 
 /** On the first record of an append: the version of an unnamed table. Clients that know no names use only this one. */
@@ -48,6 +49,11 @@ export function neededBy(headers: readonly RecordHeader[]): SeriesId | null {
   return needed?.version === undefined ? null : { name: needed.name, version: needed.version }
 }
 
+/** Whether a producer has set the header of a declaration to something other than NAME/VERSION. */
+export function isMisdeclared(headers: readonly RecordHeader[]): boolean {
+  return textOf(headers, needsHeader) !== undefined && neededBy(headers) === null
+}
+
 export function hadEffect(headers: readonly RecordHeader[]): boolean {
   return textOf(headers, noEffectHeader) === undefined
 }
@@ -65,9 +71,21 @@ export class EventWriters {
   highestVersion = 0
   /** Whether a client that knows no names, and so cannot hold the log itself, has written to the topic of a named reader. */
   hasUnnamed = false
+  /** The offset of the last event that tells neither its writer nor the version that it needs. */
+  lastUndeclared = -1
 
-  /** Notes a record's headers, and returns the writer that they name if that is a later version of the reader. */
-  note(headers: readonly RecordHeader[], reader: SeriesId): LaterWriter | null {
+  /** Notes a batch, and returns the writer of its first record if that is a later version of the reader. */
+  note(records: readonly RecordView[], reader: SeriesId): LaterWriter | null {
+    const isSigned = records.some(
+      ({ headers }) => textOf(headers, writerHeader) ?? textOf(headers, versionHeader),
+    )
+    const undeclared = isSigned ? undefined : records.findLast(({ headers }) => neededBy(headers) === null)
+    this.lastUndeclared = undeclared?.offset ?? this.lastUndeclared
+    // A copy of a topic has different batches, so any record may name a writer.
+    return records.map(({ headers }) => this.#noteWriter(headers, reader))[0] ?? null
+  }
+
+  #noteWriter(headers: readonly RecordHeader[], reader: SeriesId): LaterWriter | null {
     const [label, unnamedVersion] = [textOf(headers, writerHeader), textOf(headers, versionHeader)]
     if (label === undefined && unnamedVersion === undefined) return null
     const { name, version = 0 } = parseSeriesLabel(label ?? `${defaultName}/${unnamedVersion}`) ?? {}

@@ -132,7 +132,7 @@ export class PartitionWriter {
       await topic.checkUnchanged()
     const state = await reader.reach(this.#partition, 0)
     const { offset } = state
-    const drafts = new Drafts()
+    const drafts = new Drafts(this.#partition)
     const decisions = await this.#decideAll(round, state, drafts)
     const writing = decisions.filter(({ records }) => records.length > 0)
     const isVoid = () => state !== reader.liveState(this.#partition)
@@ -288,6 +288,7 @@ export class PartitionWriter {
   async #appendRefused(writing: readonly Decision[], error: KafkaError): Promise<void> {
     const { cluster, topic } = this.#context
     if (error instanceof OffsetConflict) {
+      for (const { call } of writing) call.conflicts++
       await this.#passConflict(error)
     } else if (error.code === 'POSITION_OUT_OF_RANGE' || error.code === 'INVALID_PARTITIONS') {
       // The barrier rebuilds the state or ends the table, unless a broker with outdated metadata has responded.

@@ -15,6 +15,7 @@ export interface Write {
 /** One call of `update`, `put` or `delete`. Its stage decides whether an interruption leaves the outcome unknown. */
 export class PendingWrite {
   stage: 'queued' | 'sent' | 'settled' = 'queued'
+  conflicts = 0
   readonly result: Promise<StateText>
   /** Removes the write from its partition's queue. */
   dequeue = (): void => {}
@@ -35,11 +36,7 @@ export class PendingWrite {
       this.#resolve = resolve
       this.#reject = reject
     })
-    const advice =
-      'check that the brokers are reachable, that no transaction stays open, and that no producer keeps writing records that conflict with the update'
-    const timer = cluster.clock.setTimer(timeoutMs, () =>
-      this.interrupt(new TimedOut(what, timeoutMs, { advice })),
-    )
+    const timer = cluster.clock.setTimer(timeoutMs, () => this.interrupt(this.#timedOut(timeoutMs)))
     const abort = (): void => this.interrupt(new Aborted(what, signal?.reason))
     const removeAbort = signal && onAbort(signal, abort)
     this.#release = () => {
@@ -49,6 +46,17 @@ export class PendingWrite {
       this.dequeue()
     }
     if (signal?.aborted === true) abort()
+  }
+
+  #timedOut(timeoutMs: number): TimedOut {
+    const advice = 'check that the brokers are reachable, and that no transaction stays open'
+    if (this.conflicts === 0) return new TimedOut(this.#what, timeoutMs, { advice })
+    const remedy =
+      'write with update, which takes turns, or avoid what makes every record conflict, such as a key serde, size and iteration'
+    return new TimedOut(this.#what, timeoutMs, {
+      cause: new Error(`a conflict with another write (${this.conflicts} in all); ${remedy}`),
+      advice: `${remedy}. Otherwise ${advice}`,
+    })
   }
 
   moveTo(stage: 'queued' | 'sent'): void {

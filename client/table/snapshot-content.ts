@@ -22,6 +22,8 @@ export interface SnapshotHeader {
   readonly digest: number | undefined
   /** Absent from the snapshots of earlier clients. */
   readonly transitions?: readonly Transition[]
+  /** As in `TablePartition`. */
+  readonly mixedAfter?: number | undefined
 }
 
 export async function* encodeSnapshot(

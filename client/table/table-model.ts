@@ -45,7 +45,6 @@ export class TableModel {
   readonly initialText: StateText
   readonly #keySerde: Serde<unknown>
   readonly #warn: (message: string) => void
-  /** The types whose change by JSON has been reported. */
   readonly #reported = new Set<string>()
 
   constructor(settings: TableSettings, warn: (message: string) => void) {
@@ -121,6 +120,16 @@ export class TableModel {
     )
   }
 
+  /** Whether a key is known to belong in a partition. The bytes of a key with a serde are not at hand. */
+  belongsIn(id: string, partition: number, count: number): boolean {
+    try {
+      return this.hasStringKeys && this.partitionOf(Buffer.from(id), count) === partition
+    } catch {
+      // The application may read a key for which its `partitionOf` has no result.
+      return false
+    }
+  }
+
   /** Returns a copy of the bytes, because a serde may return the application's own buffer. */
   encode(part: 'key' | 'value', given: unknown): Awaitable<Buffer | null> {
     const { type, topic, fold } = this.settings
@@ -136,10 +145,14 @@ export class TableModel {
     for (const { what, becomes, isSevere } of jsonLosses(given, encoded)) {
       if (isSevere && this.settings.isStrict)
         throw new InvalidArgument(`JSON would lose ${what} in an event or value: use lists and plain objects`)
-      if (!this.#reported.has(what))
-        this.#warn(`${what} in an event or value is stored as JSON, and is read back as ${becomes}`)
-      this.#reported.add(what)
+      this.warnOnce(`${what} in an event or value is stored as JSON, and is read back as ${becomes}`)
     }
+  }
+
+  /** @param message must not contain data, which would make the set of messages grow */
+  warnOnce(message: string): void {
+    if (!this.#reported.has(message)) this.#warn(message)
+    this.#reported.add(message)
   }
 
   /** Whether an event has changed a key. A key without events has the initial state. */

@@ -59,6 +59,8 @@ export class TablePartition {
   unsaved = new Unsaved()
   /** The newest snapshot from which the state is known to follow: it was restored, saved, or found equal. */
   origin: Origin | null = null
+  /** The offset of the snapshot that a different `evolve` of the same version has continued. Later snapshots inherit it. */
+  mixedAfter: number | undefined
 
   /**
    * @param offset the state contains exactly the records below it

@@ -21,7 +21,7 @@ import { hasAppendId } from '../producer/conditional-append.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
 import { isUnknownSchema } from '../typed/typed-records.ts'
 import type { Drafts } from './drafts.ts'
-import { hadEffect, neededBy } from './event-writers.ts'
+import { hadEffect, isMisdeclared, neededBy } from './event-writers.ts'
 import { Feed } from './feed.ts'
 import { KeysMerged, TableFailed } from './table-errors.ts'
 import { type Awaitable, andThen, type EncodedKey, type StateText, type TableModel } from './table-model.ts'
@@ -341,11 +341,9 @@ export class TableReader {
   async #applyBatch(state: TablePartition, taken: TakenBatch): Promise<void> {
     const records = taken.decode().filter(({ offset }) => offset >= state.offset)
     const { settings } = this.#model
-    // A copy of a topic has different batches, so any record may name a writer.
-    const [laterWriter = null] =
-      settings.snapshot === undefined
-        ? []
-        : records.map(({ headers }) => state.writers.note(headers, settings))
+    const laterWriter = settings.snapshot === undefined ? null : state.writers.note(records, settings)
+    if (records.some(({ headers }) => isMisdeclared(headers)))
+      this.#topic.warn('it ignores a header lograft.table.needs whose value is not NAME/VERSION')
     if (laterWriter !== null && records.some(({ headers }) => neededBy(headers) === null))
       this.#topic.warn(
         `version ${laterWriter.version} has written events, which this table applies with the evolve of version ${settings.version}. ` +

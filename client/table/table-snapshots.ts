@@ -140,8 +140,9 @@ export class TableSnapshots {
 
   /** Returns how many events no snapshot covers. It saves none for fewer than `eventsMin`: another instance was faster. */
   async #save(state: TablePartition, eventsMin: number): Promise<number> {
-    const { partition, offset, writers } = state
+    const { partition, offset, writers, mixedAfter } = state
     const { id } = this.#series
+    const keepsHistory = this.#model.settings.snapshot?.keepHistory === true
     const [doubt] = state.doubts.values()
     if (doubt !== undefined) throw new Error(`its events are kept, because ${doubt.why}`)
     if (writers.highestVersion > id.version) {
@@ -171,11 +172,17 @@ export class TableSnapshots {
       throw new Error(
         `one of version ${last?.version} has its offset, and replaces the events unless you discard it`,
       )
+    const later = listing.versions.findLast(({ version }) => version > id.version)
+    if (later !== undefined && writers.lastUndeclared >= (predecessor?.offset ?? 0) && !keepsHistory)
+      this.#topic.warn(
+        `its snapshots replace undeclared events of other producers, although version ${later.version} exists. If only that version ` +
+          `understands some, deploy it before it is retired, and give such events the header lograft.table.needs=${seriesLabel(later)}`,
+      )
     const target = { topic: this.#topic.name, partition, offset, topicId: this.#topic.topicId }
     // Where events are deleted, one outlives its deletion by a single snapshot at most.
-    const keptFrom = this.#model.settings.snapshot?.keepHistory === true ? 0 : (predecessor?.offset ?? 0)
+    const keptFrom = keepsHistory ? 0 : (predecessor?.offset ?? 0)
     const transitions = noted.filter((transition) => transition.offset >= keptFrom)
-    const chunks = readChunks(encodeSnapshot({ ...header, transitions }, entries, this.#slice))
+    const chunks = readChunks(encodeSnapshot({ ...header, transitions, mixedAfter }, entries, this.#slice))
     const saved = await upload(this.#cluster, target, chunks, {
       series: listing.hasNames ? id : null,
       predecessor,

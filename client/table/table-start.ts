@@ -16,7 +16,7 @@ import { type EncodedKey, synchronous, type TableModel } from './table-model.ts'
 import { entryOf, TablePartition } from './table-partition.ts'
 import type { SeriesListing, TableSeries } from './table-series.ts'
 import type { TableTopic } from './table-topic.ts'
-import { Transitions } from './transitions.ts'
+import { type Transition, Transitions } from './transitions.ts'
 
 /** How long a start waits for a serde, and so for its registry, to check a snapshot's transitions. */
 const decodeMsMax = 2_000
@@ -160,13 +160,36 @@ export class TableStart {
       if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
     }
     state.digests?.record(state.offset)
-    if (migrate === null) await this.#checkTransitions(state, header)
+    if (migrate === null) await this.#checkEvolve(state, header)
     return state
   }
 
-  async #checkTransitions(state: TablePartition, { transitions = [] }: SnapshotHeader): Promise<void> {
-    const { entries, transitions: kept } = state
-    if (kept === null || transitions.length === 0) return
+  async #checkEvolve(state: TablePartition, { transitions = [], mixedAfter }: SnapshotHeader): Promise<void> {
+    const differing = await this.#firstDiffering(state, transitions)
+    state.mixedAfter = mixedAfter ?? (differing && state.offset)
+    if (state.mixedAfter === undefined) return
+    const { partition } = state
+    const label = seriesLabel(this.#series.id)
+    const finding =
+      differing === undefined
+        ? `in partition ${partition}, two kinds of evolve have saved the snapshots ${label}`
+        : `evolve gives a different result for the event at offset ${differing.offset} of partition ${partition} than the code that has saved the snapshots ${label}`
+    const deadline =
+      this.#model.settings.snapshot?.keepHistory === true
+        ? ''
+        : `. Snapshots after offset ${state.mixedAfter} mix both results. If those are wrong, remove them with ` +
+          `lograft snapshot discard ${this.#topic.name} --name ${label} --partition ${partition} ` +
+          'within the undo period (lograft.snapshot.undo.ms), after which their events are deleted'
+    this.#topic.warn(
+      `${finding}. Make evolve depend only on its arguments, and raise snapshot.version${deadline}`,
+    )
+  }
+
+  async #firstDiffering(
+    { entries, transitions: kept }: TablePartition,
+    transitions: readonly Transition[],
+  ): Promise<Transition | undefined> {
+    if (kept === null || transitions.length === 0) return undefined
     // A serde that fails or hangs says nothing about `evolve`, and the start does not need these events.
     const outcomes = await this.#cluster.scope
       .withTimeout(Promise.allSettled(transitions.map((one) => kept.decode(one))), decodeMsMax, 'decoding')
@@ -174,12 +197,7 @@ export class TableStart {
     const [differing] = outcomes
       .flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
       .filter((decoded) => entries.has(decoded.id) && !kept.restore(decoded))
-    if (differing !== undefined)
-      this.#topic.warn(
-        `evolve gives a different result for the event at offset ${differing.transition.offset} of partition ${state.partition} than the code ` +
-          `that has saved the snapshots ${seriesLabel(this.#series.id)}, whose states this table continues. ` +
-          'If evolve has changed, raise snapshot.version; otherwise make it depend only on its arguments',
-      )
+    return differing?.transition
   }
 
   #eventsDeleted(partition: number, logStart: number, why: string): TableFailed {

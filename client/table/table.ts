@@ -10,6 +10,7 @@ import { isPromise } from '../base/is-promise.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Producer } from '../producer/producer.ts'
+import type { Drafts } from './drafts.ts'
 import { PartitionWriter, type WriterContext } from './partition-writer.ts'
 import { PendingWrite, type Write } from './pending-write.ts'
 import { KeyFailed, NotWritten } from './table-errors.ts'
@@ -31,6 +32,12 @@ const catchUpMs = 2_000
 const saveMs = 500
 const inspectMs = 10_000
 const clockCheckMs = 500
+
+const unguardedRead =
+  'an update reads keys that may be in other partitions, whose writes cause no conflict, so a check for uniqueness can admit duplicates. ' +
+  'Make the unique value the key, or use one partition'
+const incompleteRead =
+  'an update reads size or iterates, which leaves out the failed keys. table.failedKeys lists them'
 
 interface Parts extends WriterContext {
   readonly snapshots: TableSnapshots
@@ -124,9 +131,12 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     const { reader, topic } = this.#parts
     if (reader.deciding === null) return reader
     reader.deciding.readAll()
+    if (reader.states.length > 1) this.model.warnOnce(unguardedRead)
     for (const { doubts } of reader.states)
-      for (const { neededVersion, why, advice } of doubts.values())
+      for (const { kind, neededVersion, why, advice } of doubts.values()) {
         if (neededVersion !== undefined) throw new KeyFailed(topic.name, why, advice)
+        if (kind === 'failed') this.model.warnOnce(incompleteRead)
+      }
     return reader
   }
 
@@ -242,10 +252,18 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   #textOf(key: K): StateText {
     const [reader, id] = [this.#parts.reader, this.model.idOf(key)]
     const stored = reader.find(id)?.text
-    const text = reader.deciding === null ? stored : reader.deciding.read(id, stored)
+    const text = reader.deciding === null ? stored : this.#draftOf(id, stored, reader.deciding)
     const doubt = reader.doubtOf(id)
     if (doubt?.kind === 'failed') throw new KeyFailed(this.model.settings.topic, doubt.why, doubt.advice)
     return text
+  }
+
+  #draftOf(id: string, stored: StateText, drafts: Drafts): StateText {
+    const { states } = this.#parts.reader
+    const { partition, readIds } = drafts
+    const isKnown = states.length === 1 || readIds?.has(id) || states[partition]?.entries.has(id)
+    if (!isKnown && !this.model.belongsIn(id, partition, states.length)) this.model.warnOnce(unguardedRead)
+    return drafts.read(id, stored)
   }
 
   /** @internal Resolves with the key's state after the write. */

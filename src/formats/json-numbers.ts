@@ -56,8 +56,12 @@ export function parseWithBigints(text: string): unknown {
   })
 }
 
-export function stringifyWithBigints(json: unknown): string {
-  const text = JSON.stringify(json, (_, value) => (typeof value === 'bigint' ? mark + value : value))
+/** @param check is called with each number */
+export function stringifyWithBigints(json: unknown, check?: (value: number) => void): string {
+  const text = JSON.stringify(json, (_, value) => {
+    if (typeof value === 'number') check?.(value)
+    return typeof value === 'bigint' ? mark + value : value
+  })
   // Like JSON.stringify, it has no text for undefined or a function.
   return text && withNumbers(text)
 }

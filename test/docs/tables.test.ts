@@ -54,7 +54,7 @@ t.test(
       return `~~~sh\nnode ${file} > output\n~~~\n~~~console\n$ cat output\n${output}~~~`
     })
     const commands = { lograft: lograftFor(cluster.bootstrap), node: `${quote(process.execPath)} "$@"` }
-    t.equal(await runPage(t, session, commands, 0), 6)
+    t.equal(await runPage(t, session, commands, 0), 7)
     t.notMatch(page, /`lograft (snapshot|topic) /, 'every command is in a block that runs')
   },
 )

@@ -84,3 +84,10 @@ t.test('json works as the callback of map', async (t) => {
   const [serde] = [z.number()].map(json as (check: z.ZodNumber) => ReturnType<typeof json<number>>)
   t.equal(await serde?.deserialize(Buffer.from('1'), context), 1)
 })
+
+t.test('exactIntegers refuses a number that would pass for an exact integer', async (t) => {
+  const serde = json({ exactIntegers: true })
+  for (const id of [2 ** 53, -1.8e18]) t.throws(() => serde.serialize({ id }, context), /pass a bigint/)
+  const numbers = [Number.MAX_SAFE_INTEGER, 0.1, 1e21, -6.02e23]
+  t.strictSame(await serde.deserialize(await serde.serialize(numbers, context), context), numbers)
+})

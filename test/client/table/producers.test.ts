@@ -60,7 +60,10 @@ test('an update does not pass the keys that it may depend on', async (t, stage) 
   const producer = stage.client.producer()
   await using _ = keepWriting(stage, () => producer.send(desk))
   const starves = (decide: () => number[]) =>
-    t.rejects(stock.update('lamp', decide, briefly), { code: 'REQUEST_TIMED_OUT' })
+    t.rejects(stock.update('lamp', decide, briefly), {
+      code: 'REQUEST_TIMED_OUT',
+      message: /a conflict with another write \(\d+ in all\); write with update/,
+    })
   await starves(() => [stock.get('desk')])
   await starves(() => [stock.size])
   stock.watch(() => {})
@@ -87,4 +90,22 @@ test('an update passes transactions once, although its response is lost', async 
   }
   await stock.refresh()
   t.strictSame([...stock], [['lamp', 2]])
+})
+
+for (const read of ['has', 'size'])
+  test(`an update warns once if ${read} reads other partitions`, async (t, { client, logged }) => {
+    const stock = await openStock(client, { partitions: 2, partitionOf: (key) => key.length % 2 })
+    await stock.update('lamp', () => [stock.get('lamp') + stock.get('desk')])
+    t.strictSame(logged, [])
+    for (const key of ['lamp', 'desk'])
+      await stock.update(key, () => [read === 'has' ? Number(stock.has('chair')) : stock.size])
+    t.match(logged, { length: 1, 0: /other partitions.*unique value the key/ })
+  })
+
+test('an update warns if size leaves out a key with a bad record', async (t, { client, logged }) => {
+  const stock = await openStock(client, { isolateKeys: true })
+  await client.producer().send({ ...desk, value: '{' })
+  await stock.refresh()
+  t.equal(await stock.update('lamp', () => [stock.size + 1]), 1)
+  t.match(logged.join(), /leaves out the failed keys/)
 })

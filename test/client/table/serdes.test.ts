@@ -100,7 +100,8 @@ test('keys whose large integers are swapped do not merge', async (t, { client })
 test('an exact JSON key is found as it was written', async (t, { client }) => {
   const key = json<{ id: bigint | number }>({ exactIntegers: true })
   const users = await client.typed({ users: { key, value: json<number>() } }).table('users')
-  for (const id of [5n, 1e18]) {
+  await t.rejects(users.put({ id: 1e18 }, 1), /pass a bigint/)
+  for (const id of [5n, 6]) {
     await users.put({ id }, 1)
     t.strictSame([users.get({ id: BigInt(id) }), users.has({ id: Number(id) })], [1, true])
   }

@@ -160,3 +160,55 @@ test('an event that is not new fails the table whose evolve throws', async (t, {
   const broken = open(client, 1, { snapshot: { name: 'other' }, evolve: () => JSON.parse('throws') })
   await t.rejects(broken, { code: 'TABLE_FAILED' })
 })
+
+const produce = (client: Client, needs?: string) =>
+  client.producer().send({
+    topic,
+    key: 'ada',
+    value: JSON.stringify(transferred()[0]),
+    headers: needs === undefined ? {} : { 'lograft.table.needs': needs },
+  })
+
+test("another producer's declaration fails the key, and keeps the event", async (t, { client }) => {
+  const old = await open(client, 1, {
+    snapshot: { name: 'sums' },
+    configs: { 'lograft.snapshot.undo.ms': 0 },
+  })
+  await produce(client, 'sums/2')
+  await old.update('bob', () => booked(1))
+  t.throws(() => old.get('ada'), { code: 'KEY_FAILED' })
+  await old.close()
+  t.strictSame(await client.snapshots.list(topic, { name: 'sums', version: 1 }), [])
+  t.equal((await open(client, 2, { snapshot: { name: 'sums' } })).get('ada'), -100)
+})
+
+test("a snapshot of another producer's undeclared event warns if a later version exists", async (t, {
+  client,
+  logged,
+}) => {
+  const saveAfter = async (needs?: string) => {
+    await using old = await open(client, 1, { snapshot: { name: 'sums' } })
+    await produce(client, needs)
+    await old.update('bob', () => booked(1))
+  }
+  await saveAfter()
+  await client.table(topic, { initial: () => 0, evolve: () => 0, snapshot: { name: 'sums', version: 2 } })
+  await saveAfter('sums/1')
+  t.strictSame(logged, [])
+  await saveAfter('2')
+  t.match(logged, [/not NAME\/VERSION/, /undeclared events of other producers.*needs=sums\/2/])
+})
+
+test('the snapshots of a changed evolve do not silence its warning', async (t, { client, logged }) => {
+  const run = async (version: number, factor: number) => {
+    await using table = await open(client, version, { evolve: (sum, { cents }) => sum + cents * factor })
+    await table.update('ada', () => booked(1))
+  }
+  for (const factor of [1, 2, 2]) await run(1, factor)
+  const remedy =
+    /after offset 1 mix .* snapshot discard accounts --name default\/1 --partition 0 within the undo/
+  t.match(logged, [remedy, remedy])
+  await run(2, 2)
+  await run(2, 2)
+  t.equal(logged.length, 2)
+})
