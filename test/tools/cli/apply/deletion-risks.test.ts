@@ -101,6 +101,16 @@ t.test('more partitions for a topic with snapshots need a confirmation', async (
   t.match(topics, [{ risks: [/stop every table/] }, { risks: [], notes: [/stop every table/] }])
 })
 
+t.test('a snapshot from a clock that is ahead is not taken for a young one', async (t) => {
+  const configs = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '30d' }
+  await admin.createTopics([{ name: 'ahead', configs }])
+  await write('ahead')
+  const now = Date.now
+  const { restore } = t.capture(Date, 'now', () => now() + 365 * 86_400_000)
+  await client.snapshots.save({ topic: 'ahead', partition: 0, offset: 2, content: '3' }).finally(restore)
+  t.match(await risks('ahead', 'lograft.snapshot.undo.ms: 1d'), [/unknown .* time in the future/])
+})
+
 t.test('a preview that fails is not taken for one that found nothing', async (t) => {
   cluster.faults.failRequests({ api: 'ListOffsets', topic: 'plain', error: 'POLICY_VIOLATION' })
   t.match(await risks('plain', 'retention.ms: 1d'), [/^it is unknown which records this would delete/])
