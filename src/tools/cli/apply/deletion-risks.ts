@@ -145,8 +145,8 @@ async function deletionsOf(
     deletesMore(after.get(partition), before.get(partition)),
   )
   const risks = await previewWarnings(client, { ...preview, partitions: affected })
-  if (affected.length === 0) risks.push(...expiredRecords(preview))
-  risks.push(...queueLimitWarnings(preview), ...unknownAges(preview))
+  if (affected.length === 0) risks.push(...expiredRecords(preview), ...coveredRecords(preview))
+  risks.push(...queueLimitWarnings(preview))
   for (const { name, to } of edits.filter(mayKeepLess)) {
     if (to === undefined) risks.push(unknown(`the broker does not tell the default of ${name}`))
     else if (
@@ -181,14 +181,14 @@ function expiredRecords({ present, proposed, partitions }: RetentionPreview): st
   return [`records that are up to ${duration(ageMs)} old exceed the new retention, and go with their segment`]
 }
 
-/** The leader counts the age of a snapshot with a time in the future from when it first saw it, and does not tell that. */
-function unknownAges({ present, proposed, partitions, snapshots }: RetentionPreview): string[] {
+/** The preview takes a snapshot's age from the time that its saver has stated, so it may be older than it seems. */
+function coveredRecords({ present, proposed, partitions, snapshots }: RetentionPreview): string[] {
   if (undoMsOf(proposed) >= undoMsOf(present)) return []
-  const times = new Map(partitions.map(({ partition, timeMs }) => [partition, timeMs]))
-  const isAhead = snapshots
+  const starts = new Map(partitions.map(({ partition, logStart }) => [partition, logStart]))
+  const hasCovered = snapshots
     .flatMap((series) => series.snapshots)
-    .some(({ partition, savedAtMs }) => savedAtMs > (times.get(partition) ?? 0) + soonMs)
-  return isAhead ? [unknown('a snapshot was saved with a time in the future, which hides its age')] : []
+    .some(({ partition, offset }) => offset > (starts.get(partition) ?? 0))
+  return hasCovered ? ['the records that its snapshots cover would be deleted sooner'] : []
 }
 
 async function hadSnapshots(client: Client, topic: string): Promise<boolean> {

@@ -53,7 +53,7 @@ const cases: [topic: string, configs: string, expected: RegExp[]][] = [
   ['ledger', 'lograft.snapshot.undo.ms: 0', [/delete 2 records now/]],
   ['ledger', 'lograft.snapshot.undo.ms: 1d', [/delete 2 records now/]],
   ['ledger', 'lograft.snapshot.undo.ms: 10.5d', [/delete 2 records in the next (29|30) min/]],
-  ['ledger', 'lograft.snapshot.undo.ms: 11d', []],
+  ['ledger', 'lograft.snapshot.undo.ms: 11d', [/deleted sooner/]],
   ['ledger', 'lograft.snapshot.undo.ms: 40d', []],
   ['ledger', 'lograft.snapshot.rollback.ms: 1h', [/unknown/]],
   ['ledger', 'cleanup.policy: delete, retention.ms: -1', [/no longer protected/]],
@@ -108,7 +108,7 @@ t.test('a snapshot from a clock that is ahead is not taken for a young one', asy
   const now = Date.now
   const { restore } = t.capture(Date, 'now', () => now() + 365 * 86_400_000)
   await client.snapshots.save({ topic: 'ahead', partition: 0, offset: 2, content: '3' }).finally(restore)
-  t.match(await risks('ahead', 'lograft.snapshot.undo.ms: 1d'), [/unknown .* time in the future/])
+  t.match(await risks('ahead', 'lograft.snapshot.undo.ms: 1d'), [/deleted sooner/])
 })
 
 t.test('a preview that fails is not taken for one that found nothing', async (t) => {
