@@ -88,7 +88,7 @@ export interface PartitionRetention extends TopicPartition {
   readonly logStart: number
   readonly highWatermark: number
   /** The leader's time, in milliseconds since 1970. Ages count up to it, and waiting times from it. */
-  readonly timeMs: number
+  readonly timeMs?: number
   /** Absent from brokers of older releases. */
   readonly outlook?: RetentionOutlook
   /** From oldest to newest; the last one is written to. */

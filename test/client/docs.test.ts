@@ -64,6 +64,7 @@ t.test('the examples in docs/client.md', async (t) => {
     composite: false,
     tsBuildInfoFile: null,
     declaration: false,
+    emitDeclarationOnly: false,
     sourceMap: false,
     // The declarations that package.json names exist only after packing.
     paths: Object.fromEntries(Object.entries(entryPointsOf(root)).map(([name, file]) => [name, [file]])),

@@ -6,7 +6,6 @@ import type { Client, TopicPartition } from '../../../../client/client.ts'
 import { asKafkaError, type RetentionForecast } from '../../../../client/internal.ts'
 import { retentionLimits } from '../../../base/cleanup-policy.ts'
 import { listItems } from '../../../config/values.ts'
-import { soonMs } from '../../../protocol/apis/describe-retention.ts'
 import { queueConfig } from '../../../protocol/queues.ts'
 import { snapshotsTopicOf } from '../../../protocol/snapshot-format.ts'
 import {
