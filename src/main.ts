@@ -309,7 +309,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     traffic,
     nodeId,
     world,
-    loopBudget: new LoopBudget(world.clock, knobs.turnMsMax),
+    loopBudget: new LoopBudget(world.clock, knobs.turnMsMax, undefined, world.net),
     dataDir,
     settings,
     openFilesMax: files,

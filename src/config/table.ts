@@ -363,6 +363,11 @@ export const table = {
     '',
     "The host names under which HTTP is served without authentication, besides localhost and the broker's own. Set it behind a proxy or a DNS alias; * accepts every name. The broker's own are its advertised hosts, loopback addresses, off loopback any IP address, and on a wildcard address the machine's name. Any port is accepted.",
   ),
+  'lograft.http.idle.timeout.ms': int(
+    72_000,
+    "How long an HTTP connection stays open between requests, in ms. Keep it above a load balancer's idle timeout, or that may send a request on a closing connection and respond with 502. With more than 750 HTTP connections it is at most 5 s.",
+    { min: 1, max: 86_400_000 },
+  ),
   'lograft.http.request.log': boolean(
     false,
     'Whether HTTP requests other than health probes are logged, as the event http.request at level info. Headers, query strings and bodies are never logged. A dynamic value needs feature level 8.',

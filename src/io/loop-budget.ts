@@ -5,10 +5,13 @@
  * greediest client, or the number of clients, would decide how long a turn takes.
  */
 import { WaitList } from './waiting.ts'
-import type { Clock } from './world.ts'
+import type { Clock, Net } from './world.ts'
 
 /** What may be read from all sockets together in one turn. */
 const defaultTurnBytesMax = 4 * 1024 * 1024
+
+/** How long the next turn may be postponed to accept connections. */
+const acceptingMsMax = 10
 
 /** A connection that has used up its part of a turn. */
 export interface WaitingConnection {
@@ -21,6 +24,7 @@ export class LoopBudget {
   readonly #clock: Pick<Clock, 'monotonic' | 'soon'>
   readonly #turnMsMax: number
   readonly #turnBytesMax: number
+  readonly #net: Pick<Net, 'acceptedCount'>
   /** The waiting connections, served round-robin: one that resumes and has more to do rejoins at the end. */
   readonly #line = new Set<WaitingConnection>()
   readonly #nextTurn = new WaitList()
@@ -28,12 +32,15 @@ export class LoopBudget {
   #isUnderWay = false
   #sinceMs = 0
   #readBytes = 0
+  #acceptedCount = 0
 
   constructor(
     clock: Pick<Clock, 'monotonic' | 'soon'>,
     turnMsMax: number,
     turnBytesMax = defaultTurnBytesMax,
+    net: Pick<Net, 'acceptedCount'> = {},
   ) {
+    this.#net = net
     this.#clock = clock
     this.#turnMsMax = turnMsMax
     this.#turnBytesMax = turnBytesMax
@@ -84,7 +91,26 @@ export class LoopBudget {
     if (this.#isUnderWay) return
     this.#isUnderWay = true
     this.#sinceMs = this.#clock.monotonic()
-    this.#clock.soon(() => this.#end())
+    this.#clock.soon(() => this.#endAfterAccepts())
+  }
+
+  /**
+   * Lets the event loop iterate without a new budget while connections keep arriving. libuv accepts one connection per
+   * iteration, so full turns would admit only 200 clients a second.
+   * @source `uv__server_io` in libuv's src/unix/stream.c
+   */
+  #endAfterAccepts(untilMs?: number): void {
+    const before = this.#acceptedCount
+    this.#acceptedCount = this.#net.acceptedCount?.() ?? 0
+    if (this.#acceptedCount !== before) {
+      const nowMs = this.#clock.monotonic()
+      const deadlineMs = untilMs ?? nowMs + acceptingMsMax
+      if (nowMs < deadlineMs) {
+        this.#clock.soon(() => this.#endAfterAccepts(deadlineMs))
+        return
+      }
+    }
+    this.#end()
   }
 
   /**

@@ -15,6 +15,11 @@ const freePortTries = 10
 /** The error codes of a machine whose hosts file lists ::1 although IPv6 is disabled. */
 const withoutIpv6: readonly unknown[] = ['EADDRNOTAVAIL', 'EAFNOSUPPORT']
 
+let accepted = 0
+
+/** Counts for all servers together, because they share the event loop. */
+export const acceptedCount = (): number => accepted
+
 /**
  * Makes `server` listen. Resolves with null, or with a second server that passes the connections to ::1 on to `server`.
  * The caller closes both.
@@ -25,6 +30,7 @@ export async function listenOn(
   { host, port }: { readonly host: string; readonly port: number },
   sockets: ServerOpts,
 ): Promise<Server | null> {
+  server.on('connection', () => accepted++)
   const isDualStack = /^localhost\.?$/i.test(host) && (await firstAddressOf(host)) === '::1'
   for (let left = port === 0 ? freePortTries : 1; ; left--) {
     const ipv6 = isDualStack ? await forwardIpv6(server, port, sockets) : null
@@ -33,14 +39,14 @@ export async function listenOn(
         host: isDualStack ? '127.0.0.1' : host,
         port: ipv6 === null ? port : boundPortOf(ipv6),
       }
-      await once(server.listen(address), 'listening')
+      await bind(server, address)
       return ipv6
     } catch (error) {
       ipv6?.close()
       if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
       if (left > 1) continue
       if (ipv6 === null) throw error
-      await once(server.listen({ host: '::1', port }), 'listening')
+      await bind(server, { host: '::1', port })
       process.emitWarning(
         `port ${port} is taken on 127.0.0.1, so only [::1]:${port} is served. Clients that use IPv4 for ${host} ` +
           'reach a different program: stop it, or choose a different port',
@@ -49,6 +55,14 @@ export async function listenOn(
       return null
     }
   }
+}
+
+/** Without `exclusive`, the workers of node:cluster would share a port, even port 0, and get its connections in turn. */
+async function bind(
+  server: Server,
+  address: { readonly host: string; readonly port: number },
+): Promise<void> {
+  await once(server.listen({ ...address, exclusive: true }), 'listening')
 }
 
 export const boundPortOf = (server: Server): number => (server.address() as AddressInfo).port
@@ -62,7 +76,7 @@ async function forwardIpv6(to: Server, port: number, sockets: ServerOpts): Promi
   const server = createServer(sockets, (socket) => to.emit('connection', socket))
   server.maxConnections = to.maxConnections
   try {
-    await once(server.listen({ host: '::1', port }), 'listening')
+    await bind(server, { host: '::1', port })
   } catch (error) {
     if (withoutIpv6.includes((error as NodeJS.ErrnoException).code)) return null
     throw error

@@ -2,7 +2,7 @@ import dns from 'node:dns'
 import * as net from 'node:net'
 import timers from 'node:timers'
 import { Faulted } from '../base/errors.ts'
-import { boundPortOf, listenOn } from './node-listen.ts'
+import { acceptedCount, boundPortOf, listenOn } from './node-listen.ts'
 import { runtime } from './runtime.ts'
 import { sharedLookup } from './shared-lookup.ts'
 import type { Connection, ListeningPort, Net, RawSocket } from './world.ts'
@@ -24,7 +24,7 @@ export const highWaterBytes = 16 * 1024
 export class SharedRead {
   onData: (chunk: Buffer) => void = () => {}
   readInto: () => Buffer | null = () => null
-  /** Node calls this before each read, when the bytes of the last read have been handled. */
+  /** Node calls this for the next read as soon as the bytes of the last one have been handled. */
   readonly buffer = (): Buffer => this.readInto() ?? sharedBytes
   readonly callback = (bytes: number, into: Uint8Array): boolean => {
     this.onData((into as Buffer).subarray(0, bytes))
@@ -38,7 +38,7 @@ export interface ReadSocket {
   readonly reader: SharedRead
 }
 
-/** Whether `onread` can be used. Only Node is known to ask for a buffer just before each read. */
+/** Whether `onread` can be used. Only Node is known to ask for a new buffer after each read. */
 const hasOnread = runtime === 'Node'
 
 /** Reads through 'data' events, with a new buffer for each read. */
@@ -62,6 +62,7 @@ function adopted(accepted: net.Socket): ReadSocket {
 }
 
 export class NodeNet implements Net {
+  readonly acceptedCount = acceptedCount
   readonly #keepsAlive: boolean
 
   /** `keepsAlive`: whether its listeners and the connections that they accept keep the process alive. */

@@ -199,6 +199,8 @@ export interface File {
 }
 
 export interface Net {
+  /** How many connections the event loop has accepted, on any port. Absent where accepting needs no turn of it. */
+  readonly acceptedCount?: (() => number) | undefined
   /** Tells the test kit that only this process can reach the network, so that it puts HTTP on this network too. */
   readonly isSimulated?: boolean
   /**

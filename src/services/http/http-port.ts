@@ -57,6 +57,8 @@ interface Served {
 
 /** Bounds what clients can make the broker hold before a route sees their requests. */
 const headersTimeoutMs = 10_000
+/** The idle timeout while the port is nearly full, so that abandoned connections cannot keep new clients out for long. */
+const crowdedIdleMs = 5000
 /** The limit on URL and headers. It fits a cursor, which takes up to 6 bytes for each of up to 20,000 partitions. */
 const maxHeaderSize = 128 * 1024
 /** The part of a shutdown's grace period in which requests may complete. The rest is for sending errors. */
@@ -187,7 +189,7 @@ export class HttpPort {
   }
 
   async #listen(): Promise<void> {
-    const { clock, host, port, listen } = this.#options
+    const { clock, host, port, listen, settings } = this.#options
     const { tls } = await this.#encrypt()
     const limits = { headersTimeout: headersTimeoutMs, maxHeaderSize }
     const server =
@@ -201,6 +203,14 @@ export class HttpPort {
     server.on(tls === null ? 'connection' : 'secureConnection', (socket: Duplex) =>
       socket.once('close', () => this.#countPending(socket, -Infinity)),
     )
+    const idleMs = settings.get('lograft.http.idle.timeout.ms')
+    const adjustIdleTimeout = (): void => {
+      server.keepAliveTimeout = this.#sockets.isCrowded ? Math.min(idleMs, crowdedIdleMs) : idleMs
+    }
+    server.on('connection', (socket: Socket) => {
+      adjustIdleTimeout()
+      socket.once('close', adjustIdleTimeout)
+    })
     server.on('request', (request, response) => this.#respond(request, response))
     if (listen === undefined) await this.#bind(server)
     else this.#externalPort = await listen(server, host, port)

@@ -30,6 +30,10 @@ export class OpenSockets {
     this.#unadmitted.delete(keyOf(socket))
   }
 
+  get isCrowded(): boolean {
+    return this.#all.size > socketsMax * 0.75
+  }
+
   destroyAll(): void {
     for (const socket of this.#all) socket.destroy()
   }

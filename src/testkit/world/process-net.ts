@@ -35,6 +35,10 @@ export class ProcessNet implements Net {
     return this.#net.isSimulated === true
   }
 
+  get acceptedCount(): Net['acceptedCount'] {
+    return this.#net.acceptedCount
+  }
+
   /** Opens a port before the process does. Its later `listen` gets the connections that have arrived meanwhile. */
   reserve(address: ListenArguments[0]): void {
     const reservation: Reservation = {

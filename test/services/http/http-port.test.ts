@@ -3,7 +3,9 @@
  * The HTTP port of a broker: when it listens, whom it serves, and what it answers to requests that are wrong.
  */
 
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -51,6 +53,21 @@ t.test('a broker names its HTTP port and is live and ready there', async (t) => 
     t.equal(response.status, 200)
     t.strictSame(await response.json(), { status })
   }
+})
+
+t.test("an idle connection outlasts a load balancer's, unless the port is nearly full", async (t) => {
+  const timeoutAt = async (url: string) => {
+    const socket = connect(Number(new URL(url).port), '127.0.0.1').on('error', () => {})
+    socket.write('GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n')
+    return /Keep-Alive: timeout=(\d+)/.exec(String(await once(socket, 'data')))?.[1]
+  }
+  const configured = await start(t, {}, { 'lograft.http.idle.timeout.ms': '620000' })
+  t.equal(await timeoutAt(configured.url), '620')
+  const { url } = await start(t)
+  const timeouts = new Set<string | undefined>()
+  for (let i = 0; i < 750; i++) timeouts.add(await timeoutAt(url))
+  t.strictSame([...timeouts], ['72'])
+  t.equal(await timeoutAt(url), '5')
 })
 
 t.test('an unknown path is answered with a problem document', async (t) => {

@@ -47,7 +47,9 @@ export async function withFreePorts(slots: readonly (readonly number[])[]): Prom
       const server = createServer((socket) => socket.destroy())
       servers.push(server)
       server.once('error', (error) => reject(new CommandError(`no free port was found: ${error.message}`)))
-      server.listen(0, '127.0.0.1', () => resolve((server.address() as AddressInfo).port))
+      server.listen({ host: '127.0.0.1', port: 0, exclusive: true }, () =>
+        resolve((server.address() as AddressInfo).port),
+      )
     })
   try {
     return await Promise.all(slots.map((ports) => Promise.all(ports.map(async (port) => port || freePort()))))
