@@ -83,7 +83,8 @@ export class PatchExchange {
     const isCompacted = sharedTopicSettings(settings, topic).cleanupPolicy.includes('compact')
     const isPlaced = topic.placements[request.index]?.includes(nodeId) === true
     // A tail is needed only until the replica has caught up. Later, an only voter may have used its epoch again.
-    const reasons = replicaOf(request)?.isInDoubt === true ? [...supplyingReasons, 'tail'] : supplyingReasons
+    const reasons =
+      replicaOf(request)?.isInDoubt === true ? [...supplyingReasons, 'tail', 'torn'] : supplyingReasons
     for (const { name, path, reason } of keptCopiesIn(disk, dataDir).toReversed()) {
       const { topicId, index } = parseDirectory(name) ?? {}
       if (!reasons.includes(reason) || topicId !== request.topicId || index !== request.index) continue

@@ -1,36 +1,45 @@
 /**
  * Prepares a replica for the truncation of a doubtful tail (log/recovery/doubtful-tail.ts). Its standing records the
- * doubt, which elections respect, and the bytes become a kept copy, which supplies patches.
+ * doubt, which elections respect, and the bytes become a kept copy, which supplies patches. Until both are stored, the
+ * log does not open. The copy may use the disk's reserve, because the truncation frees as much space again.
  */
+import { isDiskFull } from '../../base/errors.ts'
 import { readAroundBadSectorsAsync } from '../../log/files/bad-sectors.ts'
 import type { DoubtfulTail, TailKeeper } from '../../log/recovery/doubtful-tail.ts'
-import { type LostHistoriesOptions, storeTail } from './lost-histories.ts'
+import { storeTail, type TailStorage } from './lost-histories.ts'
 
 const chunkBytes = 1_048_576
 
 export class DoubtfulTailKeeper implements TailKeeper {
-  readonly #options: LostHistoriesOptions
+  readonly #options: TailStorage
   readonly #directoryName: string
+  readonly #mustOpen: boolean
   #wasInDoubt = false
   #copy: string | null = null
 
-  constructor(options: LostHistoriesOptions, directoryName: string) {
+  /** @param mustOpen whether the log opens even if the reserve is used up, because no space can be freed without it */
+  constructor(options: TailStorage, directoryName: string, mustOpen = false) {
     this.#options = options
     this.#directoryName = directoryName
+    this.#mustOpen = mustOpen
+  }
+
+  async doubt(): Promise<void> {
+    const { standings } = this.#options.dataDirectory
+    this.#wasInDoubt = standings.of(this.#directoryName).isInDoubt
+    await this.#store(standings.change(this.#directoryName, { type: 'doubted' }))
   }
 
   async keep(tail: DoubtfulTail): Promise<void> {
-    const { dataDirectory, onEvent } = this.#options
     const { offset } = tail.from
-    this.#wasInDoubt = dataDirectory.standings.of(this.#directoryName).isInDoubt
-    await dataDirectory.standings.change(this.#directoryName, { type: 'doubted' })
-    const copy = await storeTail(this.#options, this.#directoryName, offset, () => this.#read(tail))
-    this.#copy = typeof copy === 'string' ? copy : null
+    const purpose = this.#mustOpen ? 'control' : 'rewrite'
+    const copy = { directoryName: this.#directoryName, offset, reason: 'torn', purpose } as const
+    this.#copy = await this.#store(storeTail(this.#options, copy, () => this.#read(tail)))
     const outcome =
-      typeof copy === 'string'
-        ? `They are kept in ${copy}, unless the write-ahead log restores them`
-        : `No copy is kept: ${copy.message}`
-    onEvent({
+      this.#copy === null
+        ? 'No copy is kept, because the disk is full'
+        : `They are kept in ${this.#copy}, unless the write-ahead log restores them`
+    this.#options.onEvent({
       level: 'warn',
       event: 'partition.tail.doubtful',
       message:
@@ -47,6 +56,16 @@ export class DoubtfulTailKeeper implements TailKeeper {
     const { world, dataDirectory } = this.#options
     if (!this.#wasInDoubt) await dataDirectory.standings.change(this.#directoryName, { type: 'doubtEnded' })
     if (this.#copy !== null) await world.disk.removeFolder(this.#copy)
+  }
+
+  /** Resolves with null if the log has to open without this write. */
+  async #store<Result>(write: Promise<Result>): Promise<Result | null> {
+    try {
+      return await write
+    } catch (error) {
+      if (this.#mustOpen && isDiskFull(error)) return null
+      throw error
+    }
   }
 
   async *#read({ path, from, fileBytes }: DoubtfulTail): AsyncGenerator<Buffer[]> {

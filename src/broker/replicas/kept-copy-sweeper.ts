@@ -32,6 +32,7 @@ import {
   recoveryAdvice,
   waitsForOperator,
 } from '../storage/kept-copies.ts'
+import { DoubtfulTailKeeper } from './doubtful-tail-keeper.ts'
 import { describeOffsets, doubtBytesMax, type LostHistoriesOptions } from './lost-histories.ts'
 
 export interface KeptCopySweeperOptions extends LostHistoriesOptions {
@@ -257,14 +258,17 @@ export class KeptCopySweeper {
   }
 
   /** Finds where the records of a replica end, and those that it knew to be committed. Resolves with null if it is corrupt. */
-  async #inspect({ path: directory }: KeptCopy, topic: Topic, index: number) {
+  async #inspect({ path: directory, name }: KeptCopy, topic: Topic, index: number) {
     const { world, files, settings, dataDirectory } = this.#options
+    const keeper = new DoubtfulTailKeeper(this.#options, name)
     try {
       const log = await openLog({
         world,
         files,
         directory,
         wasSynced: false,
+        // A copy does not vote, and no write-ahead log restores it.
+        tailKeeper: { keep: (tail) => keeper.keep(tail), async doubt() {}, async release() {} },
         settings: logSettings(sharedTopicSettings(settings, topic), settings),
       })
       const endAt = (endOffset: number): EpochEnd => ({ endOffset, epoch: log.epochOf(endOffset - 1) })

@@ -14,7 +14,7 @@ import type { World, WritePurpose } from '../../io/world.ts'
 import type { FilePool } from '../../log/files/file-pool.ts'
 import type { Log } from '../../log/log.ts'
 import { requireImage } from '../../log/recovery/missing-files.ts'
-import { hasHiddenDamage, restoreTail, salvageLog } from '../../log/recovery/salvage.ts'
+import { conditionOf, needsRepair, restoreTail, salvageLog } from '../../log/recovery/salvage.ts'
 import { type LogMemory, openLog } from '../../log/segmented-log.ts'
 import type { SharedSpace } from '../../log/shared-space.ts'
 import type { WalFiles } from '../../log/wal/wal-files.ts'
@@ -180,7 +180,7 @@ export class LocalReplicas {
     }
     switch (attempt) {
       case 'intact': {
-        if (isOnlyReplica && (await hasHiddenDamage(salvage)))
+        if (isOnlyReplica && needsRepair(await conditionOf(salvage, false)))
           throw new Faulted('bytes', `${directory} has corrupt batches`)
         const replica = await this.#open(options)
         const [found, advice] = isOnlyReplica
@@ -417,7 +417,7 @@ export class LocalReplicas {
       space,
       purpose: options.purpose,
       allowsHoles: options.allowsHoles,
-      tailKeeper: new DoubtfulTailKeeper(this.#options, directoryFor(options)),
+      tailKeeper: new DoubtfulTailKeeper(this.#options, directoryFor(options), name === clusterLogName),
       listsSegments: () => this.#options.dataDirectory.storedFeatureLevel >= featureLevels.segmentLists,
       appendTime,
       walFiles: this.#options.walFiles,

@@ -5,7 +5,7 @@
 import { sizeOf } from '../../base/bytes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import type { World } from '../../io/world.ts'
+import type { World, WritePurpose } from '../../io/world.ts'
 import type { FilePool } from '../../log/files/file-pool.ts'
 import { offsetName, segmentSuffixes } from '../../log/files/names.ts'
 import { replaceWholeFile } from '../../log/files/whole-file.ts'
@@ -71,13 +71,21 @@ export async function keepTail(
   offset: number,
   endOffset: number,
 ): Promise<void> {
-  const copy = await storeTail(options, directoryName, offset, async function* () {
+  const tail = { directoryName, offset, reason: 'tail', purpose: 'optional' } as const
+  const copy = await storeTail(options, tail, async function* () {
+    let bytesLeft = doubtBytesMax(options)
     for (let next = offset; next < endOffset; ) {
       const read = await log.read(next, { boundOffset: endOffset, maxBytes: readBytes, minOne: true })
       if (read.bytes === 0) break
+      bytesLeft -= read.bytes
+      if (bytesLeft < 0) throw new Faulted('disk', 'there is too little disk space')
       yield read.batches
       next = read.nextOffset
     }
+  }).catch((error: unknown) => {
+    // The leader's records replace these, and the replica must be able to follow it on a full disk.
+    if (error instanceof Faulted || error instanceof Refused) return error
+    throw error
   })
   const outcome =
     typeof copy === 'string'
@@ -96,42 +104,44 @@ export async function keepTail(
   })
 }
 
-/**
- * Stores the bytes of a log from `offset` on as a kept copy with one segment, durably, and returns its path. It returns
- * the error instead if space is short or the disk fails, because the replica must be able to continue on a full disk.
- */
+export type TailStorage = Omit<LostHistoriesOptions, 'space'>
+
+interface TailCopy {
+  readonly directoryName: string
+  readonly offset: number
+  readonly reason: 'tail' | 'torn'
+  readonly purpose: WritePurpose
+}
+
+/** Stores the bytes of a log from `offset` on as a kept copy with one segment, durably, and returns its path. @throws Faulted */
 export async function storeTail(
-  options: LostHistoriesOptions,
-  directoryName: string,
-  offset: number,
+  options: TailStorage,
+  { directoryName, offset, reason, purpose }: TailCopy,
   read: () => AsyncIterable<readonly Buffer[]>,
-): Promise<string | Faulted | Refused> {
+): Promise<string> {
   const { world, files, dataDirectory } = options
   const { disk, clock } = world
-  const path = keptPath(dataDirectory.path, { name: directoryName, keptAtMs: clock.now(), reason: 'tail' })
+  const path = keptPath(dataDirectory.path, { name: directoryName, keptAtMs: clock.now(), reason })
   try {
-    const bytesMax = doubtBytesMax(options)
-    disk.mkdir(path)
+    disk.mkdir(path, purpose)
     await replaceWholeFile(
       { disk, files },
       `${path}/${offsetName(offset, segmentSuffixes.batches)}`,
       async (file) => {
         let size = 0
         for await (const buffers of read()) {
-          if (size + sizeOf(buffers) > bytesMax) throw new Faulted('disk', 'there is too little disk space')
           file.write(buffers, size)
           size += sizeOf(buffers)
         }
       },
-      'optional',
+      purpose,
     )
     for (const directory of [path, `${dataDirectory.path}/damaged`, dataDirectory.path])
       await disk.syncFolder(directory)
     return path
   } catch (error) {
-    if (!(error instanceof Faulted || error instanceof Refused)) throw error
     await Promise.allSettled([disk.removeFolder(path)])
-    return error
+    throw error
   } finally {
     dataDirectory.onKept(path)
   }

@@ -8,6 +8,7 @@
  *     unchecked   a replica that has yet to be compared with its leader     after that, unless it is a loss or in doubt
  *     doubt       such a replica, whose last records the leader lacks       with its records, or for lack of space
  *     tail        records that a replica has truncated                      with its records, or for lack of space
+ *     torn        a doubtful tail, which may have been acknowledged         with its records
  *
  * A loss has no suffix, and neither has anything but a tail that earlier releases have kept. Records in doubt were
  * never acknowledged, unless a majority was restored from older copies. See replicas/kept-copy-sweeper.ts.
@@ -15,7 +16,7 @@
 import { shellWord } from '../../base/shell-word.ts'
 import type { Disk } from '../../io/world.ts'
 
-export const keptReasons = ['loss', 'orphan', 'damaged', 'unchecked', 'doubt', 'tail'] as const
+export const keptReasons = ['loss', 'orphan', 'damaged', 'unchecked', 'doubt', 'tail', 'torn'] as const
 export type KeptReason = (typeof keptReasons)[number]
 
 export interface KeptCopy {
@@ -36,8 +37,9 @@ export function keptPath(dataDir: string, { name, keptAtMs, reason }: Omit<KeptC
 /** Returns null for a path that is not that of a kept copy. */
 export function parseKeptPath(path: string): KeptCopy | null {
   const [, parent, name, time, suffix] =
-    /(?:^|[/\\])(damaged|orphans)[/\\]([^/\\]+?)\.(-?\d+)(?:\.(damaged|unchecked|doubt|tail))?$/.exec(path) ??
-    []
+    /(?:^|[/\\])(damaged|orphans)[/\\]([^/\\]+?)\.(-?\d+)(?:\.(damaged|unchecked|doubt|tail|torn))?$/.exec(
+      path,
+    ) ?? []
   if (name === undefined) return null
   const reason = parent === 'orphans' ? 'orphan' : ((suffix as KeptReason | undefined) ?? 'loss')
   return { path, name, keptAtMs: Number(time), reason }

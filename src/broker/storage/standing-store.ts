@@ -36,7 +36,6 @@ const deferrable: readonly StandingChange['type'][] = [
   'opened',
   'lossAccepted',
   'caughtUp',
-  'doubted',
   'doubtEnded',
   'released',
   'forgotten',

@@ -4,15 +4,19 @@
  * the bytes cannot tell which. @see docs/internals/repair.md
  */
 import { crc32c } from '../../base/crc32c.ts'
-import type { File } from '../../io/world.ts'
+import type { Disk, File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import { segmentPath } from '../files/names.ts'
 import type { LogFiles } from '../log-context.ts'
-import { headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
+import { beginsBatch, headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
+import type { SegmentFile } from './dump.ts'
+import type { InspectedSegment, LogBounds } from './inspection.ts'
 import type { CheckResult } from './segment-checker.ts'
+import { sectorBytes } from './torn-writes.ts'
+import { type FlawFacts, verdictOn } from './verdict.ts'
 
 export interface DoubtfulTail {
   /** The segment in which the intact log ends. */
@@ -27,16 +31,15 @@ export interface DoubtfulTail {
 }
 
 export interface TailKeeper {
-  /** Called before a doubtful tail is truncated. @throws Faulted */
+  /** Called before any file changes, if the log may open without batches that it has acknowledged. @throws Faulted */
+  doubt(): Promise<void>
+  /** Called after `doubt`, and before a doubtful tail is truncated. @throws Faulted */
   keep(tail: DoubtfulTail): Promise<void>
   /** Called after `keep` if the write-ahead log has restored the whole tail. @throws Faulted */
   release(): Promise<void>
 }
 
-const sectorBytes = 512
 const windowBytes = 65_536
-/** A batch's checksum covers its bytes from here on. */
-const checkedFrom = 21
 
 /** @throws Faulted */
 export async function findDoubtfulTail(
@@ -69,6 +72,37 @@ export async function findDoubtfulTail(
   }
 }
 
+export interface InspectedLog {
+  readonly segments: readonly SegmentFile[]
+  readonly bounds: LogBounds
+  readonly hasPeers: boolean
+}
+
+/** Whether a start would truncate a doubtful tail in or before this segment. @throws Faulted */
+export async function hasDoubtfulTail(
+  files: Pick<Disk, 'open'>,
+  { file: { path, baseOffset }, gap, flaws }: InspectedSegment,
+  { segments, bounds, hasPeers }: InspectedLog,
+): Promise<boolean> {
+  const isTruncated = (flaw: FlawFacts): boolean => verdictOn(flaw, hasPeers) === 'truncate'
+  const hasBytesFrom = (offset: number): boolean =>
+    segments.some((one) => one.baseOffset >= offset && one.bytes > 0)
+  if (gap !== null && isTruncated(gap)) return hasBytesFrom(baseOffset)
+  const from = flaws.find(isTruncated)?.from
+  if (from === undefined) return false
+  if (hasBytesFrom(baseOffset + 1)) return true
+  const file = files.open(path, 'read')
+  try {
+    const fileSize = file.size()
+    const written = await endOfWrittenBytes(file, from.position, fileSize)
+    if (await isUnfinishedWrite(file, from, written, fileSize)) return false
+    // A running broker may have finished the write meanwhile.
+    return !(await beginsBatch(file, from, { ...bounds, fileSize, endOffset: Infinity }))
+  } finally {
+    file.close()
+  }
+}
+
 /** Whether the file, or its written sectors, end inside the batch at `from`. */
 async function isUnfinishedWrite(
   file: File,
@@ -81,7 +115,7 @@ async function isUnfinishedWrite(
   const sectorEnd = Math.min(fileSize, Math.ceil(written / sectorBytes) * sectorBytes)
   if (end === null || end.position <= sectorEnd) return false
   // A damaged length also points beyond the written bytes.
-  if (await hasChecksumOfHeader(file, from.position, fileSize)) return false
+  if (await hasChecksumOfHeader(file, from.position, written, fileSize)) return false
   return (await nextIntactBatch(file, from, { fileSize, endOffset: Infinity })) === null
 }
 
@@ -96,13 +130,25 @@ async function endOfWrittenBytes(file: File, from: number, to: number): Promise<
   return from
 }
 
-/** Whether the bytes [from, to) are one complete batch, whatever length its header states. */
-async function hasChecksumOfHeader(file: File, from: number, to: number): Promise<boolean> {
+/**
+ * Whether the bytes [from, written) are one complete batch, whatever length its header states. A batch may end in
+ * zeros, which look like preallocated ones, so each end within a window of them is tried.
+ */
+async function hasChecksumOfHeader(
+  file: File,
+  from: number,
+  written: number,
+  fileSize: number,
+): Promise<boolean> {
+  const stated = batch.crc(await headerAt(file, from), 0)
   let crc = 0
-  for (let position = from + checkedFrom; position < to; position += windowBytes) {
-    const window = Buffer.alloc(Math.min(windowBytes, to - position))
+  for (let position = from + batch.checksummedFrom; position < written; position += windowBytes) {
+    const window = Buffer.alloc(Math.min(windowBytes, written - position))
     await readAroundBadSectorsAsync(file, window, position)
     crc = crc32c(window, crc)
   }
-  return crc === batch.crc(await headerAt(file, from), 0)
+  const zero = Buffer.alloc(1)
+  for (let left = Math.min(windowBytes, fileSize - written); left > 0 && crc !== stated; left--)
+    crc = crc32c(zero, crc)
+  return crc === stated
 }

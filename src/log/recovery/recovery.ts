@@ -114,6 +114,8 @@ export async function recover(
   const hasObsolete = (baseOffsets[1] ?? Infinity) <= base.offset
   const isClean = clean !== null && !hasObsolete && checked.segments.every(({ isScanned }) => !isScanned)
   const doubtfulTail = isClean ? null : await findDoubtfulTail(context, checked, controlLog.controlEntries)
+  // Without a recovery point or a clean marker, nothing shows whether the end of the log is missing.
+  if (doubtfulTail !== null || durableEnd === null) await tailKeeper?.doubt()
   if (doubtfulTail !== null) await tailKeeper?.keep(doubtfulTail)
   const segments = new Segments(context)
   const recovered: Recovered = {

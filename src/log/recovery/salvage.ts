@@ -29,6 +29,7 @@ import { disowningControlEntry, uploadedEnd } from '../state/manifest.ts'
 import { RecoveryPoint } from '../state/recovery-point.ts'
 import { continuationOf, lastWrittenEnd, type WalRecords } from '../wal/replay.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
+import { hasDoubtfulTail } from './doubtful-tail.ts'
 import { segmentFiles } from './dump.ts'
 import { inspectSegments } from './inspection.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
@@ -68,25 +69,40 @@ interface Plan extends Loss {
 const batchOffsetsMax = 2 ** 31 - 1
 const copyBytes = 1_048_576
 
+export type LogCondition =
+  /** A start finds nothing but a write that has stopped. */
+  | 'intact'
+  /** A start writes a damaged file again, and opens the log. */
+  | 'rebuilt'
+  /** A start truncates a doubtful tail (doubtful-tail.ts), whose intact batches a salvage keeps in the log. */
+  | 'doubtful'
+  | 'damaged'
+
+export const needsRepair = (condition: LogCondition): boolean =>
+  condition === 'doubtful' || condition === 'damaged'
+
 /**
- * Finds what recovery does not look for: corrupt batches in closed segments, and an interrupted salvage. A torn tail
- * counts only if a salvage would keep more of it than a start. The log must not be open. @throws Faulted
+ * Finds what a log that opens may hide, such as corrupt batches in closed segments, or an interrupted salvage. The log
+ * must not be open. @throws Faulted
  */
-export async function hasHiddenDamage(options: SalvageOptions): Promise<boolean> {
+export async function conditionOf(options: SalvageOptions, hasPeers: boolean): Promise<LogCondition> {
   const { disk, files, directory } = options
-  if (disk.stat(directory) === null) return false
+  if (disk.stat(directory) === null) return 'intact'
   const fileNames = disk.list(directory)
-  if (fileNames.includes(names.salvagingName)) return true
+  if (fileNames.includes(names.salvagingName)) return 'damaged'
   try {
-    const { bounds } = inspectState(options, fileNames, false)
-    let isTruncated = false
-    for await (const { gap, flaws, runs } of inspectSegments(files, segmentFiles(disk, directory), bounds)) {
-      const verdicts = [...(gap === null ? [] : [gap]), ...flaws].map((flaw) => verdictOn(flaw, false))
-      if (verdicts.includes('refuse') || flaws.some(({ isBounded }) => isBounded)) return true
-      if ((isTruncated || gap !== null) && runs.length > 0) return true
-      isTruncated ||= verdicts.includes('truncate')
+    const { bounds, flaws } = inspectState(options, fileNames, false)
+    const segments = segmentFiles(disk, directory)
+    const verdicts = new Set(flaws.map((flaw) => verdictOn(flaw, hasPeers)))
+    let isDoubtful = false
+    for await (const segment of inspectSegments(files, segments, bounds)) {
+      for (const flaw of [segment.gap, ...segment.flaws])
+        if (flaw !== null) verdicts.add(verdictOn(flaw, hasPeers))
+      if (verdicts.has('refuse') || verdicts.has('patch')) return 'damaged'
+      isDoubtful ||= await hasDoubtfulTail(files, segment, { segments, bounds, hasPeers })
     }
-    return false
+    if (isDoubtful) return 'doubtful'
+    return verdicts.has('rebuild') ? 'rebuilt' : 'intact'
   } finally {
     files.releaseDirectory(directory)
   }

@@ -10,7 +10,7 @@ import { type HoleSearch, headerAt, placeAfter } from '../segment/holes.ts'
 import type { Readable } from '../segment/scan.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
 
-const sectorBytes = 512
+export const sectorBytes = 512
 const windowBytes = 2048 * sectorBytes
 
 /** Returns where a damaged last batch ends. No batch confirms that, so its header must agree with the log and with itself. */

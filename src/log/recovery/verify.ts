@@ -10,6 +10,7 @@ import { expand } from '../../records/codecs.ts'
 import { checkStoredRecords } from '../../records/record-scan.ts'
 import { FilePool } from '../files/file-pool.ts'
 import * as names from '../files/names.ts'
+import { hasDoubtfulTail } from './doubtful-tail.ts'
 import { batchesOf, describeScanProblem, type SegmentFile, segmentFiles, unknownCodec } from './dump.ts'
 import {
   gapAtEnd,
@@ -36,12 +37,19 @@ export interface Finding {
   readonly detail: string
 }
 
+/** What a start does about a file by itself, and logs. See `LogCondition`. */
+export interface Forecast {
+  readonly condition: 'rebuilt' | 'doubtful'
+  readonly path: string
+}
+
 export interface VerifyReport {
   readonly segments: number
   readonly batches: number
   readonly records: number
   readonly bytes: number
   readonly findings: readonly Finding[]
+  readonly forecasts: readonly Forecast[]
 }
 
 /** What a broker knows about a log when it opens it. */
@@ -138,15 +146,19 @@ async function checkDirectory(
 }
 
 /** A report that is being collected. */
-type Counts = Record<Exclude<keyof VerifyReport, 'findings'>, number> & { readonly findings: Finding[] }
+type Counts = Record<Exclude<keyof VerifyReport, 'findings' | 'forecasts'>, number> & {
+  readonly findings: Finding[]
+  readonly forecasts: Forecast[]
+}
 
 function noCounts(): Counts {
-  return { segments: 0, batches: 0, records: 0, bytes: 0, findings: [] }
+  return { segments: 0, batches: 0, records: 0, bytes: 0, findings: [], forecasts: [] }
 }
 
 function add(total: Counts, part: Counts): void {
   for (const name of ['segments', 'batches', 'records', 'bytes'] as const) total[name] += part[name]
   for (const finding of part.findings) total.findings.push(finding)
+  total.forecasts.push(...part.forecasts)
 }
 
 /** One attempt to check a log. */
@@ -210,7 +222,10 @@ class LogCheck {
       ...stored,
       misplaced: (buffer, at) => unknownCodec(buffer, at) ?? stored?.misplaced?.(buffer, at) ?? null,
     }
+    const log = { segments, bounds, hasPeers: this.#known?.hasPeers === true }
     for await (const segment of inspectSegments(this.#options.disk, segments, bounds, this.#checkBatch)) {
+      if (!isSetAside(this.#directory) && (await hasDoubtfulTail(this.#options.disk, segment, log)))
+        this.#counts.forecasts.push({ condition: 'doubtful', path: segment.file.path })
       this.#reportGap(segment)
       await this.#finishSegment(segment, bounds)
       this.#counts.segments++
@@ -299,7 +314,9 @@ class LogCheck {
   }
 
   #report(flaw: FlawFacts, path: string, position: number | null, detail: string): void {
-    const kind = findingKinds[verdictOn(flaw, this.#known?.hasPeers === true)]
+    const verdict = verdictOn(flaw, this.#known?.hasPeers === true)
+    if (verdict === 'rebuild') this.#counts.forecasts.push({ condition: 'rebuilt', path })
+    const kind = findingKinds[verdict]
     if (kind !== null) this.#counts.findings.push({ kind, path, position, detail })
   }
 

@@ -15,8 +15,6 @@ const windowBytes = 1024 * 1024
 const magicAt = 16
 /** Bounds the reads for each run that the search finds. */
 const confirmingHeadersMax = 16
-/** A batch's checksum covers its bytes from here on. */
-const checkedFrom = 21
 
 /** Returns the first intact batch after the damaged one at `from`; null if there is none. @throws Faulted */
 export async function nextIntactBatch(
@@ -51,7 +49,7 @@ async function endByChecksum(
   putInt64(nextHeader, 0, offset)
   const window = Buffer.allocUnsafe(Math.min(windowBytes, search.fileSize - from.position))
   let crc = 0
-  for (let position = from.position + checkedFrom; position < search.fileSize; ) {
+  for (let position = from.position + batch.checksummedFrom; position < search.fileSize; ) {
     const bytes = window.subarray(0, search.fileSize - position)
     if ((await readAroundBadSectorsAsync(file, bytes, position)) < bytes.length) return null
     // The next window repeats the last bytes of this one, in which a header may begin.

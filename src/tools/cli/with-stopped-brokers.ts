@@ -4,6 +4,7 @@ import { brokerDirectories } from '../../broker/storage/host-directory.ts'
 import { nodeWorld } from '../../io/node-world.ts'
 import { DataFolderRefused, StoppedBroker } from '../recovery/stopped-broker.ts'
 import { CommandError, UsageError } from './errors.ts'
+import { printMessage } from './terminal.ts'
 
 /** Locks the data directories, and those of the further brokers in them, while `work` runs. @throws CommandError */
 export async function withStoppedBrokers(
@@ -18,6 +19,7 @@ export async function withStoppedBrokers(
     const all = directories.flatMap((directory) => brokerDirectories(world.disk, directory))
     for (const directory of new Set(all.map((path) => resolve(path))))
       brokers.push(await StoppedBroker.open(world, directory))
+    for (const broker of brokers) broker.onDoubtfulTail = ({ message }) => printMessage(message)
     await work(brokers)
   } catch (error) {
     if (error instanceof DataFolderRefused) throw new CommandError(error.message)

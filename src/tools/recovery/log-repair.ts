@@ -6,8 +6,10 @@ import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
 import { checkAcceptable } from '../../broker/replicas/only-replica-loss.ts'
 import { hasOnlyCopyOfHolds, lostHoldsBatch } from '../../broker/snapshots/lost-holds.ts'
 import {
-  hasHiddenDamage,
+  conditionOf,
+  type LogCondition,
   type Loss,
+  needsRepair,
   planSalvage,
   type SalvageOptions,
   salvageLog,
@@ -66,15 +68,16 @@ export class LogRepair {
   }
 
   /** Reads the whole log. An only replica that ends below `endOffsetMin` has lost its tail. @throws Faulted */
-  async isDamaged(): Promise<boolean> {
+  async check(): Promise<LogCondition> {
     const { directory } = this.#broker
-    if (!directory.hasPartition(this.#name) && !directory.standings.lists(this.#name)) return false
+    if (!directory.hasPartition(this.#name) && !directory.standings.lists(this.#name)) return 'intact'
     const { disk, hasMachine, endOffsetMin } = this.#options
     const replica = { name: this.#name, directory: this.directory, hasMachine }
-    if (replicaFault(disk, directory.standings, replica) !== null) return true
-    if ((await unlessDamaged(hasHiddenDamage(this.#options))) !== false) return true
+    if (replicaFault(disk, directory.standings, replica) !== null) return 'damaged'
+    const condition = (await unlessDamaged(conditionOf(this.#options, this.replicas > 1))) ?? 'damaged'
+    if (needsRepair(condition)) return condition
     const end = await unlessDamaged(this.#broker.withLog(this.#name, (log) => log.end))
-    return end === null || (this.replicas === 1 && !hasMachine && end < endOffsetMin)
+    return end === null || (this.replicas === 1 && !hasMachine && end < endOffsetMin) ? 'damaged' : condition
   }
 
   /** What `apply` would give up. @throws Faulted 'bytes' when the log cannot be repaired */

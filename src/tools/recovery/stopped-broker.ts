@@ -1,7 +1,9 @@
 /** The data directory of a broker that does not run, locked for an offline command. */
 import { Faulted } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
 import { logSettings } from '../../broker/partitions/component-settings.ts'
 import { clusterLogName } from '../../broker/partitions/internal-topics.ts'
+import { DoubtfulTailKeeper } from '../../broker/replicas/doubtful-tail-keeper.ts'
 import { DataDirectory } from '../../broker/storage/data-directory.ts'
 import { checkStartable } from '../../broker/storage/fence.ts'
 import { DataFolderRefused, readIdentity } from '../../broker/storage/identity.ts'
@@ -30,6 +32,8 @@ const openFilesMax = 64
 
 export class StoppedBroker {
   readonly #settings = new Settings()
+  /** Called when opening a log truncates a doubtful tail, of which the next start can then no longer warn. */
+  onDoubtfulTail: (event: BrokerEvent) => void = () => {}
 
   /** @throws DataFolderRefused when the directory is in use, or holds no data of a cluster; Faulted */
   static async open(world: OfflineWorld, path: string): Promise<StoppedBroker> {
@@ -94,6 +98,10 @@ export class StoppedBroker {
       directory,
       files,
       allowsHoles,
+      tailKeeper: new DoubtfulTailKeeper(
+        { world, files, dataDirectory: this.directory, onEvent: this.onDoubtfulTail },
+        name,
+      ),
       wasSynced: standings.requiredFiles(name).has('barrier'),
       // Keep all producer states, because the broker may be configured to keep them for longer than the default.
       settings: {

@@ -2,7 +2,9 @@
 /** After a power loss, a start may take damaged records for a torn write. They must not be lost silently. */
 import t from 'tap'
 import { segmentPath } from '../../../src/log/files/names.ts'
-import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { inspect } from '../../../src/tools/recovery/inspection.ts'
+import { clusterLog, SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { withStopped } from '../../tools/recovery/offline.ts'
 import { flipBit } from './flip-bit.ts'
 
 const three = { brokers: 3, settings: { 'offsets.topic.num.partitions': 1 } }
@@ -47,7 +49,7 @@ t.test('a truncated tail supplies the batch without which the newest log cannot 
     flipBit(cluster, 2, directory, 'd-ddd')
     await cluster.start()
     t.strictSame(await cluster.consume('orders'), all)
-    t.match(cluster.eventsOf(1, 'partition.tail.doubtful'), [{ offset: 1, path: /\.tail$/ }])
+    t.match(cluster.eventsOf(1, 'partition.tail.doubtful'), [{ offset: 1, path: /\.torn$/ }])
 
     await cluster.untilInSync()
     await cluster.stop()
@@ -100,3 +102,96 @@ t.test('an only replica keeps the batches that follow the damage', (t) =>
     t.ok(keptOn(cluster, 1, recent[3]!))
   }),
 )
+
+t.test('an offline command that opens the log records the doubt and keeps the bytes', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    const directory = await loseSector(cluster)
+    flipBit(cluster, 2, directory, 'd-ddd')
+    await withStopped(cluster.clock, [cluster.machine(1)], ([broker]) => inspect(broker!))
+    await cluster.start()
+    t.strictSame(await cluster.consume('orders'), all)
+  }),
+)
+
+t.test('a replica that cannot tell where its log ended is in doubt', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    const directory = await loseSector(cluster)
+    await cluster.remove(1, segmentPath(directory, 0))
+    cluster.write(1, `${directory}/barrier`, Buffer.alloc(1024, 0xa5))
+    await cluster.remove(2, `${directory}/journal`)
+    await cluster.start()
+    t.notOk(await hasLeaderAfterAMinute(cluster))
+  }),
+)
+
+t.test('a full disk keeps the bytes too', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    await loseSector(cluster)
+    cluster.machine(1).disk.fill(0)
+    await cluster.start()
+    await cluster.pass(10_000)
+    t.strictSame(await cluster.consume('orders'), ['0 a'])
+    t.ok(keptOn(cluster, 1, recent[3]!))
+  }),
+)
+
+for (const [file, code] of [
+  ['damaged/', 'ENOSPC'],
+  ['damaged/', 'EMFILE'],
+  ['damaged/', 'EIO'],
+  ['in-doubt', 'ENOSPC'],
+] as const) {
+  t.test(`nothing is truncated while ${file} fails with ${code}`, (t) =>
+    SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+      const directory = await loseSector(cluster)
+      const machine = cluster.machine(1)
+      machine.onDisk = ({ kind, path }) => (kind === 'write' && path.includes(file) ? { code } : undefined)
+      await cluster.start()
+      await cluster.pass(3000)
+      t.ok(cluster.files(1).get(segmentPath(directory, 0))?.includes(recent[3]!))
+      machine.onDisk = null
+      if (code === 'EIO') await cluster.stop().then(() => cluster.start())
+      t.strictSame(await cluster.consume('orders'), ['0 a'])
+      t.ok(keptOn(cluster, 1, recent[3]!))
+    }),
+  )
+}
+
+t.test('a broker starts without space for the tail of its metadata log', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    await cluster.start()
+    await cluster.stop()
+    const machine = cluster.machine(1)
+    machine.disk.damage(segmentPath(`${machine.dataDir}/${clusterLog}`, 0), (bytes) =>
+      Buffer.concat([bytes, Buffer.alloc(1024), Buffer.alloc(512, 1)]),
+    )
+    machine.onDisk = ({ kind, path }) =>
+      kind === 'write' && path.includes('damaged/') ? { code: 'ENOSPC' } : undefined
+    await cluster.start()
+    t.match(cluster.eventsOf(1, 'partition.tail.doubtful'), [{ message: /No copy is kept/ }])
+  }),
+)
+
+t.test('a power loss at any step of the start keeps the bytes and the doubt', async (t) => {
+  const [files, directory] = await SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    const directory = await loseSector(cluster)
+    return [cluster.files(1), directory] as const
+  })
+  for (let step = 1, isDone = false; !isDone; step++) {
+    await SimulatedCluster.run({ brokers: 1, seed: step }, async (cluster) => {
+      const machine = cluster.machine(1)
+      await cluster.setFiles(1, files)
+      machine.syncDisk()
+      const open = () => withStopped(cluster.clock, [machine], ([broker]) => inspect(broker!))
+      let steps = 0
+      machine.onDisk = ({ kind }) => (kind !== 'read' && ++steps === step ? 'powerOff' : undefined)
+      await Promise.race([Promise.allSettled([open()]), cluster.pass(1000)])
+      isDone = steps < step
+      machine.onDisk = null
+      machine.losePower()
+      await open()
+      const isInDoubt = cluster.files(1).get('in-doubt')?.includes(directory.replace('partitions/', ''))
+      t.ok(isInDoubt && keptOn(cluster, 1, recent[3]!), `step ${step}`)
+    })
+  }
+})

@@ -1,11 +1,13 @@
 /** Which truncations of a start may remove acknowledged batches. */
 import assert from 'node:assert'
 import t from 'tap'
-import type { DoubtfulTail } from '../../../src/log/recovery/doubtful-tail.ts'
+import type { DoubtfulTail, TailKeeper } from '../../../src/log/recovery/doubtful-tail.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
 import { append, Bench, directory, flush, openOn, segmentPath, startEpoch } from '../fixture.ts'
 
 type Change = (bytes: Buffer, batches: number[]) => Buffer
+
+const keeperWith = (keep: TailKeeper['keep']): TailKeeper => ({ keep, async doubt() {}, async release() {} })
 
 /** Changes the three batches above the recovery point, and returns the offsets of the tails that recovery keeps. */
 async function doubtsAfter(change: Change): Promise<number[]> {
@@ -28,7 +30,7 @@ async function doubtsAfter(change: Change): Promise<number[]> {
     assert.deepEqual(bench.disk.bytesOf(path), damaged, 'nothing is truncated before the tail is kept')
     offsets.push(from.offset)
   }
-  await openOn(bench.mount, { ...bench, tailKeeper: { keep, release: async () => {} } })
+  await openOn(bench.mount, { ...bench, tailKeeper: keeperWith(keep) })
   return offsets
 }
 
@@ -53,6 +55,10 @@ const doubtful: Record<string, [Change, number]> = {
   'a flipped bit in the last batch': [(bytes, [, , at]) => flip(bytes, at! + 700), 3],
   'a wrong length before intact batches': [(bytes, [at]) => flip(bytes, at! + 9), 1],
   'a wrong length of the last batch': [(bytes, [, , at]) => flip(bytes, at! + 9), 3],
+  'a wrong length before preallocated zeros': [
+    (bytes, [, , at]) => Buffer.concat([flip(bytes, at! + 9), Buffer.alloc(8192)]),
+    3,
+  ],
 }
 for (const [name, [change, offset]] of Object.entries(doubtful))
   t.test(`${name} is doubtful`, async (t) => t.strictSame(await doubtsAfter(change), [offset]))
@@ -70,7 +76,7 @@ t.test('a tail with a later epoch cannot be restored from the write-ahead log', 
   bench.disk.damage(`${directory}/barrier`, () => barrier)
   bench.disk.damage(segmentPath(0), (bytes) => bytes.fill(0, 512, 1024))
   const tails: DoubtfulTail[] = []
-  const tailKeeper = { keep: async (tail: DoubtfulTail) => void tails.push(tail), release: async () => {} }
+  const tailKeeper = keeperWith(async (tail) => void tails.push(tail))
   await openOn(bench.mount, { ...bench, tailKeeper })
   t.match(tails, [{ hasControlEntries: true }])
 })

@@ -1,6 +1,7 @@
 // @release
-/** For each kind of damage to each file of a replica, a start, `log verify` and `log repair` agree on whether it is damaged. */
+/** For each kind of damage to each file of a replica, a start, `log verify` and `log repair` agree on its condition. */
 import t from 'tap'
+import type { LogCondition } from '../../../src/log/recovery/salvage.ts'
 import { LogRepair } from '../../../src/tools/recovery/log-repair.ts'
 import { verifyReplicas } from '../../../src/tools/recovery/stored-replicas.ts'
 import { topicNamesIn } from '../../../src/tools/recovery/topic-names.ts'
@@ -26,6 +27,12 @@ const damages: Record<string, (bytes: Buffer) => Buffer | null> = {
   zeroed: (bytes) => Buffer.alloc(bytes.length),
   overwritten: (bytes) => Buffer.alloc(bytes.length, 0xa5),
   'with a flipped bit': (bytes) => Buffer.from(bytes.map((byte, at) => (at === 30 ? byte ^ 1 : byte))),
+  'with a flipped bit near its end': (bytes) => {
+    const last = bytes.findLastIndex((byte) => byte !== 0)
+    return Buffer.from(bytes.map((byte, at) => (at === last ? byte ^ 1 : byte)))
+  },
+  'with zeros at its start': (bytes) => Buffer.from(bytes).fill(0, 0, Math.min(bytes.length, 70)),
+  extended: (bytes) => Buffer.concat([bytes, Buffer.alloc(100, 0xa5)]),
 }
 
 interface Case {
@@ -56,8 +63,10 @@ function casesOf(files: Files, directory: string, pattern: RegExp): Case[] {
   ]
 }
 
+const stops = ['a clean stop', 'a crash', 'a power loss'] as const
+
 /** Returns the files of each broker, and the directory of each topic. */
-function written(brokers: number, stop: 'a clean stop' | 'a crash') {
+function written(brokers: number, stop: (typeof stops)[number]) {
   return SimulatedCluster.run({ brokers, settings }, async (cluster) => {
     await cluster.start()
     const orders = await cluster.createTopic('orders', brokers)
@@ -74,12 +83,15 @@ function written(brokers: number, stop: 'a clean stop' | 'a crash') {
     })
     await cluster.untilInSync()
     await cluster.stop()
-    if (stop === 'a crash') {
+    const barrier = cluster.files(1).get(`${orders}/barrier`)!
+    if (stop !== 'a clean stop') {
       await cluster.start()
-      await cluster.produce('orders', ['b', 'c'])
+      await cluster.produce('orders', values('b', 3))
       await cluster.untilInSync()
       for (const machine of cluster.machines) machine.kill()
     }
+    // The recovery point is not synced with each write.
+    if (stop === 'a power loss') cluster.write(1, `${orders}/barrier`, barrier)
     const { mount, dataDir } = cluster.machine(1)
     const [groups] =
       [...(await topicNamesIn(mount, dataDir))].find(([, name]) => name === '__consumer_offsets') ?? []
@@ -88,58 +100,63 @@ function written(brokers: number, stop: 'a clean stop' | 'a crash') {
   })
 }
 
-/** Returns who takes the replica of broker 1 for damaged. A running broker may need a pass of its scrubber for that. */
+const worstOf = (signs: Record<Exclude<LogCondition, 'intact'>, readonly unknown[]>): LogCondition =>
+  (['damaged', 'doubtful', 'rebuilt'] as const).find((condition) => signs[condition].length > 0) ?? 'intact'
+
+/** Returns what each finds in the replica of broker 1. A running broker may need a pass of its scrubber for that. */
 function opinions(files: readonly Files[], topicName: string) {
   return SimulatedCluster.run({ brokers: files.length, settings }, async (cluster) => {
     const machine = cluster.machine(1)
     const restore = () => Promise.all(files.map((own, at) => cluster.setFiles(at + 1, own)))
     await restore()
-    const { findings } = await verifyReplicas({
+    const { findings, forecasts } = await verifyReplicas({
       disk: machine.mount,
       path: machine.dataDir,
       expandedBytesMax: 1 << 20,
     })
     const repair = await withStopped(cluster.clock, [machine], async ([broker]) => {
       const topic = [...(await broker!.clusterState()).topics.all()].find(({ name }) => name === topicName)
-      return await new LogRepair(broker!, topic!, 0, 0).isDamaged()
+      return await new LogRepair(broker!, topic!, 0, 0).check()
     })
     await restore()
     await cluster.start()
     await cluster.pass(1500)
-    const alarms = /^(partition\.(offline|quarantined|read\.failed)|machine\.|log\.(barrier|image)\.damaged)/
+    const alarms = /^(partition\.(offline|quarantined|read\.failed)|machine\.|log\.image\.damaged)/
     const events = cluster.events.filter(
       ({ node, event, level }) => node === 1 && level === 'error' && alarms.test(event),
     )
-    return {
-      start: events.length > 0,
-      isRebuilt: events.length > 0 && events.every(({ event }) => event === 'log.barrier.damaged'),
-      verify: findings.some(({ kind }) => kind !== 'torn'),
-      repair,
-    }
+    const pathsOf = (condition: LogCondition) =>
+      forecasts.filter((one) => one.condition === condition).map(({ path }) => path)
+    const start = worstOf({
+      damaged: events,
+      doubtful: cluster.eventsOf(1, 'partition.tail.doubtful'),
+      rebuilt: cluster.eventsOf(1, 'log.barrier.damaged'),
+    })
+    const verify = worstOf({
+      damaged: findings.filter(({ kind, path }) => kind !== 'torn' && !pathsOf('rebuilt').includes(path)),
+      doubtful: pathsOf('doubtful'),
+      rebuilt: pathsOf('rebuilt'),
+    })
+    return { start, verify, repair }
   })
 }
 
 for (const brokers of [1, 3]) {
-  for (const stop of ['a clean stop', 'a crash'] as const) {
+  for (const stop of stops) {
     t.test(`${brokers} brokers after ${stop}`, { timeout: 900_000 }, async (t) => {
       const { files, directories } = await written(brokers, stop)
       const [own = new Map(), ...others] = files
-      const seen = new Set<boolean>()
+      const seen = new Set<LogCondition>()
       for (const [topic, directory] of Object.entries(directories)) {
         const cases = casesOf(own, directory, topic === 'orders' ? /./ : /\.image$/)
         t.ok(cases.length > 3)
         for (const { title, files } of cases) {
-          const { start, isRebuilt, verify, repair } = await opinions([files, ...others], topic)
-          // Both a start and `log repair` write a damaged recovery point again if nothing else is wrong.
-          t.strictSame(
-            { verify, repair },
-            { verify: start, repair: start && !isRebuilt },
-            `${topic}: ${title}`,
-          )
+          const { start, verify, repair } = await opinions([files, ...others], topic)
+          t.strictSame({ verify, repair }, { verify: start, repair: start }, `${topic}: ${title}`)
           seen.add(start)
         }
       }
-      t.equal(seen.size, 2)
+      t.equal(seen.size, 4)
     })
   }
 }

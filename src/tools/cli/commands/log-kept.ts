@@ -197,7 +197,7 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
       `Leaving out ${count(uncompared, 'record')} below offset ${logStart}, where the partition now starts. It may have ` +
         'deleted them, or never had them: to append them, pass --from-offset with the offset in the event that names this copy.',
     )
-  if (missingFrom > 0 && copy.reason !== 'tail' && flags.fromOffset === undefined)
+  if (missingFrom > 0 && copy.reason !== 'tail' && copy.reason !== 'torn' && flags.fromOffset === undefined)
     printMessage(
       `The copy begins at offset ${missingFrom}, and earlier records may be lost too. If the topic is tiered, they are in ` +
         'its other history: get them with lograft topic restore before you discard that.',

@@ -1,6 +1,6 @@
 /** `lograft log repair`: keeps the intact part of damaged logs that have no other replica. */
 import { Faulted } from '../../../base/errors.ts'
-import type { Loss } from '../../../log/recovery/salvage.ts'
+import { type Loss, needsRepair } from '../../../log/recovery/salvage.ts'
 import { describeLoss, LogRepair } from '../../recovery/log-repair.ts'
 import type { StoppedBroker } from '../../recovery/stopped-broker.ts'
 import { adviceOnLostRecords } from '../../recovery/store-advice.ts'
@@ -88,14 +88,21 @@ async function selectLogs(
 async function findDamaged(logs: readonly LogRepair[]): Promise<LogRepair[]> {
   const bar = await startProgressBar('check', logs.length)
   const damaged: LogRepair[] = []
+  const rebuilt: LogRepair[] = []
   try {
     for (const [at, log] of logs.entries()) {
-      if (await log.isDamaged()) damaged.push(log)
+      const condition = await log.check()
+      if (needsRepair(condition)) damaged.push(log)
+      if (condition === 'rebuilt') rebuilt.push(log)
       bar.update(at + 1)
     }
   } finally {
     bar.stop()
   }
+  for (const { topic, index } of rebuilt)
+    printMessage(
+      `${topic.name}-${index}: its barrier file was damaged, and has been written again, as at a start.`,
+    )
   return damaged
 }
 

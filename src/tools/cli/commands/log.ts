@@ -144,6 +144,12 @@ function formatBatch(summary: BatchSummary): string {
   )
 }
 
+const forecastTexts = {
+  rebuilt: 'a start writes this file again, if the rest of the log is intact',
+  doubtful:
+    'a start truncates bytes that may hold acknowledged records (see "A doubtful tail" in docs/reference/recovery.md)',
+}
+
 export async function runLogVerify(path: string, flags: { json?: boolean }): Promise<void> {
   const disk = new NodeDisk()
   const total = listSegments(disk, path).reduce((bytes, segment) => bytes + segment.bytes, 0)
@@ -168,6 +174,8 @@ export async function runLogVerify(path: string, flags: { json?: boolean }): Pro
       `${segments} segments, ${batches} batches, ${records} records, ${bytes} bytes: ${findings.length} findings`,
     )
   }
+  for (const forecast of verified.forecasts)
+    printMessage(`${forecast.path}: ${forecastTexts[forecast.condition]}`)
   if (findings.some(({ kind }) => kind !== 'torn')) {
     throw new CommandError('the log is damaged: copy the directory before you try to repair anything')
   }
