@@ -39,6 +39,24 @@ export interface SerdeWithInput<T, I> extends Serde<T> {
   serialize(value: T, context: SerdeContext): Buffer | null | Promise<Buffer | null>
 }
 
+/**
+ * The serdes whose keys a table compares in a special way. A plain exact JSON serde is synchronous, and the size of an
+ * integer alone decides whether it reads a number or a bigint.
+ */
+type SerdeKind = 'string' | 'plain-exact-json'
+
+/** Every copy of the client knows this symbol, so a table treats the serdes of a different copy like its own. */
+const kindKey = Symbol.for('lograft.serdeKind')
+
+/** The kind is not enumerable, and counts only as an own property, so a serde that is derived from this one has none. */
+function setKind(serde: object, kind: SerdeKind): void {
+  Object.defineProperty(serde, kindKey, { value: kind })
+}
+
+export function isSerdeOfKind(serde: object, kind: SerdeKind): boolean {
+  return (serde as { [kindKey]?: SerdeKind })[kindKey] === kind && Object.hasOwn(serde, kindKey)
+}
+
 export const string: Serde<string> = {
   serialize(value) {
     if (typeof value !== 'string') throw new SerdeFailed(`it must be a string, not ${typeof value}`)
@@ -46,6 +64,7 @@ export const string: Serde<string> = {
   },
   deserialize: (bytes) => requireBytes(bytes).toString(),
 }
+setKind(string, 'string')
 
 export const bytes: Serde<Buffer> = {
   serialize: (value) => value,
@@ -59,9 +78,6 @@ export interface JsonOptions {
    */
   readonly exactIntegers?: boolean
 }
-
-/** These serdes are synchronous, and the size of an integer alone decides whether they read a number or a bigint. */
-export const plainExactJson = new WeakSet<object>()
 
 /**
  * Serializes as JSON. `check` is a Standard Schema, as of zod or valibot, or a function that returns the value or
@@ -107,7 +123,7 @@ export function json<T>(
       return parse === undefined ? (value as T) : parse(value)
     },
   }
-  if (exactIntegers && parse === undefined) plainExactJson.add(serde)
+  if (exactIntegers && parse === undefined) setKind(serde, 'plain-exact-json')
   return serde
 }
 

@@ -5,7 +5,7 @@ import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { toBuffer } from '../base/record.ts'
-import { plainExactJson, type Serde, type SerdeContext, string } from '../base/serdes.ts'
+import { isSerdeOfKind, type Serde, type SerdeContext, string } from '../base/serdes.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
 import { serialize } from '../typed/typed-records.ts'
 import { differOnlyBeforeRounding, jsonLosses } from './json-losses.ts'
@@ -56,12 +56,12 @@ export class TableModel {
   }
 
   get hasStringKeys(): boolean {
-    return this.#keySerde === string
+    return isSerdeOfKind(this.#keySerde, 'string')
   }
 
   /** The id of a key that the application reads. In exact JSON, 5 and 5n are one key. */
   idOf(key: unknown): string {
-    return plainExactJson.has(this.#keySerde)
+    return isSerdeOfKind(this.#keySerde, 'plain-exact-json')
       ? (this.encodeKey(key) as EncodedKey).id
       : this.#idOfDecoded(key)
   }

@@ -260,3 +260,8 @@ async function report(
   )
   return null
 }
+
+/** Unlike `instanceof`, this also recognizes the consumer of a different copy of the client. */
+export function isTypedConsumer(value: unknown): value is { decodeBatch: unknown } {
+  return 'decodeBatch' in Object(value)
+}

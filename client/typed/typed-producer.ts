@@ -8,7 +8,7 @@ import type { Append } from '../producer/conditional-append.ts'
 import type { Producer } from '../producer/producer.ts'
 import type { OffsetSource, Transaction } from '../transactions/transaction.ts'
 import type { PendingSends } from './pending-sends.ts'
-import { TypedConsumer } from './typed-consumer.ts'
+import { isTypedConsumer, type TypedConsumer } from './typed-consumer.ts'
 import { declaredType, serialize, type TopicName, type TypedBatch } from './typed-records.ts'
 
 type RecordOptions<D extends TopicType> = {
@@ -187,7 +187,7 @@ export class TypedProducer<T extends TopicTypes> extends TypedSender<T> {
     consumer: Consumer | TypedConsumer<TopicTypes, string>,
     work: (batch: never, transaction: TypedTransaction<T>) => void | Promise<void>,
   ): Promise<void> {
-    const isTyped = consumer instanceof TypedConsumer
+    const isTyped = isTypedConsumer(consumer)
     return this.producer.transform(isTyped ? consumer.consumer : consumer, async (untyped, transaction) => {
       const batch = isTyped ? await consumer.consumer.handOver(consumer.decodeBatch(untyped)) : untyped
       if (batch.records.length > 0) await this.#within(transaction, (typed) => work(batch as never, typed))
@@ -251,7 +251,7 @@ export class TypedTransaction<T extends TopicTypes> extends TypedSender<T> {
   commitOffsets<C extends TopicTypes, N extends TopicName<C>>(
     of: OffsetSource | TypedConsumer<C, N>,
   ): Promise<void> {
-    return this.transaction.commitOffsets(of instanceof TypedConsumer ? of.consumer : of)
+    return this.transaction.commitOffsets(isTypedConsumer(of) ? of.consumer : of)
   }
 
   /** Like `Transaction.commit`. A record that cannot be serialized aborts the transaction, and its error is thrown. */
