@@ -6,11 +6,11 @@ import { writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { build, type Plugin } from 'esbuild'
 import { directImports } from './direct-imports.ts'
+import { embeddedZstd, zstdNotice } from './embedded-zstd.ts'
 import { licensesOf } from './licenses.ts'
-
-const root = fileURLToPath(new URL('../../', import.meta.url))
+import { forNode, root } from './packages.ts'
 
 /** Each lies one directory below the bundle, as the chunks do, so that relative paths mean the same in all of them. */
 const entryPoints = {
@@ -37,18 +37,6 @@ const threadPrograms = [
   'tools/cli/start/host-broker',
   'services/http/records/worker/record-thread',
 ]
-
-const forNode: BuildOptions = {
-  absWorkingDir: root,
-  bundle: true,
-  packages: 'external',
-  platform: 'node',
-  target: 'node20',
-  sourcemap: true,
-  // The package has the sources once, for the maps of all its copies of the code.
-  sourcesContent: false,
-  logLevel: 'warning',
-}
 
 /** Leaves out the other commands, which `lograft start` never loads. */
 const onlyStart: Plugin = {
@@ -90,7 +78,7 @@ const [webConsole, entries] = await Promise.all([
     ],
     outdir: 'build/bundle',
     chunkNames: 'chunks/[name]-[hash]',
-    plugins: [inlineParsers, directImports],
+    plugins: [inlineParsers, embeddedZstd('as-fallback'), directImports],
     metafile: true,
     splitting: true,
     format: 'esm',
@@ -113,4 +101,4 @@ const [webConsole, entries] = await Promise.all([
   }),
 ])
 const licenses = [webConsole, entries].map(({ metafile }) => licensesOf(metafile, root))
-writeFileSync(new URL('../bundle/LICENSES.txt', import.meta.url), licenses.join('\n---\n\n'))
+writeFileSync(new URL('../bundle/LICENSES.txt', import.meta.url), [...licenses, zstdNotice].join('\n---\n\n'))

@@ -1,18 +1,14 @@
 /**
  * The last step before packing: writes build/commonjs, which has the bundle as CommonJS and the type declarations.
  * Only loaders that cannot `require` an ES module use that copy of the code, above all jest.
- * An argument names a copy of the package to complete instead of the checkout.
+ * An argument names a package to complete instead of the checkout.
  */
 import { readFileSync } from 'node:fs'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
-
-interface EntryPoint {
-  readonly types: { readonly import: string; readonly default: string }
-  readonly default: string
-}
+import { manifestOf, write } from './packages.ts'
 
 const compiled = fileURLToPath(new URL('../', import.meta.url))
 const root = process.argv[2] ?? dirname(compiled)
@@ -31,9 +27,15 @@ function withImports(files: readonly string[]): string[] {
   return [...found]
 }
 
-async function write(file: string, text: string): Promise<void> {
-  await mkdir(dirname(file), { recursive: true })
-  await writeFile(file, text)
+/**
+ * TypeScript compares a class with private or protected members by its declaration. Without them it compares the
+ * structure, so a `Producer` of lograft is also one of lograft-client. The compiler indents members by four spaces.
+ */
+function withPublicMembers(declarations: string): string {
+  return declarations.replace(
+    /^(?: {4}\/\*\*(?:(?!\*\/)[\s\S])*\*\/\r?\n)? {4}(?:#private|(?:private|protected) (?!constructor)).*\r?\n(?: {4}[ }].*\r?\n)*/gm,
+    '',
+  )
 }
 
 async function convert(file: string): Promise<void> {
@@ -45,8 +47,6 @@ async function convert(file: string): Promise<void> {
   await build({
     entryPoints: [file],
     outfile,
-    sourcemap: true,
-    sourcesContent: false,
     format: 'cjs',
     minifyWhitespace: true,
     lineLimit: 200,
@@ -60,25 +60,21 @@ async function convert(file: string): Promise<void> {
   })
 }
 
-const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-  exports: Record<string, EntryPoint | string>
-}
-const entryPoints = Object.values(manifest.exports).filter((entry) => typeof entry !== 'string')
+const entryPoints = Object.values(manifestOf(root).exports).filter((entry) => typeof entry !== 'string')
 
 await rm(output, { recursive: true, force: true })
-await write(join(output, 'package.json'), '{ "type": "commonjs" }\n')
+write(join(output, 'package.json'), '{ "type": "commonjs" }\n')
 const modules = withImports(entryPoints.map((entry) => join(root, entry.default)))
 await Promise.all(modules.map(convert))
 
-// Both module systems share the declarations, because two declarations of a class with private fields are
-// incompatible types.
+// Both module systems share the declarations.
 const declarations = entryPoints.map((entry) =>
   join(compiled, relative(types, join(root, entry.types.default))),
 )
 for (const file of withImports(declarations)) {
-  await write(join(types, relative(compiled, file)), readFileSync(file, 'utf8'))
+  write(join(types, relative(compiled, file)), withPublicMembers(readFileSync(file, 'utf8')))
 }
 for (const entry of entryPoints) {
   const name = basename(entry.types.default, '.d.ts')
-  await write(join(root, entry.types.import), `export * from './${name}.js'\n`)
+  write(join(root, entry.types.import), `export * from './${name}.js'\n`)
 }

@@ -2,16 +2,13 @@
  * Writes build/kafkajs, the package lograft-kafkajs: the adapter of client/kafkajs as one CommonJS bundle, and small
  * modules at the paths where programs and tracers expect the modules of kafkajs.
  */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { cp, rm } from 'node:fs/promises'
-import { dirname, join, posix } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { join, posix } from 'node:path'
 import { build, type Plugin } from 'esbuild'
 import * as errors from '../client/kafkajs/errors.ts'
+import { embeddedZstd } from './embedded-zstd.ts'
+import { createPackage, forNode, root, write } from './packages.ts'
 
-const root = fileURLToPath(new URL('../../', import.meta.url))
 const output = join(root, 'build/kafkajs')
-const zstd = 'node_modules/@bokuweb/zstd-wasm'
 
 const manifest = {
   name: 'lograft-kafkajs',
@@ -19,11 +16,9 @@ const manifest = {
   version: '2.3.0',
   description: "A drop-in replacement for kafkajs on lograft's client, for any Kafka",
   keywords: ['kafka', 'kafkajs', 'kafka-client', 'nestjs'],
-  license: 'Apache-2.0',
   type: 'commonjs',
   main: 'index.js',
   types: 'types/index.d.ts',
-  engines: { node: '>=20.19' },
 }
 
 /** What each module exports, by its path below src. */
@@ -104,62 +99,41 @@ function named(exports: Record<string, string>): string[] {
   return Object.entries(exports).map(([name, value]) => `exports.${name} = ${value}`)
 }
 
-function write(path: string, text: string): void {
-  mkdirSync(dirname(join(output, path)), { recursive: true })
-  writeFileSync(join(output, path), text)
-}
-
 function writeModule(path: string, exports: string | readonly string[]): void {
   const adapter = `./${posix.relative(posix.dirname(path), 'lib/adapter.js')}`
   const lines = typeof exports === 'string' ? [`module.exports = ${exports}`] : exports
-  write(path, ["'use strict'", `const adapter = require('${adapter}')`, ...lines, ''].join('\n'))
+  write(
+    join(output, path),
+    ["'use strict'", `const adapter = require('${adapter}')`, ...lines, ''].join('\n'),
+  )
 }
 
-/** The package loads no native code, even where some is installed, and has its own copy of zstd. */
+/** The package loads no native code, even where some is installed. */
 const selfContained: Plugin = {
   name: 'self-contained',
   setup(bundler) {
     bundler.onLoad({ filter: /base[/\\]native\.js$/ }, () => ({
       contents: 'export const loadNative = () => null',
     }))
-    bundler.onLoad({ filter: /records[/\\]zstd-wasm\.js$/ }, ({ path }) => ({
-      contents: readFileSync(path, 'utf8').replace("'@bokuweb/zstd-wasm'", "'./zstd/index.node.js'"),
-    }))
   },
 }
 
-await rm(output, { recursive: true, force: true })
+createPackage(output, manifest, {
+  'client/kafkajs/types.ts': 'types/index.d.ts',
+  'docs/kafkajs.md': 'README.md',
+  'docs/reference/kafkajs-differences.md': 'reference/kafkajs-differences.md',
+})
 await build({
-  absWorkingDir: root,
+  ...forNode,
   entryPoints: {
     adapter: 'build/client/kafkajs/adapter.js',
     'compression-thread': 'build/client/base/compression-thread.js',
   },
   outdir: join(output, 'lib'),
-  bundle: true,
   format: 'cjs',
-  platform: 'node',
-  target: 'node20',
-  packages: 'external',
+  sourcemap: false,
   define: { 'import.meta.url': 'undefined' },
-  plugins: [selfContained],
-  logLevel: 'warning',
+  plugins: [selfContained, embeddedZstd('always')],
 })
 for (const [path, exports] of Object.entries(modules)) writeModule(`src/${path}.js`, exports)
 writeModule('index.js', main)
-write('package.json', `${JSON.stringify(manifest, null, 2)}\n`)
-// zstd-wasm.ts finds the other two files beside this one.
-write(
-  'lib/zstd/index.node.js',
-  '// zstd.js and zstd.wasm are from @bokuweb/zstd-wasm. README.md has their licences.\n',
-)
-const copies = {
-  'client/kafkajs/types.ts': 'types/index.d.ts',
-  'docs/kafkajs.md': 'README.md',
-  'docs/reference/kafkajs-differences.md': 'reference/kafkajs-differences.md',
-  LICENSE: 'LICENSE',
-  [`${zstd}/dist/common/zstd.js`]: 'lib/zstd/zstd.js',
-  [`${zstd}/dist/common/zstd.wasm`]: 'lib/zstd/zstd.wasm',
-  [`${zstd}/README.md`]: 'lib/zstd/README.md',
-}
-for (const [source, target] of Object.entries(copies)) await cp(join(root, source), join(output, target))

@@ -17,4 +17,5 @@ function run(command) {
 // the outer installation, which the inner one inherits. The inner one runs this script again.
 if (!existsSync('node_modules'))
   run('npm ci --include=dev --include=optional --global=false --location=project --engine-strict=false')
-if (!existsSync('build/commonjs')) run('npm run prepack')
+// This directory is the last that the build writes.
+if (!existsSync('build/lograft-client')) run('npm run prepack')

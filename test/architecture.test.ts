@@ -269,7 +269,7 @@ const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/records/zstd.ts': ['node:zlib'],
   'client/table/snapshot-content.ts': ['node:string_decoder'],
   'client/table/table-model.ts': ['node:util'],
-  'src/records/zstd-wasm.ts': ['node:fs', 'node:module'],
+  'src/records/zstd-library.ts': ['node:fs'],
 }
 
 /** Where the process, the clock and the files of Node may be touched by name. */

@@ -8,8 +8,12 @@
  */
 import { createRequire } from 'node:module'
 
-// An application that was bundled as CommonJS has `__filename` instead of import.meta.url.
-const require = createRequire(import.meta.url ?? __filename)
+/** Creates a `require` that bundlers leave alone, so that it finds what is installed when the program runs. */
+export function runtimeRequire(): NodeJS.Require {
+  // webpack replaces the result of a direct call with its own `require`, and warns about every computed name.
+  // An application that was bundled as CommonJS has `__filename` instead of import.meta.url.
+  return Reflect.apply(createRequire, undefined, [import.meta.url ?? __filename])
+}
 
 /**
  * The package's exports, or null when it is not installed or does not load on this Node. `isUsable` checks
@@ -17,7 +21,7 @@ const require = createRequire(import.meta.url ?? __filename)
  */
 export function loadNative<T>(name: string, isUsable: (exports: Partial<T>) => boolean): T | null {
   try {
-    const exports = require(name) as Partial<T>
+    const exports = runtimeRequire()(name) as Partial<T>
     return isUsable(exports) ? (exports as T) : null
   } catch {
     // The package is not installed, not built, or built for another Node. codecImplementations() tells which

@@ -6,11 +6,11 @@
  * declares, and does not check that the allocation succeeded. Instead its module is compiled here at first
  * use, in 4 ms, and gets a capacity that was checked.
  */
-import { createRequire } from 'node:module'
 import { Refused } from '../base/errors.ts'
 import { type Imports, instantiate } from '../base/web-assembly.ts'
 import { CorruptPayload } from './errors.ts'
 import { type Allocate, allocateNew } from './scratch.ts'
+import { loadZstdLibrary } from './zstd-library.ts'
 
 interface ZstdModule {
   HEAPU8: Uint8Array
@@ -37,7 +37,7 @@ const keepBytesMax = 64 * 1024 * 1024
 let loaded: ZstdModule | null = null
 let isAvailable: boolean | undefined
 
-/** False where WebAssembly is turned off, and in an application that was bundled without the package. */
+/** False where WebAssembly is turned off. */
 export function hasZstdWasm(): boolean {
   try {
     isAvailable ??= 'WebAssembly' in globalThis && Boolean(load())
@@ -109,16 +109,8 @@ function withMemory(
 
 function load(): ZstdModule {
   if (loaded !== null) return loaded
-  // Create a new `require` each time, because one keeps every module that it has loaded. See also native.ts.
-  const require = createRequire(import.meta.url ?? __filename)
-  const entry = require.resolve('@bokuweb/zstd-wasm')
-  const glue = entry.replace(/index\.node\.js$/, 'zstd.js')
-  // This reads code, as `require` does. It is the only file that this directory opens.
-  const { readFileSync } = require('node:fs') as typeof import('node:fs')
-  const code = readFileSync(entry.replace(/index\.node\.js$/, 'zstd.wasm'))
-  delete require.cache[glue]
-  const zstd = (require(glue) as { Module: ZstdModule }).Module
-  delete require.cache[glue]
+  const { glue, code } = loadZstdLibrary()
+  const zstd = glue as ZstdModule
   zstd.instantiateWasm = (imports, receive) => receive(instantiate(code, imports))
   zstd.init(code)
   loaded = zstd

@@ -2,10 +2,11 @@
 /** Applications that bundle the client with esbuild. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { build } from 'esbuild'
 import t from 'tap'
+import { temporaryDirectory } from '../security/tls/fixture.ts'
 import { bootstrap } from '../support/process-cluster.ts'
 
 const run = promisify(execFile)
@@ -36,7 +37,7 @@ symlinkSync(process.cwd(), join(directory, 'node_modules', 'lograft'))
 
 async function play(file: string, codec: string): Promise<string> {
   const topic = `bundled-${file.replace(/\W/g, '-')}-${codec}`
-  const { stdout, stderr } = await run(process.execPath, [join(directory, file), address, topic, codec])
+  const { stdout, stderr } = await run(process.execPath, [resolve(directory, file), address, topic, codec])
   return `${stdout}${stderr}`
 }
 
@@ -71,4 +72,10 @@ t.test('bundled as CommonJS, with packages outside the bundle', async (t) => {
   writeFileSync(join(outdir, 'package.json'), '{ "type": "commonjs" }')
   symlinkSync(join(process.cwd(), 'node_modules'), join(outdir, 'node_modules'))
   t.equal(await play('three/main.js', 'zstd'), '2000 true\n')
+})
+
+t.test('bundled, and run where no package is installed: has zstd', async (t) => {
+  const outfile = join(temporaryDirectory(), 'main.mjs')
+  await build({ ...common, entryPoints: ['application.js'], format: 'esm', outfile })
+  t.equal(await play(outfile, 'zstd'), '2000 false\n')
 })

@@ -92,6 +92,14 @@ export class Installation {
     symlinkSync(join(copy, stdout.trim()), this.tarball)
   }
 
+  /** Builds and packs lograft-client, and resolves with the path of its tarball. */
+  async packClient(): Promise<string> {
+    const cwd = this.newDirectory()
+    await exec(process.execPath, [join(root, 'build/scripts/client-package.js'), cwd])
+    const { stdout } = await exec('npm', ['pack', '--silent', './lograft-client'], { cwd })
+    return join(cwd, stdout.trim())
+  }
+
   /** Creates a directory that is removed with the installation. */
   newDirectory(): string {
     return mkdtempSync(join(this.#directory, 'files-'))
@@ -113,7 +121,11 @@ export class Installation {
 
   /** Runs a shell command in a new project that has these files. */
   async run(command: string, files: Files = {}, parent = this.#application): Promise<Result> {
-    const cwd = mkdtempSync(join(parent, 'project-'))
+    return await this.runIn(mkdtempSync(join(parent, 'project-')), command, files)
+  }
+
+  /** Writes the files to `cwd`, and runs a shell command there. */
+  async runIn(cwd: string, command: string, files: Files): Promise<Result> {
     writeFiles(cwd, { 'package.json': '{}', ...files })
     const bins = [dirname(this.path), tools, smokeTools.modules, checkout].map((modules) =>
       join(modules, '.bin'),
@@ -137,6 +149,12 @@ export class Installation {
   remove(): void {
     rmSync(this.#directory, { recursive: true, force: true })
   }
+}
+
+/** Reads files of test/package/programs. */
+export function programs(...names: string[]): Files {
+  const read = (name: string): string => readFileSync(join(root, 'test/package/programs', name), 'utf8')
+  return Object.fromEntries(names.map((name) => [name, read(name)]))
 }
 
 export function writeFiles(directory: string, files: Files): void {

@@ -1,13 +1,10 @@
 // @needs node smoke runtimes
 // @slow installs the packed tarball and starts other test runners
 // @release
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { root } from '../runner/tiers.ts'
 import { freePort } from '../support/ports.ts'
 import { examplesOf } from './examples.ts'
-import { type Files, Installation, type Result, skip, skipRuntimes } from './installed.ts'
+import { type Files, Installation, programs, type Result, skip, skipRuntimes } from './installed.ts'
 import { shippedCode } from './shipped-code.ts'
 
 t.setTimeout(1_800_000)
@@ -53,11 +50,6 @@ async function withFreePort(files: Files): Promise<Files> {
   return Object.fromEntries(
     Object.entries(files).map(([name, code]) => [name, code.replaceAll('9092', port)]),
   )
-}
-
-function programs(...names: string[]): Files {
-  const read = (name: string): string => readFileSync(join(root, 'test/package/programs', name), 'utf8')
-  return Object.fromEntries(names.map((name) => [name, read(name)]))
 }
 
 t.test(

@@ -21,7 +21,7 @@ export interface ShippedCode {
 }
 
 const imports =
-  /(?:^(?:import|export|\})[^"'\n]*?\bfrom |^import |\b(?:import|require\d*(?:\.resolve)?|loadNative)\(\s*)["']([^"'$]+)["']/gm
+  /(?:^(?:import|export|\})[^"'\n]*?\bfrom |^import |\b(?:import|require\d*|load\d*\.resolve|loadNative)\(\s*)["']([^"'$]+)["']/gm
 /** Worker threads, the supervisor and the executable name a program relative to the bundle, or to their own file. */
 const threadPrograms = /["']([\w./-]+(?:-thread|host-broker|start-script)\.js)["']/g
 
@@ -57,9 +57,9 @@ export function shippedCode(directory: string): ShippedCode {
       if (existsSync(join(directory, path))) reached.add(path)
     }
   }
-  // Users run the examples themselves, read the sources, and install the adapter as a package of its own.
+  // Users run the examples themselves, and install the adapter as a package of its own.
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter(
-    (file) => !/^(examples|src|client|build\/kafkajs)\//.test(file),
+    (file) => !/^(examples|build\/kafkajs)\//.test(file),
   )
   return {
     unreachable: files.filter(

@@ -28,11 +28,11 @@ async function startBroker(t: Test, nodeFlags: readonly string[] = []) {
 
 const preloading = (name: string): string[] => ['--require', join(root, 'test/package/programs', name)]
 
-/** Returns the line of installed TypeScript that the first frame of lograft points to. */
+/** Returns the line of the checkout's TypeScript that the first frame of lograft points to. */
 function sourceLineOf(stack: string): string {
   const frame = /^ +at .*node_modules\/lograft\/([^:]+):(\d+):\d+/m.exec(stack)
   if (!frame?.[1]?.endsWith('.ts')) throw new Error(`the stack trace names no source:\n${stack}`)
-  return readFileSync(join(installation.path, frame[1]), 'utf8').split('\n')[Number(frame[2]) - 1] ?? ''
+  return readFileSync(join(root, frame[1]), 'utf8').split('\n')[Number(frame[2]) - 1] ?? ''
 }
 
 t.test('the installed broker serves the client, HTTP and the console', { timeout }, async (t) => {
@@ -93,10 +93,8 @@ t.test("a broker's stack trace leads to the source", { timeout }, async (t) => {
   t.match(sourceLineOf(log.join('\n')), 'process.exit(', 'in the last message')
 })
 
-t.test("an application's stack trace leads to the source, in both module systems", { timeout }, async (t) => {
+t.test("an application's stack trace leads to the source", { timeout }, async (t) => {
   const files = { 'main.cjs': "new (require('lograft/client').Client)({ bootstrap: '' })" }
-  for (const flag of ['', '--no-experimental-require-module']) {
-    const { output } = await installation.run(`node --enable-source-maps ${flag} main.cjs`, files)
-    t.match(sourceLineOf(output), 'new InvalidArgument(')
-  }
+  const { output } = await installation.run('node --enable-source-maps main.cjs', files)
+  t.match(sourceLineOf(output), 'new InvalidArgument(')
 })

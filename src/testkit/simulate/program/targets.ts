@@ -27,10 +27,10 @@ export interface ImportTargetsOptions {
 }
 
 /**
- * The packages that are loaded once, instead of again after each simulated restart. lograft-kafkajs has no module state
+ * The packages that are loaded once, instead of again after each simulated restart. The clients have no module state
  * that a crash should reset, and reflect-metadata patches `Reflect` permanently.
  */
-const sharedPackages: readonly unknown[] = ['lograft-kafkajs', 'reflect-metadata']
+const sharedPackages: readonly unknown[] = ['lograft-client', 'lograft-kafkajs', 'reflect-metadata']
 
 const isShared = byPath((file) => {
   const owner = packageAround(file)
@@ -71,7 +71,7 @@ export class ImportTargets {
     if (!isShared(file))
       return this.#replacement(file) ?? fileTarget(file, suffix.replace(/^\?(?=#|$)|#$/g, ''))
     // Load lograft and kafkajs by name, not by path, because the test runner may have its own copy of them.
-    const request = /^(lograft|kafkajs)(\/|$)/.test(specifier) ? specifier : file
+    const request = /^(lograft|lograft-client|kafkajs)(\/|$)/.test(specifier) ? specifier : file
     const load = (): unknown => this.#options.loadShared(request, importer)
     return this.#replacement(file) ?? { kind: 'value', id: pathToFileURL(file).href, load }
   }

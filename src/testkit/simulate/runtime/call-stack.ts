@@ -48,6 +48,7 @@ const ownDirectories = [
   'build/bundle',
   'build/commonjs',
   'build/kafkajs',
+  'build/lograft-client',
 ].flatMap((name) => (ownRoot === undefined ? [] : `${ownRoot}${name}/`))
 
 export const isApplicationFrame = (frame: string): boolean =>
