@@ -195,3 +195,23 @@ t.test('a power loss at any step of the start keeps the bytes and the doubt', as
     })
   }
 })
+
+t.test('a disk that hangs while the tail is stored delays the truncation', async (t) => {
+  for (const file of ['in-doubt', '.torn']) {
+    await SimulatedCluster.run(three, async (cluster) => {
+      await loseSector(cluster)
+      const machine = cluster.machine(1)
+      let lateCalls = 0
+      machine.canHang = true
+      machine.onDisk = ({ path }) => {
+        if (path.includes(file)) machine.isCallLate = () => ++lateCalls === 1
+        return undefined
+      }
+      await cluster.start()
+      t.strictSame(await cluster.consume('orders'), all)
+      await cluster.untilInSync()
+      t.equal(cluster.eventsOf(1, 'disk.hung').length, 1)
+      t.ok(keptOn(cluster, 1, recent[3]!))
+    })
+  }
+})

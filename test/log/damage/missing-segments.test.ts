@@ -131,3 +131,19 @@ t.test('a segment that is deleted under an open log is stored again', async (t) 
     t.strictSame(await readAll(await bench.open()), await readAll(leader), `descriptor: ${hasDescriptor}`)
   }
 })
+
+t.test('a start that has failed to write the stub of a deleted segment can be repeated', async (t) => {
+  for (const stub of [Buffer.alloc(0), Buffer.alloc(3), Buffer.alloc(8)]) {
+    const { leader, copy, bases } = await replicas()
+    const { bench } = copy
+    await copy.log.close()
+    for (const base of bases.slice(1, 3)) bench.mount.remove(segmentPath(base))
+    await bench.open()
+    bench.losePower()
+    bench.disk.damage(segmentPath(bases[1] ?? 0), () => stub)
+    bench.mount.remove(segmentPath(bases[2] ?? 0))
+    const log = await bench.open()
+    await patch(log, leader)
+    t.strictSame(await readAll(log), await readAll(leader))
+  }
+})
