@@ -22,9 +22,15 @@ import { SilenceWatch } from './silence-watch.ts'
 /**
  * 'main' is shared by everything in a client. Each consumer also has two connections of its own: a fetch
  * waits for new records, and a JoinGroup waits for the other members, which may be consumers of the same
- * client.
+ * client. The updates of tables have one, because a Produce may wait for them.
  */
-export type ConnectionPurpose = 'main' | `fetch-${number}` | `group-${number}` | 'metadata' | 'snapshots'
+export type ConnectionPurpose =
+  | 'main'
+  | `fetch-${number}`
+  | `group-${number}`
+  | 'metadata'
+  | 'snapshots'
+  | 'updates'
 
 /** A connection that takes longer is reported, and the next address is tried meanwhile if any broker will do. */
 export const connectMs = 1_500

@@ -147,8 +147,8 @@ export class Cluster {
     const connection = await this.#connection(target, purpose)
     this.scope.throwIfCancelled()
     const response = connection.request(api, request, timeoutMs, maxVersion)
-    // Warn of slow responses only on the main connection: on the others, the broker waits for records or members.
-    if (purpose !== 'main') return response
+    // Warn of slow responses only on these connections: on the others, the broker waits for records or members.
+    if (purpose !== 'main' && purpose !== 'updates') return response
     const slow = this.scope.setTimer(responseMs, () => {
       const { address, isThrottled } = connection
       const why = isThrottled

@@ -170,6 +170,7 @@ export class ConditionalAppend {
       // The broker may use all of `timeoutMs`, and its response needs some time as well.
       const response = await cluster.request(leader, ConditionalProduce, request, {
         timeoutMs: timeoutMs + 1_000,
+        purpose: this.#terms === undefined ? 'main' : 'updates',
       })
       endOffset = response.endOffset
       expectNoError(response.errorCode, what, response.errorMessage)
@@ -203,18 +204,12 @@ export class ConditionalAppend {
    * @throws KafkaError while the log cannot tell
    */
   async #findInLog(cluster: Cluster, topicId: string, endOffset: number): Promise<Stored | null> {
-    const { keyHashes = [], producerKeyHashes = [] } = this.#terms ?? {}
-    const hasKeys = keyHashes.length + producerKeyHashes.length > 0
-    const end = Math.max(this.#expectedOffset + 1, hasKeys ? endOffset : 0)
+    const end = Math.max(this.#expectedOffset + 1, this.#terms?.keyHashes.length ? endOffset : 0)
     for (let offset = this.#expectedOffset; offset < end; ) {
       const bytes = await this.#fetch(cluster, topicId, offset, end - offset > 1 ? scanBytes : 1)
       for (const at of batchPositions(bytes)) {
         const base = batch.baseOffset(bytes, at)
-        if (offset >= end) return null
-        if (base === offset && batch.isControl(bytes, at)) {
-          offset = batch.nextOffset(bytes, at)
-          continue
-        }
+        if (offset >= end || (base === offset && batch.isControl(bytes, at))) return null
         const record =
           base > offset
             ? undefined

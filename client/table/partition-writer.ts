@@ -234,7 +234,7 @@ export class PartitionWriter {
     }
     for (const { call } of writing) call.moveTo('sent')
     const terms = {
-      ...this.#keyCondition(drafts),
+      keyHashes: this.#keyHashes(drafts),
       ...this.#requestTurn(),
       lastEpoch: reader.epochOf(this.#partition),
       partitionCount: topic.partitions.length,
@@ -262,14 +262,10 @@ export class PartitionWriter {
   }
 
   /** The keys with which the round conflicts. An empty list stands for all. */
-  #keyCondition({ readIds }: Drafts) {
-    const { model, reader } = this.#context
-    const { isStrict } = model.settings
-    // Other instances may encode or identify a key with a serde differently, and a listener may index any key.
-    const isKnown = readIds !== null && model.hasStringKeys && (isStrict || reader.watchers.size === 0)
-    const hashes = isKnown ? Array.from(readIds, (id) => hashText(id)) : []
-    // Only a conflict is worth the leader's work of reading the keys of produced batches.
-    return { keyHashes: isStrict ? hashes : [], producerKeyHashes: this.#contention === null ? [] : hashes }
+  #keyHashes({ readIds }: Drafts): number[] {
+    const { settings, hasStringKeys } = this.#context.model
+    // Other instances may encode or identify a key with a serde differently.
+    return settings.isStrict && hasStringKeys ? Array.from(readIds ?? [], (id) => hashText(id)) : []
   }
 
   /** Asks for twice the time of the last attempt, so that the turn fits a slow network or a slow `decide`. */
@@ -282,6 +278,7 @@ export class PartitionWriter {
       writerId: this.#writerId,
       waitedMs: toInt32(now - since),
       turnMs: toInt32(turnMsMin + 2 * (now - lastAt)),
+      pausesProducers: true,
     }
   }
 

@@ -51,11 +51,9 @@ export class PendingWrite {
   #timedOut(timeoutMs: number): TimedOut {
     const advice = 'check that the brokers are reachable, and that no transaction stays open'
     if (this.conflicts === 0) return new TimedOut(this.#what, timeoutMs, { advice })
-    const remedy =
-      'write with update, which takes turns, or avoid what makes every record conflict, such as a key serde, size and iteration'
     return new TimedOut(this.#what, timeoutMs, {
-      cause: new Error(`a conflict with another write (${this.conflicts} in all); ${remedy}`),
-      advice: `${remedy}. Otherwise ${advice}`,
+      cause: new Error(`a conflict with another write (${this.conflicts} in all)`),
+      advice: `allow time for three attempts, each of which must fit into a turn of three seconds. Otherwise ${advice}`,
     })
   }
 

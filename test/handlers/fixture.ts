@@ -14,6 +14,7 @@ import { RefusedSequences } from '../../src/broker/partitions/refused-sequences.
 import type { ValidationThread } from '../../src/broker/partitions/validation-threads.ts'
 import { type TopicSettings, topicSettings } from '../../src/config/topic-settings.ts'
 import type { ApiHandler } from '../../src/handlers/handler.ts'
+import type { ProduceOrder } from '../../src/handlers/produce-order.ts'
 import { apiHandlers } from '../../src/handlers/table.ts'
 import { LoopBudget } from '../../src/io/loop-budget.ts'
 import { nodeWorld } from '../../src/io/node-world.ts'
@@ -44,7 +45,7 @@ export interface HandlerFixture {
     api: A,
     version: number,
     request: RequestInput<A>,
-    options?: { connection?: string; reserved?: number },
+    options?: { connection?: string; reserved?: number; produceOrder?: ProduceOrder },
   ): Promise<ResponseOf<A> | undefined>
 }
 
@@ -141,7 +142,7 @@ export function startHandlers(
     migrationFence: { admit: (write: () => unknown) => write(), unnamedImporters: new Map() },
   } as unknown as Broker
   const dispatch = new Dispatch(broker, options.handlers ?? apiHandlers)
-  const produceOrder = socketlessOrder()
+  const sharedOrder = socketlessOrder()
 
   return {
     broker,
@@ -153,7 +154,7 @@ export function startHandlers(
       api: A,
       version: number,
       request: RequestInput<A>,
-      { connection = 'c', reserved = 2 ** 30 } = {},
+      { connection = 'c', reserved = 2 ** 30, produceOrder = sharedOrder } = {},
     ): Promise<ResponseOf<A> | undefined> {
       const frame = frameOf(api, version, request, 42).subarray(4)
       const caller = {

@@ -56,6 +56,7 @@ import { readCachedForConsumer, readForConsumer } from './consumer-read.ts'
 import { DeferredRecords, type RecordSource } from './deferred-records.ts'
 import { hasMachine } from './internal-topics.ts'
 import { keyOf } from './partition-table.ts'
+import type { ProducerPause } from './producer-pause.ts'
 import { ProposalQueue } from './proposal-queue.ts'
 import type { QueueStart } from './queue-limit.ts'
 import { knowsSchemas, loadSchemas, type RegisteredSchemas } from './schema-validation.ts'
@@ -131,8 +132,8 @@ export class Partition {
   publishedEpoch = -1
   /** Where the unfinished jobs of a declared queue begin; see share/queue-holds.ts. */
   queueStart: QueueStart | null = null
-  /** Set only while updates of a table compete with producers; see append-condition.ts. A marker has no `records`. */
-  onProduced: ((appended: AppendResult, records?: Buffer) => void) | null = null
+  /** Set only after an update of a table has lost a race; see append-condition.ts. */
+  producerPause: ProducerPause | null = null
   /** The fault that has stopped the coordinator on this partition; see machine-topic.ts. */
   machineFault: Faulted | null = null
   readonly #onDamaged: (fault: Faulted, extent: DamageExtent) => void
@@ -338,9 +339,7 @@ export class Partition {
   appendMarker(marker: EndTransactionMarker, options: MarkerOptions): AppendResult {
     const code = this.refusal(-1)
     if (code !== null) throw new Refused(code)
-    const appended = { ...appendMarker(this.replica, marker, options), logAppendTimeMs: -1 }
-    this.onProduced?.(appended)
-    return appended
+    return { ...appendMarker(this.replica, marker, options), logAppendTimeMs: -1 }
   }
 
   /** As `localAbortedTransactions`, but for both tiers, so it may wait for the object store. */

@@ -8,10 +8,12 @@ import type { AppendResult, Partition } from '../../broker/partitions/partition.
 import type { TransactionVerification } from '../../broker/partitions/transactions.ts'
 import { describesSnapshot } from '../../broker/snapshots/snapshots.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
+import { isTransactional } from '../../records/batch.ts'
 import type { ValidBatch, Verdict } from '../../records/produce-rules.ts'
 import type { RequestContext } from '../handler.ts'
 import { joinTransaction } from '../transactions/join-transaction.ts'
 import type { AppendCondition } from './append-condition.ts'
+import { turnMsMax } from './append-turns.ts'
 
 /** What the batches of one request share. */
 export interface ProduceTerms {
@@ -36,6 +38,8 @@ type AdmissionStep =
   | 'loadSchemas'
   /** A snapshot on a different broker may contain the offsets that the batch would get. */
   | 'compareSnapshots'
+  /** An update of a table has the turn. */
+  | 'awaitUpdate'
   /** The leader accepts no proposal at the moment, or other batches are waiting for it. */
   | 'awaitLeader'
   /** A client's batch for `_schemas` is appended if the registry has memory for it. */
@@ -54,6 +58,7 @@ export class BatchAdmission {
   #coordinatorRefusal: Refused | null = null
   #areSchemasLoaded = false
   #hasRegistryTurn = false
+  #hasAwaitedUpdate = false
 
   constructor(partition: Partition, verdict: Verdict, terms: ProduceTerms) {
     this.partition = partition
@@ -82,7 +87,7 @@ export class BatchAdmission {
 
   async #take(step: AdmissionStep, batch: ValidBatch, stopped: Promise<void>): Promise<void> {
     const { partition } = this
-    const { context, transactionalId } = this.#terms
+    const { context, transactionalId, acks, timeoutMs } = this.#terms
     const { broker, produceOrder } = context
     if (step === 'joinTransaction') {
       this.#verification = partition.startVerification(batch.records)
@@ -90,6 +95,10 @@ export class BatchAdmission {
     } else if (step === 'loadSchemas') {
       this.schemaRefusal = await partition.loadSchemas(batch)
       this.#areSchemasLoaded = true
+    } else if (step === 'awaitUpdate') {
+      // Half of the timeout remains for the commit. Only acks=all has a timeout.
+      await partition.producerPause?.wait(acks === -1 ? Math.min(turnMsMax, timeoutMs / 2) : turnMsMax)
+      this.#hasAwaitedUpdate = true
     } else if (step === 'appendToRegistry') {
       this.schemaRefusal = await broker.directWrites.admit(partition, Buffer.from(batch.records), stopped)
       this.#hasRegistryTurn = true
@@ -130,8 +139,6 @@ export class BatchAdmission {
       verdict,
     })
     condition?.noteAppended(partition, appended)
-    if (partition.onProduced !== null && condition?.isUpdate !== true && !('code' in verdict))
-      partition.onProduced(appended, verdict.records)
     return appended
   }
 
@@ -146,10 +153,17 @@ export class BatchAdmission {
       return 'loadSchemas'
     if (partition.settings.keepsSnapshots && context.broker.lostOffsets.mustCompare(partition))
       return 'compareSnapshots'
+    if (partition.producerPause !== null && this.#yieldsToUpdate(batch)) return 'awaitUpdate'
     if (partition.proposalQueue.mustWait(batch)) return 'awaitLeader'
     const { name } = partition.topic
     if (name === schemasTopicName && !isBrokerPrincipal(context.principal)) return 'appendToRegistry'
     return partition.holdsSnapshots && describesSnapshot(batch.records) ? 'publishSnapshot' : 'append'
+  }
+
+  /** A batch yields only once, so updates cannot starve it. An open transaction continues, because the update awaits its end. */
+  #yieldsToUpdate({ records }: ValidBatch): boolean {
+    if (this.#hasAwaitedUpdate || this.#terms.condition?.takesTurns === true) return false
+    return !isTransactional(records, 0) || this.partition.startVerification(records) !== null
   }
 
   /** A verification becomes void when the previous transaction's marker arrives after it, or a new epoch begins. */

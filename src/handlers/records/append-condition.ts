@@ -2,12 +2,12 @@
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { AppendResult, Partition } from '../../broker/partitions/partition.ts'
-import type { Clock } from '../../io/world.ts'
+import { ProducerPause } from '../../broker/partitions/producer-pause.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { type Turn, takeTurn } from './append-turns.ts'
-import { type BatchSource, keyHashesOf, RecentKeys } from './recent-keys.ts'
+import { RecentKeys } from './recent-keys.ts'
 
 type Request = RequestOf<typeof ConditionalProduce>
 
@@ -33,8 +33,6 @@ const noKeys: ReadonlySet<number> = new Set()
 const keysMax = 1024
 /** A writer that has waited this long may be too far behind for the recent keys, so its turn stops all others. */
 const starvedMs = 200
-/** The leader reads the keys of produced batches for this long after an append has asked to pass them. */
-const watchMs = 10_000
 
 export class AppendCondition {
   /** The end of the log that the append has conflicted with. */
@@ -43,23 +41,18 @@ export class AppendCondition {
   appended: LeaderLogEnd | null = null
   readonly #request: Request
   readonly #broker: Broker
-  /** Whose records of other keys the append may pass. */
-  readonly #passes: Readonly<Record<BatchSource, boolean>>
   readonly #keys: ReadonlySet<number>
 
   constructor(request: Request, broker: Broker) {
-    const { keyHashes, producerKeyHashes } = request
-    const isUsable = ({ length }: readonly number[]) =>
-      length > 0 && length <= keysMax && isEnabled(broker.image, 'keyConflicts')
+    const { keyHashes } = request
     this.#request = request
     this.#broker = broker
-    const passes = { append: isUsable(keyHashes), producer: isUsable(producerKeyHashes) }
-    this.#passes = passes
-    this.#keys = new Set([...(passes.append ? keyHashes : []), ...(passes.producer ? producerKeyHashes : [])])
+    this.#keys =
+      isEnabled(broker.image, 'keyConflicts') && keyHashes.length <= keysMax ? new Set(keyHashes) : noKeys
   }
 
-  /** Whether it comes from a table. Any other append takes no turns, and so counts as a producer's batch. */
-  get isUpdate(): boolean {
+  /** Whether it comes from a table. Any other append counts as a producer's batch. */
+  get takesTurns(): boolean {
     return this.#request.writerId !== 0
   }
 
@@ -77,10 +70,8 @@ export class AppendCondition {
         `${name} lacks records of epoch ${lastEpoch} below offset ${expectedEnd}`,
       )
     const contest = contestOf(partition)
-    if (this.#passes.producer) watchProducers(partition, contest, this.#broker.world.clock)
-    const isMet =
-      expectedEnd === end || contest.recent.areUntouched(this.#keys, this.#passes, expectedEnd, end)
-    if (!this.#mustYield(contest, isMet) && isMet) return
+    const isMet = expectedEnd === end || contest.recent.areUntouched(this.#keys, expectedEnd, end)
+    if (!this.#mustYield(partition, contest, isMet) && isMet) return
     this.conflict = { partition, endOffset: end, epoch: replica.epoch }
     const why = isMet
       ? `a different writer has the turn in ${name}`
@@ -88,37 +79,32 @@ export class AppendCondition {
     throw new Refused('OFFSET_OUT_OF_RANGE', why)
   }
 
-  noteAppended(partition: Partition, appended: AppendResult): void {
-    this.appended = { partition, endOffset: appended.endOffset, epoch: appended.epoch }
-    if (this.#keys.size > 0) contestOf(partition).recent.add(this.#keys, 'append', appended)
+  noteAppended(partition: Partition, { baseOffset, endOffset, epoch }: AppendResult): void {
+    this.appended = { partition, endOffset, epoch }
+    contestOf(partition).recent.add(this.#keys, baseOffset, endOffset)
   }
 
   /** A retry never yields, because its refusal has to prove that no earlier attempt can still succeed. */
-  #mustYield(contest: Contest, isMet: boolean): boolean {
-    const { writerId, waitedMs, isRetry } = this.#request
-    if (writerId === 0 || isRetry) return false
+  #mustYield(partition: Partition, contest: Contest, isMet: boolean): boolean {
+    const { writerId, waitedMs, isRetry, pausesProducers } = this.#request
+    if (!this.takesTurns || isRetry) return false
     const { turn: held, reserved } = contest
-    const keys = this.#passes.append ? this.#keys : noKeys
-    const isApart = reserved.size > 0 && keys.size > 0 && ![...keys].some((key) => reserved.has(key))
+    const isApart =
+      reserved.size > 0 && this.#keys.size > 0 && ![...this.#keys].some((key) => reserved.has(key))
     if (isMet && isApart && held?.writerId !== writerId) return false
-    const { mustYield, turn } = takeTurn(held, this.#request, isMet, this.#broker.world.clock.monotonic())
-    if (turn !== held) contest.reserved = turn !== null && waitedMs < starvedMs ? keys : noKeys
+    const { clock } = this.#broker.world
+    const now = clock.monotonic()
+    const { mustYield, turn } = takeTurn(held, this.#request, isMet, now)
+    if (mustYield) return true
     contest.turn = turn
-    return mustYield
-  }
-}
-
-/** Adds the keys of produced batches to the window for a while. Other partitions never decode a batch for that. */
-function watchProducers(partition: Partition, { epoch, recent }: Contest, clock: Clock): void {
-  const until = clock.monotonic() + watchMs
-  recent.continueAt(partition.replica.log.end)
-  partition.onProduced = (appended, records) => {
-    if (appended.epoch !== epoch || clock.monotonic() > until) {
-      partition.onProduced = null
-      return
-    }
-    const keyHashes = records === undefined ? noKeys : keyHashesOf(records)
-    if (keyHashes !== null) recent.add(keyHashes, 'producer', appended)
+    contest.reserved = turn !== null && waitedMs < starvedMs ? this.#keys : noKeys
+    if (turn !== null && pausesProducers) {
+      // A writer that takes over a turn inherits its pause, whose waiting batches would otherwise overtake it.
+      partition.producerPause ??= new ProducerPause(partition, clock)
+      const { producers, end } = partition.replica.log
+      partition.producerPause.cover(turn.until - now, producers.lastStableOffset(end) < end)
+    } else partition.producerPause?.end()
+    return false
   }
 }
 

@@ -8,6 +8,8 @@ export interface TurnRequest {
   readonly waitedMs: number
   /** How long the writer needs after a conflict to read the new records and append again. */
   readonly turnMs: number
+  /** Makes producers wait during the turn. The writer must not share its connection with one, or it would wait too. */
+  readonly pausesProducers: boolean
 }
 
 /** What a table adds to the condition. Only brokers that support feature level 8 check it. */
@@ -16,13 +18,8 @@ export interface StateCondition {
   readonly lastEpoch: number
   /** The error is INVALID_PARTITIONS if the topic has more. */
   readonly partitionCount: number
-  /**
-   * The `hashText` of each key that the writer has read or writes. The leader may then let it pass conditional appends
-   * of other keys.
-   */
+  /** The hashes of all keys that the writer has read or writes. The leader may then let it pass records of other keys. */
   readonly keyHashes: readonly number[]
-  /** The same for the records of ordinary producers. A leader below level 9 ignores it, and reports a conflict. */
-  readonly producerKeyHashes: readonly number[]
 }
 
 export const stateConditionLevel = 8
@@ -58,8 +55,8 @@ export const ConditionalProduce = api({
     isRetry: bool.tag(6),
     /** Asks for `committedRecords`. */
     wantsRecords: bool.tag(7),
-    // A further field of a `StateCondition`.
-    producerKeyHashes: array(int32).tag(8),
+    // A further field of a `TurnRequest`.
+    pausesProducers: bool.tag(8),
   },
   response: {
     errorCode: int16,

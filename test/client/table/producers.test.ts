@@ -2,15 +2,13 @@
 // @release
 /** Updates beside an ordinary producer, whose records reach the leader more often than an update can. */
 import t from 'tap'
-import type { ProducerOptions } from '../../../client/client.ts'
+import { json, type ProducerOptions } from '../../../client/client.ts'
 import type { Stage } from '../simulated.ts'
-import { openStock, simulatedTests, takeOne, topic } from './fixture.ts'
+import { openStock, simulatedTests, topic } from './fixture.ts'
 
 const test = simulatedTests(t)
 const desk = { topic, key: 'desk', value: '1' }
 const soon = { timeoutMs: 2_000 }
-/** Long enough for several attempts. */
-const briefly = { timeoutMs: 400 }
 
 /** Delays the appends of the client 'far', and repeats `write` until the result is disposed. */
 function keepWriting({ cluster, sleep }: Stage, write: () => Promise<unknown>): AsyncDisposable {
@@ -39,7 +37,6 @@ for (const [title, options, producerOptions] of variants)
     const producer = stage.client.producer(producerOptions)
     await using _ = keepWriting(stage, () => producer.send(desk))
     for (let i = 1; i <= 3; i++) t.equal(await stock.update('lamp', () => [stock.get('bulb') + 1], soon), i)
-    await t.rejects(stock.update('desk', takeOne, briefly), { code: 'REQUEST_TIMED_OUT' })
   })
 
 test('appends at an expected offset starve no update', async (t, stage) => {
@@ -52,44 +49,107 @@ test('appends at an expected offset starve no update', async (t, stage) => {
     expectedOffset++
   })
   t.equal(await stock.update('lamp', () => [1], soon), 1)
-  await t.rejects(stock.update('desk', takeOne, briefly), { code: 'REQUEST_TIMED_OUT' })
 })
 
-test('an update does not pass the keys that it may depend on', async (t, stage) => {
-  const stock = await openStock(stage.connect('far'))
+test('a producer starves no update of a key with a serde', async (t, stage) => {
+  const rows = await stage
+    .connect('far')
+    .typed({ [topic]: { key: json<{ id: number }>(), value: json<number>() } })
+    .table(topic)
+  const producer = stage.client.producer()
+  await using _ = keepWriting(stage, () => producer.send({ ...desk, key: '{"id":2}' }))
+  for (let i = 1; i <= 3; i++) t.equal(await rows.update({ id: 1 }, (count = 0) => count + 1, soon), i)
+})
+
+for (const sender of ['another', 'the same'])
+  test(
+    `an update that depends on a producer of ${sender} client sees all its records`,
+    async (t, stage) => {
+      const far = stage.connect('far')
+      const stock = await openStock(far)
+      const producer = (sender === 'another' ? stage.client : far).producer()
+      let [sent, watched] = [0, 0]
+      stock.watch(() => watched++)
+      await using _ = keepWriting(stage, () => producer.send({ ...desk, key: `desk-${sent++}` }))
+      // Each record has a new key, so the number of keys is the offset of the next record.
+      for (const [key, count] of Object.entries({
+        size: () => stock.size,
+        loop: () => [...stock].length,
+        watch: () => watched,
+      })) {
+        const seen = await stock.update(key, () => [count()], soon)
+        t.equal(`${(await stage.cluster.records(topic))[seen]?.key}`, key)
+      }
+    },
+    { nodes: 3 },
+  )
+
+test('a producer and two busy instances all make progress with one key', async (t, stage) => {
+  const [far, near] = [await openStock(stage.connect('far')), await openStock(stage.connect('near'))]
+  const producer = stage.client.producer()
+  let [sent, updated] = [0, 0]
+  {
+    await using _producing = keepWriting(stage, () => producer.send(desk).then(() => sent++))
+    await using _updating = keepWriting(stage, () =>
+      near.update('desk', () => [1], soon).then(() => updated++),
+    )
+    for (let i = 0; i < 10; i++) await far.update('desk', () => [1], soon)
+  }
+  t.ok(sent > 10 && updated > 10, `${sent} records and ${updated} updates`)
+  t.equal(await far.update('desk', () => []), sent + updated + 10)
+})
+
+for (const [title, durations] of [
+  ['short', [0]],
+  ['long', [5_000]],
+  ['overlapping', [100, 170, 230]],
+] as const)
+  test(`${title} transactions starve no update`, async (t, stage) => {
+    const stock = await openStock(stage.connect('far'), { isolateKeys: true })
+    const writers = durations.map((ms) => {
+      const producer = stage.connect(`import-${ms}`).producer({ transactionalId: `import-${ms}` })
+      return keepWriting(stage, async () => {
+        const transaction = producer.transaction()
+        await transaction.send(desk)
+        await stage.sleep(ms)
+        await transaction.send(desk)
+        await transaction.commit()
+      })
+    })
+    await stage.sleep(1_000)
+    for (let i = 1; i <= 3; i++)
+      t.equal(await stock.update('lamp', () => [1], { timeoutMs: 3_000 + 2 * durations[0] }), i)
+    for (const writer of writers) await writer[Symbol.asyncDispose]()
+  })
+
+test('an update beside a producer is written once, although responses are lost', async (t, stage) => {
+  const stock = await openStock(stage.connect('far'), { isolateKeys: true })
   const producer = stage.client.producer()
   await using _ = keepWriting(stage, () => producer.send(desk))
-  const starves = (decide: () => number[]) =>
-    t.rejects(stock.update('lamp', decide, briefly), {
-      code: 'REQUEST_TIMED_OUT',
-      message: /a conflict with another write \(\d+ in all\); write with update/,
-    })
-  await starves(() => [stock.get('desk')])
-  await starves(() => [stock.size])
-  stock.watch(() => {})
-  await starves(() => [1])
-})
-
-test('an update passes transactions once, although its response is lost', async (t, stage) => {
-  const stock = await openStock(stage.connect('far'), { isolateKeys: true })
-  const producer = stage.client.producer({ transactionalId: 'import' })
-  {
-    await using _ = keepWriting(stage, async () => {
-      const transaction = producer.transaction()
-      await transaction.send(desk)
-      await transaction.abort()
-    })
-    t.equal(await stock.update('lamp', () => [1], soon), 1)
+  for (let lost = 1; lost <= 3; lost++) {
     let decisions = 0
     const decide = () => {
-      if (++decisions === 2) stage.cluster.faults.dropResponses({ api: 'ConditionalProduce', times: 1 })
+      if (++decisions === lost) stage.cluster.faults.dropResponses({ api: 'ConditionalProduce', times: 1 })
       return [1]
     }
-    t.equal(await stock.update('lamp', decide), 2)
-    t.equal(decisions, 2)
+    t.equal(await stock.update('lamp', decide), lost)
   }
-  await stock.refresh()
-  t.strictSame([...stock], [['lamp', 2]])
+  t.equal(await stock.update('lamp', () => []), 3)
+})
+
+test('an update whose attempts outlast a turn times out, and says why', async (t, stage) => {
+  const stock = await openStock(stage.connect('slow'))
+  const producer = stage.client.producer()
+  stage.cluster.faults.delayRequests({ api: 'ConditionalProduce', clientId: 'slow', ms: 3_200 })
+  await using _ = keepWriting(stage, () => producer.send(desk))
+  await t.rejects(
+    stock.update('lamp', () => [1], { timeoutMs: 11_000 }),
+    {
+      code: 'REQUEST_TIMED_OUT',
+      message: /a conflict with another write \(3 in all\)/,
+      advice: /turn of three seconds/,
+    },
+  )
 })
 
 for (const read of ['has', 'size'])

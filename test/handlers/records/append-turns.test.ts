@@ -1,7 +1,12 @@
 import t from 'tap'
 import { takeTurn } from '../../../src/handlers/records/append-turns.ts'
 
-const writer = (writerId: number, waitedMs = 0) => ({ writerId, waitedMs, turnMs: 1e9 })
+const writer = (writerId: number, waitedMs = 0) => ({
+  writerId,
+  waitedMs,
+  turnMs: 1e9,
+  pausesProducers: true,
+})
 const free = { mustYield: false, turn: null }
 
 t.test('the loser of a race reserves one attempt, for a bounded time', async (t) => {

@@ -1,11 +1,11 @@
 import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { batchOf, startHandlers, topicId } from '../fixture.ts'
 import { grant, startSecured } from '../security/secured.ts'
+import { socketlessOrder } from '../socketless-order.ts'
 
 const internalId = '22222222-2222-4222-8222-222222222222'
 const append = (expectedEnd: number, more = {}) => ({
@@ -26,22 +26,64 @@ t.test('of two batches for the same end, the first is appended even before it is
   )
 })
 
-t.test('produced keys are read only for a while after an append has asked for them', async (t) => {
-  const { ask, broker, partitions, clock } = startHandlers()
-  Object.assign(broker.image, { finalizedLevel: newestLevel })
-  const produce = () => {
-    const partitionData = [{ index: 0, records: [batchOf(['x'])] }]
-    return ask(Produce, 9, { acks: 0, timeoutMs: 1000, topicData: [{ name: 'events', partitionData }] })
+/** A writer has lost a race for an empty partition, and then a batch is produced. */
+async function produceDuringTurn(turn = {}, terms = { acks: 0, timeoutMs: 0 }) {
+  const { ask, partitions, clock } = startHandlers()
+  const update = (expectedEnd: number, more = {}) =>
+    ask(
+      ConditionalProduce,
+      0,
+      append(expectedEnd, { writerId: 1, turnMs: 100, pausesProducers: true, ...more }),
+    )
+  await update(9, turn)
+  const partitionData = [{ index: 0, records: [batchOf(['x'])] }]
+  void ask(
+    Produce,
+    9,
+    { ...terms, topicData: [{ name: 'events', partitionData }] },
+    { produceOrder: socketlessOrder() },
+  )
+  const endAfter = async (ms: number) => {
+    await clock.advance(ms)
+    return partitions[0].replica.log.end
   }
-  await produce()
-  await ask(ConditionalProduce, 0, append(0, { keyHashes: [1] }))
-  t.equal(partitions[0].onProduced, null)
-  await ask(ConditionalProduce, 0, append(0, { producerKeyHashes: [1] }))
-  await produce()
-  t.not(partitions[0].onProduced, null)
-  await clock.advance(11_000)
-  await produce()
-  t.equal(partitions[0].onProduced, null)
+  return { update, endAfter, partition: partitions[0] }
+}
+
+t.test('a produced batch follows the update that has the turn', async (t) => {
+  const { update, endAfter, partition } = await produceDuringTurn()
+  t.equal(await endAfter(50), 0)
+  void update(0)
+  t.equal(await endAfter(1), 2)
+  t.equal(partition.producerPause, null)
+})
+
+for (const [limit, ms, turnMs, terms] of [
+  ['the end of an unused turn', 100, 100, undefined],
+  ['three seconds', 3000, 1e9, undefined],
+  ['half of its timeout', 500, 1e9, { acks: -1, timeoutMs: 1000 }],
+] as const)
+  t.test(`a produced batch waits at most for ${limit}`, async (t) => {
+    const { endAfter, partition } = await produceDuringTurn({ turnMs }, terms)
+    t.strictSame([await endAfter(ms - 1), await endAfter(1), partition.producerPause], [0, 1, null])
+  })
+
+t.test('a writer that takes over a turn keeps the batch waiting, within the same limit', async (t) => {
+  const { update, endAfter } = await produceDuringTurn()
+  await endAfter(50)
+  await update(9, { writerId: 2, waitedMs: 500, turnMs: 3000 })
+  t.strictSame([await endAfter(2949), await endAfter(1)], [0, 1])
+})
+
+t.test('a produced batch does not wait for a second turn', async (t) => {
+  const { update, endAfter } = await produceDuringTurn()
+  await Promise.all([update(9), update(9)])
+  t.equal(await endAfter(1), 1)
+})
+
+t.test('the turn of an earlier client delays no producer', async (t) => {
+  const { endAfter } = await produceDuringTurn({ pausesProducers: false })
+  t.equal(await endAfter(1), 1)
 })
 
 t.test('internal topics refuse it', async (t) => {
