@@ -7,6 +7,7 @@ import {
 } from '../../src/protocol/snapshot-series.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import type { RecordView } from '../../src/records/records.ts'
+import type { TableModel } from './table-model.ts'
 import type { TableSettings } from './table-settings.ts'
 
 /** On the first record of an append: the version of an unnamed table. Clients that know no names use only this one. */
@@ -44,25 +45,12 @@ export function eventHeaders(
 
 /** The oldest code that may apply an event; null if its writer has not declared any. */
 export function neededBy(headers: readonly RecordHeader[]): SeriesId | null {
-  const label = textOf(headers, needsHeader)
-  const needed = label === undefined ? null : parseSeriesLabel(label)
-  return needed?.version === undefined ? null : { name: needed.name, version: needed.version }
+  return seriesOf(textOf(headers, needsHeader))
 }
 
-/** Whether a producer has set the header of a declaration to something other than NAME/VERSION. */
-export function isMisdeclared(headers: readonly RecordHeader[]): boolean {
-  return textOf(headers, needsHeader) !== undefined && neededBy(headers) === null
-}
-
-export function hadEffect(headers: readonly RecordHeader[]): boolean {
-  return textOf(headers, noEffectHeader) === undefined
-}
-
-/** A later version of the reader's name. */
-export interface LaterWriter {
-  readonly version: number
-  /** False for a client that knows no names, about whose events `hadEffect` cannot tell. */
-  readonly marksEffects: boolean
+/** Whether an event without a declaration has changed its writer's state. */
+export function hasUndeclaredEffect(headers: readonly RecordHeader[]): boolean {
+  return textOf(headers, noEffectHeader) === undefined && neededBy(headers) === null
 }
 
 /** What a partition's events have told about their writers. */
@@ -71,32 +59,48 @@ export class EventWriters {
   highestVersion = 0
   /** Whether a client that knows no names, and so cannot hold the log itself, has written to the topic of a named reader. */
   hasUnnamed = false
-  /** The offset of the last event that tells neither its writer nor the version that it needs. */
-  lastUndeclared = -1
+  /** The offset of the last event that the reader's name has not written, and that declares no version of that name. */
+  lastForeign = -1
 
-  /** Notes a batch, and returns the writer of its first record if that is a later version of the reader. */
-  note(records: readonly RecordView[], reader: SeriesId): LaterWriter | null {
-    const isSigned = records.some(
-      ({ headers }) => textOf(headers, writerHeader) ?? textOf(headers, versionHeader),
-    )
-    const undeclared = isSigned ? undefined : records.findLast(({ headers }) => neededBy(headers) === null)
-    this.lastUndeclared = undeclared?.offset ?? this.lastUndeclared
-    // A copy of a topic has different batches, so any record may name a writer.
-    return records.map(({ headers }) => this.#noteWriter(headers, reader))[0] ?? null
-  }
-
-  #noteWriter(headers: readonly RecordHeader[], reader: SeriesId): LaterWriter | null {
-    const [label, unnamedVersion] = [textOf(headers, writerHeader), textOf(headers, versionHeader)]
-    if (label === undefined && unnamedVersion === undefined) return null
-    const { name, version = 0 } = parseSeriesLabel(label ?? `${defaultName}/${unnamedVersion}`) ?? {}
-    if (name !== reader.name) {
-      this.hasUnnamed ||= name !== undefined && label === undefined
-      return null
+  /** Notes a batch. Returns the later version that has written it, if the reader must not ignore an undeclared effect. */
+  note(records: readonly RecordView[], { settings, warn }: TableModel): number | null {
+    const { name, version, snapshot, isStrict } = settings
+    let writer: Writer | null = null
+    for (const { headers, offset } of records) {
+      const needed = neededBy(headers)
+      if (needed === null && textOf(headers, needsHeader) !== undefined)
+        warn(`it ignores a header ${needsHeader} whose value is not NAME/VERSION`)
+      // A copy of a topic has different batches, so any record may name a writer.
+      writer = writerOf(headers) ?? writer
+      if (writer?.name === name) this.highestVersion = Math.max(this.highestVersion, writer.version)
+      else if (needed?.name !== name) this.lastForeign = offset
+      this.hasUnnamed ||= writer?.knowsNames === false && name !== defaultName
     }
-    this.highestVersion = Math.max(this.highestVersion, version)
-    if (version <= reader.version) return null
-    return { version, marksEffects: label !== undefined }
+    const first = writerOf(records[0]?.headers ?? [])
+    if (snapshot === undefined || first?.name !== name || first.version <= version) return null
+    if (records.some(({ headers }) => neededBy(headers) === null))
+      warn(
+        `version ${first.version} has written events, which this table applies with the evolve of version ${version}. ` +
+          'If it may misread them, declare that in the later version with snapshot.minVersion',
+      )
+    return isStrict && snapshot.minVersion === undefined && first.knowsNames ? first.version : null
   }
+}
+
+interface Writer extends SeriesId {
+  /** A client that knows no names does not mark the events without an effect either. */
+  readonly knowsNames: boolean
+}
+
+function writerOf(headers: readonly RecordHeader[]): Writer | null {
+  const [label, version] = [textOf(headers, writerHeader), textOf(headers, versionHeader)]
+  const id = seriesOf(label ?? (version && `${defaultName}/${version}`))
+  return id && { ...id, knowsNames: label !== undefined }
+}
+
+function seriesOf(label: string | undefined): SeriesId | null {
+  const id = label === undefined ? null : parseSeriesLabel(label)
+  return id?.version === undefined ? null : { name: id.name, version: id.version }
 }
 
 function textOf(headers: readonly RecordHeader[], name: string): string | undefined {

@@ -43,12 +43,12 @@ const tombstone = Symbol('tombstone')
 export class TableModel {
   readonly settings: TableSettings
   readonly initialText: StateText
+  readonly warn: (message: string) => void
   readonly #keySerde: Serde<unknown>
-  readonly #warn: (message: string) => void
   readonly #reported = new Set<string>()
 
   constructor(settings: TableSettings, warn: (message: string) => void) {
-    this.#warn = warn
+    this.warn = warn
     this.settings = settings
     this.#keySerde = settings.type.key ?? string
     this.initialText =
@@ -99,7 +99,7 @@ export class TableModel {
   }
 
   #contextOf(part: 'key' | 'value', headers: readonly RecordHeader[]): SerdeContext {
-    return { topic: this.settings.topic, part, headers, warn: this.#warn }
+    return { topic: this.settings.topic, part, headers, warn: this.warn }
   }
 
   /**
@@ -151,7 +151,7 @@ export class TableModel {
 
   /** @param message must not contain data, which would make the set of messages grow */
   warnOnce(message: string): void {
-    if (!this.#reported.has(message)) this.#warn(message)
+    if (!this.#reported.has(message)) this.warn(message)
     this.#reported.add(message)
   }
 

@@ -21,7 +21,7 @@ import { hasAppendId } from '../producer/conditional-append.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
 import { isUnknownSchema } from '../typed/typed-records.ts'
 import type { Drafts } from './drafts.ts'
-import { hadEffect, isMisdeclared, neededBy } from './event-writers.ts'
+import { hasUndeclaredEffect, neededBy } from './event-writers.ts'
 import { Feed } from './feed.ts'
 import { KeysMerged, TableFailed } from './table-errors.ts'
 import { type Awaitable, andThen, type EncodedKey, type StateText, type TableModel } from './table-model.ts'
@@ -340,22 +340,12 @@ export class TableReader {
   /** A batch becomes visible as a whole, so no reader sees some of an update's events without the others. */
   async #applyBatch(state: TablePartition, taken: TakenBatch): Promise<void> {
     const records = taken.decode().filter(({ offset }) => offset >= state.offset)
-    const { settings } = this.#model
-    const laterWriter = settings.snapshot === undefined ? null : state.writers.note(records, settings)
-    if (records.some(({ headers }) => isMisdeclared(headers)))
-      this.#topic.warn('it ignores a header lograft.table.needs whose value is not NAME/VERSION')
-    if (laterWriter !== null && records.some(({ headers }) => neededBy(headers) === null))
-      this.#topic.warn(
-        `version ${laterWriter.version} has written events, which this table applies with the evolve of version ${settings.version}. ` +
-          'If it may misread them, declare that in the later version with snapshot.minVersion',
-      )
-    const isGuarded = settings.isStrict && settings.snapshot?.minVersion === undefined
     const changes: StagedBatch['entries'] = new Map()
     const staging: StagedBatch = {
       state,
       entries: changes,
       doubts: new Map(),
-      guardedVersion: isGuarded && laterWriter?.marksEffects === true ? laterWriter.version : null,
+      guardedVersion: state.writers.note(records, this.#model),
       isAppended: hasAppendId(records[0]?.headers ?? []),
     }
     for (const record of records) {
@@ -432,7 +422,7 @@ export class TableReader {
     key: EncodedKey,
     { offset, headers }: RecordView,
   ): void {
-    if (guardedVersion === null || !hadEffect(headers) || neededBy(headers) !== null) return
+    if (guardedVersion === null || !hasUndeclaredEffect(headers)) return
     doubts.set(key.id, {
       kind: 'outdated',
       why: `version ${guardedVersion} has written the event at offset ${offset} of partition ${state.partition}, and version ${this.#model.settings.version} ignores it`,

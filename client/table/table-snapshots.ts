@@ -3,7 +3,7 @@
  * events, so only code that has understood all of them may save it.
  */
 import { messageOf } from '../../src/base/errors.ts'
-import { isSameSeries, seriesLabel } from '../../src/protocol/snapshot-series.ts'
+import { isSameSeries, parseSeriesLabel, seriesLabel } from '../../src/protocol/snapshot-series.ts'
 import { asKafkaError } from '../base/errors.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -46,12 +46,27 @@ export class TableSnapshots {
   async #inspect(state: TablePartition): Promise<boolean> {
     const { origin } = state
     const listing = await this.#series.list(state.partition)
-    const { highestVersion } = state.writers
-    await this.#series.hold(listing, 'renew', highestVersion > this.#series.id.version ? highestVersion : 0)
+    await this.#series.hold(listing, 'renew', this.#laterVersion(state, listing))
     // A save that has completed meanwhile is missing from the listing.
     if (state.origin !== origin) return false
     state.unsaved.noteSeries(listing, this.#series.id)
     return (await this.#standingOf(state, listing)) === 'suspect'
+  }
+
+  /**
+   * The later version that some unsaved events may need; 0 if none. A foreign event may be meant for any version that has
+   * run, which matters unless a replay can correct the state.
+   */
+  #laterVersion({ writers }: TablePartition, { own, versions, retired, logStart }: SeriesListing): number {
+    const { name, version, snapshot } = this.#model.settings
+    const isReplayable = snapshot?.keepHistory === true && logStart === 0
+    const hasForeign = !isReplayable && writers.lastForeign >= (own?.snapshots.at(-1)?.offset ?? 0)
+    const deployed = hasForeign ? [...versions, ...retired.map(parseSeriesLabel)] : []
+    const latest = Math.max(
+      writers.highestVersion,
+      ...deployed.map((id) => (id?.name === name ? (id.version ?? 0) : 0)),
+    )
+    return latest > version ? latest : 0
   }
 
   /** Brokers remove replaced snapshots just like discarded ones, so a state whose origin is gone must agree with a later one. */
@@ -140,18 +155,11 @@ export class TableSnapshots {
 
   /** Returns how many events no snapshot covers. It saves none for fewer than `eventsMin`: another instance was faster. */
   async #save(state: TablePartition, eventsMin: number): Promise<number> {
-    const { partition, offset, writers, mixedAfter } = state
+    const { partition, offset, mixedAfter } = state
     const { id } = this.#series
     const keepsHistory = this.#model.settings.snapshot?.keepHistory === true
     const [doubt] = state.doubts.values()
     if (doubt !== undefined) throw new Error(`its events are kept, because ${doubt.why}`)
-    if (writers.highestVersion > id.version) {
-      await this.#series.hold(await this.#series.list(partition), 'renew', writers.highestVersion)
-      throw new Error(
-        `its events are kept, because version ${writers.highestVersion} has written some, and this table has only version ${id.version}. ` +
-          'The log grows until you deploy that version, or a later one that understands its events',
-      )
-    }
     const entries = [...state.entries.values()]
     const noted = state.transitions?.list() ?? []
     const header = { version: id.version, initial: this.#model.initialText, digest: state.digests?.current }
@@ -172,12 +180,6 @@ export class TableSnapshots {
       throw new Error(
         `one of version ${last?.version} has its offset, and replaces the events unless you discard it`,
       )
-    const later = listing.versions.findLast(({ version }) => version > id.version)
-    if (later !== undefined && writers.lastUndeclared >= (predecessor?.offset ?? 0) && !keepsHistory)
-      this.#topic.warn(
-        `its snapshots replace undeclared events of other producers, although version ${later.version} exists. If only that version ` +
-          `understands some, deploy it before it is retired, and give such events the header lograft.table.needs=${seriesLabel(later)}`,
-      )
     const target = { topic: this.#topic.name, partition, offset, topicId: this.#topic.topicId }
     // Where events are deleted, one outlives its deletion by a single snapshot at most.
     const keptFrom = keepsHistory ? 0 : (predecessor?.offset ?? 0)
@@ -191,12 +193,28 @@ export class TableSnapshots {
     return 0
   }
 
-  /** Lists the series once this table holds the log, and so does an unnamed one whose events it has read. */
-  async #heldListing({ partition, writers }: TablePartition): Promise<SeriesListing> {
+  /**
+   * Lists the series once this table holds the log, and so does an unnamed one whose events it has read.
+   * @throws if it does not, or if the events must stay for a later version
+   */
+  async #heldListing(state: TablePartition): Promise<SeriesListing> {
+    const { partition, writers } = state
     const series = this.#series
     const listing = await series.list(partition)
+    const later = this.#laterVersion(state, listing)
     const isHeld =
-      (await series.hold(listing, 'renew')) && (!writers.hasUnnamed || (await series.holdDefault(listing)))
+      (await series.hold(listing, 'renew', later)) &&
+      (!writers.hasUnnamed || (await series.holdDefault(listing)))
+    if (later > 0) {
+      const why =
+        later === writers.highestVersion
+          ? `version ${later} has written some`
+          : `those of other producers that lack the header lograft.table.needs may be meant for version ${later}`
+      throw new Error(
+        `its events are kept, because ${why}, and this table has only version ${series.id.version}. ` +
+          'The log grows until you deploy that version, or a later one that understands its events',
+      )
+    }
     if (!isHeld) throw new Error(`this table does not hold the name ${seriesLabel(series.id)}`)
     writers.hasUnnamed = false
     const isListed = !listing.hasNames || (listing.own !== undefined && isSameSeries(listing.own, series.id))

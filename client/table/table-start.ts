@@ -16,10 +16,7 @@ import { type EncodedKey, synchronous, type TableModel } from './table-model.ts'
 import { entryOf, TablePartition } from './table-partition.ts'
 import type { SeriesListing, TableSeries } from './table-series.ts'
 import type { TableTopic } from './table-topic.ts'
-import { type Transition, Transitions } from './transitions.ts'
-
-/** How long a start waits for a serde, and so for its registry, to check a snapshot's transitions. */
-const decodeMsMax = 2_000
+import { Transitions } from './transitions.ts'
 
 /** Throws TableFailed if the key may not be added to the state. */
 type KeyCheck = (state: TablePartition, key: EncodedKey) => void
@@ -165,7 +162,7 @@ export class TableStart {
   }
 
   async #checkEvolve(state: TablePartition, { transitions = [], mixedAfter }: SnapshotHeader): Promise<void> {
-    const differing = await this.#firstDiffering(state, transitions)
+    const differing = await state.transitions?.restore(transitions, state.entries, this.#cluster.scope)
     state.mixedAfter = mixedAfter ?? (differing && state.offset)
     if (state.mixedAfter === undefined) return
     const { partition } = state
@@ -183,21 +180,6 @@ export class TableStart {
     this.#topic.warn(
       `${finding}. Make evolve depend only on its arguments, and raise snapshot.version${deadline}`,
     )
-  }
-
-  async #firstDiffering(
-    { entries, transitions: kept }: TablePartition,
-    transitions: readonly Transition[],
-  ): Promise<Transition | undefined> {
-    if (kept === null || transitions.length === 0) return undefined
-    // A serde that fails or hangs says nothing about `evolve`, and the start does not need these events.
-    const outcomes = await this.#cluster.scope
-      .withTimeout(Promise.allSettled(transitions.map((one) => kept.decode(one))), decodeMsMax, 'decoding')
-      .catch(() => [])
-    const [differing] = outcomes
-      .flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
-      .filter((decoded) => entries.has(decoded.id) && !kept.restore(decoded))
-    return differing?.transition
   }
 
   #eventsDeleted(partition: number, logStart: number, why: string): TableFailed {

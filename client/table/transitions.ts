@@ -4,6 +4,7 @@
  */
 import { hashText } from '../../src/base/text-hash.ts'
 import type { RecordView } from '../../src/records/records.ts'
+import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { fromText, toCanonicalText } from './state-text.ts'
 import type { EncodedKey, StateText, TableModel } from './table-model.ts'
 
@@ -23,12 +24,6 @@ export interface Transition extends Input {
   readonly after: number
 }
 
-export interface DecodedTransition {
-  readonly transition: Transition
-  readonly id: string
-  readonly event: unknown
-}
-
 interface Noted {
   readonly id: string
   readonly input: Input
@@ -36,6 +31,8 @@ interface Noted {
   readonly after: string | number
 }
 
+/** How long a start waits for a serde, and so for its registry. */
+const decodeMsMax = 2_000
 const transitionsMax = 16
 const transitionBytesMax = 16 * 1024
 /** The properties in which events commonly have their type. */
@@ -72,9 +69,8 @@ export class Transitions {
   }
 
   #note(shape: number, noted: Noted): void {
-    const isNew = !this.#byShape.has(shape)
     this.#byShape.set(shape, noted)
-    if (!isNew || this.#byShape.size <= transitionsMax) return
+    if (this.#byShape.size <= transitionsMax) return
     const [oldest] = [...this.#byShape].reduce((a, b) => (a[1].input.offset <= b[1].input.offset ? a : b))
     this.#byShape.delete(oldest)
   }
@@ -92,17 +88,27 @@ export class Transitions {
     }))
   }
 
-  /** @throws what the serdes throw */
-  async decode(transition: Transition): Promise<DecodedTransition> {
-    const headers = transition.headers.map(([key, text]) => ({ key, value: fromLatin1(text) }))
-    const { id } = await this.#model.decodeKey(Buffer.from(transition.key, 'latin1'))
-    return { transition, id, event: await this.#model.decodeValue(fromLatin1(transition.value), headers) }
+  /** Takes over the saved transitions of existing keys, and returns the first for which this code gives a different result. */
+  async restore(
+    saved: readonly Transition[],
+    keys: ReadonlyMap<string, unknown>,
+    scope: CancellationScope,
+  ): Promise<Transition | undefined> {
+    // A serde that fails or hangs says nothing about `evolve`, and the start does not need these events.
+    const decoding = Promise.all(saved.map((one) => this.#decode(one).catch(() => [])))
+    const decoded = await scope.withTimeout(decoding, decodeMsMax, 'decoding').catch(() => [])
+    const kept = decoded.flat().filter(({ id }) => keys.has(id))
+    for (const { id, input, event } of kept) this.#note(shapeOf(event), { id, input, after: input.after })
+    return kept.find(({ id, input, event }) => !this.#reproduces(id, input, event))?.input
   }
 
-  /** Takes over a saved transition of an existing key, and returns false if this code gives a different result. */
-  restore({ transition, id, event }: DecodedTransition): boolean {
-    const { before, after } = transition
-    this.#note(shapeOf(event), { id, input: transition, after })
+  async #decode(input: Transition) {
+    const headers = input.headers.map(([key, text]) => ({ key, value: fromLatin1(text) }))
+    const { id } = await this.#model.decodeKey(Buffer.from(input.key, 'latin1'))
+    return { id, input, event: await this.#model.decodeValue(fromLatin1(input.value), headers) }
+  }
+
+  #reproduces(id: string, { before, after }: Transition, event: unknown): boolean {
     try {
       const text = this.#model.apply(id, before, event)
       return text !== undefined && hashOf(text) === after

@@ -46,7 +46,7 @@ export function describeStalledHold(topic: string, hold: StalledHold): string {
   const { name, cause, laterVersion, stalledMs } = hold
   if (cause === 'later version')
     return (
-      `${seriesLabel(hold)} holds the log and saves no snapshot, because version ${laterVersion} has written events that it may misread. ` +
+      `${seriesLabel(hold)} holds the log and saves no snapshot, because version ${laterVersion} has written events that it may misread, or other producers may have written some for it. ` +
       `The log grows until all instances run version ${laterVersion}, or a later one that understands those events`
     )
   const fact = `the snapshot name ${name} holds the log, and has had no recorded use for ${Math.floor(stalledMs / dayMs)} days`

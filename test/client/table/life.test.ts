@@ -40,9 +40,20 @@ const bugs: [name: string, seed: number, finding: RegExp, plantIn: (t: Test) => 
     0,
     /version 1 of the ledger on 0.9 decides on an event that it misreads/,
     (t) =>
-      plant(t, EventWriters.prototype, 'note', function (note, headers, reader) {
-        const later = note(headers, reader)
+      plant(t, EventWriters.prototype, 'note', function (note, records, model) {
+        const later = note(records, model)
         this.highestVersion = 0
+        return later
+      }),
+  ],
+  [
+    "old code saves a snapshot over another service's events",
+    1,
+    /of the ledger has \d+ for/,
+    (t) =>
+      plant(t, EventWriters.prototype, 'note', function (note, records, model) {
+        const later = note(records, model)
+        this.lastForeign = -1
         return later
       }),
   ],

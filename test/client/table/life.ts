@@ -137,6 +137,7 @@ class Life {
       await this.#pass(this.#below(4))
       await this.#visit(this.#ledger, 1 + this.#below(4))
     }
+    await this.#foreignEvent()
     await this.#end()
   }
 
@@ -205,6 +206,20 @@ class Life {
     await this.#visitOnPreviousClient()
     await this.#pass(2)
     await this.#visit(this.#ledger, 3)
+  }
+
+  /** Another service writes an event for a version that writes nothing itself, and lapses after its rollback. */
+  async #foreignEvent(): Promise<void> {
+    await this.#deploy()
+    await this.#visit(this.#nextVersion())
+    {
+      await using other = await this.#open(this.#projection)
+      await this.#writeNewKind(other, this.#lastVersion)
+    }
+    for (let days = 0; days < 9; days++) {
+      await this.#visit(this.#ledger, 3)
+      await this.#pass(1)
+    }
   }
 
   /** A client of 0.8 saves nothing here, because it would replace the snapshots of the ledger's version. */
@@ -314,8 +329,11 @@ class Life {
     this.#events.push(...events)
   }
 
-  async #writeNewKind({ table, service }: Instance): Promise<void> {
-    const event = { kind: service.options.snapshot.version ?? 1, cents: 1 + this.#below(1000) }
+  async #writeNewKind(
+    { table, service }: Instance,
+    kind = service.options.snapshot.version ?? 1,
+  ): Promise<void> {
+    const event = { kind, cents: 1 + this.#below(1000) }
     await table.update(pilotKey, () => [event])
     this.#events.push({ ...event, key: pilotKey, writer: service })
   }

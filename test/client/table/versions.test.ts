@@ -182,21 +182,51 @@ test("another producer's declaration fails the key, and keeps the event", async 
   t.equal((await open(client, 2, { snapshot: { name: 'sums' } })).get('ada'), -100)
 })
 
-test("a snapshot of another producer's undeclared event warns if a later version exists", async (t, {
+for (const writer of ['a producer', 'a table of another name'])
+  for (const isRetired of [false, true])
+    test(`a rollback keeps the undeclared event of ${writer}${isRetired ? ', also after a retirement' : ''}`, async (t, {
+      client,
+      cluster,
+      logged,
+    }) => {
+      const options = {
+        snapshot: { name: 'sums', migrate: (sum: number) => sum },
+        configs: { 'lograft.snapshot.undo.ms': 0 },
+      }
+      const book = async (version: number) => {
+        await using table = await open(client, version, options)
+        return await table.update('ada', () => booked(100))
+      }
+      const other = await open(client, 2, { ...options, snapshot: { name: 'other' } })
+      await book(1)
+      await (await open(client, 2, options)).close()
+      await (writer === 'a producer' ? produce(client) : other.update('ada', transferred))
+      await other.close()
+      if (isRetired) await client.admin().retireSnapshots({ topic, name: 'sums', version: 2 })
+      t.equal(await book(1), 200)
+      t.match(logged.join(), /events are kept, because those of other producers .* meant for version 2/)
+      t.equal((await cluster.records(topic))[0]?.offset, 1)
+      t.equal(await book(3), 200)
+    })
+
+test("old code saves over another producer's events if no version can lose them", async (t, {
   client,
   logged,
 }) => {
-  const saveAfter = async (needs?: string) => {
-    await using old = await open(client, 1, { snapshot: { name: 'sums' } })
+  const savedAfter = async (name: string, needs?: string) => {
+    const old = await open(client, 1, { snapshot: { name, keepHistory: name === 'history' } })
     await produce(client, needs)
-    await old.update('bob', () => booked(1))
+    await old.refresh()
+    await old.close()
+    return (await client.snapshots.list(topic, { name, version: 1 })).at(-1)?.offset
   }
-  await saveAfter()
-  await client.table(topic, { initial: () => 0, evolve: () => 0, snapshot: { name: 'sums', version: 2 } })
-  await saveAfter('sums/1')
+  t.equal(await savedAfter('sums'), 1)
+  for (const name of ['sums', 'history']) await (await open(client, 2, { snapshot: { name } })).close()
+  t.equal(await savedAfter('sums', 'sums/1'), 2)
+  t.equal(await savedAfter('history'), 3)
   t.strictSame(logged, [])
-  await saveAfter('2')
-  t.match(logged, [/not NAME\/VERSION/, /undeclared events of other producers.*needs=sums\/2/])
+  t.equal(await savedAfter('sums', '1'), 2)
+  t.match(logged.join(), /not NAME\/VERSION/)
 })
 
 test('the snapshots of a changed evolve do not silence its warning', async (t, { client, logged }) => {
