@@ -53,7 +53,9 @@ export class PendingWrite {
     if (this.conflicts === 0) return new TimedOut(this.#what, timeoutMs, { advice })
     return new TimedOut(this.#what, timeoutMs, {
       cause: new Error(`a conflict with another write (${this.conflicts} in all)`),
-      advice: `allow time for three attempts, each of which must fit into a turn of three seconds. Otherwise ${advice}`,
+      advice:
+        'allow time for three attempts, each of which must fit into a turn of three seconds, and give each ' +
+        `transactional producer of the topic its own client. Otherwise ${advice}`,
     })
   }
 

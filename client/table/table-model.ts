@@ -1,5 +1,6 @@
 /** What a table's records mean. Reader and writer both fold the bytes of records here, so they cannot disagree. */
 import { isDeepStrictEqual } from 'node:util'
+import { BoundedMap } from '../../src/base/maps.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
@@ -45,7 +46,7 @@ export class TableModel {
   readonly initialText: StateText
   readonly warn: (message: string) => void
   readonly #keySerde: Serde<unknown>
-  readonly #reported = new Set<string>()
+  readonly #reported = new BoundedMap<string, true>(1000)
 
   constructor(settings: TableSettings, warn: (message: string) => void) {
     this.warn = warn
@@ -149,10 +150,9 @@ export class TableModel {
     }
   }
 
-  /** @param message must not contain data, which would make the set of messages grow */
-  warnOnce(message: string): void {
-    if (!this.#reported.has(message)) this.warn(message)
-    this.#reported.add(message)
+  warnOnce(message: string, subject = message): void {
+    if (!this.#reported.has(subject)) this.warn(message)
+    this.#reported.set(subject, true)
   }
 
   /** Whether an event has changed a key. A key without events has the initial state. */

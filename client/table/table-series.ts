@@ -1,7 +1,6 @@
 /** A table's series of snapshots in each partition: finds it, checks that it belongs to this code, and holds the log. */
 import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf } from '../../src/base/errors.ts'
-import { BoundedMap } from '../../src/base/maps.ts'
 import { defaultName, isSameSeries, type SeriesId, seriesLabel } from '../../src/protocol/snapshot-series.ts'
 import { describeStalledHold } from '../../src/protocol/stalled-holds.ts'
 import { asKafkaError } from '../base/errors.ts'
@@ -37,8 +36,6 @@ export class TableSeries {
   readonly #fingerprint: string
   /** By partition: the header that was read last. */
   readonly #headers = new Map<number, { readonly uploadId: string; readonly header: SnapshotHeader | null }>()
-  /** The abandoned names of which it has warned. */
-  readonly #abandoned = new BoundedMap<string, true>(1000)
   #found: SnapshottedTopic | null = null
   /** False after a denial, because every further attempt would add one to the broker's audit log. */
   #mayHold = true
@@ -58,20 +55,14 @@ export class TableSeries {
     const listed = await describeSeries(this.#cluster, this.#found, partition)
     if (!listed.hasNames && (name !== defaultName || snapshot?.keepHistory === true))
       throw namesUnsupported(`table ${topic}`)
-    this.#warnOfAbandoned(listed)
+    // An abandoned name may keep the events of this table's deleted keys forever.
+    for (const hold of listed.stalled)
+      if (hold.cause === 'unused' && hold.name !== name)
+        this.#model.warnOnce(describeStalledHold(topic, hold), hold.name)
     const versions = listed.series.filter((one) => one.name === name)
     const own =
       versions.find((one) => isSameSeries(one, this.id)) ?? versions.find(({ isIndexed }) => isIndexed)
     return { ...listed, own, versions }
-  }
-
-  /** Another name may keep the events of this table's deleted keys forever. */
-  #warnOfAbandoned({ stalled }: PartitionSeries): void {
-    for (const hold of stalled) {
-      if (hold.cause !== 'unused' || hold.name === this.id.name || this.#abandoned.has(hold.name)) continue
-      this.#abandoned.set(hold.name, true)
-      this.#topic.warn(describeStalledHold(this.#topic.name, hold))
-    }
   }
 
   /** Returns null for a snapshot that no table has saved. */
