@@ -82,7 +82,11 @@ function onClient(client: Release, service: Service, saves: boolean): Service {
 /** What a service may do with a key that has these events. */
 function accessOf({ options, client }: Service, events: readonly Written[]): 'update' | 'read' | 'none' {
   const { name, version = 1, minVersion } = options.snapshot
-  const unknown = events.filter(({ kind, writer }) => kind > version && writer.options.snapshot.name === name)
+  // A service understands what it has written itself.
+  const ofOthers = events.filter(({ writer }) => writer.options !== options)
+  const unknown = ofOthers.filter(
+    ({ kind, writer }) => kind > version && writer.options.snapshot.name === name,
+  )
   const isDeclared = unknown.some(({ writer }) => writer.options.snapshot.minVersion !== undefined)
   if (client === 'current' && isDeclared) return 'none'
   const noticesIgnored =
