@@ -93,6 +93,8 @@ export class Machine {
   onDisk: ((operation: DiskOperation) => DiskFault | undefined) | null = null
   /** As `onDisk`, for defects of the medium, which last while other faults come and go. */
   onMedium: Machine['onDisk'] = null
+  /** Called before each start, while the disk is as the last process has left it. */
+  onStart: (() => void) | null = null
   readonly #options: MachineOptions & Required<Pick<MachineOptions, 'onStateChange'>>
   readonly #wall = { offsetMs: 0 }
   readonly #deviceRandom: SeededRandom
@@ -154,6 +156,7 @@ export class Machine {
    */
   async start({ set, world, ...overrides }: StartOverrides = {}): Promise<Error | null> {
     const { clock, net, random, onStateChange, voters, keepsLeaks, objectStore } = this.#options
+    this.onStart?.()
     const process = new ProcessClock(clock, this.#wall)
     const isAlive = (): boolean => this.#process === process
     this.#process = process

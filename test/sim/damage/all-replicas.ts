@@ -28,6 +28,16 @@ const aftermathMs = 1200
 /** The path of a segment without its suffix, which its index and its copies share. */
 const stemOf = (path: string): string | undefined => /^.*\/\d{20}/.exec(path)?.[0]
 
+const quorumOf = ({ topicId, partition }: Placement): string => `${topicId}-${partition}`
+
+type Parent = 'partitions' | 'damaged'
+
+function directoriesOf({ disk, dataDir }: Machine, quorum: string, parent: Parent): string[] {
+  const path = `${dataDir}/${parent}`
+  const names = disk.find(path) === null ? [] : disk.mount().list(path)
+  return names.filter((name) => `${name}.`.startsWith(`${quorum}.`)).map((name) => `${path}/${name}`)
+}
+
 export class DamageWaves {
   readonly #parts: DamageParts
   readonly #plan: DamageWavesPlan
@@ -36,6 +46,8 @@ export class DamageWaves {
   /** The stems of the damaged segments whose repair a power loss will interrupt. */
   readonly #traps = new Set<string | undefined>()
   readonly #faults: Promise<void>[] = []
+  /** The replicas whose ends damage has hidden, by quorum and broker. */
+  readonly #hiddenEnds = new Set<string>()
 
   constructor(parts: DamageParts, plan: DamageWavesPlan) {
     this.#parts = parts
@@ -48,8 +60,10 @@ export class DamageWaves {
     const client = new ClusterClient(context, 'reader after the repair')
     const placed = (await placements(client, 1))?.filter(({ topic }) => !topic.startsWith('__'))
     if (placed === undefined) throw new Error('the placements are unknown')
-    for (const machine of cluster.machines)
+    for (const machine of cluster.machines) {
       machine.onMedium = (operation) => this.#onMedium(machine, operation)
+      machine.onStart = () => this.#findHiddenEnds(machine, placed, 'partitions')
+    }
     const startMs = context.clock.monotonic()
     this.#faults.push(injector.run(this.#plan.faults, startMs))
     for (const atMs of this.#plan.wavesAtMs) {
@@ -145,16 +159,23 @@ export class DamageWaves {
 
   /** Returns the replicas that a start had to set aside, because their votes could elect a leader that lacks records. */
   #replicasWithHiddenEnd(placed: readonly Placement[]): LostReplica[] {
-    const quorums = placed.map(({ topicId, partition }) => `${topicId}-${partition}`)
-    return this.#parts.cluster.machines.flatMap(({ nodeId: node, disk, dataDir }) => {
-      const directory = `${dataDir}/damaged`
-      const copies = disk.find(directory) === null ? [] : disk.mount().list(directory)
-      const hidesEnd = (quorum: string): boolean =>
-        copies.some(
-          (name) => name.startsWith(`${quorum}.`) && this.#media.hidesEnd(disk, `${directory}/${name}`),
-        )
-      return quorums.filter(hidesEnd).map((quorum) => ({ quorum, node }))
+    return this.#parts.cluster.machines.flatMap((machine) => {
+      const node = machine.nodeId
+      machine.onStart = null
+      this.#findHiddenEnds(machine, placed, 'damaged')
+      return placed
+        .map(quorumOf)
+        .filter((quorum) => this.#hiddenEnds.has(`${quorum} ${node}`))
+        .filter((quorum) => directoriesOf(machine, quorum, 'damaged').length > 0)
+        .map((quorum) => ({ quorum, node }))
     })
+  }
+
+  /** A kept copy need not show what its start has seen, because the write-ahead log may have overwritten the damage. */
+  #findHiddenEnds(machine: Machine, placed: readonly Placement[], parent: Parent): void {
+    for (const quorum of placed.map(quorumOf))
+      if (directoriesOf(machine, quorum, parent).some((path) => this.#media.hidesEnd(machine.disk, path)))
+        this.#hiddenEnds.add(`${quorum} ${machine.nodeId}`)
   }
 
   #onMedium({ nodeId: node, disk }: Machine, operation: DiskOperation): DiskFault | undefined {
