@@ -6,9 +6,12 @@ import { readCleanerOffset } from '../compaction/cleaner-offset.ts'
 import { FilePool } from '../files/file-pool.ts'
 import { removalOffsetName } from '../files/names.ts'
 import type { AbortedTransaction, Patch, PatchRequest } from '../log.ts'
+import type { LogFiles } from '../log-context.ts'
 import { type SegmentFile, segmentFiles } from '../recovery/dump.ts'
 import { inspectSegment } from '../recovery/inspection.ts'
+import { controlLogFlaw, inspectState } from '../recovery/state-inspection.ts'
 import type { ScanOptions } from '../segment/scan.ts'
+import { isDamage } from '../segment/segment.ts'
 import { needsMarker, noPatch, patchBytesMax } from './patch.ts'
 
 /** Returns the first consecutive intact batches in the range that `directory` has. @throws Faulted */
@@ -24,7 +27,7 @@ export async function readKeptPatch(disk: Disk, directory: string, request: Patc
   const cleanOffset = readCleanerOffset(log)
   return {
     batches: Buffer.concat(collector.batches),
-    lastEpoch: await epochOf(disk, segments, cleanOffset - 1),
+    lastEpoch: epochInControlLog(log, cleanOffset - 1) ?? (await epochOf(disk, segments, cleanOffset - 1)),
     historyEnd: cleanOffset,
     cleanOffset,
     removalOffset: readCleanerOffset(log, removalOffsetName),
@@ -87,6 +90,22 @@ class PatchCollector {
 function segmentsFrom(segments: readonly SegmentFile[], offset: number): SegmentFile[] {
   const first = segments.findLastIndex(({ baseOffset }) => baseOffset <= offset)
   return first < 0 ? [] : segments.slice(first)
+}
+
+/** Returns null if the control log may be incomplete, which can be the reason why the replica was set aside. */
+function epochInControlLog(log: LogFiles, offset: number): number | null {
+  const { disk, files, directory } = log
+  try {
+    const state = inspectState(log, disk.list(directory), true)
+    const { flaws, durableEnd, controlLog } = state
+    if (flaws.length > 0 || controlLogFlaw(state, directory, durableEnd?.offset ?? 0) !== null) return null
+    return Math.max(0, controlLog.controlEntries.epochOf(offset))
+  } catch (error) {
+    if (isDamage(error)) return null
+    throw error
+  } finally {
+    files.releaseDirectory(directory)
+  }
 }
 
 /** Returns the epoch of the batch that holds `offset`; 0 if that batch is damaged or missing. */

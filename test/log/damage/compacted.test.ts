@@ -105,6 +105,19 @@ t.test('a replica that was set aside supplies a log that has compacted more or l
   }
 })
 
+t.test('a replica that was set aside shows its history by its control log or by its batches', async (t) => {
+  for (const lost of ['last compacted batch', 'control log']) {
+    const origin = await withDeletedKey()
+    const [kept, damaged] = [await copyOf(origin.log), await copyOf(origin.log)]
+    await compact(kept, 0)
+    if (lost === 'control log') kept.bench.mount.remove(`${kept.log.directory}/journal`)
+    else flip(kept, 2)
+    flip(damaged, 0)
+    t.match(await patchFromFiles(damaged, kept), { isUnavailable: false }, lost)
+    t.strictSame(await tableIn(damaged), { kept: '1' }, lost)
+  }
+})
+
 t.test('a replica that was set aside does not take a later marker for a damaged one', async (t) => {
   const origin = await withDeletedKey()
   transact(origin, 0, 'aborted', true)
