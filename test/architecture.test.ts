@@ -232,6 +232,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   // One notation drives both ends.
   client: [
     'src/base',
+    'src/io/address-race.ts',
     'src/io/serve-thread.ts',
     'src/io/worker-thread.ts',
     'src/protocol',
@@ -294,6 +295,7 @@ const worldly = [
   'client/base/transport.ts',
   'client/base/tls.ts',
   'client/base/https-fetch.ts',
+  'client/base/patient-fetch.ts',
   // Nonces must be unpredictable whatever the transport is.
   'client/security/scram.ts',
   'client/base/worker-threads.ts',

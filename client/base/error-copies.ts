@@ -1,6 +1,6 @@
 /**
- * A process can hold two copies of the client: under jest when it uses both `require` and `import`, or when two
- * versions are installed. `instanceof` must not depend on which of them has thrown an error.
+ * A process can hold two copies of the client: under jest when it uses both `require` and `import`, in separate bundles,
+ * or when two versions are installed. `instanceof` must not depend on which of them has thrown an error.
  */
 
 interface ErrorClass {
@@ -10,12 +10,25 @@ interface ErrorClass {
 
 const brand = Symbol.for('lograft.KafkaError')
 
+const classesByName = new Map<string, ErrorClass>()
+
+/** Gives each class its key as its name, because copies compare names, and a minifier changes all but keys. */
+export function keepNames(classes: Readonly<Record<string, ErrorClass>>): void {
+  for (const [value, type] of Object.entries(classes))
+    classesByName.set(value, Object.defineProperty(type, 'name', { value }))
+}
+
 /** Lets `base` and its subclasses accept instances of the classes with the same names in a different copy. */
 export function recognizeCopies(base: ErrorClass): void {
   function hasInstance(this: ErrorClass, value: unknown): boolean {
     if (typeof value !== 'object' || value === null || !(brand in value)) return false
     if (inherits(value, base)) return inherits(value, this)
-    return classNames(value).includes(sourceName(this))
+    const names = classNames(value)
+    if (names.includes(base.name)) return !isMinified(this) && names.includes(sourceName(this))
+    // In a minified copy of 0.9 or earlier, only the error's own name tells its class.
+    const { name } = value as Partial<Error>
+    const type = classesByName.get(name === 'AbortError' ? 'Aborted' : String(name)) ?? base
+    return type === this || inherits(type.prototype, this)
   }
   Object.defineProperty(base.prototype, brand, { value: true })
   Object.defineProperty(base, Symbol.hasInstance, { value: hasInstance })
@@ -32,3 +45,6 @@ function classNames(value: object): string[] {
 
 /** A bundler may prefix the name of a class with an underscore, or number it. */
 const sourceName = ({ name }: ErrorClass): string => name.replace(/^_|\d+$/g, '')
+
+/** A minifier gives such names to unrelated subclasses of an application. */
+const isMinified = (type: ErrorClass): boolean => sourceName(type).length <= 2

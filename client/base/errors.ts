@@ -5,7 +5,7 @@
  */
 import { type ErrorName, errorName, isRetriable } from '../../src/base/error-codes.ts'
 import { isError, messageOf } from '../../src/base/errors.ts'
-import { recognizeCopies } from './error-copies.ts'
+import { keepNames, recognizeCopies } from './error-copies.ts'
 import { errorMessages } from './error-messages.ts'
 
 /** The names in Kafka's error table, then those of errors that arise in the client. */
@@ -464,6 +464,34 @@ export class PartialFailure extends KafkaError {
     })
   }
 }
+
+keepNames({
+  KafkaError,
+  BrokerRefused,
+  NoSuchPartition,
+  SnapshotRefused,
+  OffsetConflict,
+  ConnectFailed,
+  ConnectionLost,
+  NotKafka,
+  TimedOut,
+  OutcomeUnknown,
+  UnsupportedVersion,
+  ClientClosed,
+  InvalidArgument,
+  RecordTooLarge,
+  PartitionerFailed,
+  BufferExhausted,
+  NoOffset,
+  LogTruncated,
+  SerdeFailed,
+  SerdeUnavailable,
+  RegistryFailed,
+  Aborted,
+  TransactionAborted,
+  ProducerFenced,
+  PartialFailure,
+})
 
 /** @throws BrokerRefused unless `code` is 0 (NONE) */
 export function expectNoError(code: number, what: string, detail?: string | null): void {

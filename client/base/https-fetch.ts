@@ -1,5 +1,6 @@
 /** Node's `fetch` has no option for certificates, so requests with TLS options go through node:https. */
 import type { IncomingMessage } from 'node:http'
+import { type PinnedAddress, raceAddresses } from '../../src/io/address-race.ts'
 import type { TlsSettings } from './tls.ts'
 
 export interface HttpRequest {
@@ -25,12 +26,13 @@ export function httpsFetch(tls: TlsSettings): HttpFetch {
   return (url, { body, ...request }) =>
     new Promise((resolve, reject) => {
       const options = { ...tls.optionsFor(new URL(url).hostname.replace(/^\[|\]$/g, '')), ...request, agent }
-      https
-        .request(url, options, (response) =>
-          resolve({ status: response.statusCode ?? 0, text: () => textOf(response) }),
-        )
-        .on('error', reject)
-        .end(body)
+      const open = (pinned: PinnedAddress) =>
+        https
+          .request(url, { ...options, ...pinned }, (response) =>
+            resolve({ status: response.statusCode ?? 0, text: () => textOf(response) }),
+          )
+          .end(body)
+      raceAddresses(open, reject)
     })
 }
 

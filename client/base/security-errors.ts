@@ -1,4 +1,6 @@
 /** The errors of TLS and SASL. Their messages never contain a password, a token or a key. */
+
+import { keepNames } from './error-copies.ts'
 import { KafkaError } from './errors.ts'
 
 /**
@@ -70,6 +72,8 @@ export class AuthenticationFailed extends KafkaError {
     super(code, `authentication with broker ${address} failed: ${why} (${code})`, { retriable, advice })
   }
 }
+
+keepNames({ TlsFailed, AuthenticationFailed })
 
 export function isSecurityFailure(error: unknown): error is TlsFailed | AuthenticationFailed {
   return error instanceof TlsFailed || error instanceof AuthenticationFailed

@@ -60,8 +60,8 @@ export class TlsSettings {
     return { ...(isIP(host) === 0 && { servername: host.replace(/\.$/, '') }), ...this.#options }
   }
 
-  connect(host: string, port: number): TLSSocket {
-    return process.getBuiltinModule('node:tls').connect({ ...this.optionsFor(host), host, port })
+  connect(host: string, port: number, pinned: Pick<ConnectionOptions, 'lookup'> = {}): TLSSocket {
+    return process.getBuiltinModule('node:tls').connect({ ...this.optionsFor(host), host, port, ...pinned })
   }
 }
 

@@ -10,7 +10,10 @@ import { connect as connectSocket, type Socket } from 'node:net'
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import type { TLSSocket } from 'node:tls'
+import { timerDelay } from '../../src/base/timer-delay.ts'
+import { type PinnedAddress, raceAddresses } from '../../src/io/address-race.ts'
 import { type Address, formatAddress } from './address.ts'
+import { keepNames } from './error-copies.ts'
 import { ConnectFailed, ConnectionLost, type KafkaError } from './errors.ts'
 import type { FailureDescription } from './failure.ts'
 import { TlsFailed } from './security-errors.ts'
@@ -71,6 +74,8 @@ export interface ConnectOptions {
 /** The peer may be a plaintext listener, or a broker that is shutting down. */
 export class ClosedDuringTlsHandshake extends ConnectFailed {}
 
+keepNames({ ClosedDuringTlsHandshake })
+
 export interface Clock {
   /** Wall clock, milliseconds since 1970. Used for the timestamps of records. */
   now(): number
@@ -122,9 +127,6 @@ export interface Stream extends Handle {
 const { clearTimeout, setImmediate, setTimeout } = timers
 const monotonic = performance.now.bind(performance)
 
-/** Node fires a timer of more than 2^31 ms, or without end, immediately. */
-const timerMaxMs = 0x7fffffff
-
 /**
  * node:test and jest wait for the event loop to become empty. Under them the client unrefs its idle sockets and timers,
  * so that a test that fails before `close()` does not hang the run.
@@ -143,7 +145,7 @@ export const nodeTransport: Transport = {
     now: () => Date.now(),
     monotonic,
     setTimer(delayMs, callback) {
-      const timer = setTimeout(callback, Math.min(delayMs, timerMaxMs))
+      const timer = setTimeout(callback, timerDelay(delayMs))
       return { cancel: () => clearTimeout(timer), setAwaited: (isAwaited) => setAwaited(timer, isAwaited) }
     },
     soon: (callback) => {
@@ -183,35 +185,36 @@ const keepAliveMs = 30_000
 function connect({ host, port, timeoutMs, signal, tls }: ConnectOptions): Promise<Stream> {
   const address = formatAddress({ host, port })
   return new Promise((resolve, reject) => {
-    const socket = tls?.connect(host, port) ?? connectSocket({ host, port })
-    socket.setNoDelay(true).setKeepAlive(true, keepAliveMs)
+    let isConnected = false
+    const open = (pinned: PinnedAddress): Socket => {
+      const socket: Socket = tls?.connect(host, port, pinned) ?? connectSocket({ host, port, ...pinned })
+      socket.setNoDelay(true).setKeepAlive(true, keepAliveMs)
+      socket.once('connect', () => {
+        isConnected = true
+      })
+      return socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {
+        settle()
+        resolve(toStream(socket.removeAllListeners('error'), address, tls !== undefined))
+      })
+    }
+    const abandon = raceAddresses(open, (cause, socket) => {
+      socket.destroy()
+      if (isConnected) failWith(handshakeError(address, cause))
+      else fail(describeConnectError(cause), cause)
+    })
     const failWith = (error: Error): void => {
       settle()
-      socket.destroy()
+      abandon()
       reject(error)
     }
     const fail = (why: string, cause?: unknown): void => failWith(new ConnectFailed(address, why, { cause }))
     const expire = (): void => fail(`did not respond within ${timeoutMs} ms`)
-    const timer = setTimeout(expire, Math.min(timeoutMs, timerMaxMs))
+    const timer = setTimeout(expire, timerDelay(timeoutMs))
     const abort = (): void => fail('is not connected: the client was closed')
     const settle = (): void => {
       clearTimeout(timer)
       signal?.removeEventListener('abort', abort)
-      // Without a listener, a late error of an abandoned socket would be an uncaught exception.
-      socket.removeAllListeners('error').on('error', () => {})
     }
-    let isConnected = false
-    socket.once('connect', () => {
-      isConnected = true
-    })
-    socket.once('error', (cause) => {
-      if (isConnected) failWith(handshakeError(address, cause))
-      else fail(describeConnectError(cause), cause)
-    })
-    socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {
-      settle()
-      resolve(toStream(socket, address, tls !== undefined))
-    })
     signal?.addEventListener('abort', abort)
     if (signal?.aborted === true) abort()
   })

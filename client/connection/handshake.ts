@@ -9,6 +9,7 @@ import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import { levelFeatureName } from '../../src/protocol/apis/update-features.ts'
 import type { Address } from '../base/address.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
+import { keepNames } from '../base/error-copies.ts'
 import { ConnectionLost, InvalidArgument, refused } from '../base/errors.ts'
 import type { ClientSettings } from '../base/settings.ts'
 import { brokerName } from '../base/transport.ts'
@@ -48,6 +49,8 @@ const emptyResponse: ReturnType<typeof ApiVersions.decodeResponse> = {
 }
 
 export class ClosedWithoutResponse extends ConnectionLost {}
+
+keepNames({ ClosedWithoutResponse })
 
 /** @param version of ApiVersions */
 export async function connectWithVersion(

@@ -1,5 +1,6 @@
 /** The application's handler, as `run` of a consumer and of a share consumer call it. */
 import { describeValue } from '../base/describe-value.ts'
+import { keepNames } from '../base/error-copies.ts'
 import { InvalidArgument, KafkaError, RegistryFailed, SerdeUnavailable } from '../base/errors.ts'
 import { attempt } from '../base/failure.ts'
 import { isPromise } from '../base/is-promise.ts'
@@ -36,6 +37,8 @@ export class RejectRecord extends KafkaError {
     super('RECORD_REJECTED', message, options)
   }
 }
+
+keepNames({ RejectRecord })
 
 export function isRejection(cause: unknown): boolean {
   return attempt(() => cause instanceof KafkaError && cause.code === 'RECORD_REJECTED') === true

@@ -1,6 +1,7 @@
 /** What the adapter needs of Node beyond the client's transport: the environment, and the application's own sockets. */
 import { connect as connectTcp, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
+import { type PinnedAddress, raceAddresses } from '../../src/io/address-race.ts'
 import { formatAddress } from '../base/address.ts'
 import { ConnectFailed } from '../base/errors.ts'
 import { type ConnectOptions, nodeTransport, type Stream, toStream } from '../base/transport.ts'
@@ -11,21 +12,22 @@ export function environmentLogLevel(): string {
 }
 
 /** Passes every option on to Node. The client's own `tls` option accepts only some of them. */
-export const defaultSocketFactory: ISocketFactory = ({ host, port, ssl, onConnect }) => {
+export const defaultSocketFactory: ISocketFactory = (args) => openSocket(args, {})
+
+function openSocket({ host, port, ssl, onConnect }: ISocketFactoryArgs, pinned: PinnedAddress): Socket {
   const socket = ssl
-    ? connectTls({ host, port, ...(isIP(host) === 0 && { servername: host }), ...ssl }, onConnect)
-    : connectTcp({ host, port }, onConnect)
+    ? connectTls({ host, port, ...(isIP(host) === 0 && { servername: host }), ...ssl, ...pinned }, onConnect)
+    : connectTcp({ host, port, ...pinned }, onConnect)
   return socket.setKeepAlive(true, 60_000)
 }
 
 /** Connects as `ssl` and `socketFactory` demand. */
 export function connectSocket({ ssl, socketFactory }: KafkaConfig, options: ConnectOptions): Promise<Stream> {
-  const factory = socketFactory ?? (ssl ? defaultSocketFactory : null)
-  if (factory === null) return nodeTransport.net.connect(options)
+  if (socketFactory == null && !ssl) return nodeTransport.net.connect(options)
   const { host, port, timeoutMs, signal } = options
   const address = formatAddress(options)
   return new Promise((resolve, reject) => {
-    let socket: Socket | undefined
+    let destroy = (): void => {}
     let isSettled = false
     const settle = (): boolean => {
       timer.cancel()
@@ -36,26 +38,36 @@ export function connectSocket({ ssl, socketFactory }: KafkaConfig, options: Conn
     }
     const fail = (cause?: unknown): void => {
       if (!settle()) return
-      socket?.destroy()
+      destroy()
       reject(
         new ConnectFailed(address, cause === undefined ? 'did not respond' : `failed: ${cause}`, { cause }),
       )
     }
     const abandon = (): void => fail()
-    const succeed = (): void => {
+    const succeed = (socket: Socket | undefined): void => {
       if (socket === undefined || !settle()) return
       // A tunnel may return a stream that is no socket.
       socket.setNoDelay?.(true)
-      socket.on('end', () => socket?.destroy())
+      socket.on('end', () => socket.destroy())
       resolve(toStream(socket, address, false))
     }
     const timer = nodeTransport.clock.setTimer(timeoutMs, abandon)
     signal?.addEventListener('abort', abandon)
-    try {
-      // The factory may call back before it has returned.
-      const onConnect = (): void => queueMicrotask(succeed)
+    const open = (factory: ISocketFactory): Socket => {
+      let socket: Socket | undefined
+      // The factory may call back before it has returned, and may throw after that.
+      const onConnect = (): void => queueMicrotask(() => succeed(socket))
       socket = factory({ host, port, ssl: ssl === true ? {} : ssl || null, onConnect } as ISocketFactoryArgs)
-      socket.on('error', fail)
+      return socket
+    }
+    try {
+      if (socketFactory == null)
+        destroy = raceAddresses((pinned) => open((args) => openSocket(args, pinned)), fail)
+      else {
+        const socket = open(socketFactory)
+        destroy = () => void socket.destroy()
+        socket.on('error', fail)
+      }
     } catch (cause) {
       fail(cause)
     }

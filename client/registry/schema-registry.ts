@@ -7,10 +7,12 @@
 
 import { isError } from '../../src/base/errors.ts'
 import { BoundedMap } from '../../src/base/maps.ts'
+import { timerDelay } from '../../src/base/timer-delay.ts'
 import { exponentialBackoff } from '../base/backoff.ts'
 import { InvalidArgument, RegistryFailed } from '../base/errors.ts'
 import { type HttpFetch, httpsFetch } from '../base/https-fetch.ts'
 import { checkOptions } from '../base/options.ts'
+import { patientFetch } from '../base/patient-fetch.ts'
 import { checkMinimum, withoutUndefined } from '../base/settings.ts'
 import { describeTlsError, type TlsOptions, TlsSettings } from '../base/tls.ts'
 import { defaultTransport, type Transport } from '../base/transport.ts'
@@ -121,7 +123,7 @@ export class SchemaRegistry {
       (options.fetch !== undefined || this.#urls.some((text) => !text.startsWith('https:')))
     )
       throw new InvalidArgument('tls needs https addresses, and cannot be combined with fetch')
-    this.#fetch = tls === undefined ? this.#settings.fetch : httpsFetch(new TlsSettings(tls))
+    this.#fetch = tls === undefined ? patientFetch(this.#settings.fetch) : httpsFetch(new TlsSettings(tls))
   }
 
   /**
@@ -365,7 +367,7 @@ export class SchemaRegistry {
       const response = await fetch(url, {
         method,
         headers: { ...contentHeaders, ...authorization.headers },
-        signal: AbortSignal.timeout(this.#settings.timeoutMs),
+        signal: AbortSignal.timeout(Math.ceil(timerDelay(this.#settings.timeoutMs))),
         ...(body !== undefined && { body: JSON.stringify(body) }),
       })
       status = response.status

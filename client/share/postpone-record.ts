@@ -1,4 +1,6 @@
 /** How a handler says that a job cannot run yet. */
+
+import { keepNames } from '../base/error-copies.ts'
 import { InvalidArgument, KafkaError } from '../base/errors.ts'
 import { attempt } from '../base/failure.ts'
 import { checkOptions } from '../base/options.ts'
@@ -34,6 +36,8 @@ export class PostponeRecord extends KafkaError {
     this.until = { delayMs: wholeMs('delayMs', delayMs), dueMs: wholeMs('deliverAt', dueMs) }
   }
 }
+
+keepNames({ PostponeRecord })
 
 function wholeMs(name: string, ms = 0): number {
   if (!Number.isFinite(ms) || ms > timeMsMax) throw invalid(name, 'a finite time in milliseconds', ms)

@@ -1,5 +1,6 @@
 /** One delivery of a record to a share consumer, from its acquisition until its acknowledgement. */
 import type { LeaseTerms, OutcomeKind } from '../../src/protocol/leases.ts'
+import { keepNames } from '../base/error-copies.ts'
 import { ClientClosed, KafkaError } from '../base/errors.ts'
 import type { FailureDescription } from '../base/failure.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
@@ -73,6 +74,8 @@ export class LockLost extends KafkaError {
     super('LOCK_LOST', `the lock on the record is lost: ${why}`, options)
   }
 }
+
+keepNames({ LockLost })
 
 /** What the broker says about a record whose lock is a lease. */
 export interface Lease extends LeaseTerms {

@@ -1,3 +1,4 @@
+import { keepNames } from '../base/error-copies.ts'
 import { KafkaError } from '../base/errors.ts'
 
 /** A table cannot build a correct state from its topic, or would lose it. */
@@ -43,3 +44,5 @@ export class NotWritten extends KafkaError {
     return false
   }
 }
+
+keepNames({ TableFailed, KeysMerged, KeyFailed, NotWritten })

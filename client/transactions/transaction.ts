@@ -6,6 +6,7 @@
  *       '--- abort, a failure --'
  */
 import { abortable, type CallOptions } from '../base/abort.ts'
+import { keepNames } from '../base/error-copies.ts'
 import {
   Aborted,
   asKafkaError,
@@ -277,6 +278,8 @@ class AlreadyCommitted extends KafkaError {
     return true
   }
 }
+
+keepNames({ AlreadyCommitted })
 
 function ended(): InvalidArgument {
   return new InvalidArgument('the transaction has ended: begin a new one')

@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
+import { timerDelayMsMax } from '../base/timer-delay.ts'
 import type { Clock, Timer } from './world.ts'
 
 /**
@@ -9,9 +10,6 @@ import type { Clock, Timer } from './world.ts'
 const { clearTimeout, setImmediate, setTimeout } = timers
 const now = Date.now.bind(Date)
 const monotonic = performance.now.bind(performance)
-
-/** The largest delay of setTimeout; a longer one would fire at once. */
-const delayMsMax = 2 ** 31 - 1
 
 /**
  * Node has a list of timers for each delay. When the last timer is cleared, it frees the list only if that timer is
@@ -34,8 +32,8 @@ export class NodeClock implements Clock {
     const arm = (leftMs: number): void => {
       if (leftMs === Infinity) return
       timer =
-        leftMs > delayMsMax
-          ? setTimeout(arm, delayMsMax, leftMs - delayMsMax)
+        leftMs > timerDelayMsMax
+          ? setTimeout(arm, timerDelayMsMax, leftMs - timerDelayMsMax)
           : setTimeout(callback, Math.max(0, leftMs))
       timer.unref()
     }

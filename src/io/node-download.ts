@@ -1,5 +1,7 @@
 /** Loads a small document over HTTP or HTTPS. */
 import { asError, Faulted } from '../base/errors.ts'
+import { timerDelay } from '../base/timer-delay.ts'
+import { type PinnedAddress, raceAddresses } from './address-race.ts'
 
 export interface DownloadLimits {
   readonly bytesMax: number
@@ -21,12 +23,11 @@ export const nodeDownload: Download = async (url, { bytesMax, timeoutMs, signal 
           cause: asError(cause),
         }),
       )
-      request.destroy()
+      clearTimeout(timer)
+      abandon()
     }
-    const request = get(
-      url,
-      { agent: false, signal, headers: { accept: 'application/json' } },
-      (response) => {
+    const open = (pinned: PinnedAddress) =>
+      get(url, { agent: false, signal, headers: { accept: 'application/json' }, ...pinned }, (response) => {
         const chunks: Buffer[] = []
         let bytes = 0
         response.on('error', fail)
@@ -36,10 +37,12 @@ export const nodeDownload: Download = async (url, { bytesMax, timeoutMs, signal 
           if (bytes > bytesMax) fail(`the response is larger than ${bytesMax} bytes`)
           else chunks.push(chunk)
         })
-        response.on('end', () => resolve(Buffer.concat(chunks).toString()))
-      },
-    )
-    const timer = setTimeout(() => fail(`no complete response within ${timeoutMs} ms`), timeoutMs)
-    request.on('error', fail).on('close', () => clearTimeout(timer))
+        response.on('end', () => {
+          clearTimeout(timer)
+          resolve(Buffer.concat(chunks).toString())
+        })
+      })
+    const abandon = raceAddresses(open, fail)
+    const timer = setTimeout(() => fail(`no complete response within ${timeoutMs} ms`), timerDelay(timeoutMs))
   })
 }

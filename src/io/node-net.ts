@@ -2,6 +2,8 @@ import dns from 'node:dns'
 import * as net from 'node:net'
 import timers from 'node:timers'
 import { Faulted } from '../base/errors.ts'
+import { timerDelay } from '../base/timer-delay.ts'
+import { type PinnedAddress, raceAddresses } from './address-race.ts'
 import { acceptedCount, boundPortOf, listenOn } from './node-listen.ts'
 import { runtime } from './runtime.ts'
 import { sharedLookup } from './shared-lookup.ts'
@@ -102,29 +104,24 @@ export class NodeNet implements Net {
     const operation = `connect to ${options.host}:${options.port}`
     return new Promise((resolve, reject) => {
       const { host, port } = options
-      const reader = new SharedRead()
-      const socket = net.connect({
-        host,
-        port,
-        lookup,
-        noDelay: true,
-        keepAlive: true,
-        ...(hasOnread && { onread: reader }),
-      })
+      const open = (pinned: PinnedAddress): net.Socket => {
+        const reader = new SharedRead()
+        const sockets = { noDelay: true, keepAlive: true, ...(hasOnread && { onread: reader }) }
+        const socket = net.connect({ host, port, lookup, ...sockets, ...pinned })
+        return socket.once('connect', () => {
+          clearTimeout(timer)
+          resolve(new NodeConnection(hasOnread ? { socket, reader } : readByEvents(socket, reader)))
+        })
+      }
       const fail = (cause: Error): void => {
         clearTimeout(timer)
-        socket.destroy()
+        abandon()
         reject(new Faulted('net', operation, { cause }))
       }
+      const abandon = raceAddresses(open, fail)
       const timer = setTimeout(() => {
         fail(Object.assign(new Error(`no response within ${options.timeoutMs} ms`), { code: 'ETIMEDOUT' }))
-      }, options.timeoutMs)
-      socket.once('error', fail)
-      socket.once('connect', () => {
-        clearTimeout(timer)
-        socket.off('error', fail)
-        resolve(new NodeConnection(hasOnread ? { socket, reader } : readByEvents(socket, reader)))
-      })
+      }, timerDelay(options.timeoutMs))
     })
   }
 }

@@ -1,10 +1,10 @@
 /** A pool of connections, which use the proxy that the given variables name, if any. */
-import { once } from 'node:events'
 import * as http from 'node:http'
 import * as https from 'node:https'
 import { isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
 import * as tls from 'node:tls'
+import { type PinnedAddress, raceAddresses } from '../../../io/address-race.ts'
 import { StoreFaulted } from '../../../io/object-store.ts'
 import { failureOfStatus } from './failures.ts'
 import { type HttpProxy, proxyFor } from './proxy-rules.ts'
@@ -16,7 +16,7 @@ export interface ConnectionOptions {
   readonly silenceMsMax: number
 }
 
-interface RequestHead {
+interface RequestHead extends PinnedAddress {
   readonly method: string
   readonly path: string
   readonly headers: http.OutgoingHttpHeaders
@@ -57,11 +57,19 @@ export class Connections {
   async connectTls(url: URL, options: tls.ConnectionOptions): Promise<Duplex> {
     const proxy = proxyFor(url, this.#env)
     const tunnel = proxy && { socket: await this.#openTunnel(proxy, `${url.hostname}:${url.port || 443}`) }
-    const socket = tls.connect({ ...options, ...tunnel })
-    const giveUp = () => socket.destroy(new Error(`the TLS handshake with ${url.host} timed out`))
-    this.#handshakes.add(socket.setTimeout(this.#silenceMsMax, giveUp))
-    await once(socket, 'secureConnect').finally(() => this.#handshakes.delete(socket))
-    return socket.setTimeout(0).off('timeout', giveUp)
+    return await new Promise((resolve, reject) => {
+      const open = (pinned: PinnedAddress): tls.TLSSocket => {
+        const socket = tls.connect({ ...options, ...tunnel, ...pinned })
+        const giveUp = () => socket.destroy(new Error(`the TLS handshake with ${url.host} timed out`))
+        this.#handshakes.add(socket.setTimeout(this.#silenceMsMax, giveUp))
+        socket.once('close', () => this.#handshakes.delete(socket))
+        return socket.once('secureConnect', () => {
+          this.#handshakes.delete(socket)
+          resolve(socket.setTimeout(0).off('timeout', giveUp))
+        })
+      }
+      raceAddresses(open, reject)
+    })
   }
 
   /** Returns the words with which a message names the proxy for `url`; empty without one. */
@@ -85,22 +93,25 @@ export class Connections {
 
   #openTunnel(proxy: HttpProxy, authority: string): Promise<Duplex> {
     return new Promise((resolve, reject) => {
-      const sent = this.#requestToProxy(proxy, {
-        method: 'CONNECT',
-        path: authority,
-        headers: { Host: authority },
-      })
-      sent.on('error', reject)
-      sent.on('timeout', () =>
-        sent.destroy(new Error(`the proxy timed out after ${this.#silenceMsMax / 1000} s`)),
-      )
-      sent.on('connect', ({ statusCode: status = 0 }, socket) => {
-        if (status < 300) return resolve(socket.setTimeout(0))
-        socket.destroy()
-        const message = `the proxy ${proxy.url.origin} did not connect to ${authority} (status ${status})`
-        reject(new StoreFaulted(failureOfStatus(status), message))
-      })
-      sent.end()
+      const open = (pinned: PinnedAddress): http.ClientRequest => {
+        const sent = this.#requestToProxy(proxy, {
+          ...pinned,
+          method: 'CONNECT',
+          path: authority,
+          headers: { Host: authority },
+        })
+        sent.on('timeout', () =>
+          sent.destroy(new Error(`the proxy timed out after ${this.#silenceMsMax / 1000} s`)),
+        )
+        sent.on('connect', ({ statusCode: status = 0 }, socket) => {
+          if (status < 300) return resolve(socket.setTimeout(0))
+          socket.destroy()
+          const message = `the proxy ${proxy.url.origin} did not connect to ${authority} (status ${status})`
+          reject(new StoreFaulted(failureOfStatus(status), message))
+        })
+        return sent.end()
+      }
+      raceAddresses(open, reject)
     })
   }
 }

@@ -2,6 +2,7 @@
 import type * as http from 'node:http'
 import aws4 from 'aws4'
 import { sizeOf } from '../../../base/bytes.ts'
+import { type PinnedAddress, raceAddresses } from '../../../io/address-race.ts'
 import type { Clock } from '../../../io/world.ts'
 import { amazonHost, type EndpointVariant } from './amazon-host.ts'
 import type { ConnectionOptions, Connections } from './connections.ts'
@@ -146,21 +147,15 @@ export class S3Client {
     signal.throwIfAborted()
     return new Promise((resolve, reject) => {
       const { path = '', headers = {} } = this.#sign(request, url, credentials)
-      const sent = route.request(url, { method, path, headers, signal })
       let hasResponse = false
-      sent.on('timeout', () => {
-        const error = new Error(`the server was silent for ${silenceMsMax / 1000} s`)
-        reject(error)
-        sent.destroy(error)
-      })
-      sent.on('error', (error: NodeJS.ErrnoException) => {
+      const onError = (error: NodeJS.ErrnoException, sent: http.ClientRequest): void => {
         // The server may close an idle connection just as it is reused, and every request is idempotent.
         const isStale =
           sent.reusedSocket && !hasResponse && ['ECONNRESET', 'EPIPE'].includes(error.code ?? '')
         if (isStale && !signal.aborted) resolve(this.#exchange(route, request, credentials, signal))
         else reject(error)
-      })
-      sent.on('response', (response) => {
+      }
+      const onResponse = (response: http.IncomingMessage, sent: http.ClientRequest): void => {
         hasResponse = true
         const { statusCode: status = 0 } = response
         const chunks: Buffer[] = []
@@ -187,9 +182,18 @@ export class S3Client {
         response.on('data', (chunk: Buffer) => {
           if (!sent.destroyed && !signal.aborted && receive(chunk)) finish()
         })
-      })
-      for (const part of body) sent.write(part)
-      sent.end()
+      }
+      const open = (pinned: PinnedAddress): http.ClientRequest => {
+        const sent = route.request(url, { method, path, headers, signal, ...pinned })
+        sent.on('response', (response) => onResponse(response, sent))
+        sent.on('timeout', () => {
+          reject(new Error(`the server was silent for ${silenceMsMax / 1000} s`))
+          abandon()
+        })
+        for (const part of body) sent.write(part)
+        return sent.end()
+      }
+      const abandon = raceAddresses(open, onError)
     })
   }
 

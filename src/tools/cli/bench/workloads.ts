@@ -9,6 +9,7 @@ import {
   type Position,
 } from '../../../../client/client.ts'
 import { type Isolation, partitionsOf } from '../../../../client/internal.ts'
+import { timerDelay } from '../../../base/timer-delay.ts'
 import { Arrivals } from './arrivals.ts'
 import { Load, type LoadOptions } from './load.ts'
 import { Meter } from './meter.ts'
@@ -110,11 +111,14 @@ export function consuming(client: Client, options: ReadOptions): Workload {
     meter,
     async run(signal) {
       let left = options.records ?? Infinity
-      const idle = setTimeout(() => {
-        meter.failed({ code: 'NOT_RECEIVED', message: `no record has arrived for ${timeout} s` })
-        stop()
-      }, timeout * 1000)
-      const end = duration === undefined ? undefined : setTimeout(stop, duration * 1000)
+      const idle = setTimeout(
+        () => {
+          meter.failed({ code: 'NOT_RECEIVED', message: `no record has arrived for ${timeout} s` })
+          stop()
+        },
+        timerDelay(timeout * 1000),
+      )
+      const end = duration === undefined ? undefined : setTimeout(stop, timerDelay(duration * 1000))
       signal.addEventListener('abort', stop)
       await consumeInto(meter, consumer, (batch) => {
         const records = batch.records.slice(0, left)

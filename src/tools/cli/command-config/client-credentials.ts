@@ -3,7 +3,7 @@
  * @source RFC 6749, section 4.4; KIP-768
  */
 import type { TlsOptions, TokenProvider } from '../../../../client/client.ts'
-import { type HttpFetch, httpsFetch, TlsSettings } from '../../../../client/internal.ts'
+import { type HttpFetch, httpsFetch, patientFetch, TlsSettings } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 
 export interface TokenEndpoint {
@@ -26,7 +26,7 @@ interface TokenResponse {
 const plainFetch: HttpFetch = (url, request) => fetch(url, { ...request, redirect: 'manual' })
 
 export function clientCredentials({ url, clientId, clientSecret, scope, tls }: TokenEndpoint): TokenProvider {
-  const send = url.protocol === 'https:' ? httpsFetch(new TlsSettings(tls)) : plainFetch
+  const send = url.protocol === 'https:' ? httpsFetch(new TlsSettings(tls)) : patientFetch(plainFetch)
   const basic = Buffer.from(`${clientId}:${clientSecret}`).toString('base64')
   const request = {
     method: 'POST',

@@ -3,6 +3,7 @@
 import { type ClientOptions, KafkaError, type SchemaRegistry } from '../../../../client/client.ts'
 import { Cluster, settingsOf } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
+import { timerDelay } from '../../../base/timer-delay.ts'
 import { findMixUp } from '../../migrate/distinct-clusters.ts'
 import { Migration } from '../../migrate/migration.ts'
 import { NameSelection } from '../../migrate/selection.ts'
@@ -152,7 +153,7 @@ async function migrate(flags: MigrateFlags, sourceAccess: Access, targetAccess: 
     report: (finding) => output.finding(finding),
   })
   const progressMs = flags.json === true ? (flags.interval ?? defaultIntervalMs) : refreshMs
-  const timer = setInterval(() => output.progress(migration.progress()), progressMs)
+  const timer = setInterval(() => output.progress(migration.progress()), timerDelay(progressMs))
   try {
     const mixUp = await findMixUp(source, target)
     if (mixUp !== null) throw new UsageError(`nothing was copied: ${mixUp}`)

@@ -1,0 +1,51 @@
+/**
+ * Lets Node's `fetch` reach a distant host with several addresses (see src/io/address-race.ts). `fetch` exposes neither
+ * its sockets nor their options, and replacing it would bypass an application's proxy and mocks. So Node's default
+ * timeout for an address is raised, but only during a request that follows a timeout.
+ */
+import net from 'node:net'
+import type { HttpFetch } from './https-fetch.ts'
+
+/** The longest delay between addresses that RFC 8305 recommends, in section 5. */
+const patientAttemptMs = 2000
+
+interface FetchFailure {
+  readonly name?: string
+  readonly cause?: { readonly code?: string; readonly errors?: readonly NodeJS.ErrnoException[] }
+}
+
+export function patientFetch(fetch: HttpFetch): HttpFetch {
+  let hasTimedOut = false
+  return async (url, request) => {
+    const send = () => fetch(url, request)
+    const isPatient = hasTimedOut
+    hasTimedOut = false
+    if (isPatient) return await patiently(send)
+    try {
+      return await send()
+    } catch (error) {
+      const { name, cause } = (error ?? {}) as FetchFailure
+      // No address has connected, so nothing was sent, and any request can be repeated.
+      if (cause?.errors?.some(({ code, syscall }) => code === 'ETIMEDOUT' && syscall === 'connect'))
+        return await patiently(send)
+      hasTimedOut = name === 'TimeoutError' || cause?.code === 'UND_ERR_CONNECT_TIMEOUT'
+      throw error
+    }
+  }
+}
+
+let patientRequests = 0
+let usualMs = 0
+
+async function patiently<Result>(send: () => Promise<Result>): Promise<Result> {
+  if (patientRequests++ === 0) {
+    usualMs = net.getDefaultAutoSelectFamilyAttemptTimeout()
+    if (usualMs < patientAttemptMs) net.setDefaultAutoSelectFamilyAttemptTimeout(patientAttemptMs)
+  }
+  try {
+    return await send()
+  } finally {
+    if (--patientRequests === 0 && usualMs < patientAttemptMs)
+      net.setDefaultAutoSelectFamilyAttemptTimeout(usualMs)
+  }
+}

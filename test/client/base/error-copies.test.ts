@@ -1,0 +1,50 @@
+// @slow
+import { join } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { buildSync } from 'esbuild'
+import t from 'tap'
+import * as original from '../../../client/client.ts'
+import { newDirectory } from '../../support/directory.ts'
+
+const outfile = join(newDirectory(t), 'copy.mjs')
+const entryPoints = [fileURLToPath(new URL('../../../bundle/client/client.js', import.meta.url))]
+buildSync({
+  entryPoints,
+  outfile,
+  bundle: true,
+  minify: true,
+  platform: 'node',
+  format: 'esm',
+  logLevel: 'error',
+})
+const minified = (await import(pathToFileURL(outfile).href)) as typeof original
+
+const classOf = (copy: object, name: string) => Reflect.get(copy, name) as typeof Error
+const names = Object.keys(original).filter((name) => classOf(original, name).prototype instanceof Error)
+const classesOf = (error: object, copy: object) =>
+  names.filter((name) => error instanceof classOf(copy, name))
+
+t.test('every error has the same classes in a minified copy', async (t) => {
+  t.ok(names.length > 20)
+  for (const name of names) {
+    const [own, foreign] = [original, minified].map((copy) => Object.create(classOf(copy, name).prototype))
+    t.equal(foreign.constructor.name, name, `${name} is passed to keepNames`)
+    t.strictSame(classesOf(foreign, original), classesOf(own, original))
+    t.strictSame(classesOf(own, minified), classesOf(own, original))
+  }
+})
+
+t.test('the errors of a minified copy of 0.9 are recognized by their names', async (t) => {
+  class A extends Error {}
+  Object.defineProperty(A.prototype, Symbol.for('lograft.KafkaError'), { value: true })
+  const classesFor = (name: string) => classesOf(Object.assign(new A(), { name }), original)
+  t.strictSame(classesFor('RejectRecord'), ['KafkaError', 'RejectRecord'])
+  t.strictSame(classesFor('AbortError'), ['Aborted', 'KafkaError'])
+  t.strictSame(classesFor('Unknown'), ['KafkaError'])
+})
+
+t.test("an application's subclasses are not confused by their minified names", async (t) => {
+  const error = new (class A extends minified.InvalidArgument {})('wrong')
+  t.ok(error instanceof original.InvalidArgument)
+  t.notOk(error instanceof class A extends original.RejectRecord {})
+})
