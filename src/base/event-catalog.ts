@@ -26,6 +26,7 @@ export const eventCatalog = {
     'host.broker.restarting': ['info, error', 'A broker under `--brokers` has crashed, hung, failed or was stopped, and its supervisor starts it again.', 'See the reason in the message, and the lines of that `node` before it.'],
     'host.broker.missing': ['warn', 'A broker that is registered on this host holds replicas and has been down for 20 s. The host is not ready.', 'Start it, if necessary with the former `--brokers`, or decommission it.'],
     'host.broker.removed': ['info, warn', 'A broker under `--brokers` has left the cluster.', 'Delete the `.removed` directory that the message names, and no other.'],
+    'signal.received': ['info', 'The process stops, because it has received the named [signal](deployment.md#signals).'],
     'log.lines.dropped': ['warn', 'Lines were dropped: beyond 10,000 before the logger had loaded, or beyond 1 MiB while stderr accepted none.'],
   },
   'Changes of topics, configs and groups': {

@@ -15,7 +15,7 @@ export interface Koffi {
 
 /** Returns null where no binary is installed. */
 export function loadKoffi(): Koffi | null {
-  return loadNative<Koffi>(`@koromix/koffi-${platform()}-${arch()}`, ({ load, alloc, address }) =>
-    [load, alloc, address].every((member) => typeof member === 'function'),
+  return loadNative<Koffi>(`@koromix/koffi-${platform()}-${arch()}`, ({ load, alloc, address, errno }) =>
+    [load, alloc, address, errno].every((member) => typeof member === 'function'),
   )
 }

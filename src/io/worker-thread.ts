@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import timers from 'node:timers'
 import { fileURLToPath } from 'node:url'
-import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
+import { MessageChannel, type MessagePort, Worker, type WorkerOptions } from 'node:worker_threads'
 import { asError } from '../base/errors.ts'
 import type { ThreadData, ThreadRequest, ThreadResponse } from './serve-thread.ts'
 import type { Thread } from './world.ts'
@@ -117,7 +117,7 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
     const path = fileURLToPath(this.#file)
     if (!existsSync(path)) throw new Error(`its program ${path} is missing`)
     const { port1: port, port2: lograftPort } = new MessageChannel()
-    const worker = new Worker(this.#file, {
+    const worker = createWorker(this.#file, {
       name: this.#name,
       // The thread inherits no flags, because some, such as --eval, apply to the main thread only.
       execArgv: [],
@@ -187,7 +187,7 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
  * process alive. It inherits no flags or variables, because a module loader that they name may need the blocked thread.
  */
 export function startScriptThread(source: string, workerData: { readonly port: MessagePort }): void {
-  new Worker(source, {
+  createWorker(source, {
     eval: true,
     execArgv: [],
     env: {},
@@ -208,7 +208,7 @@ export function startBlockingThread(
 ): () => void {
   try {
     const resourceLimits = { maxYoungGenerationSizeMb: 1 }
-    const worker = new Worker(file, {
+    const worker = createWorker(file, {
       name,
       execArgv: [],
       env: {},
@@ -225,5 +225,33 @@ export function startBlockingThread(
   } catch (error) {
     onExit(asError(error))
     return () => {}
+  }
+}
+
+/** The address space that a thread reserves: 0.9 GB on Node 20 and 1 GB on Node 26. The rest is a margin for the heaps. */
+const threadAddressBytes = 1.5 * 2 ** 30
+/** These threads may not have reserved their address space yet. */
+const starting = new Set<Worker>()
+
+/** @throws if the address space may not suffice, in which case V8 would abort the process */
+function createWorker(program: URL | string, options: WorkerOptions): Worker {
+  if (freeAddressBytes() < (starting.size + 1) * threadAddressBytes)
+    throw new Error('the limit on virtual memory (ulimit -v) is too low for another thread')
+  const worker = new Worker(program, options)
+  const started = (): void => void starting.delete(worker)
+  starting.add(worker)
+  return worker.once('online', started).once('exit', started)
+}
+
+/** Infinity without a limit, and where /proc cannot be read. */
+function freeAddressBytes(): number {
+  try {
+    const limit = /^Max address space\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
+    if (limit === undefined) return Infinity
+    return (
+      Number(limit) - 1024 * Number(/^VmSize:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1])
+    )
+  } catch {
+    return Infinity
   }
 }

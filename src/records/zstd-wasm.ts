@@ -6,7 +6,7 @@
  * declares, and does not check that the allocation succeeded. Instead its module is compiled here at first
  * use, in 4 ms, and gets a capacity that was checked.
  */
-import { Refused } from '../base/errors.ts'
+import { messageOf, Refused } from '../base/errors.ts'
 import { type Imports, instantiate } from '../base/web-assembly.ts'
 import { CorruptPayload } from './errors.ts'
 import { type Allocate, allocateNew } from './scratch.ts'
@@ -111,8 +111,21 @@ function load(): ZstdModule {
   if (loaded !== null) return loaded
   const { glue, code } = loadZstdLibrary()
   const zstd = glue as ZstdModule
-  zstd.instantiateWasm = (imports, receive) => receive(instantiate(code, imports))
+  // The library would only print an error of this hook, and leave a module whose every call fails.
+  const failures: unknown[] = []
+  zstd.instantiateWasm = (imports, receive) => {
+    try {
+      return receive(instantiate(code, imports))
+    } catch (error) {
+      failures.push(error)
+      return {}
+    }
+  }
   zstd.init(code)
+  if (failures.length > 0) {
+    const advice = 'Use Node 22.15 or newer, or under ulimit -v start Node with --disable-wasm-trap-handler'
+    throw new Refused('UNKNOWN_SERVER_ERROR', `zstd cannot be loaded: ${messageOf(failures[0])}. ${advice}`)
+  }
   loaded = zstd
   return zstd
 }

@@ -30,6 +30,9 @@ const withSources = (value: unknown): unknown => (typeof value === 'string' ? wi
 /** An event has its stack trace in the message or in a field of its own. */
 const serializers = { msg: withSources, stack: withSources }
 
+/** In cluster mode, pm2 collects a log by replacing `write`, and descriptor 2 leads to pm2's own log. */
+const isCapturedByPm2 = (): boolean => 'pm_id' in process.env && Object.hasOwn(process.stderr, 'write')
+
 const bufferedMax = 10_000
 
 export class BrokerLog {
@@ -66,7 +69,11 @@ export class BrokerLog {
     clearTimeout(this.#timer)
     const { pino } = await import('pino')
     process.once('exit', () => this.#output.flushAtExit())
-    const stderr = process.stderr.isTTY ? { write: writeReadable } : this.#output
+    const stderr = process.stderr.isTTY
+      ? { write: writeReadable }
+      : isCapturedByPm2()
+        ? process.stderr
+        : this.#output
     const logger = pino({ level: this.level, base: this.#base, serializers }, stderr)
     for (const { event, time } of this.#buffered) this.#log(logger, event, time)
     this.#buffered = []

@@ -35,6 +35,9 @@ import { moveLeadingFlags, subcommandOf } from './leading-flags.ts'
 import { acceptChoiceSpellings } from './option-values.ts'
 import { OutputLost, outputFailure, printBug, printMessage, watchStdout } from './terminal.ts'
 
+/** Makes the program of a supervisor's children a part of the script of `lograft start`. */
+export const loadSupervisedProcess = () => import('./start/supervised-process.ts')
+
 /** Runs a command line and returns the exit code. */
 export async function run(words: readonly string[], hooks: Hooks = {}): Promise<number> {
   watchStdout()

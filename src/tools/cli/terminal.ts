@@ -2,6 +2,7 @@
 import { withSourceFrames } from '../../io/stack-traces.ts'
 import { CommandError, type Lines } from './errors.ts'
 import { visible, visibleJson } from './format.ts'
+import { honorNohup } from './hangup.ts'
 import { onStopSignal } from './signals.ts'
 
 /**
@@ -13,6 +14,7 @@ export function interruptSignal(): AbortSignal {
     const controller = new AbortController()
     interrupter = controller
     onStopSignal(['SIGINT', 'SIGTERM'], 130, () => controller.abort())
+    honorNohup()
     watchStdout()
   }
   return interrupter.signal

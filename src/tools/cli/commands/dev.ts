@@ -29,9 +29,9 @@ import type { BrokerOptions } from '../start-options.ts'
 import { print, printJson, printMessage, printTable, traceLines } from '../terminal.ts'
 
 export async function runDev(flags: DevFlags, version: string): Promise<void> {
-  const stopped = firstSignal().then((): BrokerEnding => ({ kind: 'stopped' }))
-  exitOnBug()
   const log = new BrokerLog(parseLogLevel(process.env.LOGRAFT_LOG_LEVEL, 'warn'))
+  const stopped = firstSignal(log).then((): BrokerEnding => ({ kind: 'stopped' }))
+  exitOnBug()
   if (flags.file !== undefined) await checkDeclaration(flags.file)
   const common = commonOptions(flags, flags.dataDir ?? temporaryDirectory(), process.env)
   for (const message of common.warnings) log.write({ level: 'warn', event: 'config.ignored', message })

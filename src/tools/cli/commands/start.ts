@@ -24,7 +24,7 @@ export async function runStart(flags: StartFlags, version: string, onStarted?: (
   // Listen for SIGUSR2 from the start, because without a handler it would end the process.
   process.on('SIGUSR2', () => {})
   const permanentCode = flags.permanentExitCode ?? exitCodes.failed
-  const context = { version, isJson: flags.json === true, log, stopped: firstSignal(), permanentCode }
+  const context = { version, isJson: flags.json === true, log, stopped: firstSignal(log), permanentCode }
   try {
     const mayBeHost = options.brokers !== 1 || existsSync(furtherBrokersDirectory(options.dataDir))
     const host = mayBeHost ? await import('../start/host.ts') : null

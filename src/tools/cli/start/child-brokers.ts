@@ -7,7 +7,7 @@ import { initialHeapFlags } from '../../supervisor/heap-flags.ts'
 import { brokerMemoryBytesMin } from '../../supervisor/layout.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import type { BrokerOptions } from '../start-options.ts'
-import type { BrokerLaunch } from './host-broker.ts'
+import type { BrokerLaunch } from './supervised-process.ts'
 
 /** @param scrapeHost present for the brokers of a host, which share their metrics and their readiness */
 export function forkConfiguredBroker(

@@ -22,8 +22,18 @@ export const stopWithinMs = 10_000
 export const stopSignals = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGBREAK'] as const
 
 /** Resolves on the first of `stopSignals`. The second one ends the process immediately. */
-export function firstSignal(): Promise<void> {
-  return new Promise((resolve) => onStopSignal(stopSignals, exitCodes.failed, resolve))
+export function firstSignal(log: Pick<BrokerLog, 'write'>): Promise<void> {
+  return new Promise((resolve) =>
+    onStopSignal(stopSignals, exitCodes.failed, (signal) => {
+      log.write({
+        level: 'info',
+        event: 'signal.received',
+        message: `stopping, because of ${signal}`,
+        signal,
+      })
+      resolve()
+    }),
+  )
 }
 
 /** An uncaught error is a bug, so exit. The next start recovers from the data on disk. */
