@@ -11,7 +11,9 @@ const patientAttemptMs = 2000
 
 interface FetchFailure {
   readonly name?: string
-  readonly cause?: { readonly code?: string; readonly errors?: readonly NodeJS.ErrnoException[] }
+  readonly code?: string
+  readonly errors?: readonly NodeJS.ErrnoException[]
+  readonly cause?: FetchFailure
 }
 
 export function patientFetch(fetch: HttpFetch): HttpFetch {
@@ -25,8 +27,10 @@ export function patientFetch(fetch: HttpFetch): HttpFetch {
       return await send()
     } catch (error) {
       const { name, cause } = (error ?? {}) as FetchFailure
+      // Node 26 wraps the errors of the addresses once more than Node 20.
+      const errors = cause?.errors ?? cause?.cause?.errors
       // No address has connected, so nothing was sent, and any request can be repeated.
-      if (cause?.errors?.some(({ code, syscall }) => code === 'ETIMEDOUT' && syscall === 'connect'))
+      if (errors?.some(({ code, syscall }) => code === 'ETIMEDOUT' && syscall === 'connect'))
         return await patiently(send)
       hasTimedOut = name === 'TimeoutError' || cause?.code === 'UND_ERR_CONNECT_TIMEOUT'
       throw error

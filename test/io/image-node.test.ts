@@ -11,7 +11,14 @@ import { baseImageNode } from '../docker/tools.ts'
 const node = join(baseImageNode, 'bin/node')
 const skip = !existsSync(node) && 'not installed: npm run test:install -- image'
 
-for (const name of ['contract/net', 'io/node-net', 'io/node-tls', 'io/send-file', 'io/direct-writer']) {
+for (const name of [
+  'contract/net',
+  'io/address-race',
+  'io/node-net',
+  'io/node-tls',
+  'io/send-file',
+  'io/direct-writer',
+]) {
   t.test(`test/${name}.test.ts passes on the image's Node`, { skip }, async (t) => {
     const file = fileURLToPath(new URL(`../${name}.test.js`, import.meta.url))
     // tap names a test's directory after the arguments too. This one keeps it apart from a concurrent run of that file.
