@@ -19,12 +19,18 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
     controllerId: () => (broker.isAlive(broker.controllerId) ? broker.controllerId : -1),
     isAlive: (nodeId) => broker.isAlive(nodeId),
     isOutOfSpace: (nodeId) => broker.isOutOfSpace(nodeId),
-    topics: () => {
+    topics: async () => {
       const holds = groupBy(broker.snapshots.holds.list(), ({ topic }) => topic)
-      return [...broker.image.topics.all()].map((topic) => ({
-        ...topicStatus(broker, topic, traffic),
-        stalledMs: holds.get(topic.name)?.[0]?.stalledMs ?? 0,
-      }))
+      const topics: TopicStatus[] = []
+      for (const topic of [...broker.image.topics.all()]) {
+        const stalledMs = holds.get(topic.name)?.[0]?.stalledMs ?? 0
+        topics.push({ ...(await topicStatus(broker, topic)), stalledMs })
+      }
+      // The partitions of a topic that was deleted meanwhile would count as offline. Counters are read last, so that
+      // they never decrease from one of two overlapping calls to the other.
+      return topics
+        .filter(({ topicId }) => broker.image.topics.byId(topicId) !== undefined)
+        .map((topic) => ({ ...topic, records: traffic.of(topic.topicId)?.total.records ?? 0 }))
     },
     brokerIds: () => [...broker.image.brokers.keys()].sort((a, b) => a - b),
     cleanupPolicy: (topicId) => {
@@ -48,11 +54,11 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
   }
 }
 
-function topicStatus(broker: Broker, { name, id, placements }: Topic, traffic: Traffic): TopicStatus {
-  const records = traffic.of(id)?.total.records ?? 0
-  const status = { name, topicId: id, ...zeroCounts, records }
+async function topicStatus(broker: Broker, { name, id, placements }: Topic): Promise<TopicStatus> {
+  const status = { name, topicId: id, ...zeroCounts }
   for (const [index, replicas] of placements.entries()) {
     if (!replicas.includes(broker.nodeId)) continue
+    if (broker.loopBudget.isSpent) await broker.loopBudget.nextTurn()
     const partition = broker.partition(id, index)
     if (partition === undefined || partition.replica.fault !== null) {
       status.offline++

@@ -220,7 +220,7 @@ export interface BrokerStatus {
   isOutOfSpace(nodeId: number): boolean
   /** The registered brokers in ascending order, including those that are down. */
   brokerIds(): readonly number[]
-  topics(): readonly TopicStatus[]
+  topics(): Promise<readonly TopicStatus[]>
   /** The items of a topic's `cleanup.policy`; null for an unknown topic. */
   cleanupPolicy(topicId: string): readonly string[] | null
   /** The names of the partitions that have each problem, in the whole cluster. */

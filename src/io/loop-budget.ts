@@ -4,6 +4,7 @@
  * turn. In between, the loop serves other sockets, completed writes and heartbeats. Without this bound the
  * greediest client, or the number of clients, would decide how long a turn takes.
  */
+import { Deque } from '../base/deque.ts'
 import { WaitList } from './waiting.ts'
 import type { Clock, Net } from './world.ts'
 
@@ -28,6 +29,10 @@ export class LoopBudget {
   /** The waiting connections, served round-robin: one that resumes and has more to do rejoins at the end. */
   readonly #line = new Set<WaitingConnection>()
   readonly #nextTurn = new WaitList()
+  /** The callers of `admit`, each of which has one callback scheduled. */
+  readonly #unadmitted = new Deque<() => void>()
+  /** The first admission of the last turn that had one. */
+  #admitting = { turn: -1, sinceMs: 0 }
   #turn = 0
   #isUnderWay = false
   #sinceMs = 0
@@ -85,6 +90,24 @@ export class LoopBudget {
     if (!this.isSpent) return
     await this.nextTurn()
     this.#maybeBegin()
+  }
+
+  /**
+   * Admits concurrent tasks in order. They would all pass `yieldIfSpent` before any of them has used time. Here each has
+   * its own callback, so it runs until it awaits I/O before the time is checked for the next. That time counts from the
+   * turn's first admission, so that busy connections cannot starve the tasks.
+   */
+  admit(): Promise<void> {
+    this.#clock.soon(this.#admitNext)
+    return new Promise((resolve) => this.#unadmitted.push(resolve))
+  }
+
+  readonly #admitNext = (): void => {
+    const { turn } = this
+    const nowMs = this.#clock.monotonic()
+    if (this.#admitting.turn !== turn) this.#admitting = { turn, sinceMs: nowMs }
+    if (nowMs - this.#admitting.sinceMs > this.#turnMsMax) this.#clock.soon(this.#admitNext)
+    else this.#unadmitted.shift()?.()
   }
 
   #maybeBegin(): void {

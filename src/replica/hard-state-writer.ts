@@ -34,6 +34,10 @@ export class HardStateWriter implements SyncTask {
     this.#isRequired = context.requiredFiles.has('vote')
   }
 
+  get isFirst(): boolean {
+    return !this.#isRequired
+  }
+
   store(hardState: HardState): void {
     this.#hardState = hardState
     if (this.#isStoring) return

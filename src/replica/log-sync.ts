@@ -47,6 +47,10 @@ export class LogSync implements SyncTask {
     this.#truncations = raft.truncations
   }
 
+  get isFirst(): boolean {
+    return !this.#isRequired
+  }
+
   configure(settings: ReplicaSettings): void {
     this.#settings = settings
   }

@@ -1,6 +1,9 @@
 /**
  * Runs the disk syncs of a broker's logs and Raft votes in request order, with limited concurrency. More concurrent
  * syncs would not make the disk faster, and would fill the thread pool, which reads need too (R-42).
+ *
+ * New replicas queue thousands of first syncs at once. These leave one slot, and with it one thread of the pool, to the
+ * replicas that already serve clients and to the write-ahead log.
  */
 import { Deque } from '../base/deque.ts'
 import type { Clock } from '../io/world.ts'
@@ -9,6 +12,8 @@ import type { Clock } from '../io/world.ts'
 export const roundTasksMax = 32
 
 export interface SyncTask {
+  /** Whether the sync creates the files of a new replica. */
+  readonly isFirst?: boolean
   /** Runs one sync. It handles its own faults: a rejection is a bug and ends the process. */
   sync(): Promise<void>
 }
@@ -17,6 +22,13 @@ interface Request {
   readonly task: SyncTask
   readonly sinceMs: number
 }
+
+interface Lane {
+  readonly waiting: Deque<Request>
+  inFlight: number
+}
+
+const waitingSinceMs = ({ waiting }: Lane): number => waiting.first?.sinceMs ?? Infinity
 
 interface Round {
   /** How many tasks still have to start. It never exceeds the number of waiting tasks. */
@@ -27,8 +39,8 @@ interface Round {
 export class SyncQueue {
   readonly #inFlightMax: number
   readonly #clock: Pick<Clock, 'monotonic'>
-  readonly #waiting = new Deque<Request>()
-  #inFlight = 0
+  readonly #firstSyncs: Lane = { waiting: new Deque(), inFlight: 0 }
+  readonly #laterSyncs: Lane = { waiting: new Deque(), inFlight: 0 }
   #round: Round | null = null
 
   constructor(inFlightMax: number, clock: Pick<Clock, 'monotonic'>) {
@@ -36,10 +48,10 @@ export class SyncQueue {
     this.#clock = clock
   }
 
-  /** For how long the next task has been waiting; 0 when none is. */
+  /** For how long the oldest task has been waiting; 0 when none is. */
   get delayMs(): number {
-    const next = this.#waiting.first
-    return next === undefined ? 0 : this.#clock.monotonic() - next.sinceMs
+    const sinceMs = Math.min(waitingSinceMs(this.#firstSyncs), waitingSinceMs(this.#laterSyncs))
+    return sinceMs === Infinity ? 0 : this.#clock.monotonic() - sinceMs
   }
 
   /**
@@ -47,17 +59,19 @@ export class SyncQueue {
    * number of tasks.
    */
   request(task: SyncTask): void {
-    this.#waiting.push({ task, sinceMs: this.#clock.monotonic() })
+    const lane = task.isFirst === true ? this.#firstSyncs : this.#laterSyncs
+    lane.waiting.push({ task, sinceMs: this.#clock.monotonic() })
     this.#startNext()
   }
 
   /**
    * Gathers the callers that can share a further sync after their tasks. The first caller begins a round, which ends when
-   * the tasks that are waiting at that moment have started. With an empty queue, nobody waits.
+   * as many tasks have started as are waiting at that moment. With an empty queue, nobody waits.
    */
   whenRoundEnds(): Promise<void> {
-    if (this.#waiting.size === 0) return Promise.resolve()
-    this.#round ??= { tasksLeft: Math.min(this.#waiting.size, roundTasksMax), waiters: [] }
+    const waiting = this.#firstSyncs.waiting.size + this.#laterSyncs.waiting.size
+    if (waiting === 0) return Promise.resolve()
+    this.#round ??= { tasksLeft: Math.min(waiting, roundTasksMax), waiters: [] }
     const { waiters } = this.#round
     return new Promise((resolve) => waiters.push(resolve))
   }
@@ -68,13 +82,21 @@ export class SyncQueue {
     this.#round = null
   }
 
+  #nextLane(): Lane {
+    const first = this.#firstSyncs
+    const hasSlot = first.inFlight < Math.max(1, this.#inFlightMax - 1)
+    return hasSlot && waitingSinceMs(first) <= waitingSinceMs(this.#laterSyncs) ? first : this.#laterSyncs
+  }
+
   #startNext(): void {
-    while (this.#inFlight < this.#inFlightMax && this.#waiting.size > 0) {
-      const { task } = this.#waiting.shift() as Request
-      this.#inFlight++
+    while (this.#firstSyncs.inFlight + this.#laterSyncs.inFlight < this.#inFlightMax) {
+      const lane = this.#nextLane()
+      const task = lane.waiting.shift()?.task
+      if (task === undefined) return
+      lane.inFlight++
       this.#advanceRound()
       void task.sync().finally(() => {
-        this.#inFlight--
+        lane.inFlight--
         this.#startNext()
       })
     }

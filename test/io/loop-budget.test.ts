@@ -31,3 +31,26 @@ t.test('long work yields every few milliseconds, however many share it', async (
   // Each worker may have asked before the time was used up.
   t.ok(Math.max(...turns) < 5 + 16, `${Math.max(...turns)} ms in the longest turn`)
 })
+
+/** Returns the tasks that each turn has admitted. A task uses its time only after an await. */
+async function admissions(taskMs: number, spentMs: number): Promise<number[][]> {
+  let nowMs = 0
+  const budget = new LoopBudget({ monotonic: () => nowMs, soon: setImmediate }, 5)
+  const turns = new Map<number, number[]>()
+  const run = async (task: number): Promise<void> => {
+    await budget.admit()
+    await Promise.resolve()
+    nowMs += taskMs
+    turns.set(budget.turn, [...(turns.get(budget.turn) ?? []), task])
+  }
+  setImmediate(() => {
+ if (!budget.isSpent) nowMs += spentMs
+})
+  await Promise.all([run(1).then(() => run(5)), run(2), run(3), run(4)])
+  return [...turns.values()]
+}
+
+t.test('concurrent tasks are admitted in order, a few milliseconds of them in each turn', async (t) => {
+  t.strictSame(await admissions(3, 0), [[1, 2], [3, 4], [5]])
+  t.strictSame(await admissions(3, 9), [[1, 2], [3, 4], [5]], 'other work does not starve them')
+})

@@ -23,3 +23,21 @@ t.test('a round covers the tasks that were waiting when it began, up to a limit'
   t.equal(await roundLength(3, 5), 3)
   t.equal(await roundLength(2 * roundTasksMax, 0), roundTasksMax)
 })
+
+t.test('first syncs leave one slot to the other replicas, and keep their place in the queue', async (t) => {
+  let nowMs = 0
+  const queue = new SyncQueue(3, { monotonic: () => nowMs })
+  const started = new Map<string, () => void>()
+  for (const name of ['new 1', 'new 2', 'new 3', 'old 1', 'old 2', 'old 3']) {
+    const sync = () => new Promise<void>((finish) => started.set(name, finish))
+    queue.request({ isFirst: name.startsWith('new'), sync })
+    nowMs++
+  }
+  t.strictSame([...started.keys()], ['new 1', 'new 2', 'old 1'])
+  t.equal(queue.delayMs, 4, 'the delay is that of the oldest waiting task')
+  for (const name of ['old 1', 'new 1', 'new 2']) {
+    started.get(name)?.()
+    await nextTurn()
+  }
+  t.strictSame([...started.keys()].slice(3), ['old 2', 'new 3', 'old 3'])
+})

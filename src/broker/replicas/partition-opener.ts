@@ -75,7 +75,7 @@ export class PartitionOpener {
   /** Opens a partition. Resolves with null when the broker stops first. @throws Faulted */
   open(request: OpenRequest): Promise<Partition | null> {
     return this.#permits.run(async () => {
-      await this.#options.loopBudget.yieldIfSpent()
+      await this.#pace()
       return this.#options.scope.isCancelled ? null : await this.#open(request)
     })
   }
@@ -99,12 +99,18 @@ export class PartitionOpener {
 
   /** Stops the partition's machine and closes its replica. Pass 'discard' if its files are removed next. */
   close({ topic, index, name, replica }: Partition, how: 'close' | 'discard'): Promise<void> {
-    const { machines, loopBudget, replicas } = this.#options
+    const { machines, replicas } = this.#options
     machines.get(topic.name)?.closePartition(index)
     return this.#permits.run(async () => {
-      await loopBudget.yieldIfSpent()
+      await this.#pace()
       await replicas.close(name, replica, how)
     })
+  }
+
+  /** A broker that is starting or stopping serves no clients, so it accepts longer turns to finish sooner. */
+  #pace(): Promise<void> {
+    const { loopBudget, isStarting, scope } = this.#options
+    return isStarting() || scope.isCancelled ? loopBudget.yieldIfSpent() : loopBudget.admit()
   }
 
   async #open({

@@ -127,7 +127,16 @@ export class Reconciler {
         scope,
         onEvent,
       }),
-      directories: new ReplicaDirectories({ nodeId, clock, image, dataDirectory, scope, eraseWal, onEvent }),
+      directories: new ReplicaDirectories({
+        nodeId,
+        clock,
+        loopBudget,
+        image,
+        dataDirectory,
+        scope,
+        eraseWal,
+        onEvent,
+      }),
       remote: new RemoteSteps({ nodeId, image, isAlive, catchUp, turns, controller, calls, onEvent }),
       onGone: ({ topicId, index }) => this.#runners.delete(topicId, index),
     }
@@ -195,7 +204,7 @@ export class Reconciler {
     // Delete the topic's leaders first, which ends any wait for them.
     leaders.delete(topic.id)
     void this.#enqueue(topic.name, async () => {
-      await this.#run(topic, topic.placements.keys())
+      await this.#runTopic(topic)
       this.#pruneRetired()
       traffic?.topicDeleted(topic.id)
       // Delete them again, because other brokers may have published leaders of the topic meanwhile.
@@ -274,17 +283,32 @@ export class Reconciler {
   }
 
   async #open(topic: Topic): Promise<void> {
-    await this.#run(topic, topic.placements.keys())
+    await this.#runTopic(topic)
     this.#machines.get(topic.name)?.publish(topic)
   }
 
+  /** Wakes all runners of a topic, in as many turns as that takes. A runner reads its facts only when it is woken. */
+  async #runTopic(topic: Topic): Promise<void> {
+    const { loopBudget } = this.#options
+    const working: Promise<void>[] = []
+    for (const runner of this.#runnersOf(topic, topic.placements.keys())) {
+      if (loopBudget.isSpent) await loopBudget.admit()
+      const steps = runner.run()
+      if (steps !== undefined) working.push(steps)
+    }
+    await Promise.all(working)
+  }
+
   async #run(topic: Topic, indexes: Iterable<number>): Promise<void> {
-    if (this.#phase === 'surveying' || this.#context.scope.isCancelled) return
-    const runners = [...indexes].flatMap((index) => {
+    await Promise.all(this.#runnersOf(topic, indexes).flatMap((runner) => runner.run() ?? []))
+  }
+
+  #runnersOf(topic: Topic, indexes: Iterable<number>): PartitionRunner[] {
+    if (this.#phase === 'surveying' || this.#context.scope.isCancelled) return []
+    return [...indexes].flatMap((index) => {
       const isPlacedHere = topic.placements[index]?.includes(this.#options.nodeId) === true
       return (isPlacedHere ? this.#runnerOf(topic.id, index) : this.#runners.get(topic.id, index)) ?? []
     })
-    await Promise.all(runners.flatMap((runner) => runner.run() ?? []))
   }
 
   async #runAll(): Promise<void> {

@@ -2,6 +2,7 @@
 import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { incarnationOf, memberOf, memberOn } from '../../base/member.ts'
+import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
@@ -14,6 +15,7 @@ import { recoverCommand, recoveryAdvice } from '../storage/kept-copies.ts'
 export interface ReplicaDirectoriesOptions {
   readonly nodeId: number
   readonly clock: Pick<Clock, 'now'>
+  readonly loopBudget: LoopBudget
   readonly image: Readonly<ClusterState>
   readonly dataDirectory: DataDirectory
   readonly scope: TaskScope
@@ -147,9 +149,9 @@ export class ReplicaDirectories {
   }
 
   async #deleteAll(names: readonly string[]): Promise<void> {
-    const { dataDirectory } = this.#options
+    const { dataDirectory, loopBudget } = this.#options
     this.#batch = null
-    await this.#despiteShortage(() => dataDirectory.delete(names))
+    await this.#despiteShortage(() => dataDirectory.delete(names, loopBudget))
     this.#removal = this.#removal.then(() => this.#removeFiles())
   }
 

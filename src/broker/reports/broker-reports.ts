@@ -84,7 +84,7 @@ export class BrokerReports implements ClusterReports {
       return { ...serverLoad(), startedMs, recordsIn: records, bytesIn: bytes }
     }
     broker.calls.serve(reportCalls.counters, counters)
-    broker.calls.serve(reportCalls.load, () => ({ ...counters(), logBytes: this.#logBytes() }))
+    broker.calls.serve(reportCalls.load, async () => ({ logBytes: await this.#logBytes(), ...counters() }))
     broker.calls.serve(reportCalls.lags, ({ ageMsMax }) => this.#localLags(ageMsMax))
     broker.calls.serve(reportCalls.lagsAndJobs, async ({ ageMsMax }) => {
       const [lags, dueJobs] = await Promise.all([this.#localLags(ageMsMax), this.#localDueJobs(ageMsMax)])
@@ -237,10 +237,14 @@ export class BrokerReports implements ClusterReports {
     return reports
   }
 
-  #logBytes(): number {
-    return [...this.#broker.image.topics.all()]
-      .flatMap((topic) => this.#replicasOf(topic))
-      .reduce((bytes, { replica }) => bytes + replica.log.diskBytes, 0)
+  async #logBytes(): Promise<number> {
+    const { image, loopBudget } = this.#broker
+    let bytes = 0
+    for (const partition of [...image.topics.all()].flatMap((topic) => this.#replicasOf(topic))) {
+      if (loopBudget.isSpent) await loopBudget.nextTurn()
+      if (!partition.isClosed) bytes += partition.replica.log.diskBytes
+    }
+    return bytes
   }
 
   #replicasOf({ id, placements }: Topic) {

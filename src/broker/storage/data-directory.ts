@@ -1,5 +1,6 @@
 /** The data directory of one broker: its identity, and the moves of its replicas' directories. See layout.ts. */
 import { moveDirectory, syncParents } from '../../io/directories.ts'
+import type { LoopBudget } from '../../io/loop-budget.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import type { Disk, World } from '../../io/world.ts'
 import type { StoredFile } from '../../log/files/stored-file.ts'
@@ -20,9 +21,6 @@ import {
 import { type KeptReason, keptCopiesIn, keptPath } from './kept-copies.ts'
 import { prefetchPartitions } from './prefetch.ts'
 import { StandingStore } from './standing-store.ts'
-
-/** How many directories are renamed with one sync. The event loop is free between two such batches. */
-const renamesPerSync = 100
 
 export interface Orphan {
   /** The name that it had in `partitions/`. */
@@ -265,13 +263,14 @@ export class DataDirectory {
    * Moves the directories of released replicas to `deleted/`; durable when it resolves.
    * @throws Faulted; on Windows FileHeld while a file in one of them is open
    */
-  async delete(names: readonly string[]): Promise<void> {
+  async delete(names: readonly string[], loopBudget: LoopBudget): Promise<void> {
     await this.standings.change(names, { type: 'forgotten' })
-    for (let at = 0; at < names.length; at += renamesPerSync) {
-      let isChanged = false
-      for (const name of names.slice(at, at + renamesPerSync)) if (this.#delete(name)) isChanged = true
-      if (isChanged) await this.#disk.syncFolder(`${this.path}/partitions`)
+    let isChanged = false
+    for (const name of names) {
+      if (loopBudget.isSpent) await loopBudget.nextTurn()
+      if (this.#delete(name)) isChanged = true
     }
+    if (isChanged) await this.#disk.syncFolder(`${this.path}/partitions`)
   }
 
   /** Returns whether there was such a directory. */

@@ -80,21 +80,24 @@ t.test('retention and scrubbing keep turns of the event loop short', async (t) =
   }
 })
 
-t.test('the creation of many partitions keeps turns of the event loop short', async (t) => {
+t.test('creating and deleting many partitions keeps turns of the event loop short', async (t) => {
   const brokers = new RealTimeCluster()
   t.teardown(() => brokers.stop())
   const work = new Work()
   t.teardown(() => work.stop())
   const clock = Object.assign(new NodeClock(), { monotonic: () => performance.now() + work.ms })
-  const onOperation = ({ kind }: DiskOperation): undefined => {
-    if (kind === 'mkdir') work.add()
+  const onOperation = ({ kind, path }: DiskOperation): undefined => {
+    if (kind === 'mkdir' || (kind === 'rename' && !path.endsWith('.tmp'))) work.add()
   }
   const world = { ...nodeWorld(), clock, disk: new SimDisk({ clock, onOperation }).mount() }
   await Promise.all([brokers.start(1, { world }), brokers.start(2), brokers.start(3)])
-  await brokers
-    .client()
-    .admin()
-    .createTopics([{ name: 'many', partitions: 100, replicationFactor: 3 }])
+  const admin = brokers.client().admin()
+  await admin.createTopics([{ name: 'many', partitions: 100, replicationFactor: 3 }])
   t.ok(work.ms >= 100, `${work.ms} directories`)
-  t.ok(work.longestTurnMs < 20, `${work.longestTurnMs} ms at most in one turn`)
+  t.ok(work.longestTurnMs <= 12, `creation: ${work.longestTurnMs} ms at most in one turn`)
+  const createdMs = work.ms
+  await admin.deleteTopics(['many'])
+  await brokers.until(async () => work.ms >= createdMs + 100)
+  await new Promise(setImmediate)
+  t.ok(work.longestTurnMs <= 12, `deletion: ${work.longestTurnMs} ms at most in one turn`)
 })

@@ -96,7 +96,7 @@ export function metricsScraper(context: HttpContext, client: Client): () => Prom
       groupTotals(context.reports, client),
       context.reports.localJobs(),
     ])
-    const topics = series.totals(context.status.topics())
+    const topics = series.totals(await context.status.topics())
     const unhealthy = context.status.unhealthyPartitions()
     const { remote } = context.figures()
     return exposition(Object.values(metricSections).flat(), {
