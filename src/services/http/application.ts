@@ -6,7 +6,6 @@ import swagger from '@fastify/swagger'
 import type { FastifyInstance } from 'fastify'
 import fastify from 'fastify'
 import { decodeText } from '../../io/text-encoding.ts'
-import { nextTurn } from '../../io/waiting.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { HttpAuthentication } from './access/authentication.ts'
 import { HttpConnections } from './access/connections.ts'
@@ -31,6 +30,7 @@ import { CallerClients } from './caller-clients.ts'
 import { consoleRoutes } from './console.ts'
 import type { HttpContext } from './context.ts'
 import { readinessOf } from './health.ts'
+import { loadingPauses } from './loading-pauses.ts'
 import { hostExposition } from './metrics/host-metrics.ts'
 import { metricsScraper } from './metrics/metrics.ts'
 import type { OpenSockets } from './open-sockets.ts'
@@ -68,6 +68,7 @@ export async function httpApplication(
   gateway: Gateway,
   sockets: OpenSockets,
 ): Promise<HttpApplication> {
+  const pause = loadingPauses(context.clock)
   const app = fastify({
     bodyLimit: bodyBytesMax,
     routerOptions: { maxParamLength: pathParameterLengthMax },
@@ -75,7 +76,16 @@ export async function httpApplication(
     frameworkErrors: (error, _, reply) => void sendProblem(reply, problemOf(error)),
     // Turn off Fastify's defaults, which drop unknown fields silently and turn null into 0 (scalar-conversion.ts).
     ajv: {
-      customOptions: { removeAdditional: false, coerceTypes: false, verbose: true, keywords: ['x-unit'] },
+      customOptions: {
+        removeAdditional: false,
+        coerceTypes: false,
+        verbose: true,
+        keywords: ['x-unit'],
+        // The schemas are constants, and compiling the meta-schema to check them would stall the event loop.
+        validateSchema: false,
+        // This pass lengthens the turn that compiles a route, and V8 optimizes the code anyway.
+        code: { optimize: false },
+      },
     },
     schemaErrorFormatter: validationError,
     schemaController: { compilersFactory: routeCompilers(context.clock) },
@@ -91,8 +101,9 @@ export async function httpApplication(
     { clock, authorizer, status, authentication, clients },
     new HttpConnections(context, sockets),
   )
+  await pause()
   await app.register(swagger, openApiOptions(policy))
-  await nextTurn(clock)
+  await pause()
   parseJsonBodies(app)
   respondWithProblems(app, onEvent)
   const shutdown = new HttpShutdown(app, clock)
@@ -121,10 +132,10 @@ export async function httpApplication(
   aclRoutes(app)
   quotaRoutes(app)
   registryRoutes(app, context)
-  await nextTurn(clock)
+  await pause()
   consoleRoutes(app)
-  await nextTurn(clock)
   await app.ready()
+  await pause()
   return {
     listener: (request, response) => {
       if (security.exposure.settings.get('lograft.http.request.log'))

@@ -14,7 +14,7 @@ import type { BrokerEvent, EventName } from '../../base/event.ts'
 import { lazyModule } from '../../io/lazy-module.ts'
 import { listenOn } from '../../io/node-listen.ts'
 import { withFakeTicksRunning } from '../../io/test-runner.ts'
-import { nextTurn, WaitList } from '../../io/waiting.ts'
+import { WaitList } from '../../io/waiting.ts'
 import type { ListeningPort } from '../../io/world.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { isLoopback } from './access/host-names.ts'
@@ -30,6 +30,7 @@ import type { HttpApplication } from './application.ts'
 import { respondToClientErrors } from './client-errors.ts'
 import type { HttpContext } from './context.ts'
 import { probeOf, readinessOf, sendLiveness, sendReadiness, sendUnavailable } from './health.ts'
+import { loadingPauses } from './loading-pauses.ts'
 import { OpenSockets, socketsMax } from './open-sockets.ts'
 
 /** Passes connections to the server, instead of a socket of its own. */
@@ -66,7 +67,7 @@ const completionShare = 0.75
 
 /**
  * Node evaluates a module and all that it imports without a pause, and clients of the broker wait meanwhile. So
- * these are loaded one after the other, with a turn of the event loop after each. The list has every library that
+ * these are loaded one after the other, with a pause after each. The list has every library that
  * the application imports, so that the next request can retry one that failed to load.
  */
 const largePackages = [
@@ -76,6 +77,7 @@ const largePackages = [
   lazyModule(() => import('fastify')),
   lazyModule(() => import('@fastify/swagger')),
   lazyModule(() => import('@sinclair/typebox')),
+  lazyModule(() => import('avsc')),
 ] as const
 const loadApplication = lazyModule(() => import('./application.ts'))
 
@@ -268,11 +270,13 @@ export class HttpPort {
   }
 
   async #load({ context, security, gateway }: Served): Promise<HttpApplication> {
+    const pause = loadingPauses(context.clock)
     for (const load of largePackages) {
       await load()
-      await nextTurn(context.clock)
+      await pause()
     }
     const { httpApplication } = await loadApplication()
+    await pause()
     return await httpApplication(context, security, gateway, this.#sockets)
   }
 }

@@ -196,6 +196,15 @@ export class JsonSpan {
   }
 }
 
+/** Whether `compact` would leave valid JSON as it is. Nearly all texts are decided without that work. */
+export function isCompact(text: string, parsed: unknown): boolean {
+  if (/[ \t\r\n]/.test(text)) {
+    const tokens = new Tokens(text, 0, text.length)
+    for (let end = 0; tokens.next() !== noToken; end = tokens.end) if (tokens.start > end) return false
+  }
+  return JSON.stringify(parsed) === text || JsonSpan.of(text).compact() === text
+}
+
 /** Counts the items of all lists in a text, at any depth. Returns 0 unless the text is JSON. */
 export function countListItems(text: string): number {
   try {

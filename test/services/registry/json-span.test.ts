@@ -1,7 +1,7 @@
 // @slow
 import { execFileSync } from 'node:child_process'
 import t from 'tap'
-import { JsonSpan } from '../../../src/services/registry/json-span.ts'
+import { isCompact, JsonSpan } from '../../../src/services/registry/json-span.ts'
 import { rewriteExactly } from '../../../src/services/registry/json-text.ts'
 import fc from '../../support/fast-check.ts'
 
@@ -43,6 +43,16 @@ const { json } = fc.letrec<{ json: string }>((tie) => ({
 t.test('the compact text is that of JSON.stringify, with the numbers as they were written', async () => {
   const isSame = (text: string) => JsonSpan.of(text).compact() === rewriteExactly(text, (same) => same)
   fc.assert(fc.property(json, isSame), { numRuns: 2000 })
+})
+
+t.test('a text is compact exactly if compacting does not change it', async () => {
+  const agrees = (text: string) =>
+    isCompact(text, JSON.parse(text)) === (JsonSpan.of(text).compact() === text)
+  const variantsOf = (text: string) => [text, text.replace(/[ \t\r\n]/g, ''), JsonSpan.of(text).compact()]
+  fc.assert(
+    fc.property(json, (text) => variantsOf(text).every(agrees)),
+    { numRuns: 1000 },
+  )
 })
 
 t.test('a span has the items and members that JSON.parse finds', async () => {

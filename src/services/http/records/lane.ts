@@ -99,7 +99,7 @@ export class Lane implements FetchPart {
   }
 
   /** Returns what to scan of a fetch at `offset`; null when it has to be repeated with other limits. */
-  rangeOf({ bytes, aborted }: FetchedBatches): ScanRange | null {
+  rangeOf({ bytes, aborted }: FetchedBatches, countMax: number): ScanRange | null {
     const { offset, partition } = this
     const to = this.#isForward ? this.#bound : this.#reach
     let usedBytes = 0
@@ -118,7 +118,7 @@ export class Lane implements FetchPart {
       partition,
       bytes: new Uint8Array(bytes.subarray(0, usedBytes)),
       aborted,
-      count: this.#count,
+      count: Math.min(this.#count, countMax),
     })
     if (this.#isForward) return { ...range(), from: offset, to: covered }
     if (isShort) {

@@ -37,6 +37,8 @@ const searchMs = 2000
  */
 const firstRecordMs = 60_000
 const lanesPerFetch = 250
+/** A lane first renders at most this many records beyond its even share of the page. They may save a second fetch. */
+const spareRecordsMax = 100
 const idleMs = 20
 
 /** Moves `positions` to the end of the page. */
@@ -87,7 +89,7 @@ class PageMerge {
       }
       const usualMs = scanner.isSearch && !lane.isUnseen ? searchMs : pageMs
       const allowedMs = this.#scanned === 0 ? firstRecordMs : usualMs
-      if (clock.monotonic() - startedMs < allowedMs) await this.#load()
+      if (clock.monotonic() - startedMs < allowedMs) await this.#load(this.#limit - records.length)
       else if (!lane.isUnseen && ordered) break
       else {
         // Give up the ordering, because otherwise the next page would begin at the same place and make no progress
@@ -115,15 +117,16 @@ class PageMerge {
       const bound = this.#order === 'oldest' ? end : start
       return position === bound ? [] : [{ partition, position, bound }]
     })
+    const evenCount = this.#limit / open.length
     const share = {
-      count: Math.min(this.#limit, Math.ceil((2 * this.#limit) / open.length)),
+      count: Math.min(this.#limit, Math.ceil(evenCount + Math.min(evenCount, spareRecordsMax))),
       bytes: Math.floor(fetchBytesMax / 8 / open.length),
     }
     return open.map((range) => new Lane(this.#order, range, share))
   }
 
-  /** Fills the empty lanes whose turn comes first. */
-  async #load(): Promise<void> {
+  /** Fills the empty lanes whose turn comes first, each with at most the `missing` records of the page. */
+  async #load(missing: number): Promise<void> {
     const { reader, scanner } = this.#source
     const lanes: Lane[] = []
     let bytes = 0
@@ -136,7 +139,7 @@ class PageMerge {
     const fetched = await reader.fetch(lanes)
     const ranges = lanes.flatMap((lane) => {
       const batches = fetched.get(lane)
-      const range = typeof batches === 'object' ? lane.rangeOf(batches) : null
+      const range = typeof batches === 'object' ? lane.rangeOf(batches, missing) : null
       return range === null ? [] : [{ lane, range }]
     })
     const results = await scanner.scan(

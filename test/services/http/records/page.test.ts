@@ -48,11 +48,7 @@ function logsOf(random: SeededRandom, partitions: number) {
   return { count, fetch, bounds: { starts, ends: new Map(logs.map(({ end }, at) => [at, end])) } }
 }
 
-/** @param tickMs how much time passes whenever the clock is read */
-async function readAll(seed: number, order: 'oldest' | 'newest', search: string | undefined, tickMs: number) {
-  const random = new SeededRandom(seed)
-  const partitionCount = 1 + random.below(12)
-  const { count, fetch, bounds } = logsOf(random, partitionCount)
+function scannerOf(order: 'oldest' | 'newest', search?: string): Scanner {
   const format: RecordFormat = {
     ...texts,
     details: false,
@@ -62,7 +58,7 @@ async function readAll(seed: number, order: 'oldest' | 'newest', search: string 
     filter: [],
     checkSchema: false,
   }
-  const scanner = {
+  return {
     isSearch: search !== undefined,
     async scan(ranges: readonly ScanRange[]) {
       const outcome = await scan({
@@ -75,6 +71,14 @@ async function readAll(seed: number, order: 'oldest' | 'newest', search: string 
       return 'results' in outcome ? outcome.results : []
     },
   } as unknown as Scanner
+}
+
+/** @param tickMs how much time passes whenever the clock is read */
+async function readAll(seed: number, order: 'oldest' | 'newest', search: string | undefined, tickMs: number) {
+  const random = new SeededRandom(seed)
+  const partitionCount = 1 + random.below(12)
+  const { count, fetch, bounds } = logsOf(random, partitionCount)
+  const scanner = scannerOf(order, search)
   let nowMs = 0
   const monotonic = (): number => {
     nowMs += tickMs
@@ -112,3 +116,28 @@ for (const order of ['oldest', 'newest'] as const) {
     }
   })
 }
+
+t.test('a large page renders few records that it does not return', async (t) => {
+  const [partitionCount, limit] = [4, 4000]
+  const scannedWith = async (timestampOf: (partition: number, offset: number) => number) => {
+    const batches = Array.from({ length: partitionCount }, (_, partition) => {
+      const builder = new BatchBuilder({ codec: 'none' })
+      for (let offset = 0; offset < 2 * limit; offset++)
+        builder.append({ key: null, value: null, timestamp: timestampOf(partition, offset) })
+      return builder.build()
+    })
+    const fetch = async (parts: readonly FetchPart[]) =>
+      new Map(parts.map((part) => [part, { bytes: batches[part.partition], aborted: [] }]))
+    const reader = { fetch } as unknown as TopicReader
+    const allAt = (offset: number) => new Map(batches.map((_, partition) => [partition, offset]))
+    const bounds = { starts: allAt(0), ends: allAt(2 * limit) }
+    const positions = new Positions({ name: 'orders', id: '0', partitionCount }, null)
+    await positions.seek(reader, { order: 'oldest' }, bounds)
+    const source = { reader, scanner: scannerOf('oldest'), clock: { monotonic: () => 0 } }
+    const { records, scanned } = await readPage(source, positions, bounds, { order: 'oldest', limit })
+    t.equal(records.length, limit)
+    return scanned
+  }
+  t.ok((await scannedWith((_, offset) => offset)) < 1.2 * limit, 'if the partitions alternate')
+  t.ok((await scannedWith((partition) => partition)) < 2 * limit, 'if one partition fills it')
+})

@@ -7,8 +7,8 @@ import { StringDecoder } from 'node:string_decoder'
 import { deadLetterErrorOf, deadLetterOf, framingOf, hasOnlyHeaders } from '../../../../../client/internal.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { RecordView } from '../../../../records/records.ts'
-import { isUnedited } from '../../../notation/content.ts'
 import type { Part } from '../../../notation/members.ts'
+import { isCompact } from '../../../registry/json-span.ts'
 import type { ValueCodec } from '../../../registry/value-codec.ts'
 import type { FieldDetails, ReadEncoding } from '../../operations/records.ts'
 import { type RecordFormat, type SchemaName, schemaNameOf, type TopicSubjects } from '../scan-results.ts'
@@ -23,8 +23,12 @@ export interface Decoder {
   readonly codec: ValueCodec | string
 }
 
-/** `text` is JSON for the encodings json and schema. */
-type Field = FieldDetails & { readonly text: string; readonly message?: string | undefined }
+/** `text` is JSON for the encodings json and schema. With json, `parsed` is its value. */
+type Field = FieldDetails & {
+  readonly text: string
+  readonly message?: string | undefined
+  readonly parsed?: unknown
+}
 type Searchable = Pick<Field, 'encoding' | 'text'>
 
 /** Characters that text does not have, but binary data that is valid UTF-8 usually does. */
@@ -229,9 +233,10 @@ function decoded(bytes: Buffer, encoding: ReadEncoding): Field {
     return encoding === 'auto' ? base64() : field('text', text, 'not UTF-8: read it as base64')
   if (encoding === 'json' || (encoding === 'auto' && startOfJson.test(text))) {
     try {
-      if (isTooDeep(JSON.parse(text))) return field('text', text, tooDeep)
+      const parsed: unknown = JSON.parse(text)
+      if (text.length > 2 * depthMax && isTooDeep(parsed)) return field('text', text, tooDeep)
       // Return the stored text, to keep its digits, order and duplicate names. Line breaks occur only between tokens.
-      return field('json', text.replace(/[\r\n]+/g, ''))
+      return { encoding: 'json', bytes: bytes.length, text: text.replace(/[\r\n]+/g, ''), parsed }
     } catch {
       if (encoding === 'json') return field('text', text, 'not JSON')
     }
@@ -255,19 +260,20 @@ function restoringMembers(
   const isExact = restoresBytes(field, bytes)
   const isEvident = encoding === 'text' ? asked !== 'json' : encoding === 'json' && !text.startsWith('"')
   if (isExact && isEvident) return ''
-  const more = {
-    [`${part}Encoding`]: encoding,
-    [`${part}SchemaId`]: schemaId,
-    [`${part}Message`]: message,
-    [`${part}Base64`]: isExact ? undefined : bytes.toString('base64'),
-  }
-  return `,${JSON.stringify(more).slice(1, -1)}`
+  return (
+    `,"${part}Encoding":"${encoding}"` +
+    (schemaId === undefined ? '' : `,"${part}SchemaId":${schemaId}`) +
+    (message === undefined ? '' : `,"${part}Message":${JSON.stringify(message)}`) +
+    (isExact ? '' : `,"${part}Base64":"${bytes.toString('base64')}"`)
+  )
 }
 
 /** A value with a schema is not serialized again to find out, because its validation may take long. */
-function restoresBytes({ encoding, text }: Field, bytes: Buffer): boolean {
+function restoresBytes({ encoding, text, parsed }: Field, bytes: Buffer): boolean {
   if (encoding === 'text') return !text.includes('\ufffd') || isUtf8(bytes)
-  if (encoding === 'json') return text !== 'null' && isUnedited(bytes.toString(), () => text)
+  // JSON is shorter than its bytes if it has lost line breaks.
+  if (encoding === 'json')
+    return text !== 'null' && Buffer.byteLength(text) === bytes.length && isCompact(text, parsed)
   return encoding === 'base64' || encoding === 'hex'
 }
 
@@ -279,7 +285,7 @@ function jsonOf(field: Field | null): string {
 
 function detailsOf(field: Field | null): FieldDetails | null {
   if (field === null) return null
-  const { text: _text, message: _message, ...details } = field
+  const { text: _text, message: _message, parsed: _parsed, ...details } = field
   return details
 }
 
