@@ -14,6 +14,7 @@ import { load } from './load.ts'
 import { memory } from './memory/memory.ts'
 import { micro } from './micro/micro.ts'
 import { migrate } from './migrate.ts'
+import { neighbors } from './neighbors/neighbors.ts'
 import { production } from './production/production.ts'
 import { queues } from './queues/queues.ts'
 import { scale } from './scale/scale.ts'
@@ -27,6 +28,7 @@ const all = {
   load,
   failover,
   sick,
+  neighbors,
   start,
   restart,
   retention,

@@ -20,6 +20,8 @@ export interface Cluster {
   /** Of brokers 1, 2 and so on. */
   readonly pids: readonly number[]
   readonly readyMs: number
+  /** The URL of the first broker's HTTP port, if it has one. */
+  readonly http?: string | undefined
   readonly security?: Security | undefined
   close(): Promise<void>
 }
@@ -37,6 +39,8 @@ export interface Setup {
   /** Secures the listener for clients. Brokers talk to each other in plaintext. */
   readonly security?: Security | undefined
   readonly placeOf?: (id: number) => BrokerPlace
+  /** Gives lograft's brokers an HTTP port. */
+  readonly http?: boolean
   /** The id of the one broker whose demotion does not fail the benchmark. */
   readonly sickBroker?: number
 }
@@ -67,6 +71,7 @@ export function startLograft(
   program = executable,
   settings: Settings = {},
   placeOf?: Setup['placeOf'],
+  http = false,
 ): Promise<ProcessCluster> {
   const { node = process.execPath, 'node-flag': nodeFlags = [] } = options
   return startProcessCluster({
@@ -77,6 +82,7 @@ export function startLograft(
     readyWithinMs,
     settings,
     placeOf,
+    http,
   })
 }
 
@@ -84,7 +90,7 @@ async function startBuild(
   count: number,
   options: Options,
   build: Build,
-  { settings, security, placeOf, sickBroker }: Setup = {},
+  { settings, security, placeOf, http, sickBroker }: Setup = {},
 ): Promise<RestartableCluster> {
   const cluster = await startLograft(
     count,
@@ -95,6 +101,7 @@ async function startBuild(
       ...security?.lograftSettings,
     },
     placeOf,
+    http,
   )
   return {
     bootstrap: cluster.bootstrap,
@@ -102,6 +109,7 @@ async function startBuild(
       return cluster.pids
     },
     readyMs: cluster.readyMs,
+    http: http ? cluster.node(1).http : undefined,
     security,
     async stop(id) {
       await cluster.node(id).stop()

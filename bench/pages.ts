@@ -66,7 +66,7 @@ function scaleTable(): string {
  * No other table or headline uses the results of these benchmarks, so each may have its own release and machine, which
  * its table names.
  */
-export const measuredApart: readonly BenchmarkName[] = ['scale', 'sick', 'everyday']
+export const measuredApart: readonly BenchmarkName[] = ['scale', 'sick', 'everyday', 'neighbors']
 
 /** The block of a benchmark that is measured apart, and may therefore lack results while the others have them. */
 function blockOf(benchmark: BenchmarkName, generate: () => string): string {
@@ -100,6 +100,16 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
   'docs/reference/performance.md': {
     day: () => tableOf('production', /^CPU/, /^day|replaced/),
     everyday: () => blockOf('everyday', () => markdownTable(saved('everyday', /^CPU|^p50|\/s$/))),
+    neighbors: () =>
+      blockOf('neighbors', () =>
+        pairTable(saved('neighbors', /^p99 ms$/), 'Kafka', [
+          'p50 ms',
+          'p99 ms',
+          'MB/s',
+          'records/s',
+          'duration, ms',
+        ]),
+      ),
     tables: () => tableOf('tables', /updates\/s|share/),
     'table-starts': () => tableOf('tables', /./, /^start/),
     migrate: () => tableOf('migrate'),

@@ -140,7 +140,7 @@ export function pairTable(rows: readonly Row[], peer: string, metrics: readonly 
 
 function pairOf({ runs, metric }: Row, peer: string): string {
   const medians = ['lograft', peer].map((name) => medianOf(valueIn(runs, metric, name)))
-  return medians[0] === '' ? '' : medians.join(' / ')
+  return medians[0] === '' ? '' : medians.filter((median) => median !== '').join(' / ')
 }
 
 const pairColumn = (metric: string, peer: string): Column => [

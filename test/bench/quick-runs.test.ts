@@ -56,6 +56,7 @@ const cases: readonly Case[] = [
     skip:
       kafkaJars.skip || librdkafkaSkip || (process.getuid?.() !== 0 && 'platform: a loop device needs root'),
   },
+  { args: ['neighbors', '--alone', '--only', 'one'], metric: 'p99 ms', columns: 1, skip: librdkafkaSkip },
   { args: ['brokers', '--only', 'two'], metric: 'requests/s', columns: 3 },
   { args: ['start', '--only', 'one'], metric: 'start, ms', columns: 3, skip: kafkaJars.skip },
   { args: ['restart', '--only', 'log'], metric: 'start after kill -9, ms', columns: 1 },
@@ -71,7 +72,15 @@ const cases: readonly Case[] = [
 ]
 
 /** These default to the image's Node, for which they would download and compile the lz4 addon. */
-const onImageNode = new Set<unknown>(['defaults', 'production', 'everyday', 'failover', 'sick', 'start'])
+const onImageNode = new Set<unknown>([
+  'defaults',
+  'production',
+  'everyday',
+  'failover',
+  'sick',
+  'neighbors',
+  'start',
+])
 
 const units = cases.map((one) => ({ ...one, name: one.args.join(' ').replace(root, '.') }))
 

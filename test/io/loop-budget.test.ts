@@ -44,8 +44,8 @@ async function admissions(taskMs: number, spentMs: number): Promise<number[][]> 
     turns.set(budget.turn, [...(turns.get(budget.turn) ?? []), task])
   }
   setImmediate(() => {
- if (!budget.isSpent) nowMs += spentMs
-})
+    if (!budget.isSpent) nowMs += spentMs
+  })
   await Promise.all([run(1).then(() => run(5)), run(2), run(3), run(4)])
   return [...turns.values()]
 }
