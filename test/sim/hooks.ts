@@ -70,14 +70,14 @@ export function attachHooks(hooks: Hooks): () => void {
     }
     return open({ ...options, machine: { ...machine, apply } })
   }
-  DataDirectory.prototype.delete = function checked(this: DataDirectory, names) {
+  DataDirectory.prototype.delete = function checked(this: DataDirectory, names, loopBudget) {
     for (const name of names) {
       const directory = parseDirectory(name)
       if (directory === null || deletedTopics.has(directory.topicId) || !this.hasFiles(name)) continue
       const { topicId, index, incarnation } = directory
       hooks.deleting(keyOf(topicId, index), memberOf(this.identity.nodeId, incarnation), this.path)
     }
-    return deleteReplicas.call(this, names)
+    return deleteReplicas.call(this, names, loopBudget)
   }
   const unwatchRings = watchRings((what) => hooks.violate(what))
   const unwatchAcknowledgements = watchAcknowledgements(hooks)

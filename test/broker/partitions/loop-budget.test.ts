@@ -80,21 +80,34 @@ t.test('retention and scrubbing keep turns of the event loop short', async (t) =
   }
 })
 
-t.test('creating and deleting many partitions keeps turns of the event loop short', async (t) => {
+t.test('creating, measuring and deleting many partitions keeps turns of the event loop short', async (t) => {
   const brokers = new RealTimeCluster()
   t.teardown(() => brokers.stop())
   const work = new Work()
   t.teardown(() => work.stop())
   const clock = Object.assign(new NodeClock(), { monotonic: () => performance.now() + work.ms })
   const onOperation = ({ kind, path }: DiskOperation): undefined => {
-    if (kind === 'mkdir' || (kind === 'rename' && !path.endsWith('.tmp'))) work.add()
+    if ((kind === 'mkdir' || kind === 'rename') && /(partitions|deleted)\/[^/]+$/.test(path)) work.add()
   }
   const world = { ...nodeWorld(), clock, disk: new SimDisk({ clock, onOperation }).mount() }
-  await Promise.all([brokers.start(1, { world }), brokers.start(2), brokers.start(3)])
+  const [{ http }] = await Promise.all([
+    brokers.start(1, { world, http: { port: 0 } }),
+    brokers.start(2),
+    brokers.start(3),
+  ])
   const admin = brokers.client().admin()
   await admin.createTopics([{ name: 'many', partitions: 100, replicationFactor: 3 }])
   t.ok(work.ms >= 100, `${work.ms} directories`)
   t.ok(work.longestTurnMs <= 12, `creation: ${work.longestTurnMs} ms at most in one turn`)
+  const list = world.disk.list.bind(world.disk)
+  const listings = t.capture(world.disk, 'list', (path: string) => {
+    work.add()
+    return list(path)
+  })
+  t.match(await (await fetch(`${http}/metrics`)).text(), 'topic="many"')
+  t.ok(listings().length >= 50, 'the metrics measure the directories')
+  listings.restore()
+  t.ok(work.longestTurnMs <= 12, `metrics: ${work.longestTurnMs} ms at most in one turn`)
   const createdMs = work.ms
   await admin.deleteTopics(['many'])
   await brokers.until(async () => work.ms >= createdMs + 100)
