@@ -26,7 +26,7 @@ TIMEOUT = 180
 
 
 def connect():
-    return AdminClient({'bootstrap.servers': bootstrap, 'log_level': 0})
+    return AdminClient({'bootstrap.servers': bootstrap, 'log_level': 0, 'socket.timeout.ms': TIMEOUT * 1000})
 
 
 def http(path, body=None):
