@@ -2,7 +2,8 @@
 import { sizeOf } from '../../base/bytes.ts'
 import { Faulted } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
-import { emptyBatch, emptyBatchOffsetsMax } from '../../records/empty-batch.ts'
+import { emptyBatch, emptyBatchOffsetsMax, withoutRecords } from '../../records/empty-batch.ts'
+import { type EndTransactionMarker, readEndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import type { CompactedLog } from '../compaction/cleaning-round.ts'
 import type { LogCompaction } from '../compaction/compaction.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
@@ -79,7 +80,8 @@ export class PatchFetcher {
           if (!agreeOnRemovals(compaction, patch, offset)) return []
           if (!sharesHistory(patch, log) && batches.some(isCompacted)) return []
           if (!batches.some(needsMarker)) return batches
-          return withoutUnknownAborts(batches, patch, await this.#transactionsIn(range))
+          const decided = withoutUnknownAborts(batches, patch, await this.#transactionsIn(range))
+          return decided.length > 0 ? decided : await this.#decideByMarker(batches[0] as Buffer)
         },
       )
       if (rangeOf(piece).offset < rangeOf(first).offset) first = piece
@@ -113,6 +115,35 @@ export class PatchFetcher {
       await compaction.storeCleanOffset(cleanOffset)
     }
     return []
+  }
+
+  /** Does what `withoutUnknownAborts` does, for a batch whose peer has lost its marker or has yet to receive it. */
+  async #decideByMarker(bytes: Buffer): Promise<Buffer[]> {
+    const [producerId, range] = [batch.producerId(bytes, 0), rangeOf([bytes])]
+    const marker = await this.#nextMarker(producerId, range.endOffset)
+    if (marker === null) return []
+    const { aborted } = await this.#transactionsIn(range)
+    const isKnown = marker.isCommit || aborted.some((one) => one.producerId === producerId)
+    return [isKnown ? bytes : withoutRecords(bytes, 0)]
+  }
+
+  /** Searches all replicas. Returns null if the marker may have been removed, or may be a batch that none of them has. */
+  async #nextMarker(producerId: number, from: number): Promise<EndTransactionMarker | null> {
+    const { log, sources } = this.#options
+    for (let offset = from; offset < log.end; ) {
+      const request = { offset, endOffset: log.end, bytesMax: pieceBytes }
+      let next: Buffer[] = []
+      for (const source of sources) {
+        const patch = await source(request)
+        if (patch.removalOffset > from) return null
+        const batches = matchingBatches(patch, request, log.controlEntries)
+        if (rangeOf(batches).offset === offset) next = batches
+      }
+      const marker = next.find((one) => batch.isControl(one, 0) && batch.producerId(one, 0) === producerId)
+      if (marker !== undefined) return readEndTransactionMarker(marker, 0)
+      offset = rangeOf(next).endOffset
+    }
+    return null
   }
 
   async #transactionsIn({ offset, endOffset }: DamagedRange): Promise<KnownTransactions> {

@@ -81,11 +81,11 @@ t.test(
 )
 
 /** Patches `copy` from the files of `kept`, which is closed for that. */
-async function patchFromFiles({ log }: Copy, kept: Copy) {
+async function patchFromFiles({ log }: Copy, kept: Copy, ...others: PatchSource[]) {
   await kept.log.close()
   await patch(log)
   return await log.repair.patch(
-    [(request) => readKeptPatch(kept.bench.mount, kept.log.directory, request)],
+    [(request) => readKeptPatch(kept.bench.mount, kept.log.directory, request), ...others],
     log.end,
   )
 }
@@ -127,6 +127,30 @@ t.test('a replica that was set aside does not take a later marker for a damaged 
   flip(damaged, 3)
   flip(kept, 4)
   t.match(await patchFromFiles(damaged, kept), { bytes: 0, isUnavailable: true })
+})
+
+t.test('the last copy of a transactional batch is decided by a marker in another replica', async (t) => {
+  for (const isAborted of [true, false]) {
+    const origin = await withDeletedKey()
+    origin.append(
+      [
+        ['first', 'old'],
+        ['first', 'new'],
+      ],
+      { producerId: 7, producerEpoch: 0, baseSequence: 0 },
+      { isAborted },
+    )
+    origin.endTransaction({ isAborted }, 7, 1)
+    transact(origin, 1, 'second', !isAborted)
+    const [kept, compacted] = [await copyOf(origin.log), await copyOf(origin.log)]
+    await compact(compacted, 0)
+    const damaged = await copyOf(compacted.log)
+    flip(damaged, 3)
+    flip(kept, 5)
+    const own: PatchSource = (request) => readPatch(damaged.log, request)
+    t.match(await patchFromFiles(damaged, kept, own), { isUnavailable: false })
+    t.strictSame(await tableIn(damaged), await tableIn(origin))
+  }
 })
 
 t.test('a value that a lost history has superseded is not given up', async (t) => {
