@@ -64,6 +64,8 @@ export interface OpenLogOptions {
   readonly listsSegments?: () => boolean
   /** Whether the log may open with damaged batches, because it has peers that can supply them. */
   readonly allowsHoles?: boolean | undefined
+  /** Whether no peer needs to have the last writes. A start then truncates what it would in an only replica. */
+  readonly acknowledgesAlone?: boolean | undefined
   /** Saves a tail that may hold acknowledged batches before recovery truncates it. */
   readonly tailKeeper?: TailKeeper | undefined
   readonly settings: face.LogSettings
@@ -107,6 +109,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     random: world.random,
     allowsPlaceholder: options.allowsPlaceholder,
     allowsHoles: options.allowsHoles,
+    acknowledgesAlone: options.acknowledgesAlone,
     listsSegments: options.listsSegments,
     space: options.space,
     purpose: options.purpose ?? 'progress',

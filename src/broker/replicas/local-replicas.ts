@@ -93,13 +93,18 @@ export interface ReplicaOptions {
   readonly purpose?: WritePurpose
   /** See `OpenLogOptions`. */
   readonly allowsHoles?: boolean
+  /** See `OpenLogOptions.acknowledgesAlone`. */
+  readonly acknowledgesAlone?: boolean
   /** Replaces the voters of the log before the replica opens. */
   readonly forced?: ForcedVoters | undefined
 }
 
 export type ReplicaName = Pick<ReplicaOptions, 'name' | 'title' | 'member'>
 
-type LogOptions = Pick<ReplicaOptions, 'name' | 'member' | 'settings' | 'purpose' | 'allowsHoles'>
+type LogOptions = Pick<
+  ReplicaOptions,
+  'name' | 'member' | 'settings' | 'purpose' | 'allowsHoles' | 'acknowledgesAlone'
+>
 
 export class LocalReplicas {
   readonly #options: LocalReplicasOptions
@@ -417,6 +422,7 @@ export class LocalReplicas {
       space,
       purpose: options.purpose,
       allowsHoles: options.allowsHoles,
+      acknowledgesAlone: options.acknowledgesAlone,
       tailKeeper: new DoubtfulTailKeeper(this.#options, directoryFor(options), name === clusterLogName),
       listsSegments: () => this.#options.dataDirectory.storedFeatureLevel >= featureLevels.segmentLists,
       appendTime,

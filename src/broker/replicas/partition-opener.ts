@@ -2,7 +2,7 @@
 
 import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { brokerOf } from '../../base/member.ts'
+import { brokerOf, memberOn } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
@@ -124,7 +124,8 @@ export class PartitionOpener {
   }: OpenRequest): Promise<Partition> {
     const { space, schemas, traffic, remoteReader, replicas, onEvent } = this.#options
     const settings = sharedTopicSettings(this.#options.settings, topic)
-    const { founders, kept, members, revision } = historyOf(topic, index)
+    const { founders, kept, members, revision, givenUp = [] } = historyOf(topic, index)
+    const holders = moveOf(topic, index)?.from ?? members.map(brokerOf)
     const name = keyOf(topic.id, index)
     // A cluster's first consumer needs the coordinator's topic, so its replicas may be created in the reserve.
     const purpose = hasMachine(topic.name) ? 'coordinator' : 'replica'
@@ -142,7 +143,9 @@ export class PartitionOpener {
       isOrphaned,
       isOnlyReplica: members.length === 1,
       replacement: () => this.#options.replacementOf?.(topic),
-      allowsHoles: (moveOf(topic, index)?.from ?? members).length > 1,
+      allowsHoles: holders.length > 1,
+      // The only survivor of a recovery continues before the other replicas are copied.
+      acknowledgesAlone: holders.filter((broker) => memberOn(givenUp, broker) === undefined).length === 1,
       // Decide whether an operator's `discard` is unsafe. It is safe during a move between two members: an election
       // needs both votes, and a member that has records never votes for a candidate with an empty log.
       areVotersUncertain:

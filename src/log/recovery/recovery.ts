@@ -31,7 +31,7 @@ import {
   SegmentChecker,
 } from './segment-checker.ts'
 import { controlLogFlaw, endingAbove, type FileFlaw, inspectState } from './state-inspection.ts'
-import { verdictOn } from './verdict.ts'
+import { type FlawFacts, type FlawVerdict, verdictOn } from './verdict.ts'
 
 export interface Recovered {
   /** The state files in the directory before any repair. Their names have no suffix. */
@@ -98,7 +98,7 @@ export async function recover(
     storedAppendMs: recoveryPoint?.storedAppendMs ?? null,
     clean,
     listed: clean === null && fileNames.includes(names.segmentListName) ? readSegmentList(context) : [],
-    allowsHoles: context.allowsHoles === true,
+    verdictOn: (flaw) => verdictFor(context, flaw),
     producers,
     snapshots,
   })
@@ -151,9 +151,15 @@ export async function recover(
   return Object.assign(recovered, { scanned, obsolete })
 }
 
+function verdictFor({ allowsHoles, acknowledgesAlone }: LogContext, flaw: FlawFacts): FlawVerdict {
+  const alone = verdictOn(flaw, false)
+  return acknowledgesAlone === true && alone === 'truncate' ? alone : verdictOn(flaw, allowsHoles === true)
+}
+
 /** Refuses the log, or reports a file that it writes again. `repair` truncates a torn one. @throws Faulted 'bytes' */
-function followVerdict({ directory, allowsHoles, onEvent }: LogContext, flaw: FileFlaw): void {
-  const verdict = verdictOn(flaw, allowsHoles === true)
+function followVerdict(context: LogContext, flaw: FileFlaw): void {
+  const { directory, onEvent } = context
+  const verdict = verdictFor(context, flaw)
   if (verdict === 'refuse')
     throw new Faulted('bytes', `open log ${directory}: ${flaw.detail}; nothing was changed`)
   if (verdict === 'rebuild')

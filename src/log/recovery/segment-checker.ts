@@ -34,7 +34,7 @@ import {
   type SegmentGap,
   walkSegment,
 } from './inspection.ts'
-import { verdictOn } from './verdict.ts'
+import type { FlawFacts, FlawVerdict } from './verdict.ts'
 
 export interface CheckedSegment extends SegmentContent {
   readonly baseOffset: number
@@ -73,8 +73,7 @@ export interface SegmentCheckerOptions extends Pick<LogContext, 'disk' | 'files'
   readonly clean: CleanState | null
   /** The entries of the segment list, which may be outdated. */
   readonly listed: readonly ListedSegment[]
-  /** See `OpenLogOptions.allowsHoles`. */
-  readonly allowsHoles: boolean
+  readonly verdictOn: (flaw: FlawFacts) => FlawVerdict
   /** The producer states, which the checker updates as it reads batches. */
   readonly producers: Producers
   readonly snapshots: ProducerSnapshots
@@ -96,14 +95,14 @@ export class SegmentChecker {
   /** @throws Faulted 'bytes' when a flaw is refused */
   async check(baseOffsets: readonly number[], producersOffset: number): Promise<CheckResult> {
     this.#producersOffset = producersOffset
-    const { controlEntries, directory, bounds, snapshots, allowsHoles } = this.#options
+    const { controlEntries, directory, bounds, snapshots, verdictOn } = this.#options
     const segments: CheckedSegment[] = []
     const boundaries: CheckResult['boundaries'][number][] = []
     let end = bounds.baseOffset
     for (const [index, baseOffset] of baseOffsets.entries()) {
       const gap = gapBefore(baseOffset, end, bounds)
       if (gap !== null) {
-        const verdict = verdictOn(gap, allowsHoles)
+        const verdict = verdictOn(gap)
         if (verdict === 'truncate') return { segments, end, detached: baseOffsets.slice(index), boundaries }
         if (verdict !== 'patch') throw this.#gapRefused(gap, baseOffset)
         for (const missing of this.#missingSegments(gap, baseOffset)) segments.push(missing)
@@ -116,7 +115,7 @@ export class SegmentChecker {
       segments.push(segment)
       end = segment.totals.endOffset
       if (segment.flaw !== null) {
-        const verdict = verdictOn(segment.flaw, allowsHoles)
+        const verdict = verdictOn(segment.flaw)
         if (verdict === 'truncate')
           return { segments, end, detached: baseOffsets.slice(index + 1), boundaries }
         if (verdict !== 'ignore') throw this.#flawRefused(segment.flaw, baseOffset)
@@ -131,7 +130,7 @@ export class SegmentChecker {
       }
     }
     const gap = gapAtEnd(end, bounds)
-    if (gap !== null && verdictOn(gap, allowsHoles) === 'refuse') {
+    if (gap !== null && verdictOn(gap) === 'refuse') {
       throw damagedBelowRecoveryPoint(
         directory,
         `${this.#gapAt(gap.offset)}: the segments end at offset ${end}, but were durable up to ${bounds.durableOffset}`,
@@ -329,7 +328,7 @@ export class SegmentChecker {
 
   /** Checks the batches after the last entry of `index`, or all without one. */
   async #scan(baseOffset: number, index: SegmentIndex | null, endOffset = Infinity): Promise<CheckedSegment> {
-    const { files, settings, producers, bounds, allowsHoles } = this.#options
+    const { files, settings, producers, bounds, verdictOn } = this.#options
     const { bytes: fileBytes, firstAppendMs, lastAppendMs } = this.#stat(baseOffset)
     const interval = settings().indexIntervalBytes
     const totals =
@@ -347,7 +346,7 @@ export class SegmentChecker {
     const onFlaw = (flaw: SegmentFlaw): boolean => {
       // Before the producer checkpoint, a flaw may come from a wrong index. The caller then scans without it.
       const isCertain = index === null || flaw.from.offset >= this.#producersOffset
-      const hole = isCertain && verdictOn(flaw, allowsHoles) === 'patch' ? holeOf(flaw) : null
+      const hole = isCertain && verdictOn(flaw) === 'patch' ? holeOf(flaw) : null
       if (hole === null) last = flaw
       else {
         holes.push(hole)

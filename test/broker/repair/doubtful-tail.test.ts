@@ -4,7 +4,7 @@ import t from 'tap'
 import { segmentPath } from '../../../src/log/files/names.ts'
 import { inspect } from '../../../src/tools/recovery/inspection.ts'
 import { clusterLog, SimulatedCluster } from '../../support/simulated-cluster.ts'
-import { withStopped } from '../../tools/recovery/offline.ts'
+import { recover, withStopped } from '../../tools/recovery/offline.ts'
 import { flipBit } from './flip-bit.ts'
 
 const three = { brokers: 3, settings: { 'offsets.topic.num.partitions': 1 } }
@@ -100,6 +100,28 @@ t.test('an only replica keeps the batches that follow the damage', (t) =>
     await cluster.start()
     t.equal(await cluster.produce('orders', ['f']), 1)
     t.ok(keptOn(cluster, 1, recent[3]!))
+  }),
+)
+
+t.test('the only survivor of a recovery does not wait for a last write that no peer can have', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    await cluster.start()
+    const directory = await cluster.createTopic('orders', 3)
+    await cluster.produce('orders', ['a'])
+    await cluster.untilInSync()
+    await cluster.stop()
+    await recover(cluster.clock, [cluster.machine(1)])
+    const barrier = cluster.files(1).get(`${directory}/barrier`)!
+    await cluster.start(1)
+    await cluster.produce('orders', [recent[0]!])
+    await cluster.stop(1)
+    await cluster.remove(1, `${directory}/clean`, `${directory}/watermark`)
+    cluster.write(1, `${directory}/barrier`, barrier)
+    flipBit(cluster, 1, directory, 'b-bbb')
+    await cluster.start(1)
+    const offset = await cluster.produce('orders', ['f'])
+    t.strictSame(await cluster.consume('orders'), ['0 a', `${offset} f`])
+    t.ok(keptOn(cluster, 1, 'b'.repeat(1000)))
   }),
 )
 

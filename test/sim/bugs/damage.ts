@@ -87,7 +87,7 @@ export const damageBugs: readonly Bug[] = [
     caughtBy: /^the repair/,
     seed: 0,
     scenario: oneWave({ faults: allKilled }),
-    edits: [edit('log/recovery/recovery', 'context.allowsHoles === true', 'false')],
+    edits: [edit('log/recovery/recovery', 'allowsHoles === true', 'false')],
   },
   {
     name: 'a patch in place is not read again',
