@@ -204,12 +204,18 @@ export class ConditionalAppend {
    * @throws KafkaError while the log cannot tell
    */
   async #findInLog(cluster: Cluster, topicId: string, endOffset: number): Promise<Stored | null> {
-    const end = Math.max(this.#expectedOffset + 1, this.#terms?.keyHashes.length ? endOffset : 0)
+    const { keyHashes = [], producerKeyHashes = [] } = this.#terms ?? {}
+    const hasKeys = keyHashes.length + producerKeyHashes.length > 0
+    const end = Math.max(this.#expectedOffset + 1, hasKeys ? endOffset : 0)
     for (let offset = this.#expectedOffset; offset < end; ) {
       const bytes = await this.#fetch(cluster, topicId, offset, end - offset > 1 ? scanBytes : 1)
       for (const at of batchPositions(bytes)) {
         const base = batch.baseOffset(bytes, at)
-        if (offset >= end || (base === offset && batch.isControl(bytes, at))) return null
+        if (offset >= end) return null
+        if (base === offset && batch.isControl(bytes, at)) {
+          offset = batch.nextOffset(bytes, at)
+          continue
+        }
         const record =
           base > offset
             ? undefined

@@ -234,7 +234,7 @@ export class PartitionWriter {
     }
     for (const { call } of writing) call.moveTo('sent')
     const terms = {
-      keyHashes: this.#keyHashes(drafts),
+      ...this.#keyCondition(drafts),
       ...this.#requestTurn(),
       lastEpoch: reader.epochOf(this.#partition),
       partitionCount: topic.partitions.length,
@@ -262,15 +262,20 @@ export class PartitionWriter {
   }
 
   /** The keys with which the round conflicts. An empty list stands for all. */
-  #keyHashes({ readIds }: Drafts): number[] {
-    const { settings, hasStringKeys } = this.#context.model
-    // Other instances may encode or identify a key with a serde differently.
-    return settings.isStrict && hasStringKeys ? Array.from(readIds ?? [], (id) => hashText(id)) : []
+  #keyCondition({ readIds }: Drafts) {
+    const { model, reader } = this.#context
+    const { isStrict } = model.settings
+    // Other instances may encode or identify a key with a serde differently, and a listener may index any key.
+    const isKnown = readIds !== null && model.hasStringKeys && (isStrict || reader.watchers.size === 0)
+    const hashes = isKnown ? Array.from(readIds, (id) => hashText(id)) : []
+    return { keyHashes: isStrict ? hashes : [], producerKeyHashes: hashes }
   }
 
   /** Asks for twice the time of the last attempt, so that the turn fits a slow network or a slow `decide`. */
   #requestTurn() {
     const now = this.#context.cluster.clock.monotonic()
+    // The first conflict makes the leader read the keys of produced batches, which is usually enough.
+    const pausesProducers = this.#contention !== null
     const { since, lastAt } = this.#contention ?? { since: now, lastAt: now }
     this.#contention = { since, lastAt: now }
     const toInt32 = (ms: number) => Math.min(Math.round(ms), 2 ** 31 - 1)
@@ -278,7 +283,7 @@ export class PartitionWriter {
       writerId: this.#writerId,
       waitedMs: toInt32(now - since),
       turnMs: toInt32(turnMsMin + 2 * (now - lastAt)),
-      pausesProducers: true,
+      pausesProducers,
     }
   }
 

@@ -54,8 +54,8 @@ export class PendingWrite {
     return new TimedOut(this.#what, timeoutMs, {
       cause: new Error(`a conflict with another write (${this.conflicts} in all)`),
       advice:
-        'allow time for three attempts, each of which must fit into a turn of three seconds, and give each ' +
-        `transactional producer of the topic its own client. Otherwise ${advice}`,
+        'allow more time, or avoid what makes every record conflict: a key serde, size, iteration, and watch ' +
+        `without isolateKeys. Otherwise ${advice}`,
     })
   }
 

@@ -132,7 +132,9 @@ export class Partition {
   publishedEpoch = -1
   /** Where the unfinished jobs of a declared queue begin; see share/queue-holds.ts. */
   queueStart: QueueStart | null = null
-  /** Set only after an update of a table has lost a race; see append-condition.ts. */
+  /** Set only while updates of a table compete with producers; see append-condition.ts. A marker has no `records`. */
+  onProduced: ((appended: AppendResult, records?: Buffer) => void) | null = null
+  /** Set only for an update that cannot pass the records of producers. */
   producerPause: ProducerPause | null = null
   /** The fault that has stopped the coordinator on this partition; see machine-topic.ts. */
   machineFault: Faulted | null = null
@@ -339,7 +341,9 @@ export class Partition {
   appendMarker(marker: EndTransactionMarker, options: MarkerOptions): AppendResult {
     const code = this.refusal(-1)
     if (code !== null) throw new Refused(code)
-    return { ...appendMarker(this.replica, marker, options), logAppendTimeMs: -1 }
+    const appended = { ...appendMarker(this.replica, marker, options), logAppendTimeMs: -1 }
+    this.onProduced?.(appended)
+    return appended
   }
 
   /** As `localAbortedTransactions`, but for both tiers, so it may wait for the object store. */

@@ -13,7 +13,6 @@ import type { ValidBatch, Verdict } from '../../records/produce-rules.ts'
 import type { RequestContext } from '../handler.ts'
 import { joinTransaction } from '../transactions/join-transaction.ts'
 import type { AppendCondition } from './append-condition.ts'
-import { turnMsMax } from './append-turns.ts'
 
 /** What the batches of one request share. */
 export interface ProduceTerms {
@@ -97,7 +96,7 @@ export class BatchAdmission {
       this.#areSchemasLoaded = true
     } else if (step === 'awaitUpdate') {
       // Half of the timeout remains for the commit. Only acks=all has a timeout.
-      await partition.producerPause?.wait(acks === -1 ? Math.min(turnMsMax, timeoutMs / 2) : turnMsMax)
+      await partition.producerPause?.wait(acks === -1 ? timeoutMs / 2 : Infinity)
       this.#hasAwaitedUpdate = true
     } else if (step === 'appendToRegistry') {
       this.schemaRefusal = await broker.directWrites.admit(partition, Buffer.from(batch.records), stopped)
@@ -139,6 +138,8 @@ export class BatchAdmission {
       verdict,
     })
     condition?.noteAppended(partition, appended)
+    if (partition.onProduced !== null && condition?.isUpdate !== true && !('code' in verdict))
+      partition.onProduced(appended, verdict.records)
     return appended
   }
 
@@ -162,7 +163,10 @@ export class BatchAdmission {
 
   /** A batch yields only once, so updates cannot starve it. An open transaction continues, because the update awaits its end. */
   #yieldsToUpdate({ records }: ValidBatch): boolean {
-    if (this.#hasAwaitedUpdate || this.#terms.condition?.takesTurns === true) return false
+    if (this.#hasAwaitedUpdate || this.#terms.condition?.isUpdate === true) return false
+    const { producers, end } = this.partition.replica.log
+    if (producers.lastStableOffset(end) >= end) return true
+    if (this.partition.producerPause?.drainsTransactions !== true) return false
     return !isTransactional(records, 0) || this.partition.startVerification(records) !== null
   }
 

@@ -7,7 +7,7 @@ import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { type Turn, takeTurn } from './append-turns.ts'
-import { RecentKeys } from './recent-keys.ts'
+import { type BatchSource, keyHashesOf, RecentKeys } from './recent-keys.ts'
 
 type Request = RequestOf<typeof ConditionalProduce>
 
@@ -18,6 +18,7 @@ interface Contest {
   turn: Turn | null
   /** The keys that the turn reserves; empty for all. */
   reserved: ReadonlySet<number>
+  lastPause: ProducerPause | null
 }
 
 /** The end of a leader's log at one moment. */
@@ -33,6 +34,9 @@ const noKeys: ReadonlySet<number> = new Set()
 const keysMax = 1024
 /** A writer that has waited this long may be too far behind for the recent keys, so its turn stops all others. */
 const starvedMs = 200
+/** The end of a transaction may queue behind a waiting batch, so a writer first tries this long to get in between two. */
+const drainAfterMs = 3_000
+const allSources = { append: true, producer: true }
 
 export class AppendCondition {
   /** The end of the log that the append has conflicted with. */
@@ -41,18 +45,23 @@ export class AppendCondition {
   appended: LeaderLogEnd | null = null
   readonly #request: Request
   readonly #broker: Broker
+  /** Whose records of other keys the append may pass. */
+  readonly #passes: Readonly<Record<BatchSource, boolean>>
   readonly #keys: ReadonlySet<number>
 
   constructor(request: Request, broker: Broker) {
-    const { keyHashes } = request
+    const { keyHashes, producerKeyHashes } = request
+    const isUsable = ({ length }: readonly number[]) =>
+      length > 0 && length <= keysMax && isEnabled(broker.image, 'keyConflicts')
     this.#request = request
     this.#broker = broker
-    this.#keys =
-      isEnabled(broker.image, 'keyConflicts') && keyHashes.length <= keysMax ? new Set(keyHashes) : noKeys
+    const passes = { append: isUsable(keyHashes), producer: isUsable(producerKeyHashes) }
+    this.#passes = passes
+    this.#keys = new Set([...(passes.append ? keyHashes : []), ...(passes.producer ? producerKeyHashes : [])])
   }
 
-  /** Whether it comes from a table. Any other append counts as a producer's batch. */
-  get takesTurns(): boolean {
+  /** Whether it comes from a table. Any other append takes no turns, and so counts as a producer's batch. */
+  get isUpdate(): boolean {
     return this.#request.writerId !== 0
   }
 
@@ -70,7 +79,9 @@ export class AppendCondition {
         `${name} lacks records of epoch ${lastEpoch} below offset ${expectedEnd}`,
       )
     const contest = contestOf(partition)
-    const isMet = expectedEnd === end || contest.recent.areUntouched(this.#keys, expectedEnd, end)
+    if (this.#passes.producer && expectedEnd !== end) watchProducers(partition, contest)
+    const isMet =
+      expectedEnd === end || contest.recent.areUntouched(this.#keys, this.#passes, expectedEnd, end)
     if (!this.#mustYield(partition, contest, isMet) && isMet) return
     this.conflict = { partition, endOffset: end, epoch: replica.epoch }
     const why = isMet
@@ -79,32 +90,57 @@ export class AppendCondition {
     throw new Refused('OFFSET_OUT_OF_RANGE', why)
   }
 
-  noteAppended(partition: Partition, { baseOffset, endOffset, epoch }: AppendResult): void {
-    this.appended = { partition, endOffset, epoch }
-    contestOf(partition).recent.add(this.#keys, baseOffset, endOffset)
+  noteAppended(partition: Partition, appended: AppendResult): void {
+    this.appended = { partition, endOffset: appended.endOffset, epoch: appended.epoch }
+    if (this.#keys.size > 0) contestOf(partition).recent.add(this.#keys, 'append', appended)
   }
 
   /** A retry never yields, because its refusal has to prove that no earlier attempt can still succeed. */
   #mustYield(partition: Partition, contest: Contest, isMet: boolean): boolean {
-    const { writerId, waitedMs, isRetry, pausesProducers } = this.#request
-    if (!this.takesTurns || isRetry) return false
+    const { writerId, waitedMs, isRetry } = this.#request
+    if (writerId === 0 || isRetry) return false
     const { turn: held, reserved } = contest
-    const isApart =
-      reserved.size > 0 && this.#keys.size > 0 && ![...this.#keys].some((key) => reserved.has(key))
+    const keys = this.#passes.append ? this.#keys : noKeys
+    const isApart = reserved.size > 0 && keys.size > 0 && ![...keys].some((key) => reserved.has(key))
     if (isMet && isApart && held?.writerId !== writerId) return false
     const { clock } = this.#broker.world
     const now = clock.monotonic()
-    const { mustYield, turn } = takeTurn(held, this.#request, isMet, now)
+    const isHolder = held?.writerId === writerId
+    if (isHolder) partition.producerPause?.end()
+    const pauses = !isMet && now >= (contest.lastPause?.nextAt ?? now) && this.#needsPause(partition, contest)
+    // The holder keeps its turn for a pause, or a nearer writer would get all of them.
+    const { mustYield, turn } = takeTurn(isHolder && pauses ? null : held, this.#request, isMet, now)
     if (mustYield) return true
     contest.turn = turn
-    contest.reserved = turn !== null && waitedMs < starvedMs ? this.#keys : noKeys
-    if (turn !== null && pausesProducers) {
+    contest.reserved = turn !== null && waitedMs < starvedMs ? keys : noKeys
+    if (pauses) {
       // A writer that takes over a turn inherits its pause, whose waiting batches would otherwise overtake it.
       partition.producerPause ??= new ProducerPause(partition, clock)
-      const { producers, end } = partition.replica.log
-      partition.producerPause.cover(turn.until - now, producers.lastStableOffset(end) < end)
+      partition.producerPause.turnMs = this.#request.turnMs
+      partition.producerPause.drainsTransactions = waitedMs >= drainAfterMs
+      contest.lastPause = partition.producerPause
     } else partition.producerPause?.end()
     return false
+  }
+
+  /** A writer whose keys are untouched has lost only to other updates, against which its turn is enough. */
+  #needsPause({ replica }: Partition, { recent }: Contest): boolean {
+    const { pausesProducers, expectedEnd } = this.#request
+    return pausesProducers && !recent.areUntouched(this.#keys, allSources, expectedEnd, replica.log.end)
+  }
+}
+
+/**
+ * Adds the keys of produced batches to the window until it has moved past the log's present end, which bounds the work
+ * that one update causes. Other partitions never decode a batch for that.
+ */
+function watchProducers(partition: Partition, { epoch, recent }: Contest): void {
+  const { end } = partition.replica.log
+  recent.continueAt(end)
+  partition.onProduced = (appended, records) => {
+    const keyHashes = records === undefined ? noKeys : keyHashesOf(records)
+    if (keyHashes !== null) recent.add(keyHashes, 'producer', appended)
+    if (keyHashes === null || appended.epoch !== epoch || !recent.reachesBackTo(end)) partition.onProduced = null
   }
 }
 
@@ -112,7 +148,7 @@ function contestOf(partition: Partition): Contest {
   const { epoch } = partition.replica
   const known = contests.get(partition)
   if (known?.epoch === epoch) return known
-  const contest = { epoch, recent: new RecentKeys(), turn: null, reserved: noKeys }
+  const contest = { epoch, recent: new RecentKeys(), turn: null, reserved: noKeys, lastPause: null }
   contests.set(partition, contest)
   return contest
 }

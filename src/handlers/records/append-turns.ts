@@ -8,7 +8,7 @@
 import type { TurnRequest } from '../../protocol/apis/conditional-produce.ts'
 
 /** Bounds how long a writer that has died delays the others. */
-export const turnMsMax = 3_000
+const turnMsMax = 3_000
 
 /** Times are monotonic milliseconds. */
 export interface Turn {

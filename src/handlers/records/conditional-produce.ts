@@ -7,6 +7,8 @@ import { withTimeout } from '../../io/waiting.ts'
 import { onTopic } from '../../protocol/acl.ts'
 import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
+import { isTransactional } from '../../records/batch.ts'
+import { batchPositions } from '../../records/scan.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, noError } from '../request-parts.ts'
 import { conditionalProduceAccess } from './access.ts'
@@ -79,8 +81,8 @@ async function append(
 }
 
 /**
- * Reads the committed batch and those that it has passed, which saves the writer a Fetch. All of them are conditional
- * appends, so none belongs to a transaction. A failed read returns nothing, because the append has succeeded.
+ * Reads the committed batch and those that it has passed, which saves the writer a Fetch. Only a Fetch can tell which
+ * transactions were aborted. A failed read returns nothing, because the append has succeeded.
  */
 async function readBack(
   { wantsRecords, expectedEnd }: Request,
@@ -96,7 +98,7 @@ async function readBack(
     const { batches } = await partition.readLocal(expectedEnd, limits)
     const records = Buffer.concat(batches)
     releaseAll(batches)
-    return records
+    return [...batchPositions(records)].some((at) => isTransactional(records, at)) ? noRecords : records
   } catch (error) {
     if (error instanceof Refused || error instanceof Faulted) return noRecords
     throw error

@@ -8,7 +8,7 @@ export interface TurnRequest {
   readonly waitedMs: number
   /** How long the writer needs after a conflict to read the new records and append again. */
   readonly turnMs: number
-  /** Makes producers wait during the turn. The writer must not share its connection with one, or it would wait too. */
+  /** Asks that producers wait during the turn. The writer must not share its connection with one, or it would wait too. */
   readonly pausesProducers: boolean
 }
 
@@ -18,8 +18,13 @@ export interface StateCondition {
   readonly lastEpoch: number
   /** The error is INVALID_PARTITIONS if the topic has more. */
   readonly partitionCount: number
-  /** The hashes of all keys that the writer has read or writes. The leader may then let it pass records of other keys. */
+  /**
+   * The `hashText` of each key that the writer has read or writes. The leader may then let it pass conditional appends
+   * of other keys.
+   */
   readonly keyHashes: readonly number[]
+  /** The same for the records of ordinary producers. A leader below level 9 ignores it, and reports a conflict. */
+  readonly producerKeyHashes: readonly number[]
 }
 
 export const stateConditionLevel = 8
@@ -57,6 +62,8 @@ export const ConditionalProduce = api({
     wantsRecords: bool.tag(7),
     // A further field of a `TurnRequest`.
     pausesProducers: bool.tag(8),
+    // A further field of a `StateCondition`.
+    producerKeyHashes: array(int32).tag(9),
   },
   response: {
     errorCode: int16,

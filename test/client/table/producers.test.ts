@@ -26,6 +26,12 @@ function keepWriting({ cluster, sleep }: Stage, write: () => Promise<unknown>): 
   }
 }
 
+async function outlasts({ sleep }: Stage, work: Promise<unknown>, ms: number): Promise<boolean> {
+  const isLate = await Promise.race([work.then(() => false), sleep(ms).then(() => true)])
+  await work
+  return isLate
+}
+
 const variants: [string, { isolateKeys?: true }, ProducerOptions][] = [
   ['without options', {}, {}],
   ['with isolateKeys and compression', { isolateKeys: true }, { compression: 'gzip' }],
@@ -99,28 +105,70 @@ test('a producer and two busy instances all make progress with one key', async (
   t.equal(await far.update('desk', () => []), sent + updated + 10)
 })
 
-for (const [title, durations] of [
-  ['short', [0]],
-  ['long', [5_000]],
-  ['overlapping', [100, 170, 230]],
+for (const [title, durations, reads, clients] of [
+  ['short', [0], 'size', 'own'],
+  ['long', [5_000], 'size', 'own'],
+  ['overlapping', [100, 170, 230], 'size', 'own'],
+  ['long overlapping', [4_000, 5_300, 12_000], 'key', 'own'],
+  ["one client's", [20, 33], 'key', 'shared'],
+  ["one client's", [20, 33], 'size', 'shared'],
 ] as const)
-  test(`${title} transactions starve no update`, async (t, stage) => {
+  test(`${title} transactions starve no update that reads the ${reads}, and do not stall`, async (t, stage) => {
     const stock = await openStock(stage.connect('far'), { isolateKeys: true })
+    let stalls = 0
     const writers = durations.map((ms) => {
-      const producer = stage.connect(`import-${ms}`).producer({ transactionalId: `import-${ms}` })
+      const client = clients === 'shared' ? stage.client : stage.connect(`import-${ms}`)
+      const producer = client.producer({ transactionalId: `import-${ms}` })
       return keepWriting(stage, async () => {
         const transaction = producer.transaction()
-        await transaction.send(desk)
+        if (await outlasts(stage, transaction.send(desk), 500)) stalls++
         await stage.sleep(ms)
         await transaction.send(desk)
         await transaction.commit()
       })
     })
-    await stage.sleep(1_000)
-    for (let i = 1; i <= 3; i++)
-      t.equal(await stock.update('lamp', () => [1], { timeoutMs: 3_000 + 2 * durations[0] }), i)
+    await stage.sleep(2_000)
+    stalls = 0
+    const decide = () => [reads === 'size' && stock.size > 2 ? 0 : 1]
+    const timeoutMs = 8_000 + 3 * Math.max(...durations)
+    for (let i = 1; i <= 3; i++) t.equal(await stock.update('lamp', decide, { timeoutMs }), i)
     for (const writer of writers) await writer[Symbol.asyncDispose]()
+    t.equal(stalls, 0)
   })
+
+test('updates of other keys delay no producer, and need one attempt each', async (t, stage) => {
+  const stock = await openStock(stage.connect('far'))
+  const producer = stage.client.producer()
+  await producer.send(desk)
+  let [delays, decisions] = [0, 0]
+  await using _ = keepWriting(stage, async () => {
+    if (await outlasts(stage, producer.send(desk), 35)) delays++
+  })
+  for (let i = 0; i < 10; i++) await stock.update('lamp', () => [++decisions], soon)
+  t.strictSame({ delays, decisions }, { delays: 0, decisions: 11 })
+})
+
+test('an update passes transactions once, although its response is lost', async (t, stage) => {
+  const stock = await openStock(stage.connect('far'), { isolateKeys: true })
+  const producer = stage.client.producer({ transactionalId: 'import' })
+  {
+    await using _ = keepWriting(stage, async () => {
+      const transaction = producer.transaction()
+      await transaction.send(desk)
+      await transaction.abort()
+    })
+    t.equal(await stock.update('lamp', () => [1], soon), 1)
+    let decisions = 0
+    const decide = () => {
+      if (++decisions === 1) stage.cluster.faults.dropResponses({ api: 'ConditionalProduce', times: 1 })
+      return [1]
+    }
+    t.equal(await stock.update('lamp', decide), 2)
+    t.equal(decisions, 1)
+  }
+  await stock.refresh()
+  t.strictSame([...stock], [['lamp', 2]])
+})
 
 test('an update beside a producer is written once, although responses are lost', async (t, stage) => {
   const stock = await openStock(stage.connect('far'), { isolateKeys: true })
@@ -130,7 +178,7 @@ test('an update beside a producer is written once, although responses are lost',
     let decisions = 0
     const decide = () => {
       if (++decisions === lost) stage.cluster.faults.dropResponses({ api: 'ConditionalProduce', times: 1 })
-      return [1]
+      return [stock.size > 2 ? 0 : 1]
     }
     t.equal(await stock.update('lamp', decide), lost)
   }
@@ -143,11 +191,11 @@ test('an update whose attempts outlast a turn times out, and says why', async (t
   stage.cluster.faults.delayRequests({ api: 'ConditionalProduce', clientId: 'slow', ms: 3_200 })
   await using _ = keepWriting(stage, () => producer.send(desk))
   await t.rejects(
-    stock.update('lamp', () => [1], { timeoutMs: 11_000 }),
+    stock.update('lamp', () => [stock.size], { timeoutMs: 11_000 }),
     {
       code: 'REQUEST_TIMED_OUT',
       message: /a conflict with another write \(3 in all\)/,
-      advice: /turn of three seconds/,
+      advice: /makes every record conflict/,
     },
   )
 })

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
+import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
@@ -26,6 +27,23 @@ t.test('of two batches for the same end, the first is appended even before it is
   )
 })
 
+t.test('produced keys are read only after a conflict, and until the window is full', async (t) => {
+  const { ask, broker, partitions } = startHandlers()
+  Object.assign(broker.image, { finalizedLevel: newestLevel })
+  const produce = () => {
+    const partitionData = [{ index: 0, records: [batchOf(['x'])] }]
+    return ask(Produce, 9, { acks: 0, timeoutMs: 1000, topicData: [{ name: 'events', partitionData }] })
+  }
+  await produce()
+  await ask(ConditionalProduce, 0, append(0, { keyHashes: [1] }))
+  t.equal(partitions[0].onProduced, null)
+  await ask(ConditionalProduce, 0, append(0, { producerKeyHashes: [1] }))
+  await produce()
+  t.not(partitions[0].onProduced, null)
+  for (let i = 0; i < 4096; i++) await produce()
+  t.equal(partitions[0].onProduced, null)
+})
+
 /** A writer has lost a race for an empty partition, and then a batch is produced. */
 async function produceDuringTurn(turn = {}, terms = { acks: 0, timeoutMs: 0 }) {
   const { ask, partitions, clock } = startHandlers()
@@ -36,18 +54,16 @@ async function produceDuringTurn(turn = {}, terms = { acks: 0, timeoutMs: 0 }) {
       append(expectedEnd, { writerId: 1, turnMs: 100, pausesProducers: true, ...more }),
     )
   await update(9, turn)
-  const partitionData = [{ index: 0, records: [batchOf(['x'])] }]
-  void ask(
-    Produce,
-    9,
-    { ...terms, topicData: [{ name: 'events', partitionData }] },
-    { produceOrder: socketlessOrder() },
-  )
+  const produce = () => {
+    const topicData = [{ name: 'events', partitionData: [{ index: 0, records: [batchOf(['x'])] }] }]
+    void ask(Produce, 9, { ...terms, topicData }, { produceOrder: socketlessOrder() })
+  }
+  produce()
   const endAfter = async (ms: number) => {
     await clock.advance(ms)
     return partitions[0].replica.log.end
   }
-  return { update, endAfter, partition: partitions[0] }
+  return { update, produce, endAfter, partition: partitions[0] }
 }
 
 t.test('a produced batch follows the update that has the turn', async (t) => {
@@ -60,7 +76,7 @@ t.test('a produced batch follows the update that has the turn', async (t) => {
 
 for (const [limit, ms, turnMs, terms] of [
   ['the end of an unused turn', 100, 100, undefined],
-  ['three seconds', 3000, 1e9, undefined],
+  ['a second', 1000, 1e9, undefined],
   ['half of its timeout', 500, 1e9, { acks: -1, timeoutMs: 1000 }],
 ] as const)
   t.test(`a produced batch waits at most for ${limit}`, async (t) => {
@@ -72,13 +88,24 @@ t.test('a writer that takes over a turn keeps the batch waiting, within the same
   const { update, endAfter } = await produceDuringTurn()
   await endAfter(50)
   await update(9, { writerId: 2, waitedMs: 500, turnMs: 3000 })
-  t.strictSame([await endAfter(2949), await endAfter(1)], [0, 1])
+  t.strictSame([await endAfter(949), await endAfter(1)], [0, 1])
 })
 
 t.test('a produced batch does not wait for a second turn', async (t) => {
   const { update, endAfter } = await produceDuringTurn()
   await Promise.all([update(9), update(9)])
   t.equal(await endAfter(1), 1)
+})
+
+t.test('writers that never use their turns pause producers for a tenth of the time', async (t) => {
+  const { update, produce, endAfter } = await produceDuringTurn()
+  await endAfter(998)
+  await update(9, { writerId: 2 })
+  produce()
+  t.equal(await endAfter(2), 2)
+  await update(9, { writerId: 2 })
+  produce()
+  t.strictSame([await endAfter(99), await endAfter(1)], [2, 3])
 })
 
 t.test('the turn of an earlier client delays no producer', async (t) => {
