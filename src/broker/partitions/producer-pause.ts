@@ -41,7 +41,8 @@ export class ProducerPause {
 
   end(): void {
     const since = this.#firstWaitAt
-    if (since !== null) this.nextAt = since + Math.min(this.#clock.monotonic() - since, pauseMsMax) / pausedShareMax
+    if (since !== null)
+      this.nextAt = since + Math.min(this.#clock.monotonic() - since, pauseMsMax) / pausedShareMax
     this.#partition.producerPause = null
     this.#waiting.resolveAll()
   }

@@ -140,7 +140,8 @@ function watchProducers(partition: Partition, { epoch, recent }: Contest): void 
   partition.onProduced = (appended, records) => {
     const keyHashes = records === undefined ? noKeys : keyHashesOf(records)
     if (keyHashes !== null) recent.add(keyHashes, 'producer', appended)
-    if (keyHashes === null || appended.epoch !== epoch || !recent.reachesBackTo(end)) partition.onProduced = null
+    if (keyHashes === null || appended.epoch !== epoch || !recent.reachesBackTo(end))
+      partition.onProduced = null
   }
 }
 

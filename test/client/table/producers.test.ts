@@ -185,6 +185,53 @@ test('an update beside a producer is written once, although responses are lost',
   t.equal(await stock.update('lamp', () => []), 3)
 })
 
+for (const [fault, producerOptions] of [
+  ['no fault', { acks: 0 }],
+  ['a lost connection', {}],
+  ['a failover', {}],
+] as const)
+  test(
+    `paused batches keep their order after ${fault}, and an update of their key misses none`,
+    async (t, stage) => {
+      const { cluster } = stage
+      const stock = await openStock(stage.connect('far'), {
+        evolve: (count) => count + 1,
+        replicationFactor: 3,
+      })
+      const producer = stage.client.producer(producerOptions)
+      const sends: Promise<unknown>[] = []
+      const injectFault = async () => {
+        await stage.sleep(25)
+        if (fault === 'a failover') await (await cluster.leader(topic)).kill()
+        if (fault === 'a lost connection') cluster.faults.disconnect({ api: 'Produce', times: 1 })
+      }
+      const faults: Promise<void>[] = []
+      {
+        await using _ = keepWriting(stage, async () =>
+          sends.push(producer.send({ ...desk, value: `${sends.length}` })),
+        )
+        await sends[0]
+        let decisions = 0
+        for (let i = 0; i < 2; i++)
+          await stock.update('desk', (count) => {
+            // Producers wait during the third attempt.
+            if (++decisions === 3) faults.push(injectFault())
+            return [-1 - count]
+          })
+      }
+      await Promise.all([...sends, ...faults, stage.sleep(100)])
+      const values = (await cluster.records(topic)).map(({ value }) => Number(`${value}`))
+      t.equal(faults.length, 1)
+      t.strictSame(
+        values.filter((value) => value >= 0),
+        [...sends.keys()],
+      )
+      const missed = values.flatMap((value, offset) => (value < 0 ? [offset + 1 + value] : []))
+      t.strictSame(missed, [0, 0])
+    },
+    { nodes: 3 },
+  )
+
 test('an update whose attempts outlast a turn times out, and says why', async (t, stage) => {
   const stock = await openStock(stage.connect('slow'))
   const producer = stage.client.producer()
