@@ -74,7 +74,7 @@ export class Cluster extends Machines<VirtualClock> {
         recorder.trace(`n${nodeId} ${event.level} ${event.event} ${event.message}`)
         if (plan.accident !== undefined || event.event === 'broker.degraded')
           this.events.push({ ...event, node: nodeId })
-        if (event.event === 'broker.degraded' || event.event === 'broker.interrupted')
+        if (['broker.degraded', 'broker.interrupted', 'disk.low'].includes(event.event))
           recorder.count(event.event)
         if (event.event === 'broker.failed' && event.message.includes('the disk does not respond'))
           recorder.violate(`n${nodeId} ${event.message}`)

@@ -100,7 +100,8 @@ export async function readCopies(
     for (const { nodeId, host, mount } of machines.filter((one) => found.replicas.includes(one.nodeId))) {
       const directory = logs.logOf(`${found.topicId}-${found.partition}`, nodeId)?.directory
       const records = directory === undefined ? new Map<number, string>() : await recordsIn(mount, directory)
-      const first = mayDelete(plan, tp) ? Math.min(...records.keys(), read.highWatermark) : 0
+      const deletable = mayDelete(plan, tp) ? read.highWatermark : earlyStartOf(read.key, recorder)
+      const first = Math.min(...records.keys(), deletable)
       copies.push({ ...read, node: host, start: Math.max(read.start, first), records })
     }
   }
@@ -111,6 +112,15 @@ export async function readCopies(
 function mayDelete({ topics, tiering, fullMajority }: Plan, { topic }: TopicPartition): boolean {
   const configs = topics.find(({ name }) => name === topic)?.configs ?? {}
   return (tiering ?? fullMajority) !== undefined || 'retention.ms' in configs || 'retention.bytes' in configs
+}
+
+/** On a full disk, some replicas may carry out a deletion whose outcome the client never learns (docs/reference/operations.md). */
+function earlyStartOf(key: string, { counts, operations }: Context['recorder']): number {
+  if (!counts.has('disk.low')) return 0
+  const offsets = operations.flatMap((one) =>
+    one.kind === 'trim' && one.key === key && one.outcome === 'info' ? one.offset : [],
+  )
+  return Math.max(0, ...offsets)
 }
 
 async function recordsIn(disk: Disk, directory: string): Promise<Map<number, string>> {
