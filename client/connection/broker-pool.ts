@@ -68,6 +68,8 @@ export class BrokerPool {
   readonly delays: DelayWarnings
   /** True once any broker has completed a handshake. */
   hasConnected = false
+  /** How many connections have ended. */
+  disconnects = 0
   /** True when the last attempt reached none of the known brokers and none of the bootstrap addresses. */
   isUnreachable = false
   /**
@@ -408,6 +410,7 @@ export class BrokerPool {
     if (channels.connected.hasSubscribers) channels.connected.publish({ clientId, address })
     connection.onSilent = () => this.#silenceWatch.start()
     connection.onClose = (reason) => {
+      this.disconnects++
       this.wasTurnedAway ||= connection.wasTurnedAway
       reportLoss()
       logger.debug(

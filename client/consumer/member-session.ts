@@ -43,7 +43,11 @@ export class MemberSession {
   readonly #cluster: Cluster
   readonly #groupId: string
   readonly #sender: HeartbeatSender
-  #needsFull = true
+  /**
+   * The client's disconnects when it sent the last heartbeat; null unless that has succeeded. After a reconnect, a restored
+   * coordinator may have a different assignment for the same epoch, which it sends only in response to a full heartbeat.
+   */
+  #confirmedAt: number | null = null
   #failures = 0
   /** The coordinator may count this client as a member. */
   #mayBeMember = false
@@ -99,11 +103,12 @@ export class MemberSession {
 
   async #attempt(): Promise<HeartbeatResponse> {
     if (this.#isClosed) throw new ClientClosed('consumer')
-    const isFull = this.#needsFull || this.epoch === memberEpochs.join
-    this.#needsFull = true
+    const { disconnects } = this.#cluster.brokers
+    const isFull = this.#confirmedAt !== disconnects || this.epoch === memberEpochs.join
+    this.#confirmedAt = null
     this.#mayBeMember = true
     const response = await this.#send(this.epoch, isFull)
-    this.#needsFull = false
+    this.#confirmedAt = disconnects
     return response
   }
 
