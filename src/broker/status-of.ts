@@ -58,7 +58,7 @@ async function topicStatus(broker: Broker, { name, id, placements }: Topic): Pro
   const status = { name, topicId: id, ...zeroCounts }
   for (const [index, replicas] of placements.entries()) {
     if (!replicas.includes(broker.nodeId)) continue
-    if (broker.loopBudget.isSpent) await broker.loopBudget.nextTurn()
+    if (broker.loopBudget.needsAdmission) await broker.loopBudget.admit()
     const partition = broker.partition(id, index)
     if (partition === undefined || partition.replica.fault !== null) {
       status.offline++

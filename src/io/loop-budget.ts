@@ -14,6 +14,9 @@ const defaultTurnBytesMax = 4 * 1024 * 1024
 /** How long the next turn may be postponed to accept connections. */
 const acceptingMsMax = 10
 
+/** The longest share of admitted tasks, in budgets of a turn. */
+const shareTurnsMax = 20
+
 /** A connection that has used up its part of a turn. */
 export interface WaitingConnection {
   /** What it read in its last turn, and is expected to read in the next. */
@@ -31,8 +34,9 @@ export class LoopBudget {
   readonly #nextTurn = new WaitList()
   /** The callers of `admit`, each of which has one callback scheduled. */
   readonly #unadmitted = new Deque<() => void>()
-  /** The first admission of the last turn that had one. */
-  #admitting = { turn: -1, sinceMs: 0 }
+  #lastScheduledMs = 0
+  /** The time for admitted tasks, in the last turn that had any. */
+  #share = { turn: -1, endMs: 0 }
   #turn = 0
   #isUnderWay = false
   #sinceMs = 0
@@ -94,19 +98,32 @@ export class LoopBudget {
 
   /**
    * Admits concurrent tasks in order. They would all pass `yieldIfSpent` before any of them has used time. Here each has
-   * its own callback, so it runs until it awaits I/O before the time is checked for the next. That time counts from the
-   * turn's first admission, so that busy connections cannot starve the tasks.
+   * its own callback, so it runs until it awaits I/O before the time is checked for the next. The tasks get a budget of
+   * their own in each turn, or as long as they have waited for other work, so an overloaded loop cannot starve them.
    */
   admit(): Promise<void> {
-    this.#clock.soon(this.#admitNext)
+    this.#scheduleAdmission()
     return new Promise((resolve) => this.#unadmitted.push(resolve))
   }
 
-  readonly #admitNext = (): void => {
+  /** Whether a loop has to await `admit` before its next step. Unlike `isSpent`, it leaves the loop a share of a busy turn. */
+  get needsAdmission(): boolean {
+    return this.isSpent && (this.#share.turn !== this.#turn || this.#clock.monotonic() > this.#share.endMs)
+  }
+
+  #scheduleAdmission(): void {
+    this.#lastScheduledMs = this.#clock.monotonic()
+    this.#clock.soon(() => this.#admitNext())
+  }
+
+  #admitNext(): void {
     const { turn } = this
     const nowMs = this.#clock.monotonic()
-    if (this.#admitting.turn !== turn) this.#admitting = { turn, sinceMs: nowMs }
-    if (nowMs - this.#admitting.sinceMs > this.#turnMsMax) this.#clock.soon(this.#admitNext)
+    if (this.#share.turn !== turn) {
+      const waitedMs = Math.min(nowMs - this.#lastScheduledMs, shareTurnsMax * this.#turnMsMax)
+      this.#share = { turn, endMs: nowMs + Math.max(this.#turnMsMax, waitedMs) }
+    }
+    if (nowMs > this.#share.endMs) this.#scheduleAdmission()
     else this.#unadmitted.shift()?.()
   }
 

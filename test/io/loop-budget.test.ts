@@ -52,5 +52,32 @@ async function admissions(taskMs: number, spentMs: number): Promise<number[][]> 
 
 t.test('concurrent tasks are admitted in order, a few milliseconds of them in each turn', async (t) => {
   t.strictSame(await admissions(3, 0), [[1, 2], [3, 4], [5]])
-  t.strictSame(await admissions(3, 9), [[1, 2], [3, 4], [5]], 'other work does not starve them')
+  t.strictSame(
+    await admissions(3, 8),
+    [
+      [1, 2, 3],
+      [4, 5],
+    ],
+    'or as long as other work took',
+  )
+})
+
+t.test('a loop gets half of the time while a connection spends every turn', async (t) => {
+  let [nowMs, turns] = [0, 0]
+  const budget = new LoopBudget({ monotonic: () => nowMs, soon: setImmediate }, 5)
+  const greedy = {
+    bytes: 0,
+    resume() {
+      nowMs += 20
+      turns++
+      budget.join(greedy)
+    },
+  }
+  budget.join(greedy)
+  for (let step = 0; step < 200; step++) {
+    if (budget.needsAdmission) await budget.admit()
+    nowMs++
+  }
+  budget.leave(greedy)
+  t.equal(turns, 10)
 })

@@ -292,7 +292,7 @@ export class Reconciler {
     const { loopBudget } = this.#options
     const working: Promise<void>[] = []
     for (const runner of this.#runnersOf(topic, topic.placements.keys())) {
-      if (loopBudget.isSpent) await loopBudget.admit()
+      if (loopBudget.needsAdmission) await loopBudget.admit()
       const steps = runner.run()
       if (steps !== undefined) working.push(steps)
     }

@@ -241,7 +241,7 @@ export class BrokerReports implements ClusterReports {
     const { image, loopBudget } = this.#broker
     let bytes = 0
     for (const partition of [...image.topics.all()].flatMap((topic) => this.#replicasOf(topic))) {
-      if (loopBudget.isSpent) await loopBudget.nextTurn()
+      if (loopBudget.needsAdmission) await loopBudget.admit()
       if (!partition.isClosed) bytes += partition.replica.log.diskBytes
     }
     return bytes

@@ -267,7 +267,7 @@ export class DataDirectory {
     await this.standings.change(names, { type: 'forgotten' })
     let isChanged = false
     for (const name of names) {
-      if (loopBudget.isSpent) await loopBudget.nextTurn()
+      if (loopBudget.needsAdmission) await loopBudget.admit()
       if (this.#delete(name)) isChanged = true
     }
     if (isChanged) await this.#disk.syncFolder(`${this.path}/partitions`)

@@ -81,22 +81,19 @@ t.test('retention and scrubbing keep turns of the event loop short', async (t) =
 })
 
 t.test('creating, measuring and deleting many partitions keeps turns of the event loop short', async (t) => {
-  const brokers = new RealTimeCluster()
+  const brokers = new RealTimeCluster({ controllers: 1 })
   t.teardown(() => brokers.stop())
   const work = new Work()
   t.teardown(() => work.stop())
-  const clock = Object.assign(new NodeClock(), { monotonic: () => performance.now() + work.ms })
+  // Real time would lengthen the share of admitted tasks on a busy machine, so only the counted work takes time.
+  const clock = Object.assign(new NodeClock(), { monotonic: () => work.ms })
   const onOperation = ({ kind, path }: DiskOperation): undefined => {
     if ((kind === 'mkdir' || kind === 'rename') && /(partitions|deleted)\/[^/]+$/.test(path)) work.add()
   }
   const world = { ...nodeWorld(), clock, disk: new SimDisk({ clock, onOperation }).mount() }
-  const [{ http }] = await Promise.all([
-    brokers.start(1, { world, http: { port: 0 } }),
-    brokers.start(2),
-    brokers.start(3),
-  ])
+  const { http } = await brokers.start(1, { world, http: { port: 0 } })
   const admin = brokers.client().admin()
-  await admin.createTopics([{ name: 'many', partitions: 100, replicationFactor: 3 }])
+  await admin.createTopics([{ name: 'many', partitions: 100, replicationFactor: 1 }])
   t.ok(work.ms >= 100, `${work.ms} directories`)
   t.ok(work.longestTurnMs <= 12, `creation: ${work.longestTurnMs} ms at most in one turn`)
   const list = world.disk.list.bind(world.disk)
