@@ -448,6 +448,11 @@ export class LocalReplicas {
     this.#wal.erase(Infinity)
   }
 
+  /** See `WalFiles.freeLeftovers`. */
+  freeWalLeftovers(): void {
+    this.#options.walFiles.freeLeftovers()
+  }
+
   /** See `WriteAheadLog.checkpointIfIdle`. */
   checkpointIdleWal(): Promise<void> {
     return this.#wal.checkpointIfIdle()

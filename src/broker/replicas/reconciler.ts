@@ -177,6 +177,7 @@ export class Reconciler {
     for (const topic of image.topics.all()) void this.#enqueue(topic.name, () => this.#open(topic))
     await Promise.all([this.#runAll(), ...this.#underWay.values()])
     this.#phase = 'running'
+    if (!this.#context.scope.isCancelled) this.#options.replicas.freeWalLeftovers()
   }
 
   /** Opens a new topic, or new partitions of one. It counts as new until all partitions have leaders. */

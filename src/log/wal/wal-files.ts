@@ -204,6 +204,11 @@ export class WalFiles {
     await this.#checkpoint
   }
 
+  /** Frees the files of an earlier process that only deleted logs hold. To be called when the other logs are open. */
+  freeLeftovers(): void {
+    if (this.#closedFiles.length > 0) this.#startCheckpoint()
+  }
+
   /** Removes the files that no log needs. No commit round may be in progress. */
   async close(): Promise<void> {
     await this.checkpoint()

@@ -189,6 +189,21 @@ void t.test('the records of a deleted topic leave the write-ahead log while othe
   }),
 )
 
+void t.test('the records of a deleted topic leave the write-ahead log after a crash too', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 1)
+    await cluster.produce('orders', ['secret-1', 'secret-2', 'secret-3'])
+    await deleteTopic(cluster)
+    await cluster.pass(400)
+    cluster.machine(1).kill()
+    t.match(holders(cluster, 1, 'secret'), [/^wal\//])
+    await cluster.start()
+    await cluster.pass(3000)
+    t.strictSame(holders(cluster, 1, 'secret'), [])
+  }),
+)
+
 void t.test('a broker whose metadata log has fallen behind an image installs that quietly', (t) =>
   SimulatedCluster.run({ brokers: 4, controllers: 1, settings: { imageChangesMax: 3 } }, async (cluster) => {
     await cluster.start()
