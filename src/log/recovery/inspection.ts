@@ -4,7 +4,14 @@
  */
 import type { Disk } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
-import { beginsBatch, type HoleSearch, headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
+import {
+  beginsBatch,
+  type HoleEnd,
+  type HoleSearch,
+  headerAt,
+  nextIntactBatch,
+  placeAfter,
+} from '../segment/holes.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { type Readable, type ScanOptions, type ScanProblem, scanFile } from '../segment/scan.ts'
 import type { Hole, OffsetPosition } from '../segment/segment.ts'
@@ -72,10 +79,10 @@ async function flawAt(
 ): Promise<SegmentFlaw | null> {
   const { baseOffset, durableOffset, endOffset, fileSize } = bounds
   const zone = endOffset <= baseOffset ? 'deleted' : zoneAt(from.offset, bounds)
-  const flaw = (kind: FlawKind, to: OffsetPosition | null): SegmentFlaw => ({
+  const flaw = (kind: FlawKind, to: HoleEnd | null): SegmentFlaw => ({
     kind,
     zone,
-    isBounded: to !== null,
+    isBounded: to !== null && to.isAssumed !== true,
     from,
     to,
     problem,
@@ -90,7 +97,8 @@ async function flawAt(
     const to = next ?? syncedEnd ?? (lacksOffsets ? await endAtRecoveryPoint(file, from, bounds) : null)
     return flaw(problem.reason === 'unreadable' ? 'unreadable' : 'corrupt', to)
   }
-  if (!lacksOffsets || problem.reason === 'zeros' || from.offset < baseOffset) return flaw('torn', next)
+  if (!lacksOffsets || problem.reason === 'zeros' || from.offset < baseOffset || next?.isAssumed)
+    return flaw('torn', next)
   const to = next ?? (await endOfLastBatch(file, from, bounds))
   const isComplete = to !== null && !(await hasEmptySector(file, from.position, to.position))
   return isComplete ? flaw('corrupt', to) : flaw('torn', next)

@@ -114,8 +114,10 @@ export async function recover(
   const hasObsolete = (baseOffsets[1] ?? Infinity) <= base.offset
   const isClean = clean !== null && !hasObsolete && checked.segments.every(({ isScanned }) => !isScanned)
   const doubtfulTail = isClean ? null : await findDoubtfulTail(context, checked, controlLog.controlEntries)
-  // Without a recovery point or a clean marker, nothing shows whether the end of the log is missing.
-  if (doubtfulTail !== null || durableEnd === null) await tailKeeper?.doubt()
+  // Without a recovery point or a clean marker, nothing shows whether the end of the log is missing. A control entry
+  // beyond the end shows that it is, but not whether it was synced.
+  const mayLackEnd = durableEnd === null || (controlEntries.list.at(-1)?.offset ?? 0) > end
+  if (doubtfulTail !== null || mayLackEnd) await tailKeeper?.doubt()
   if (doubtfulTail !== null) await tailKeeper?.keep(doubtfulTail)
   const segments = new Segments(context)
   const recovered: Recovered = {

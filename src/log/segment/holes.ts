@@ -9,6 +9,13 @@ import { headerProblem, type OffsetPosition } from './segment.ts'
 export interface HoleSearch extends Pick<ScanOptions, 'fileSize' | 'misplaced'> {
   /** The offset at which the segment ends; Infinity if that is unknown. */
   readonly endOffset: number
+  /** The offset up to which the log was synced, at which a batch ends; null if it is not known. */
+  readonly durableOffset?: number | null
+}
+
+export interface HoleEnd extends OffsetPosition {
+  /** Set if the end of the log rests on the base offset of a single batch, which nothing confirms. */
+  readonly isAssumed?: true
 }
 
 const windowBytes = 1024 * 1024
@@ -21,7 +28,7 @@ export async function nextIntactBatch(
   file: Readable,
   from: OffsetPosition,
   search: HoleSearch,
-): Promise<OffsetPosition | null> {
+): Promise<HoleEnd | null> {
   const followed = new Set<number>()
   for (let place = await placeAfter(file, from); place !== null && place.position <= search.fileSize; ) {
     if (place.position === search.fileSize && place.offset === search.endOffset) return null
@@ -119,14 +126,15 @@ async function searchBytes(
   from: OffsetPosition,
   search: HoleSearch,
   followed: ReadonlySet<number>,
-): Promise<OffsetPosition | null> {
+): Promise<HoleEnd | null> {
   const unconfirmed: Run[] = []
-  let first: OffsetPosition | null = null
+  /** The runs that count, last first. */
+  const accepted: Run[] = []
   let previousEnd = -1
   for await (const run of runsAfter(file, from, search)) {
     const { position } = run.start
     if (await isConfirmed(file, run, search, followed.has(position) || position === previousEnd)) {
-      first = run.start
+      accepted.push(run)
       break
     }
     if (!followed.has(position)) unconfirmed.push(run)
@@ -134,8 +142,17 @@ async function searchBytes(
   }
   const end = { offset: search.endOffset, position: search.fileSize }
   for (const run of unconfirmed.toReversed())
-    if (await fitsBetween(file, from, run, first ?? end)) first = run.start
-  return first
+    if (await fitsBetween(file, from, run, accepted.at(-1)?.start ?? end)) accepted.push(run)
+  const [last, first] = [accepted[0], accepted.at(-1)]
+  if (last === undefined || first === undefined) return null
+  return (await isAnchored(file, last, search)) ? first.start : { ...first.start, isAssumed: true }
+}
+
+/** Whether anything but a single base offset limits the offsets of a run. */
+async function isAnchored(file: Readable, { count, start, end }: Run, search: HoleSearch): Promise<boolean> {
+  const { endOffset, durableOffset } = search
+  if (count > 1 || endOffset < Infinity) return true
+  return start.offset === durableOffset || end.offset === durableOffset || (await leadsToItsOffset(file, end))
 }
 
 /** Tries every position after `from` whose bytes look like the header of a later batch. */
@@ -207,11 +224,18 @@ async function isConfirmed(
   return count > 1 && end.position + header.length <= search.fileSize && mayFollow(header, run)
 }
 
-/** Whether one of the next headers from `from` on has the base offset that those before it predict. */
+/**
+ * Whether one of the next headers from `from` on has the base offset that those before it predict, before two in a row
+ * agree on different offsets.
+ */
 async function leadsToItsOffset(file: Readable, from: OffsetPosition): Promise<boolean> {
   let place: OffsetPosition | null = from
+  let previousError = 0
   for (let step = 0; place !== null && step < confirmingHeadersMax; step++) {
-    if (batch.baseOffset(await headerAt(file, place.position), 0) === place.offset) return true
+    const error: number = batch.baseOffset(await headerAt(file, place.position), 0) - place.offset
+    if (error === 0) return true
+    if (error === previousError) return false
+    previousError = error
     place = await placeAfter(file, place)
   }
   return false

@@ -191,6 +191,25 @@ t.test(
   },
 )
 
+t.test('a lone last batch tells where a log ends only if the recovery point confirms it', async (t) => {
+  const leader = await leaderWith(12)
+  const { zeros, 'a high bit of the offset': highBit } = headerDamages
+  const [right, wrong] = [await copyOf(leader, oneSegment), await copyOf(leader, oneSegment)]
+  damageHeaders(right, { 10: zeros })
+  await restart(right, 'kill')
+  t.strictSame(right.log.damage, [range(10)])
+  damageHeaders(wrong, { 10: zeros, 11: highBit })
+  await t.rejects(restart(wrong, 'kill'), /nothing was changed/)
+})
+
+t.test('two offsets with the same flipped bit do not outvote the intact batches between them', async (t) => {
+  const copy = await copyOf(await leaderWith(12), oneSegment)
+  const { zeros, 'a high bit of the offset': highBit } = headerDamages
+  damageHeaders(copy, { 4: zeros, 5: highBit, 8: highBit })
+  await restart(copy, 'kill')
+  t.strictSame(copy.log.damage, [range(4, 6), range(8)])
+})
+
 t.test('a lone batch whose own offset is damaged stays in the hole', async (t) => {
   const leader = await leaderWith(12)
   const { zeros, 'a low bit of the offset': lowBit } = headerDamages

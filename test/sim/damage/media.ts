@@ -102,13 +102,15 @@ export class Media {
     const segment = segmentFiles(disk.mount(), directory).find((one) => one.nextBaseOffset === undefined)
     if (segment === undefined) return false
     const bytes = disk.bytesOf(segment.path)
-    let { to: at, endOffset } = this.#intactIn(disk, segment).at(-1) ?? {
-      to: 0,
-      endOffset: segment.baseOffset,
-    }
     const files = new FilePool({ disk: disk.mount(), openMax: 2 })
     const durable = new RecoveryPoint({ disk: disk.mount(), files, directory }).durable.offset
     files.releaseDirectory(directory)
+    // No checksum covers a base offset, so a batch counts only if its predecessor or the recovery point confirms it.
+    const last = this.#intactIn(disk, segment).findLast(
+      (one, index, all) =>
+        one.from === (all[index - 1]?.to ?? 0) || [one.offset, one.endOffset].includes(durable),
+    )
+    let { to: at, endOffset } = last ?? { to: 0, endOffset: segment.baseOffset }
     let hasMetRecoveryPoint = endOffset >= durable
     while (at + batch.batchHeaderSize <= bytes.length && !isZeros(bytes.subarray(at))) {
       const size = batch.batchSize(bytes, at)
