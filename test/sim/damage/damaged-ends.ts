@@ -10,6 +10,12 @@ export class DamagedEnds {
   readonly #quorums = new Set<string>()
   /** The brokers that had joined the cluster when a member began its last election, by quorum and member. */
   readonly #reachable = new Map<string, readonly number[]>()
+  /** The members without which an operator has decided to continue, by quorum and member. */
+  readonly #givenUp = new Set<string>()
+
+  giveUp(quorum: string, members: readonly number[]): void {
+    for (const member of members) this.#givenUp.add(`${quorum} ${member}`)
+  }
 
   add(quorum: string): void {
     this.#quorums.add(quorum)
@@ -23,7 +29,8 @@ export class DamagedEnds {
   explainsLoss({ name, members }: QuorumState, leader: number, committed: number): boolean {
     const reachable = this.#reachable.get(`${name} ${leader}`) ?? []
     const holders = [...members].filter(
-      ([id, state]) => id !== leader && !state.isLost && state.durable >= committed,
+      ([id, state]) =>
+        id !== leader && !state.isLost && !this.#givenUp.has(`${name} ${id}`) && state.durable >= committed,
     )
     return this.#quorums.has(name) && holders.every(([id]) => !reachable.includes(brokerOf(id)))
   }

@@ -14,7 +14,7 @@ import { type Context, sleep } from '../context.ts'
 import type { Injector } from '../injector.ts'
 import type { Phases } from '../phases.ts'
 import type { TopicPlan } from '../plan.ts'
-import { probe } from '../workloads/probes.ts'
+import { placements, probe } from '../workloads/probes.ts'
 import { readBelow } from '../workloads/readers.ts'
 import { type FullMajorityPlan, fullTopic, minBytes } from './configs.ts'
 
@@ -59,6 +59,7 @@ export class FullMajority {
     // Note the acknowledged end offsets. Then wait, so that a heartbeat tells the followers that these are committed.
     const ends = this.#context.partitions.map((tp) => this.#acknowledgedEnd(tp))
     await sleep(this.#context, this.#context.plan.electionTimeoutMs)
+    const losesCoordinator = await this.#losesCoordinator()
     await this.#killLeaders()
     if (shutdown !== null) {
       await sleep(this.#context, noticeMs)
@@ -66,7 +67,7 @@ export class FullMajority {
       await injector.bringDown(machine, shutdown)
       void injector.bringUp(machine)
     }
-    await this.#checkConsumers(ends)
+    await this.#checkConsumers(ends, losesCoordinator)
     await this.#recover()
     for (const id of full) cluster.machine(id).fillDisk(null)
     for (const id of dead) void injector.bringUp(cluster.machine(id))
@@ -129,19 +130,32 @@ export class FullMajority {
    * Checks that consumers can still read.
    * @param ends for each partition, the offset below which all records must be readable
    */
-  async #checkConsumers(ends: readonly number[]): Promise<void> {
+  async #checkConsumers(ends: readonly number[], losesCoordinator: boolean): Promise<void> {
     const { phases } = this.#parts
     const { partitions, recorder } = this.#context
     for (const [at, tp] of partitions.entries()) {
       const read = () => readBelow(this.#context, this.#client, 'full reader', tp, ends[at] ?? 0)
       await phases.eventually(`reads of ${partitionName(tp)} on full disks`, read, timeoutMs)
     }
+    if (losesCoordinator) return
     const from = recorder.operations.length
     const hasCommitted = async (): Promise<string | null> =>
       recorder.operations.slice(from).some(({ kind, outcome }) => kind === 'commit' && outcome === 'ok')
         ? null
         : 'none has succeeded'
     await phases.eventually('offset commits on full disks', hasCommitted, timeoutMs)
+  }
+
+  /** Two dead brokers of five may be a majority of a coordinator's three replicas. */
+  async #losesCoordinator(): Promise<boolean> {
+    const { full, dead } = this.#plan
+    if (dead.length < 2) return false
+    const placed = (await placements(this.#client, full[0] ?? 1)) ?? []
+    return placed.some(
+      ({ topic, replicas }) =>
+        topic === '__consumer_offsets' &&
+        2 * replicas.filter((id) => dead.includes(id)).length > replicas.length,
+    )
   }
 
   async #recover(): Promise<void> {

@@ -68,6 +68,8 @@ export class OnCall {
   async #endOutages(): Promise<boolean> {
     const outages = await this.#awaitOutages()
     if (outages.length === 0) return false
+    for (const { quorum, lost } of outages)
+      this.#options.cluster.stateChecker.damagedEnds.giveUp(quorum, lost)
     if (this.#options.expectsAllRecords !== true) for (const outage of outages) this.#allowLoss(outage)
     if (outages.some((outage) => standInsFor(outage) === null)) await recoverCluster(this.#options)
     else await this.#acceptLosses(outages)
