@@ -270,9 +270,9 @@ class SimMount implements Disk {
   }
 
   remove(path: string): void {
+    const node = this.#find(path)
+    if (node === null) return
     const { directory, name } = this.#parent(path, 'remove')
-    const node = directory.get(name)
-    if (node === undefined) return
     if (node instanceof SimDirectory) throw failure(`remove ${path}`, 'EISDIR')
     this.before({ kind: 'remove', path, bytes: 0 })
     directory.delete(name)

@@ -250,3 +250,7 @@ t.test('the same seed loses the same data', async (t) => {
   ]
   t.equal(new Set(streams).size, 3)
 })
+
+t.test('removing a file succeeds if its directory is missing, as on a real disk', async (t) => {
+  t.doesNotThrow(() => new SimDisk({ clock: { now: () => 0 } }).mount().remove('/missing/f'))
+})
