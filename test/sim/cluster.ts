@@ -78,6 +78,8 @@ export class Cluster extends Machines<VirtualClock> {
           recorder.count(event.event)
         if (event.event === 'broker.failed' && event.message.includes('the disk does not respond'))
           recorder.violate(`n${nodeId} ${event.message}`)
+        if (event.event === 'disk.rollback.accepted' && plan.isLifeCycle === true)
+          stateChecker.acceptedRollbacks.add(nodeId)
         // The broker has survived an exception, which is a bug all the same.
         if (typeof event.stack === 'string') recorder.violate(`uncaught: ${event.stack}`)
         if (isRestoreAlarm(event) && !mayHaveLostHistory(plan, stateChecker, recorder, event))

@@ -54,6 +54,8 @@ export interface QuorumState {
   membership: PlacedMembership | null
   /** The members whose files their brokers have deleted. */
   readonly deleted: Set<number>
+  /** By member: its epoch when a start last truncated batches that the simulation had damaged. */
+  readonly truncatedIn: Map<number, number>
   /** The topic acknowledges what is not synced, so that most invariants do not hold after a loss of power. */
   isUnsynced: boolean
 }
@@ -168,7 +170,7 @@ export function* overestimatedVoters(
     // A voter in a later epoch may have truncated its log since, and this leader will not commit any more.
     if (voter === undefined || voter.epoch > epoch || !isCounted) continue
     // A leader learns only from the next reply that a start has truncated damaged batches (docs/concepts.md).
-    if (voter.raft.isInDoubt) continue
+    if (quorum.truncatedIn.get(id) === epoch) continue
     if (durable > log.endPosition)
       yield `counts on ${durable} of n${formatMember(id)}, and ends at ${log.endPosition} itself`
     else if (durable < log.base.position) continue

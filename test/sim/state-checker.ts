@@ -67,6 +67,8 @@ export class StateChecker {
    * one for a torn write. The log may then end there; see `damagedEnds`.
    */
   readonly damagedBatches = new Set<string>()
+  /** The brokers that a life-cycle run has left no choice but an older copy. Accident runs check what follows. */
+  readonly acceptedRollbacks = new Set<number>()
   readonly damagedEnds = new DamagedEnds()
   readonly manifests: ManifestChecker
   readonly disks: AcknowledgedDisks
@@ -313,6 +315,7 @@ export class StateChecker {
         latest: new Map(),
         leaders: new Map(),
         deleted: new Set(),
+        truncatedIn: new Map(),
         isUnsynced: false,
         ...committed,
       }
@@ -359,7 +362,10 @@ export class StateChecker {
       if (this.#isDamagedAtEnd(member)) {
         this.#recorder.count('damage: truncated as a torn tail')
         this.damagedEnds.add(name)
-      } else violate(violation)
+        quorum.truncatedIn.set(raft.id, now.epoch)
+      } else if (before?.isLost === true && this.acceptedRollbacks.has(node))
+        this.#recorder.endAtLimit('an older copy of a disk is needed for a majority')
+      else violate(violation)
     }
     quorum.highWatermark = Math.max(quorum.highWatermark, now.highWatermark)
     for (const violation of misorderedBounds(quorum, now)) violate(violation)
