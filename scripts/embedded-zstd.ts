@@ -10,8 +10,9 @@ const entry = import.meta.resolve('@bokuweb/zstd-wasm')
 const read = (file: string): Buffer => readFileSync(new URL(file, entry))
 
 const { name, version, license } = JSON.parse(String(read('../../package.json'))) as Record<string, string>
-/** The package has no license file. The last section of its README names the terms. */
-export const zstdNotice = `${name} ${version} (${license})${String(read('../../README.md')).split('## License')[1]}`
+/** The package has no license file, and its README only names the licenses. */
+const licenseTexts = readFileSync(new URL('../../scripts/zstd-licenses.txt', import.meta.url), 'utf8')
+export const zstdNotice = `${name} ${version} (${license})\n\n${licenseTexts}`
 
 const copy = `
   import { inflateRawSync } from 'node:zlib'

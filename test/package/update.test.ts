@@ -45,5 +45,6 @@ t.test(
       ...['acorn', 'cjs-module-lexer'],
       '@bokuweb/zstd-wasm',
     ])
+    t.match(licenses, /zstd-wasm.*Permission is hereby granted.*Meta Platforms.*Redistributions in binary/s)
   },
 )
