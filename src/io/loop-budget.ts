@@ -137,7 +137,7 @@ export class LoopBudget {
   /**
    * Lets the event loop iterate without a new budget while connections keep arriving. libuv accepts one connection per
    * iteration, so full turns would admit only 200 clients a second.
-   * @source `uv__server_io` in libuv's src/unix/stream.c
+   * @source `uv__server_io` in libuv's stream.c
    */
   #endAfterAccepts(untilMs?: number): void {
     const before = this.#acceptedCount
