@@ -1,8 +1,9 @@
 /**
  * Lets Node's `fetch` reach a distant host with several addresses (see src/io/address-race.ts). `fetch` exposes neither
  * its sockets nor their options, and replacing it would bypass an application's proxy and mocks. So Node's default
- * timeout for an address is raised, but only during a request that follows a timeout.
+ * timeout for an address is raised, but only after a timeout, and only for the instant in which `fetch` opens a socket.
  */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import net from 'node:net'
 import type { HttpFetch } from './https-fetch.ts'
 
@@ -38,18 +39,21 @@ export function patientFetch(fetch: HttpFetch): HttpFetch {
   }
 }
 
-let patientRequests = 0
-let usualMs = 0
+/** `fetch` publishes here just before it calls `net.connect`, which reads the default synchronously. */
+const beforeConnect = 'undici:client:beforeConnect'
 
 async function patiently<Result>(send: () => Promise<Result>): Promise<Result> {
-  if (patientRequests++ === 0) {
-    usualMs = net.getDefaultAutoSelectFamilyAttemptTimeout()
-    if (usualMs < patientAttemptMs) net.setDefaultAutoSelectFamilyAttemptTimeout(patientAttemptMs)
+  const raiseDefault = (): void => {
+    const usualMs = net.getDefaultAutoSelectFamilyAttemptTimeout()
+    if (usualMs >= patientAttemptMs) return
+    net.setDefaultAutoSelectFamilyAttemptTimeout(patientAttemptMs)
+    // Unlike `queueMicrotask`, a promise is not held back by fake timers.
+    void Promise.resolve(usualMs).then(net.setDefaultAutoSelectFamilyAttemptTimeout)
   }
+  subscribe(beforeConnect, raiseDefault)
   try {
     return await send()
   } finally {
-    if (--patientRequests === 0 && usualMs < patientAttemptMs)
-      net.setDefaultAutoSelectFamilyAttemptTimeout(usualMs)
+    unsubscribe(beforeConnect, raiseDefault)
   }
 }

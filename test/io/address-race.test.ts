@@ -24,8 +24,10 @@ const [unroutable, silent] = ['unroutable.test', 'silent.test']
 const { key, cert, ca } = new CertificateAuthority().issue({ hosts: [unroutable, silent] })
 const body = '{"compatibilityLevel":"FULL","access_token":"token"}'
 let requests = 0
+let defaultDuringRequestMs = 0
 const respond: http.RequestListener = (request, response) => {
   requests++
+  defaultDuringRequestMs = net.getDefaultAutoSelectFamilyAttemptTimeout()
   request.resume().on('end', () => response.setHeader('connection', 'close').end(body))
 }
 const servers = [http.createServer(respond), https.createServer({ key, cert }, respond)] as const
@@ -93,12 +95,26 @@ for (const host of [unroutable, silent]) {
     t.equal(requests, 3)
   })
 
-  t.test(`fetch reaches ${host}, and restores Node's default`, async (t) => {
+  t.test(`fetch reaches ${host}, and leaves Node's default to the application`, async (t) => {
     const limits = host === silent ? { timeoutMs: 2000, attemptsMax: 6 } : { timeoutMs, attemptsMax: 1 }
     t.equal(await new SchemaRegistry({ url, ...limits }).compatibility(null), 'FULL')
+    t.equal(defaultDuringRequestMs, 10)
     t.equal(net.getDefaultAutoSelectFamilyAttemptTimeout(), 10)
   })
 }
+
+t.test('the certificate of a slow address must name the host', async (t) => {
+  const target = { host: 'impostor.test', port: tlsPort, timeoutMs }
+  const url = `https://${target.host}:${tlsPort}`
+  const kinds = {
+    client: () => nodeTransport.net.connect({ ...target, tls: new TlsSettings({ ca }) }),
+    kafkajs: () => connectSocket({ brokers: [], ssl: { ca } }, target),
+    credentials: () =>
+      new Connections({ ca, silenceMsMax: 60_000 }, {}).connectTls(new URL(url), { ...target, ca }),
+    registry: () => new SchemaRegistry({ url, tls: { ca }, timeoutMs, attemptsMax: 1 }).compatibility(null),
+  }
+  for (const [kind, open] of Object.entries(kinds)) await t.rejects<unknown>(open(), /certificate/, kind)
+})
 
 t.test('a token endpoint', async (t) => {
   const url = new URL(`http://${unroutable}:${port}`)
