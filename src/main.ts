@@ -423,7 +423,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     const status = statusOf(broker, traffic, health.partitions)
     const context: HttpContext = {
       authenticator: authentication.authenticator,
-      admitConnection: (address) => server.admitHttp(address),
+      admitConnection: (address, idle) => server.admitHttp(address, idle),
       authentications: () => authentication.counts,
       authorizer: broker.authorizer,
       migrationFence: broker.migrationFence,

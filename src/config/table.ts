@@ -365,7 +365,7 @@ export const table = {
   ),
   'lograft.http.idle.timeout.ms': int(
     72_000,
-    "How long an HTTP connection stays open between requests, in ms. Keep it above a load balancer's idle timeout, or that may send a request on a closing connection and respond with 502. With more than 750 HTTP connections it is at most 5 s.",
+    "How long an HTTP connection stays open between requests, in ms. Keep it above a load balancer's idle timeout, or that may send a request on a closing connection and respond with 502. At a limit on connections, a new one replaces one that has been idle for 5 s.",
     { min: 1, max: 86_400_000 },
   ),
   'lograft.http.request.log': boolean(

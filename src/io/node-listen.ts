@@ -74,7 +74,6 @@ function firstAddressOf(host: string): Promise<string | undefined> {
 
 async function forwardIpv6(to: Server, port: number, sockets: ServerOpts): Promise<Server | null> {
   const server = createServer(sockets, (socket) => to.emit('connection', socket))
-  server.maxConnections = to.maxConnections
   try {
     await bind(server, { host: '::1', port })
   } catch (error) {

@@ -57,7 +57,7 @@ import {
 } from './connection-counts.ts'
 import { ConnectionRate } from './connection-rate.ts'
 import { Dispatch } from './dispatch.ts'
-import type { HttpAdmission } from './http-admission.ts'
+import type { HttpAdmission, IdleConnections } from './http-admission.ts'
 import { limitsOf, type ProcessResources } from './limits.ts'
 import { QuotaLedger } from './quotas/quota-ledger.ts'
 import { readLinesOf } from './read-slots.ts'
@@ -243,12 +243,17 @@ export class Server {
    * Counts a connection to the HTTP port against the limits of its address, of the listener HTTP, and on new
    * connections.
    */
-  admitHttp(address: string): HttpAdmission {
+  admitHttp(address: string, idle: IdleConnections): HttpAdmission {
     const clients = this.#httpClients
     const source = { listener: httpListenerName, address }
+    const afterEvictions = (refusal: () => string | null, ofAddress?: string): string | null => {
+      let reason = refusal()
+      while (reason !== null && idle.evictIdle(ofAddress)) reason = refusal()
+      return reason
+    }
     const reason =
-      clients.addressRefusal(address) ??
-      clients.listenerRefusal(httpListenerName) ??
+      afterEvictions(() => clients.addressRefusal(address), address) ??
+      afterEvictions(() => clients.listenerRefusal(httpListenerName)) ??
       (this.#connectionRate.admitsNow(source) ? null : 'new connections arrive too fast: keep yours open')
     if (reason !== null) {
       this.#context.report({

@@ -10,12 +10,12 @@ import type { Workers } from '../../io/workers.ts'
 import type { Clock } from '../../io/world.ts'
 import type { Authorizer } from '../../machines/security/authorizer.ts'
 import type { AuthenticationCount, Authenticator } from '../../security/authentication/authenticator.ts'
-import type { HttpAdmission } from '../../server/http-admission.ts'
+import type { HttpAdmission, IdleConnections } from '../../server/http-admission.ts'
 import type { ApiMetrics, QuotaMetrics } from '../../server/request-metrics.ts'
 import type { SharedSchemaStore } from '../registry/shared-store.ts'
 
 export interface HttpContext {
-  admitConnection(address: string): HttpAdmission
+  admitConnection(address: string, idle: IdleConnections): HttpAdmission
   readonly authenticator: Authenticator
   /** null where every principal may do everything. */
   readonly authorizer: Authorizer | null

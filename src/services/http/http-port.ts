@@ -31,7 +31,7 @@ import { respondToClientErrors } from './client-errors.ts'
 import type { HttpContext } from './context.ts'
 import { probeOf, readinessOf, sendLiveness, sendReadiness, sendUnavailable } from './health.ts'
 import { loadingPauses } from './loading-pauses.ts'
-import { OpenSockets, socketsMax } from './open-sockets.ts'
+import { OpenSockets } from './open-sockets.ts'
 
 /** Passes connections to the server, instead of a socket of its own. */
 export type ListenHttp = (server: Server, host: string, port: number) => Promise<ListeningPort>
@@ -58,8 +58,6 @@ interface Served {
 
 /** Bounds what clients can make the broker hold before a route sees their requests. */
 const headersTimeoutMs = 10_000
-/** The idle timeout while the port is nearly full, so that abandoned connections cannot keep new clients out for long. */
-const crowdedIdleMs = 5000
 /** The limit on URL and headers. It fits a cursor, which takes up to 6 bytes for each of up to 20,000 partitions. */
 const maxHeaderSize = 128 * 1024
 /** The part of a shutdown's grace period in which requests may complete. The rest is for sending errors. */
@@ -83,7 +81,7 @@ const loadApplication = lazyModule(() => import('./application.ts'))
 
 export class HttpPort {
   readonly #options: HttpPortOptions
-  readonly #sockets = new OpenSockets()
+  readonly #sockets: OpenSockets
   /** The connections on which the routes owe responses, and how many. */
   readonly #pending = new Map<Duplex, number>()
   readonly #drained = new WaitList()
@@ -98,6 +96,7 @@ export class HttpPort {
 
   private constructor(options: HttpPortOptions) {
     this.#options = options
+    this.#sockets = new OpenSockets(options.clock)
   }
 
   /** Listens immediately, unless the port is optional: then `secure` decides whether to open it. */
@@ -199,20 +198,12 @@ export class HttpPort {
         ? createServer(limits)
         : (await import('./https-server.ts')).httpsServer(limits, tls, this.#options)
     respondToClientErrors(server, clock)
-    server.maxConnections = socketsMax
+    server.keepAliveTimeout = settings.get('lograft.http.idle.timeout.ms')
     server.on('connection', (socket: Socket) => this.#sockets.add(socket))
     // Clear the count when the connection closes, because a pipelined response that is still queued gets no `close`.
     server.on(tls === null ? 'connection' : 'secureConnection', (socket: Duplex) =>
       socket.once('close', () => this.#countPending(socket, -Infinity)),
     )
-    const idleMs = settings.get('lograft.http.idle.timeout.ms')
-    const adjustIdleTimeout = (): void => {
-      server.keepAliveTimeout = this.#sockets.isCrowded ? Math.min(idleMs, crowdedIdleMs) : idleMs
-    }
-    server.on('connection', (socket: Socket) => {
-      adjustIdleTimeout()
-      socket.once('close', adjustIdleTimeout)
-    })
     server.on('request', (request, response) => this.#respond(request, response))
     if (listen === undefined) await this.#bind(server)
     else this.#externalPort = await listen(server, host, port)
@@ -236,6 +227,7 @@ export class HttpPort {
     // A probe with an unknown host name is left to the routes, which reject it.
     const isHostKnown = served?.security.policy.hostNames?.accepts(request.headers.host) ?? true
     const probe = isHostKnown ? probeOf(request) : null
+    if (probe !== null) this.#sockets.markUsed(request.socket, this.#pending.has(request.socket))
     if (probe === 'live') sendLiveness(response)
     else if (probe === 'ready')
       sendReadiness(
@@ -266,6 +258,7 @@ export class HttpPort {
     const count = (this.#pending.get(socket) ?? 0) + change
     if (count > 0) this.#pending.set(socket, count)
     else this.#pending.delete(socket)
+    this.#sockets.markUsed(socket, count > 0)
     if (this.#pending.size === 0) this.#drained.resolveAll()
   }
 

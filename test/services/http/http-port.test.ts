@@ -5,12 +5,14 @@
 
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { connect } from 'node:net'
+import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import type { BrokerEvent } from '../../../src/base/event.ts'
 import { Settings } from '../../../src/config/settings.ts'
+import { NodeClock } from '../../../src/io/node-clock.ts'
+import { nodeWorld } from '../../../src/io/node-world.ts'
 import { type RunningBroker, type StartOptions, startBroker } from '../../../src/main.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { send } from './send.ts'
@@ -55,20 +57,53 @@ t.test('a broker names its HTTP port and is live and ready there', async (t) => 
   }
 })
 
-t.test("an idle connection outlasts a load balancer's, unless the port is nearly full", async (t) => {
-  const timeoutAt = async (url: string) => {
-    const socket = connect(Number(new URL(url).port), '127.0.0.1').on('error', () => {})
-    socket.write('GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n')
-    return /Keep-Alive: timeout=(\d+)/.exec(String(await once(socket, 'data')))?.[1]
-  }
+const open = (url: string): Socket => connect(Number(new URL(url).port), '127.0.0.1').on('error', () => {})
+
+/** Resolves with the first bytes of the response, or with 'closed'. */
+function get(socket: Socket, path = '/api/session'): Promise<string> {
+  socket.write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`)
+  return new Promise((resolve) => {
+    if (socket.closed) resolve('closed')
+    socket.once('data', (bytes) => resolve(String(bytes))).once('close', () => resolve('closed'))
+  })
+}
+
+/** `pass` moves the broker's monotonic clock forward. */
+async function startWithClock(t: Test, settings: Readonly<Record<string, string>>) {
+  let passedMs = 0
+  const clock = Object.assign(new NodeClock(), { monotonic: () => performance.now() + passedMs })
+  const { url } = await start(t, { world: { ...nodeWorld(), clock } }, settings)
+  return { url, pass: (ms: number) => (passedMs += ms) }
+}
+
+t.test("an idle connection outlasts a load balancer's", async (t) => {
   const configured = await start(t, {}, { 'lograft.http.idle.timeout.ms': '620000' })
-  t.equal(await timeoutAt(configured.url), '620')
-  const { url } = await start(t)
-  const timeouts = new Set<string | undefined>()
-  for (let i = 0; i < 750; i++) timeouts.add(await timeoutAt(url))
-  t.strictSame([...timeouts], ['72'])
-  t.equal(await timeoutAt(url), '5')
+  t.match(await get(open(configured.url), '/health/live'), 'Keep-Alive: timeout=620')
+  t.match(await get(open((await start(t)).url), '/health/live'), 'Keep-Alive: timeout=72')
 })
+
+for (const [limit, count, settings] of [
+  ['an address', 3, { 'max.connections.per.ip': '3' }],
+  ['the listener', 3, { 'listener.name.http.max.connections': '3' }],
+  ['the port', 1000, {}],
+] as const) {
+  t.test(`at the limit of ${limit}, a new connection replaces the one that is idle longest`, async (t) => {
+    const { url, pass } = await startWithClock(t, settings)
+    const [busy, reused, abandoned] = [open(url), open(url), open(url)]
+    for (const socket of [busy, reused, abandoned, reused]) await get(socket)
+    const headers =
+      'Host: localhost\r\nContent-Type: application/json\r\nContent-Length: 2\r\nExpect: 100-continue'
+    busy.write(`POST /api/topics HTTP/1.1\r\n${headers}\r\n\r\n`)
+    await once(busy, 'data')
+    for (let i = 3; i < count; i++) await get(open(url))
+    pass(5000)
+    t.match(await get(open(url)), '200 OK')
+    t.equal(await get(abandoned), 'closed')
+    t.match(await get(reused), '200 OK')
+    t.notOk(busy.closed, 'a request in progress keeps its connection')
+    busy.destroy()
+  })
+}
 
 t.test('an unknown path is answered with a problem document', async (t) => {
   const { url } = await start(t)

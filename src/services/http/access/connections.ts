@@ -64,10 +64,11 @@ export class HttpConnections {
   }
 
   #open(socket: Socket): HttpProblem | null {
-    const admission = this.#context.admitConnection(remoteAddressOf(socket))
+    const address = remoteAddressOf(socket)
+    const admission = this.#context.admitConnection(address, this.#sockets)
     if (admission.outcome === 'kept out') return new HttpProblem(403, 'Forbidden', admission.reason)
     if (admission.outcome !== 'admitted') return new HttpProblem(429, 'Too many requests', admission.reason)
-    this.#sockets.markAdmitted(socket)
+    this.#sockets.markAdmitted(socket, { address, release: admission.release })
     // Release the connection's share of the limits as soon as it ends, because the client may reconnect before the
     // socket has closed.
     for (const event of ['finish', 'close']) socket.once(event, admission.release)
