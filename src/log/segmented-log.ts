@@ -119,12 +119,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
   }
   let log: SegmentedLog | undefined
   try {
-    const recovered = await recover(
-      context,
-      options.wasSynced,
-      walFiles?.isHeldBy(logNameOf(directory)),
-      options.tailKeeper,
-    )
+    const recovered = await recover(context, options.wasSynced, walFiles, options.tailKeeper)
     log = new SegmentedLog(context, recovered, current, options.appendTime ?? (() => clock.now()))
     await log.writer.finishRecovery(recovered)
     const recoveredBytes = log.sizeBytes

@@ -29,7 +29,7 @@ export type BatchCheck =
 export function checkBatch(buffer: Buffer, at: number, end: number): BatchCheck {
   const rest = end - at
   if (rest > 0 && isZero(buffer, at, Math.min(end, at + batchHeaderSize))) {
-    return { ok: false, reason: 'zeros', detail: `zeros from position ${at}` }
+    return { ok: false, reason: 'zeros', detail: 'the header of a batch is blank' }
   }
   if (rest < batchHeaderSize) {
     return { ok: false, reason: 'short', detail: `${rest} bytes where a header takes ${batchHeaderSize}` }

@@ -23,7 +23,8 @@ export type UnhealthyPartitions = Readonly<Record<PartitionProblem, ReadonlySet<
 const reports: Readonly<Record<PartitionProblem, { event: EventName<'warn'>; meaning: string }>> = {
   leaderless: {
     event: 'partitions.leaderless',
-    meaning: 'without a leader, so clients cannot use them: start a majority of their replicas',
+    meaning:
+      'without a leader, so clients cannot use them: a majority of their replicas must be running, connected and undamaged',
   },
   underReplicated: {
     event: 'partitions.underreplicated',

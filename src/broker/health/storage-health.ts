@@ -64,8 +64,14 @@ export class StorageHealth {
     for (const { id, name, placements } of image.topics.all()) {
       for (const index of placements.keys()) {
         const partition = partitions.get(id, index)
-        const isOffline = (partitions.fault(id, index) ?? partition?.machineFault)?.source === 'bytes'
-        add(name, index, isOffline ? 'the replica is offline' : describe(partition?.replica))
+        const fault = partitions.fault(id, index) ?? partition?.machineFault
+        add(
+          name,
+          index,
+          fault?.source === 'bytes'
+            ? `the replica is offline: ${fault.description}`
+            : describe(partition?.replica),
+        )
       }
     }
     return rows

@@ -1,14 +1,11 @@
 /**
  * Prepares a replica for the truncation of a doubtful tail (log/recovery/doubtful-tail.ts). Its standing records the
  * doubt, which elections respect, and the bytes become a kept copy, which supplies patches. Until both are stored, the
- * log does not open. The copy may use the disk's reserve, because the truncation frees as much space again.
+ * log does not open. The copy may use the disk's reserve, because the truncation frees space again.
  */
 import { isDiskFull } from '../../base/errors.ts'
-import { readAroundBadSectorsAsync } from '../../log/files/bad-sectors.ts'
 import type { DoubtfulTail, TailKeeper } from '../../log/recovery/doubtful-tail.ts'
 import { storeTail, type TailStorage } from './lost-histories.ts'
-
-const chunkBytes = 1_048_576
 
 export class DoubtfulTailKeeper implements TailKeeper {
   readonly #options: TailStorage
@@ -33,8 +30,8 @@ export class DoubtfulTailKeeper implements TailKeeper {
   async keep(tail: DoubtfulTail): Promise<void> {
     const { offset } = tail.from
     const purpose = this.#mustOpen ? 'control' : 'rewrite'
-    const copy = { directoryName: this.#directoryName, offset, reason: 'torn', purpose } as const
-    this.#copy = await this.#store(storeTail(this.#options, copy, () => this.#read(tail)))
+    const copy = { directoryName: this.#directoryName, reason: 'torn', purpose } as const
+    this.#copy = await this.#store(storeTail(this.#options, copy, tail.segments))
     const outcome =
       this.#copy === null
         ? 'No copy is kept, because the disk is full'
@@ -65,19 +62,6 @@ export class DoubtfulTailKeeper implements TailKeeper {
     } catch (error) {
       if (this.#mustOpen && isDiskFull(error)) return null
       throw error
-    }
-  }
-
-  async *#read({ path, from, fileBytes }: DoubtfulTail): AsyncGenerator<Buffer[]> {
-    const file = this.#options.files.open(path, 'read')
-    try {
-      for (let position = from.position; position < fileBytes; position += chunkBytes) {
-        const chunk = Buffer.alloc(Math.min(chunkBytes, fileBytes - position))
-        await readAroundBadSectorsAsync(file, chunk, position)
-        yield [chunk]
-      }
-    } finally {
-      file.close()
     }
   }
 }

@@ -9,6 +9,7 @@ import { TaskScope } from '../../io/task-scope.ts'
 import type { World } from '../../io/world.ts'
 import type { Log } from '../../log/log.ts'
 import { batchesOf, intactSummaries, type SegmentFile, segmentFiles } from '../../log/recovery/dump.ts'
+import type { OffsetRange } from '../../log/recovery/survey.ts'
 import { openLog } from '../../log/segmented-log.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, historyOf, type Topic } from '../../machines/cluster/state.ts'
@@ -33,7 +34,7 @@ import {
   waitsForOperator,
 } from '../storage/kept-copies.ts'
 import { DoubtfulTailKeeper } from './doubtful-tail-keeper.ts'
-import { describeOffsets, doubtBytesMax, type LostHistoriesOptions } from './lost-histories.ts'
+import { adviceFor, describeOffsets, doubtBytesMax, type LostHistoriesOptions } from './lost-histories.ts'
 
 export interface KeptCopySweeperOptions extends LostHistoriesOptions {
   readonly world: World
@@ -49,6 +50,8 @@ interface Measures {
   bytes?: number | undefined
   endOffset?: number
   newestTimestamp?: number
+  /** The intact records of a torn copy that have yet to be compared with the leader, by epoch. */
+  uncompared?: Map<number, OffsetRange>
 }
 
 /** The pause between two rounds. Each copy costs a call, and so makes it longer. */
@@ -205,6 +208,7 @@ export class KeptCopySweeper {
     const partition = { topicId, index }
     if (copy.reason === 'unchecked') return await this.#compare(copy, topic, partition)
     const leader = await calls.callLeader(partition, peerCalls.logBounds, { ...partition, epoch: -1 })
+    if (copy.reason === 'torn') await this.#reportMissing(copy, topic, partition)
     const { retentionMs, deleteRetentionMs, isQueue } = sharedTopicSettings(settings, topic)
     // Take each end of the age from two clocks, so that one wrong clock deletes nothing.
     const nowMs = Math.min(world.clock.now(), leader.wallMs)
@@ -246,6 +250,53 @@ export class KeptCopySweeper {
       endOffset,
     })
     if (!isLoss) await this.#removeBelow(kept, offset)
+  }
+
+  /** Warns, once in each run of the broker, if the partition has continued without intact records of a torn copy. */
+  async #reportMissing({ name, path }: KeptCopy, topic: Topic, partition: PartitionId): Promise<void> {
+    const { partitions, onEvent } = this.#options
+    const measures = this.#measures.get(path) ?? {}
+    measures.uncompared ??= await this.#recordsByEpoch(path)
+    const { uncompared } = measures
+    const lastEpoch = partitions.get(partition.topicId, partition.index)?.replica.log.lastEpoch ?? Infinity
+    for (const [epoch, { from, to }] of uncompared) {
+      const offset = Math.max(from, await this.#sharedEnd(partition, { epoch, endOffset: to }))
+      if (offset >= to) {
+        uncompared.delete(epoch)
+        continue
+      }
+      // The leader that wrote the records may still commit them.
+      if (lastEpoch <= epoch || this.#scope.isCancelled) return
+      const endOffset = Math.max(...[...uncompared.values()].map((range) => range.to))
+      uncompared.clear()
+      const title = `${topic.name}-${partition.index}`
+      const message =
+        `${title} has continued without ${describeOffsets(offset, endOffset)} of a doubtful tail, which may have been ` +
+        `acknowledged. The intact ones are in a copy that expires: ${adviceFor(name, title, path)}`
+      onEvent({
+        level: 'warn',
+        event: 'partition.tail.missing',
+        message,
+        partition: title,
+        path,
+        offset,
+        endOffset,
+      })
+    }
+  }
+
+  async #recordsByEpoch(path: string): Promise<Map<number, OffsetRange>> {
+    const { disk } = this.#options.world
+    const ranges = new Map<number, OffsetRange>()
+    for (const segment of segmentFiles(disk, path)) {
+      for await (const { leaderEpoch, baseOffset, lastOffset, count, isControl } of intactSummaries(
+        disk,
+        segment,
+      ))
+        if (count > 0 && !isControl)
+          ranges.set(leaderEpoch, { from: ranges.get(leaderEpoch)?.from ?? baseOffset, to: lastOffset + 1 })
+    }
+    return ranges
   }
 
   /** The offset below which the leader has the same records as a log that ends at `own`, or has deleted its own. */

@@ -80,6 +80,8 @@ export interface ReplicaOptions {
   readonly isOnlyReplica: boolean
   /** See `SalvageOptions`. */
   readonly replacement?: (() => Buffer | undefined) | undefined
+  /** See `SalvageOptions`. */
+  readonly hasSnapshots?: boolean
   /** See `AcceptedLosses.check`. */
   readonly areVotersUncertain?: boolean
   /** See `OpenOptions`. */
@@ -196,7 +198,8 @@ export class LocalReplicas {
         return replica
       }
       case 'salvaged': {
-        const loss = await salvageLog({ ...salvage, replacement: options.replacement }, (planned) =>
+        const { replacement, hasSnapshots } = options
+        const loss = await salvageLog({ ...salvage, replacement, hasSnapshots }, (planned) =>
           checkAcceptable(planned, options, endOffsetMin),
         )
         disk.remove(`${directory}/vote`)

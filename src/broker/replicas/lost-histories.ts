@@ -10,6 +10,7 @@ import type { FilePool } from '../../log/files/file-pool.ts'
 import { offsetName, segmentSuffixes } from '../../log/files/names.ts'
 import { replaceWholeFile } from '../../log/files/whole-file.ts'
 import type { Log } from '../../log/log.ts'
+import type { TailSegment } from '../../log/recovery/tail-segments.ts'
 import type { SharedSpace } from '../../log/shared-space.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import type { Diverged } from '../../replica/diverged.ts'
@@ -71,8 +72,8 @@ export async function keepTail(
   offset: number,
   endOffset: number,
 ): Promise<void> {
-  const tail = { directoryName, offset, reason: 'tail', purpose: 'optional' } as const
-  const copy = await storeTail(options, tail, async function* () {
+  const tail = { directoryName, reason: 'tail', purpose: 'optional' } as const
+  async function* readTail(): AsyncGenerator<readonly Buffer[]> {
     let bytesLeft = doubtBytesMax(options)
     for (let next = offset; next < endOffset; ) {
       const read = await log.read(next, { boundOffset: endOffset, maxBytes: readBytes, minOne: true })
@@ -82,11 +83,14 @@ export async function keepTail(
       yield read.batches
       next = read.nextOffset
     }
-  }).catch((error: unknown) => {
-    // The leader's records replace these, and the replica must be able to follow it on a full disk.
-    if (error instanceof Faulted || error instanceof Refused) return error
-    throw error
-  })
+  }
+  const copy = await storeTail(options, tail, [{ baseOffset: offset, read: readTail }]).catch(
+    (error: unknown) => {
+      // The leader's records replace these, and the replica must be able to follow it on a full disk.
+      if (error instanceof Faulted || error instanceof Refused) return error
+      throw error
+    },
+  )
   const outcome =
     typeof copy === 'string'
       ? `In that case, ${adviceFor(partition, title, copy)}`
@@ -108,34 +112,34 @@ export type TailStorage = Omit<LostHistoriesOptions, 'space'>
 
 interface TailCopy {
   readonly directoryName: string
-  readonly offset: number
   readonly reason: 'tail' | 'torn'
   readonly purpose: WritePurpose
 }
 
-/** Stores the bytes of a log from `offset` on as a kept copy with one segment, durably, and returns its path. @throws Faulted */
+/** Stores the end of a log as a kept copy, durably, and returns its path. @throws Faulted */
 export async function storeTail(
   options: TailStorage,
-  { directoryName, offset, reason, purpose }: TailCopy,
-  read: () => AsyncIterable<readonly Buffer[]>,
+  { directoryName, reason, purpose }: TailCopy,
+  segments: readonly TailSegment[],
 ): Promise<string> {
   const { world, files, dataDirectory } = options
   const { disk, clock } = world
   const path = keptPath(dataDirectory.path, { name: directoryName, keptAtMs: clock.now(), reason })
   try {
     disk.mkdir(path, purpose)
-    await replaceWholeFile(
-      { disk, files },
-      `${path}/${offsetName(offset, segmentSuffixes.batches)}`,
-      async (file) => {
-        let size = 0
-        for await (const buffers of read()) {
-          file.write(buffers, size)
-          size += sizeOf(buffers)
-        }
-      },
-      purpose,
-    )
+    for (const segment of segments)
+      await replaceWholeFile(
+        { disk, files },
+        `${path}/${offsetName(segment.baseOffset, segmentSuffixes.batches)}`,
+        async (file) => {
+          let size = 0
+          for await (const buffers of segment.read()) {
+            file.write(buffers, size)
+            size += sizeOf(buffers)
+          }
+        },
+        purpose,
+      )
     for (const directory of [path, `${dataDirectory.path}/damaged`, dataDirectory.path])
       await disk.syncFolder(directory)
     return path
@@ -148,7 +152,7 @@ export async function storeTail(
 }
 
 /** @param title ends in the partition's index, unless it is that of the metadata log */
-function adviceFor(name: string, title: string, path: string): string {
+export function adviceFor(name: string, title: string, path: string): string {
   const topic = title.replace(/-\d+$/, '')
   if (name !== clusterLogName && !isInternalTopic(topic) && topic !== schemasTopicName)
     return recoveryAdvice(path)

@@ -9,6 +9,7 @@ import type { TaskScope } from '../../io/task-scope.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import type { RemoteLogs } from '../../log/remote-log.ts'
 import { historyOf, moveOf, type Topic } from '../../machines/cluster/state.ts'
+import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import { haveSameMembers } from '../../raft/membership.ts'
 import type { ForcedVoters } from '../../replica/force-voters.ts'
 import { sharedTopicSettings } from '../partitions/component-settings.ts'
@@ -143,6 +144,7 @@ export class PartitionOpener {
       isOrphaned,
       isOnlyReplica: members.length === 1,
       replacement: () => this.#options.replacementOf?.(topic),
+      hasSnapshots: settings.keepsSnapshots || isSnapshotsTopic(topic.name),
       allowsHoles: holders.length > 1,
       // The only survivor of a recovery continues before the other replicas are copied.
       acknowledgesAlone: holders.filter((broker) => memberOn(givenUp, broker) === undefined).length === 1,

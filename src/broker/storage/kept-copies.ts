@@ -62,7 +62,8 @@ export function bytesUnder(disk: Disk, path: string): number {
 /** Quotes the path, unless a shell takes it as it is. */
 export function recoverCommand(path: string): string {
   const isWindowsPath = /^[a-z]:[\w\\/.~-]+$/i.test(path)
-  return `lograft log recover ${isWindowsPath ? path : shellWord(path)}`
+  const flags = parseKeptPath(path)?.reason === 'torn' ? ' --skip-corrupt' : ''
+  return `lograft log recover ${isWindowsPath ? path : shellWord(path)}${flags}`
 }
 
 export const recoveryAdvice = (path: string): string =>

@@ -7,14 +7,16 @@ import { crc32c } from '../../base/crc32c.ts'
 import type { Disk, File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
-import { segmentPath } from '../files/names.ts'
+import { logNameOf, segmentPath } from '../files/names.ts'
 import type { LogFiles } from '../log-context.ts'
 import { beginsBatch, headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
+import type { WalFiles } from '../wal/wal-files.ts'
 import type { SegmentFile } from './dump.ts'
 import type { InspectedSegment, LogBounds } from './inspection.ts'
 import type { CheckResult } from './segment-checker.ts'
+import { type TailFile, type TailSegment, tailSegments } from './tail-segments.ts'
 import { sectorBytes } from './torn-writes.ts'
 import { type FlawFacts, verdictOn } from './verdict.ts'
 
@@ -22,8 +24,8 @@ export interface DoubtfulTail {
   /** The segment in which the intact log ends. */
   readonly path: string
   readonly from: OffsetPosition
-  /** The size of that segment's file. */
-  readonly fileBytes: number
+  /** What a copy needs. They can be read until the tail is truncated. */
+  readonly segments: readonly TailSegment[]
   /** How much the log loses, including later segments and excluding preallocated zeros. */
   readonly bytes: number
   /** Whether the log loses control entries too, which the write-ahead log cannot restore. */
@@ -45,25 +47,30 @@ const windowBytes = 65_536
 export async function findDoubtfulTail(
   { disk, files, directory }: LogFiles,
   { segments, detached, end }: CheckResult,
-  controlEntries: Pick<ControlEntries, 'list'>,
+  controlEntries: Pick<ControlEntries, 'list' | 'epochAt' | 'positionOf'>,
+  walFiles: Pick<WalFiles, 'recordsOf'> | undefined,
 ): Promise<DoubtfulTail | null> {
   const last = segments.at(-1)
   if (last === undefined || (last.flaw === null && detached.length === 0)) return null
   const { fileBytes, totals } = last
   const path = segmentPath(directory, last.baseOffset)
-  const detachedBytes = detached.reduce(
-    (sum, baseOffset) => sum + (disk.stat(segmentPath(directory, baseOffset))?.size ?? 0),
-    0,
-  )
+  const detachedFiles = detached.map((offset): TailFile => {
+    const path = segmentPath(directory, offset)
+    return { path, from: { offset, position: 0 }, fileBytes: disk.stat(path)?.size ?? 0 }
+  })
+  const detachedBytes = detachedFiles.reduce((sum, one) => sum + one.fileBytes, 0)
   const file = files.open(path, 'read')
   try {
     const written = await endOfWrittenBytes(file, totals.bytes, fileBytes)
     if (detachedBytes === 0 && (await isUnfinishedWrite(file, totals.end, written, fileBytes))) return null
     const hasControlEntries = (controlEntries.list.at(-1)?.offset ?? 0) > end
+    const from = totals.end
+    const later = detachedFiles.filter((one) => one.from.offset > from.offset && one.fileBytes > 0)
+    const inWal = (await walFiles?.recordsOf(logNameOf(directory))) ?? []
     return {
       path,
-      from: totals.end,
-      fileBytes,
+      from,
+      segments: await tailSegments(files, [{ path, from, fileBytes }, ...later], inWal, controlEntries),
       bytes: written - totals.bytes + detachedBytes,
       hasControlEntries,
     }

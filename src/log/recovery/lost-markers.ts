@@ -1,7 +1,7 @@
 /**
  * Plans the transaction markers that a salvage writes into the gaps of a log. Without its marker a transaction
  * would share the outcome of its producer's next one. The producer snapshots from before the loss usually tell
- * whether and how it ended; where they do not, it is aborted.
+ * whether and how it ended; where they do not, it is aborted, unless the gap cannot have held a marker (sequence-proof.ts).
  */
 import { Faulted } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
@@ -9,12 +9,13 @@ import { buildEndTransactionMarker } from '../../records/end-transaction-marker.
 import * as names from '../files/names.ts'
 import { readCheckedFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
-import { scanFile } from '../segment/scan.ts'
+import { type ScanOptions, scanFile } from '../segment/scan.ts'
 import type { CleanState } from '../state/clean-marker.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 import { decodeSnapshot, type ProducerSnapshot } from '../state/producer-snapshots.ts'
 import { type ProducerEntry, Producers } from '../state/producers.ts'
 import { noneAborted } from '../state/transactions.ts'
+import { SequenceProof } from './sequence-proof.ts'
 import type { IntactRun, OffsetRange } from './survey.ts'
 
 export interface ReplacedMarker {
@@ -41,25 +42,38 @@ export class LostMarkers {
   }
 
   /**
-   * Returns the markers in the order of their offsets. Those after the last run may reach beyond `end`.
+   * Returns the markers in the order of their offsets. Those after the last run may reach beyond the log's `range`.
    * @param startOffset the offset of the producer snapshot that the salvaged log starts with, if any
    * @throws Faulted 'bytes' when a gap has fewer offsets than it needs markers
    */
-  async plan(runs: readonly IntactRun[], startOffset: number, end: number): Promise<ReplacedMarker[]> {
+  async plan(runs: readonly IntactRun[], startOffset: number, range: OffsetRange): Promise<ReplacedMarker[]> {
     const { clock, controlEntries } = this.#options
     const producers = new Producers({ producerExpirationMs: Infinity, producersMax: Infinity }, clock)
     const start = this.#snapshotAt(startOffset)
     if (start !== null) producers.restore(start.entries, start.offset)
     const markers: ReplacedMarker[] = []
-    for (const [index, run] of runs.entries()) {
-      await this.#replay(run, producers, start?.offset ?? 0)
-      const next = runs[index + 1]
-      const gap = { from: run.to, to: next?.from ?? end }
+    // Each run has a gap before it, which may be empty, and one more follows the last run.
+    const gaps = [range.from, ...runs.map(({ to }) => to)].map((from, at) => ({
+      from,
+      to: runs[at]?.from ?? range.to,
+    }))
+    let proof: SequenceProof | undefined
+    for (const [index, gap] of gaps.entries()) {
+      const [run, next] = [runs[index - 1], runs[index]]
+      if (run !== undefined) {
+        await this.#scan(run, (buffer, at) => {
+          if (batch.baseOffset(buffer, at) >= (start?.offset ?? 0)) producers.append(buffer, at)
+        })
+      }
       if (gap.from >= gap.to) continue
       let offset = gap.from
       for (const entry of [...producers.entries()].filter(({ transactionStart }) => transactionStart >= 0)) {
         const outcome = this.#outcomeIn(gap, entry)
         if (outcome === 'open') continue
+        if (outcome === 'unknown') {
+          proof ??= await this.#prove(runs, gaps)
+          if (!proof.mayHoldMarker(gap)) continue
+        }
         const timestamp = entry.batches.at(-1)?.timestamp ?? Math.floor(clock.now())
         const bytes = buildEndTransactionMarker({ ...entry, isCommit: outcome === 'committed' }, timestamp)
         batch.stamp(bytes, 0, { baseOffset: offset, leaderEpoch: controlEntries.epochAt(offset) })
@@ -84,16 +98,20 @@ export class LostMarkers {
     return markers
   }
 
-  async #replay(run: IntactRun, producers: Producers, fromOffset: number): Promise<void> {
+  async #prove(runs: readonly IntactRun[], gaps: readonly OffsetRange[]): Promise<SequenceProof> {
+    const proof = new SequenceProof(gaps.filter(({ from, to }) => from < to))
+    for (const run of runs) await this.#scan(run, (buffer, at) => proof.add(buffer, at))
+    return proof
+  }
+
+  async #scan(run: IntactRun, onBatch: ScanOptions['onBatch']): Promise<void> {
     const file = this.#options.files.open(run.path, 'read')
     try {
       await scanFile(file, {
         position: run.position,
         offset: run.from,
         fileSize: run.endPosition,
-        onBatch: (buffer, at) => {
-          if (batch.baseOffset(buffer, at) >= fromOffset) producers.append(buffer, at)
-        },
+        onBatch,
       })
     } finally {
       file.close()

@@ -22,6 +22,7 @@ import { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import { Producers } from '../state/producers.ts'
 import { RecoveryPoint } from '../state/recovery-point.ts'
 import { readSegmentList } from '../state/segment-list.ts'
+import type { WalFiles } from '../wal/wal-files.ts'
 import { type DoubtfulTail, findDoubtfulTail, type TailKeeper } from './doubtful-tail.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
 import {
@@ -58,17 +59,18 @@ export interface Recovered {
 
 /**
  * @param wasSynced whether the log is known to have been synced before, so that it cannot be a new one
- * @param isInWal whether the write-ahead log has batches of it, which are dropped once the log is synced
+ * @param walFiles the write-ahead log, whose batches of this log are dropped once the log is synced
  * @throws Faulted 'bytes' when something that was durable is damaged; no file is changed then, except that a
  *   segment swap is completed
  */
 export async function recover(
   context: LogContext,
   wasSynced = false,
-  isInWal = false,
+  walFiles?: Pick<WalFiles, 'isHeldBy' | 'recordsOf'>,
   tailKeeper?: TailKeeper,
 ): Promise<Recovered> {
   const { disk, files, directory, settings } = context
+  const isInWal = walFiles?.isHeldBy(names.logNameOf(directory)) === true
   const fileNames = await completeSwaps(context, listOrCreate(context))
   const state = inspectState(context, fileNames, wasSynced)
   for (const flaw of state.flaws) followVerdict(context, flaw)
@@ -113,7 +115,7 @@ export async function recover(
   // An expired segment outlives a clean shutdown if another program holds it.
   const hasObsolete = (baseOffsets[1] ?? Infinity) <= base.offset
   const isClean = clean !== null && !hasObsolete && checked.segments.every(({ isScanned }) => !isScanned)
-  const doubtfulTail = isClean ? null : await findDoubtfulTail(context, checked, controlLog.controlEntries)
+  const doubtfulTail = isClean ? null : await findDoubtfulTail(context, checked, controlEntries, walFiles)
   // Without a recovery point or a clean marker, nothing shows whether the end of the log is missing. A control entry
   // beyond the end shows that it is, but not whether it was synced.
   const mayLackEnd = durableEnd === null || (controlEntries.list.at(-1)?.offset ?? 0) > end
@@ -190,7 +192,7 @@ function newProducers({ settings, clock, directory, producerMemory }: LogContext
 /** Brings the files in line with the intact part of the log. Returns the segments that were scanned. */
 function repair(
   context: LogContext,
-  { controlLog, snapshots, segments }: Recovered,
+  { controlLog, snapshots, segments, doubtfulTail }: Recovered,
   fileNames: readonly string[],
   checked: CheckResult,
   end: number,
@@ -200,7 +202,8 @@ function repair(
     if (name === names.cleanName || name.endsWith(names.temporarySuffix)) disk.remove(`${directory}/${name}`)
   }
   const reportTornTail = (path: string, position: number, bytes: number, offset: number, problem: string) => {
-    const message = `${path}: truncated ${bytes} bytes of a partial write at position ${position}${problem}`
+    const what = path === doubtfulTail?.path ? 'a doubtful tail' : 'a partial write'
+    const message = `${path}: truncated ${bytes} bytes of ${what} at position ${position}${problem}`
     onEvent({
       level: 'warn',
       event: 'log.tail.cut',

@@ -2,10 +2,9 @@
  * Makes a log that recovery refuses usable again, when it has no other replica and an operator has accepted the
  * loss. Every intact batch is kept at its offset, and no offset that is known to have been used is used again:
  *
- *     missing at the start     the log starts at the first segment that is left
- *     missing further on       empty batches take the place of the records, as after compaction
+ *     missing records          empty batches take the place of the records, as after compaction
  *     missing marker           written again in the gap (lost-markers.ts)
- *     missing control log      rebuilt from the epochs of the batches
+ *     missing control log      rebuilt from the epochs of the batches; the log starts at the first one that is left
  *     missing, but uploaded    the local log starts after the gap, and the object store serves what lies below
  *
  * A state machine cannot skip changes, so its log ends at the first gap after its image. Nothing is deleted:
@@ -43,6 +42,8 @@ export interface SalvageOptions
   /** The member that becomes the only voter (base/member.ts). */
   readonly member: number
   readonly hasMachine: boolean
+  /** Whether the log has or stores snapshots, whose readers notice lost first records only by the log's start. */
+  readonly hasSnapshots?: boolean | undefined
   /** The log continues at this offset or above. */
   readonly endOffsetMin: number
   readonly walFiles: Pick<WalFiles, 'recordsOf'>
@@ -188,7 +189,7 @@ class Salvage {
     const { kept, end } = hasMachine
       ? this.#keptForMachine(intact)
       : { kept: this.#aboveUploadedGaps(intact), end: Math.max(knownEnd, endOffsetMin) }
-    const first = kept[0]?.from ?? Infinity
+    const first = this.#firstOffset(kept)
     const snapshotOffsets = names.offsetsIn(this.#fileNames, names.snapshotSuffix)
     const snapshotOffset =
       snapshotOffsets.findLast(
@@ -200,7 +201,7 @@ class Salvage {
       snapshotOffsets,
       clean: this.#clean,
     })
-    const markers = await lostMarkers.plan(kept, snapshotOffset, end)
+    const markers = await lostMarkers.plan(kept, snapshotOffset, { from: first, to: end })
     return {
       segments,
       kept,
@@ -230,7 +231,7 @@ class Salvage {
     for (const segment of segments)
       await this.#reduce({ ...segment, runs: segment.runs.filter((run) => keptRuns.has(run)) })
     if (hasMachine) this.#truncateControlLog(end)
-    const first = Math.min(kept[0]?.from ?? end, this.#uploadedEnd ?? Infinity)
+    const first = Math.min(this.#firstOffset(kept), end, this.#uploadedEnd ?? Infinity)
     if (first > this.#controlLog.controlEntries.base.offset) this.#controlLog.advanceLogStart(first, first)
     const markerAt = new Map(markers.map(({ offset, bytes }) => [offset, bytes]))
     for (const gap of gapsIn(kept, { from: first, to: end })) await this.#fill(gap, markerAt)
@@ -332,6 +333,18 @@ class Salvage {
       position: this.#controlLog.controlEntries.positionOf(offset),
       epoch,
     })
+  }
+
+  /**
+   * Where the batches of the salvaged log begin; Infinity if none is left. A start that is known stays, because a
+   * consumer below the start resets its offset, by default past all intact records.
+   */
+  #firstOffset([first]: readonly IntactRun[]): number {
+    if (first === undefined) return Infinity
+    const { base, start } = this.#controlLog.controlEntries
+    const { hasMachine, hasSnapshots } = this.#options
+    if (hasMachine || hasSnapshots === true || this.#uploadedEnd !== null) return first.from
+    return this.#wasControlLogComplete && start < first.from ? base.offset : first.from
   }
 
   /** The highest offset that any file says the log has reached. */

@@ -93,7 +93,7 @@ export function controlLogFlaw(
   const { controlEntries } = controlLog
   const position = controlEntries.positionOf(Math.max(end, controlEntries.base.offset))
   if (durableEnd === null || position >= durableEnd.position) return null
-  const detail = `the journal ends at position ${position}, but was durable up to ${durableEnd.position}`
+  const detail = `the journal lacks ${durableEnd.position - position} of its synced entries`
   return lostState(`${directory}/${names.journalName}`, detail)
 }
 

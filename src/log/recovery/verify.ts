@@ -269,7 +269,8 @@ class LogCheck {
       this.#end === null
         ? `the log begins at ${gap.offset}, but its first segment at ${baseOffset}`
         : `begins at offset ${baseOffset} where ${gap.offset} comes next`
-    this.#report(gap, path, null, detail)
+    const missing = `: offsets ${gap.offset} to ${baseOffset - 1} are missing before this segment`
+    this.#report(gap, path, null, gap.offset < baseOffset ? detail + missing : detail)
   }
 
   /** Adds the batches that follow a segment's in the write-ahead log, or were written meanwhile, and reports its flaws. */

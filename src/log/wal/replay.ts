@@ -82,8 +82,8 @@ function spansFrom(offset: number, written: WalRecords): Span[] {
   return spans.reverse()
 }
 
-/** Reads the batches of `spansFrom`. */
-function* chunksFrom(offset: number, written: WalRecords): Generator<WalBatch[], void, void> {
+/** Reads the batches of `spansFrom`, which may be stale or begin below `offset`. @throws Faulted */
+export function* chunksFrom(offset: number, written: WalRecords): Generator<WalBatch[], void, void> {
   for (const { records, from, to, endOffset } of spansFrom(offset, written)) {
     for (let index = from; index < to; ) {
       let [end, bytes] = [index, 0]

@@ -12,7 +12,7 @@ import { featureLevels } from '../../machines/cluster/features.ts'
 import { lostDiskId } from '../../machines/cluster/placement.ts'
 import { nextProducerIdRange } from '../../machines/cluster/producer-id-ranges.ts'
 import { type ClusterState, historyOf, placementOf, type Topic } from '../../machines/cluster/state.ts'
-import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
+import { isSnapshotsTopic, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { epochAfterRecovery } from '../../raft/epochs.ts'
 import { stamp } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
@@ -93,7 +93,10 @@ async function forcePartition(
       directory: directory.partitionDirectory(name),
       onEvent: () => {},
     }
-    await salvageLog({ ...log, member, hasMachine: false, endOffsetMin: 0 }, () => {})
+    const { topic } = partition
+    const hasSnapshots =
+      isSnapshotsTopic(topic) || plan.metadata.topics.some((one) => one.name === snapshotsTopicOf(topic))
+    await salvageLog({ ...log, member, hasSnapshots, hasMachine: false, endOffsetMin: 0 }, () => {})
   }
   await force(broker, name, { member, revision: plan.revision }, (log) => {
     if (log.end < nextOffset) log.append(emptyBatch(log.end, nextOffset, log.lastEpoch))

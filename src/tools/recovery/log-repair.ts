@@ -5,6 +5,7 @@ import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
 import { checkAcceptable } from '../../broker/replicas/only-replica-loss.ts'
 import { hasOnlyCopyOfHolds, lostHoldsBatch } from '../../broker/snapshots/lost-holds.ts'
+import { setAsideSuffix } from '../../log/files/names.ts'
 import {
   conditionOf,
   type LogCondition,
@@ -45,6 +46,7 @@ export class LogRepair {
       directory,
       member,
       hasMachine: hasMachine(topic.name),
+      hasSnapshots: isSnapshotsTopic(topic.name) || broker.settingsOf(topic.configs).keepsSnapshots,
       endOffsetMin,
       onEvent: () => {},
     }
@@ -52,6 +54,11 @@ export class LogRepair {
 
   get directory(): string {
     return this.#options.directory
+  }
+
+  /** @throws Faulted */
+  get hasCutFiles(): boolean {
+    return this.#options.disk.list(this.directory).some((name) => name.endsWith(setAsideSuffix))
   }
 
   get isTiered(): boolean {

@@ -52,6 +52,8 @@ t.test('a truncated tail supplies the batch without which the newest log cannot 
     t.match(cluster.eventsOf(1, 'partition.tail.doubtful'), [{ offset: 1, path: /\.torn$/ }])
 
     await cluster.untilInSync()
+    await cluster.pass(3000)
+    t.strictSame(cluster.eventsOf(1, 'partition.tail.missing'), [], 'the partition has the records')
     await cluster.stop()
     t.notMatch(cluster.files(1).get('in-doubt')?.toString(), /\w/, 'catching up ends the doubt')
   }),

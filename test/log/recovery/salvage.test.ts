@@ -31,7 +31,7 @@ t.test(
     bench.disk.damage(`${directory}/journal`, () => controlLog)
     await t.rejects(bench.open(), {
       source: 'bytes',
-      message: /journal ends at position 6, but .* up to 7/,
+      message: /journal lacks 1 of its synced entries/,
     })
     t.strictSame((await salvage(bench)).lost, [])
     const salvaged = await bench.open()
@@ -97,4 +97,74 @@ t.test('a gap with fewer offsets than transactions of unknown outcome is refused
   const before = bench.contents()
   await t.rejects(salvage(bench), { source: 'bytes', message: /2 transactions .* too few for a marker each/ })
   t.strictSame(bench.contents(), before)
+})
+
+/** Producer 1 writes at offsets 0 and 2, and commits. Offset 1 is lost, and so are the producer snapshots. */
+async function withGapInTransaction(lost: 'record' | 'marker'): Promise<Bench> {
+  const keyed = await KeyedLog.open(new Bench({ settings: { segmentMs: 60_000 } }))
+  const transaction = { isAborted: false }
+  let baseSequence = 0
+  const send = (value: string) =>
+    keyed.append(
+      [[value, value]],
+      { producerId: 1, producerEpoch: 0, baseSequence: baseSequence++ },
+      transaction,
+    )
+  send('debit')
+  await keyed.roll()
+  if (lost === 'record') send('fee')
+  else keyed.endTransaction({ isAborted: true }, 1, 0)
+  await keyed.roll()
+  send('tax')
+  keyed.endTransaction(transaction, 1, 0)
+  await flush(keyed.log)
+  await keyed.log.close()
+  const { mount } = keyed.bench
+  mount.remove(segmentPath(1))
+  for (const name of mount.list(directory))
+    if (name === 'clean' || name.endsWith('.producers')) mount.remove(`${directory}/${name}`)
+  return keyed.bench
+}
+
+const committedValues = async (bench: Bench) =>
+  (await committedRecordsOf(await bench.open(), 0)).map(({ value }) => value)
+
+t.test('a transaction continues across a gap only if the sequences leave no room for a marker', async (t) => {
+  const proven = await withGapInTransaction('record')
+  t.strictSame((await salvage(proven)).markers, [])
+  t.strictSame(await committedValues(proven), ['debit', 'tax'])
+  const unproven = await withGapInTransaction('marker')
+  t.match((await salvage(unproven)).markers, [{ outcome: 'unknown' }])
+  t.strictSame(await committedValues(unproven), ['tax'])
+})
+
+t.test(
+  'the offsets of a lost first segment stay readable, and its aborts hide no later commit',
+  async (t) => {
+    const keyed = await KeyedLog.open(new Bench({ settings: { segmentMs: 60_000 } }))
+    for (const [baseSequence, isAborted] of [true, false].entries()) {
+      const transaction = { isAborted }
+      keyed.append(
+        [['key', `${baseSequence}`]],
+        { producerId: 1, producerEpoch: 0, baseSequence },
+        transaction,
+      )
+      keyed.endTransaction(transaction, 1, 0)
+      await keyed.roll()
+    }
+    await flush(keyed.log)
+    await keyed.log.close()
+    keyed.bench.mount.remove(segmentPath(0))
+    t.strictSame((await salvage(keyed.bench)).lost, [{ from: 0, to: 2 }])
+    const log = await keyed.bench.open()
+    t.equal(log.start, 0)
+    t.match(await committedRecordsOf(log, 0), [{ value: '1' }])
+  },
+)
+
+t.test('a log with snapshots starts after its lost first records', async (t) => {
+  const bench = await withGapInTransaction('record')
+  bench.mount.remove(segmentPath(0))
+  await salvageLog({ ...optionsOf(bench), hasSnapshots: true }, () => {})
+  t.equal((await bench.open()).start, 2)
 })

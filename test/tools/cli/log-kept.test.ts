@@ -4,6 +4,9 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import t from 'tap'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
+import { stamp } from '../../../src/records/batch.ts'
+import { buildEndTransactionMarker } from '../../../src/records/end-transaction-marker.ts'
+import { BatchBuilder } from '../../../src/records/records.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { startProcessCluster } from '../../support/process-cluster.ts'
 import { commandsFor, jsonLines, lograft } from './executable.ts'
@@ -75,6 +78,31 @@ t.test('the intact records of a copy that begins with damage are recovered on re
   t.match(await lograft([...words, '--bootstrap', cluster.bootstrap]), { code: 1, stderr: /--skip-corrupt/ })
   t.match(await run(...words, '--skip-corrupt'), { stdout: /Appended 2 records/, stderr: /1 corrupt place/ })
   t.equal(await valuesOf('rest'), 'bc')
+  t.match(await lograft(['log', 'dump', tail]), {
+    code: 1,
+    stdout: /position 0: .*\n.*offsets 1-1.*\n.*offsets 2-2/,
+  })
+  t.match(await lograft(['log', 'verify', tail]), { code: 1, stderr: /only kept copies .*log discard/ })
+})
+
+t.test('a recovery warns of a transaction whose beginning the copy may lack', async (t) => {
+  const tail = join(newDirectory(t), 'damaged', `${replica}.4000.torn`)
+  const producer = { producerId: 1, producerEpoch: 0 }
+  const batches = [5, 6].flatMap((baseSequence) => {
+    const builder = new BatchBuilder({ codec: 'none', ...producer, baseSequence, isTransactional: true })
+    builder.append({ key: null, value: Buffer.from('x'), timestamp: 1 })
+    return [
+      builder.build(),
+      buildEndTransactionMarker({ ...producer, coordinatorEpoch: 0, isCommit: true }, 1),
+    ]
+  })
+  for (const [at, bytes] of batches.entries()) stamp(bytes, 0, { baseOffset: 5 + at, leaderEpoch: 1 })
+  mkdirSync(tail, { recursive: true })
+  writeFileSync(join(tail, '00000000000000000005.log'), Buffer.concat(batches))
+  t.match(await run('log', 'recover', tail, '--from-offset', '0', '--dry-run'), {
+    stdout: /Would append 2 records/,
+    stderr: /1 committed transaction may be appended only in part/,
+  })
 })
 
 t.test('a recovery that has failed can be repeated', async (t) => {

@@ -36,7 +36,7 @@ t.test('the damaged range is listed and given up, and everything else is kept', 
 
   const continueAt = (offset: string) =>
     repair('--topic', 'missing', '--partition', '0', '--next-offset', offset, '--yes')
-  t.match(await continueAt('20'), { code: 0 })
+  t.match(await continueAt('20'), { code: 0, stderr: /Repaired 1 log\.\n/ })
   t.match(await continueAt('50'), { code: 0, stdout: /the next offset is 50/ }, 'also for an intact log')
   t.match(await repair('--yes'), { code: 0, stdout: /^corrupt-0: .*offsets 1 to 1 are lost\n$/ })
   const kept = readdirSync(corrupt).filter((name) => name.endsWith('.cut'))
@@ -85,6 +85,7 @@ t.test('an only replica that is lost during a move is not said to be restored', 
   const { dataDir } = cluster.node(1)
   for (const name of readdirSync(`${dataDir}/partitions`))
     if (name.startsWith(topicId)) rmSync(`${dataDir}/partitions/${name}`, { recursive: true })
+  t.match(await lograft(['log', 'repair', dataDir, '--dry-run']), { code: 0, stderr: /would exit with 1/ })
   t.match(await lograft(['log', 'repair', dataDir, '--yes']), {
     code: 1,
     stdout: /single-0: .*was being reassigned.*An only replica is lost during a move/,

@@ -192,6 +192,11 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   if (corruptPlaces > 0) printMessage(`Leaving out the records in ${count(corruptPlaces, 'corrupt place')}.`)
   if (uncommitted > 0)
     printMessage(`Leaving out ${count(uncommitted, 'record')} of aborted or open transactions.`)
+  if (survey.fragments > 0)
+    printMessage(
+      `${count(survey.fragments, 'committed transaction')} may be appended only in part: records that precede the copy ` +
+        'or a gap in it are not appended, and may have been aborted in the partition. Check the application.',
+    )
   if (uncompared > 0)
     printMessage(
       `Leaving out ${count(uncompared, 'record')} below offset ${logStart}, where the partition now starts. It may have ` +
@@ -251,23 +256,33 @@ async function surveyCopy(
   /** The offset of the first batch, if the partition lacks even that one; else 0. */
   let missingFrom: number | undefined
   let corruptPlaces = 0
+  let nextOffset = 0
+  /** The producers with a marker since the last gap, whose next transactions are therefore whole; null without a gap. */
+  let delimited: Set<number> | null = null
+  let fragments = 0
   const leaveOutOpen = (): void => {
     for (const one of [...open.values()].flat()) leftOut.set(...one)
     open.clear()
   }
   for await (const found of content) {
     if (found === 'corrupt') {
-      // The corrupt bytes may hold an abort marker, so a later commit says nothing about the open transactions.
-      leaveOutOpen()
       corruptPlaces++
       continue
     }
     const { summary, buffer, at } = found
+    if (summary.baseOffset !== nextOffset) {
+      // The gap may hold an abort marker, so a later commit says nothing about the open transactions.
+      leaveOutOpen()
+      delimited = new Set()
+    }
+    nextOffset = summary.lastOffset + 1
     missingFrom ??= (await isMissing(summary)) ? summary.baseOffset : 0
     const batches = open.get(summary.producerId) ?? []
     if (summary.isControl) {
       if (readEndTransactionMarker(buffer, at)?.isCommit === false)
         for (const one of batches) leftOut.set(...one)
+      else if (batches.length > 0 && delimited?.has(summary.producerId) === false) fragments++
+      delimited?.add(summary.producerId)
       open.delete(summary.producerId)
     } else if (recovered.has(summary)) {
       isRecovered = true
@@ -289,6 +304,7 @@ async function surveyCopy(
     uncompared,
     missingFrom: missingFrom ?? 0,
     corruptPlaces,
+    fragments,
   }
 }
 

@@ -51,18 +51,28 @@ async function repair(brokers: readonly StoppedBroker[], flags: LogRepairFlags):
     await printOutcome(log, outcome, flags)
     if (typeof outcome === 'string') continue
     repairable.push(log)
+    if (outcome.markers.some((marker) => marker.outcome === 'unknown'))
+      printMessage(
+        `${log.topic.name}-${log.index}: a transaction of unknown outcome is aborted only up to the lost offsets. Any ` +
+          'records that it has after them, or in other partitions, may be committed: check the application.',
+      )
     if (log.isTiered && (outcome.lost.length > 0 || !outcome.isEndKnown)) tieredWithLoss.push(log.topic.name)
   }
   if (tieredWithLoss.length > 0) printMessage(adviceOnLostRecords(tieredWithLoss))
-  if (flags.dryRun === true) return
+  const left = damaged.length - repairable.length
+  if (flags.dryRun === true) {
+    if (left > 0)
+      printMessage(`${count(left, 'damaged log')} would not be repaired, so the repair would exit with 1.`)
+    return
+  }
   if (repairable.length > 0) {
     await confirm(`${count(repairable.length, 'log')} will continue without the lost records.`, flags)
     for (const log of repairable) await log.apply()
-    printMessage(
-      `Repaired ${count(repairable.length, 'log')}. Damaged bytes are kept in *.cut files next to the segments.`,
-    )
+    const kept = repairable.some((log) => log.hasCutFiles)
+      ? ' Damaged bytes are kept in *.cut files next to the segments.'
+      : ''
+    printMessage(`Repaired ${count(repairable.length, 'log')}.${kept}`)
   }
-  const left = damaged.length - repairable.length
   if (left > 0) throw new CommandError(`${count(left, 'damaged log')} not repaired (see above)`)
 }
 

@@ -1,14 +1,17 @@
 /** `lograft log ...`: reads segments, and the write-ahead log behind them, without a broker. */
-import { resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { Refused } from '../../../base/errors.ts'
 import { brokerDirectories } from '../../../broker/storage/host-directory.ts'
+import { parseKeptPath } from '../../../broker/storage/kept-copies.ts'
 import { NodeDisk } from '../../../io/node-disk.ts'
 import {
   type BatchSummary,
+  batchesAcrossDamage,
   batchesOf,
   type FoundBatch,
   recordsOf,
   type SegmentFile,
+  type SegmentProblem,
   segmentFiles,
 } from '../../../log/recovery/dump.ts'
 import { OfflineWal } from '../../../log/recovery/offline-wal.ts'
@@ -64,7 +67,7 @@ export async function runLogDump(path: string, flags: DumpFlags): Promise<void> 
     for (const segment of segments) {
       // A running broker may have deleted it.
       if (disk.stat(segment.path) === null) continue
-      if (!(await printSegment(segment, batchesOf(disk, segment, wal), flags, interrupted))) damaged++
+      if (!(await printSegment(segment, entriesOf(disk, segment, wal), flags, interrupted))) damaged++
     }
   } finally {
     wal.close()
@@ -78,25 +81,38 @@ export async function runLogDump(path: string, flags: DumpFlags): Promise<void> 
     )
 }
 
+/** A kept copy is read across its damage, as `log recover` reads it. Any other segment ends at its first problem. */
+async function* entriesOf(
+  disk: NodeDisk,
+  segment: SegmentFile,
+  wal: OfflineWal,
+): AsyncGenerator<FoundBatch | SegmentProblem> {
+  if (isKept(segment.directory)) return yield* batchesAcrossDamage(disk, segment)
+  const problem = yield* batchesOf(disk, segment, wal)
+  if (problem !== null) yield problem
+}
+
 /** Resolves with false when the segment has invalid bytes. */
 async function printSegment(
   segment: SegmentFile,
-  batches: ReturnType<typeof batchesOf>,
+  entries: ReturnType<typeof entriesOf>,
   flags: DumpFlags,
   interrupted: AbortSignal,
 ): Promise<boolean> {
   if (flags.json !== true) await print(`${segment.path}`)
   let isReadable = true
-  let next = await batches.next()
-  for (; next.done !== true && !interrupted.aborted; next = await batches.next()) {
-    if (!(await printBatch(segment, next.value, flags))) isReadable = false
+  for await (const entry of entries) {
+    if (interrupted.aborted) break
+    if ('summary' in entry) {
+      if (!(await printBatch(segment, entry, flags))) isReadable = false
+      continue
+    }
+    const { position, detail } = entry
+    if (flags.json === true) await printJson({ file: segment.path, position, problem: detail })
+    else await print(`  position ${position}: ${detail}`)
+    isReadable = false
   }
-  const problem = next.done === true ? next.value : null
-  if (problem === null) return isReadable
-  const { position, detail } = problem
-  if (flags.json === true) await printJson({ file: segment.path, position, problem: detail })
-  else await print(`  position ${position}: ${detail}`)
-  return false
+  return isReadable
 }
 
 /** Resolves with false when the records were asked for and cannot be read. */
@@ -176,10 +192,16 @@ export async function runLogVerify(path: string, flags: { json?: boolean }): Pro
   }
   for (const forecast of verified.forecasts)
     printMessage(`${forecast.path}: ${forecastTexts[forecast.condition]}`)
-  if (findings.some(({ kind }) => kind !== 'torn')) {
-    throw new CommandError('the log is damaged: copy the directory before you try to repair anything')
-  }
+  const damage = findings.filter(({ kind }) => kind !== 'torn')
+  if (damage.length === 0) return
+  throw new CommandError(
+    damage.every((finding) => isKept(finding.path) || isKept(dirname(finding.path)))
+      ? 'only kept copies are damaged. lograft log kept lists them, and lograft log discard deletes those that you no longer need'
+      : 'the log is damaged: copy the directory before you try to repair anything',
+  )
 }
+
+const isKept = (directory: string): boolean => parseKeptPath(resolve(directory)) !== null
 
 function formatFinding({ kind, path, position, detail }: Finding): string {
   return `${kind} ${path}${position === null ? '' : ` at position ${position}`}: ${detail}`

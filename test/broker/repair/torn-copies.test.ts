@@ -1,0 +1,83 @@
+// @slow starts a broker for each case
+/** What an operator gets back, and is told, when no replica has a damaged batch. */
+import t from 'tap'
+import { segmentPath } from '../../../src/log/files/names.ts'
+import { intactSummaries, segmentFiles } from '../../../src/log/recovery/dump.ts'
+import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { flipBit } from './flip-bit.ts'
+
+const large = (name: string): string => `<${name}>`.padEnd(150_000, '.')
+
+/** Kills the brokers, and leaves their recovery points before the `recent` records. */
+async function crashAfter(cluster: SimulatedCluster, recent: string[]): Promise<string> {
+  await cluster.start()
+  const directory = await cluster.createTopic('orders', cluster.ids.length)
+  await cluster.produce('orders', ['a'])
+  await cluster.pass(500)
+  await cluster.stop()
+  const barriers = cluster.ids.map((id) => cluster.files(id).get(`${directory}/barrier`)!)
+  await cluster.start()
+  await cluster.produce('orders', recent)
+  for (const machine of cluster.machines) machine.kill()
+  for (const [at, id] of cluster.ids.entries()) cluster.write(id, `${directory}/barrier`, barriers[at]!)
+  return directory
+}
+
+for (const [place, recent, zerosTo] of [
+  ['the write-ahead log', [large('c'), '<d>', '<e>'], 1024],
+  ['the write-ahead log, before an intact batch', ['<c>', large('d'), '<e>'], '<c>'],
+  ['a later segment', [large('c'), large('d'), large('e')], 1024],
+] as const) {
+  t.test(`the copy of a doubtful tail has the batches in ${place}`, (t) =>
+    SimulatedCluster.run({ brokers: 1, settings: { 'log.segment.bytes': 700_000 } }, async (cluster) => {
+      const directory = await crashAfter(cluster, [large('b'), ...recent])
+      const { disk, dataDir } = cluster.machine(1)
+      disk.damage(segmentPath(`${dataDir}/${directory}`, 0), (bytes) =>
+        bytes.fill(0, 512, typeof zerosTo === 'number' ? zerosTo : bytes.indexOf(zerosTo) + 3),
+      )
+      await cluster.start()
+      await cluster.produce('orders', values('new', 6))
+      const offsets: number[] = []
+      const { mount } = cluster.machine(1)
+      for (const segment of segmentFiles(mount, `${dataDir}/damaged`))
+        for await (const { baseOffset } of intactSummaries(mount, segment)) offsets.push(baseOffset)
+      t.strictSame(offsets, [2, 3, 4])
+      await cluster.pass(5000)
+      const events = cluster.eventsOf(1, 'partition.tail.missing')
+      t.match(events, [{ level: 'warn', offset: 2, endOffset: 5, message: /log recover .* --skip-corrupt/ }])
+      t.equal(events.length, 1)
+    }),
+  )
+}
+
+t.test('retention does not take the repaired start of a log for expired', (t) =>
+  SimulatedCluster.run(
+    { brokers: 1, settings: { 'log.retention.check.interval.ms': 1000 } },
+    async (cluster) => {
+      await cluster.start()
+      const directory = await cluster.createTopic('orders', 1)
+      await cluster.produce('orders', ['first', 'second'])
+      await cluster.stop()
+      flipBit(cluster, 1, directory, 'first')
+      cluster.acceptLoss(1, directory)
+      await cluster.start()
+      await cluster.pass(40_000)
+      const starts = await cluster.withClient((client) =>
+        client.admin().listOffsets([{ topic: 'orders', partition: 0, at: 'beginning' }]),
+      )
+      t.match(starts, [{ offset: 0 }])
+      t.strictSame(await cluster.consume('orders'), ['1 second'])
+    },
+  ),
+)
+
+t.test('replicas that are offline after a crash report their damaged offsets', (t) =>
+  SimulatedCluster.run({ brokers: 2 }, async (cluster) => {
+    const directory = await crashAfter(cluster, [large('b'), large('c')])
+    for (const id of cluster.ids) flipBit(cluster, id, directory, '<b>')
+    await cluster.start()
+    await cluster.pass(3000)
+    const storage = await cluster.withClient((client) => client.admin().describeStorage())
+    t.match(JSON.stringify(storage), /the replica is offline: offsets 1 to 1/)
+  }),
+)
