@@ -1,4 +1,4 @@
-"""`neighbor.py BOOTSTRAP HTTP_URL TLS_PORT CA_FILE ORDERS_FILE`: ordinary heavy work, at the lowest priority.
+"""`neighbor.py BOOTSTRAP HTTP_URL TLS_PORT CA_FILE ORDERS_FILE WIDE_TOPICS`: ordinary heavy work, at the lowest priority.
 
 The line `WORK SECONDS` runs one entry of WORKS, and is answered with its metrics as JSON.
 """
@@ -18,10 +18,11 @@ from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
 os.nice(19)
-bootstrap, http_url, tls_port, ca_file, orders_file = sys.argv[1:]
+bootstrap, http_url, tls_port, ca_file, orders_file, wide_topics = sys.argv[1:]
 orders_megabytes = os.path.getsize(orders_file) / 1e6
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-WIDE_TOPICS = [f'wide-{n}' for n in range(20)]
+WIDE_TOPICS = [f'wide-{n}' for n in range(int(wide_topics))]
+WIDE_PARTITIONS = 50
 TIMEOUT = 180
 
 
@@ -103,12 +104,12 @@ def list_end_offsets():
 
 def create():
     admin = connect()
-    topics = [NewTopic(name, 50, len(bootstrap.split(','))) for name in WIDE_TOPICS]
+    topics = [NewTopic(name, WIDE_PARTITIONS, len(bootstrap.split(','))) for name in WIDE_TOPICS]
     for response in admin.create_topics(topics, request_timeout=TIMEOUT, operation_timeout=TIMEOUT).values():
         response.result()
     # Kafka responds before it has created the logs.
     deadline = time.monotonic() + TIMEOUT
-    while list_end_offsets() < 1000:
+    while list_end_offsets() < len(WIDE_TOPICS) * WIDE_PARTITIONS:
         if time.monotonic() > deadline:
             raise TimeoutError('some new partitions have no leader')
         time.sleep(0.5)

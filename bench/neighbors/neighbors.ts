@@ -2,7 +2,6 @@
 import type { Benchmark, Options, Results, Sample, Samples, Scenario } from '../benchmark.ts'
 import { connectTo, createTopic, deleteTopic, peerFlags, productsOf } from '../clusters.ts'
 import { restoreLeaders, untilInSync } from '../production/replicas.ts'
-import { turnSeconds } from '../production/workload.ts'
 import { valueIn } from '../results.ts'
 import { formatValue } from '../tables.ts'
 import { inTurns } from '../turns.ts'
@@ -23,7 +22,6 @@ interface Series {
   after?(shared: SharedCluster): Promise<void>
 }
 
-const usualTurnSeconds = 2
 const warmUpSeconds = { jvm: 20, node: 5, afterRestart: 1 }
 
 const row = (name: string, title: string): Row => ({
@@ -126,8 +124,7 @@ async function* measureOn(
   if (selected.length === 0) return
   const clusters: SharedCluster[] = []
   try {
-    for (const product of productsOf(options))
-      clusters.push(await startShared(product, brokers, turnSeconds(options, usualTurnSeconds)))
+    for (const product of productsOf(options)) clusters.push(await startShared(product, brokers, options))
     for (const shared of clusters)
       await shared.warmUp(options.quick ? 0.3 : warmUpSeconds[shared.name === 'Kafka' ? 'jvm' : 'node'])
     for (const series of selected) yield* await measureSeries(series, chosen, clusters, options)

@@ -5,9 +5,10 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CertificateAuthority } from '../../test/support/certificates.ts'
 import { freePort } from '../../test/support/ports.ts'
-import type { Sample } from '../benchmark.ts'
+import type { Options, Sample } from '../benchmark.ts'
 import { createTopic, type Product, type RestartableCluster } from '../clusters.ts'
 import { startLibrdkafka } from '../librdkafka.ts'
+import { turnSeconds } from '../production/workload.ts'
 import type { Contestant } from '../turns.ts'
 
 export interface SharedCluster extends Contestant {
@@ -21,6 +22,7 @@ export interface SharedCluster extends Contestant {
 }
 
 export const partitions = 6
+const usualTurnSeconds = 2
 const orders = 100_000
 /** Compilers count calls, so a higher rate shortens the warm-up. */
 const recordsPerSecond = { measured: 100, warmUp: 1500 }
@@ -39,7 +41,7 @@ function orderOf(id: number): string {
 export async function startShared(
   product: Product,
   brokers: number,
-  turnSeconds: number,
+  options: Options,
 ): Promise<SharedCluster> {
   const directory = mkdtempSync(join(tmpdir(), 'neighbors-'))
   const ordersFile = join(directory, 'orders')
@@ -57,13 +59,27 @@ export async function startShared(
   const cluster = await product.start(brokers, brokers === 1 ? { settings, http: true } : {})
   for (const topic of ['service', 'archive']) await createTopic(cluster, topic, partitions)
   const { bootstrap, http = '' } = cluster
+  const seconds = turnSeconds(options, usualTurnSeconds)
+  const wideTopics = options.quick ? 1 : 20
   const service = startLibrdkafka('neighbors/service.py', [bootstrap])
-  const neighbor = startLibrdkafka('neighbors/neighbor.py', [bootstrap, http, `${tlsPort}`, ca, ordersFile])
-  const act = async (work: string) => JSON.parse(await neighbor.request(work, turnSeconds)) as Sample
+  const neighbor = startLibrdkafka('neighbors/neighbor.py', [
+    bootstrap,
+    http,
+    `${tlsPort}`,
+    ca,
+    ordersFile,
+    `${wideTopics}`,
+  ])
+  const act = async (work: string) => {
+    const response = await neighbor.request(work, seconds).catch((cause: unknown) => {
+      throw new Error(`the neighbor of ${product.name} has failed`, { cause })
+    })
+    return JSON.parse(response) as Sample
+  }
 
-  async function serve(rate: number, seconds: number, work?: () => Promise<Sample>): Promise<Sample> {
+  async function serve(rate: number, secondsMin: number, work?: () => Promise<Sample>): Promise<Sample> {
     await service.request('start', rate)
-    const [metrics] = await Promise.all([work?.(), sleep(seconds * 1000)])
+    const [metrics] = await Promise.all([work?.(), sleep(secondsMin * 1000)])
     return { ...(JSON.parse(await service.request('stop')) as Sample), ...metrics }
   }
 
@@ -74,8 +90,8 @@ export async function startShared(
     name: product.name,
     cluster,
     act,
-    observe: (work) => serve(recordsPerSecond.measured, turnSeconds, work),
-    warmUp: async (seconds) => void (await serve(recordsPerSecond.warmUp, seconds)),
+    observe: (work) => serve(recordsPerSecond.measured, seconds, work),
+    warmUp: async (warmUpSeconds) => void (await serve(recordsPerSecond.warmUp, warmUpSeconds)),
     async close() {
       for (const { child } of [service, neighbor]) child.kill()
       await cluster.close()
