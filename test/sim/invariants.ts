@@ -22,6 +22,7 @@ export interface MemberState {
   epoch: number
   /** Stays known when the process ends. */
   durable: number
+  durableOffset: number
   role: Raft<LogEntries>['role']
   membership: Membership
   /** Where the log holds the voters that are in force. */

@@ -187,9 +187,10 @@ export class StateChecker {
     return [...this.#quorums.values()].flatMap(({ latest }) => latest.get(node) ?? [])
   }
 
-  /** Returns the high watermark of a member, also after its process has ended. */
+  /** Returns the high watermark of a member as far as its own disk has synced, also after its process has ended. */
   highWatermarkOf(name: string, member: number): number {
-    return this.#quorums.get(name)?.members.get(member)?.highWatermark ?? 0
+    const state = this.#quorums.get(name)?.members.get(member)
+    return state === undefined ? 0 : Math.min(state.highWatermark, state.durableOffset)
   }
 
   /** The topic of this quorum acknowledges what is not synced. */
@@ -491,6 +492,7 @@ function stateOf(member: QuorumMember, raft: Raft<LogEntries>): MemberState {
     logStart: log.start,
     epoch: raft.epoch,
     durable: log.durablePosition,
+    durableOffset: log.offsetAt(Math.max(log.durablePosition, log.base.position)),
     role: member.role,
     membership: raft.membership,
     configured: raft.membership.position,

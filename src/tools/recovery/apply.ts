@@ -1,7 +1,7 @@
 /** Carries out a recovery plan in one data directory. Every step may be repeated after a crash. */
 
 import { brokerOf, incarnationOf, memberOf, memberOn } from '../../base/member.ts'
-import { clusterLogName } from '../../broker/partitions/internal-topics.ts'
+import { clusterLogName, hasMachine } from '../../broker/partitions/internal-topics.ts'
 import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
 import { lostHoldsBatch } from '../../broker/snapshots/lost-holds.ts'
 import { ChangeBatch } from '../../executor/change-batch.ts'
@@ -96,7 +96,10 @@ async function forcePartition(
     const { topic } = partition
     const hasSnapshots =
       isSnapshotsTopic(topic) || plan.metadata.topics.some((one) => one.name === snapshotsTopicOf(topic))
-    await salvageLog({ ...log, member, hasSnapshots, hasMachine: false, endOffsetMin: 0 }, () => {})
+    await salvageLog(
+      { ...log, member, hasSnapshots, hasMachine: hasMachine(topic), endOffsetMin: 0 },
+      () => {},
+    )
   }
   await force(broker, name, { member, revision: plan.revision }, (log) => {
     if (log.end < nextOffset) log.append(emptyBatch(log.end, nextOffset, log.lastEpoch))

@@ -28,6 +28,8 @@ const replicaSchema = Type.Object({
   isPartial: Type.Boolean(),
   /** Set if opening the log has found damaged batches. */
   hasHoles: Type.Optional(Type.Literal(true)),
+  /** The offset of the first of them. An export of release 0.9 lacks it. */
+  intactEnd: Type.Optional(count),
 })
 
 const metadataSchema = Type.Object({
@@ -108,7 +110,8 @@ function describe(broker: StoppedBroker, name: string, log: Log): InspectedRepli
   const mayBeCopy = endPosition > 0 || kind === 'earlierCopy'
   const isPartial = kind === 'standIn' || (mayBeCopy && isUnfinished(broker, log))
   const hasHoles = log.lacksProducerStates || log.damage.length > 0
-  return { lastEpoch, endPosition, endOffset: log.end, membership, isPartial, ...(hasHoles && { hasHoles }) }
+  const damage = hasHoles && { hasHoles, intactEnd: log.damage[0]?.offset ?? 0 }
+  return { lastEpoch, endPosition, endOffset: log.end, membership, isPartial, ...damage }
 }
 
 /**

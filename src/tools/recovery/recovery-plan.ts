@@ -193,10 +193,17 @@ function planTopic(
   })
 }
 
-/** Returns the copies without holes, or all if those are empty. A state machine cannot continue after a hole. */
+/**
+ * Returns the copies that are intact at least as far as those without holes reach, or all if those are empty. A state
+ * machine cannot continue after a hole, so its copy ends there.
+ */
 function usableAmong(copies: readonly Copy[], topic: string): readonly Copy[] {
   const whole = copies.filter(({ hasHoles }) => hasHoles !== true)
-  return hasMachine(topic) || whole.some(({ endOffset }) => endOffset > 0) ? whole : copies
+  const wholeEnd = Math.max(0, ...whole.map(({ endOffset }) => endOffset))
+  const longer = copies.filter(({ intactEnd = 0 }) => intactEnd > wholeEnd)
+  if (hasMachine(topic))
+    return [...whole, ...longer.map((one) => ({ ...one, endOffset: one.intactEnd ?? 0 }))]
+  return wholeEnd > 0 ? [...whole, ...longer] : copies
 }
 
 /** Returns what is lost if `best` becomes the only voter; null when the quorum can still elect a leader by itself. */

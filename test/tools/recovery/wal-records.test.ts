@@ -1,6 +1,7 @@
 // @slow
 /** Records that only the write-ahead log has, when a crashed broker's replicas are recovered or moved aside. */
 import t from 'tap'
+import { flipBit } from '../../broker/repair/flip-bit.ts'
 import { type Files, SimulatedCluster } from '../../support/simulated-cluster.ts'
 import { recover } from './offline.ts'
 
@@ -64,6 +65,47 @@ t.test('a recovery from one survivor with a damaged batch loses only that batch'
     await cluster.start(1)
     t.equal(await cluster.produce('orders', ['new']), 4)
     t.strictSame(await cluster.consume('orders'), [...all.toSpliced(1, 1), '4 new'])
+  }),
+)
+
+t.test('a recovery prefers a damaged copy whose intact part is longer than every whole one', (t) =>
+  SimulatedCluster.run({ brokers: 5 }, async (cluster) => {
+    await cluster.start()
+    const directory = await cluster.createTopic('orders', 5)
+    await cluster.produce('orders', ['early'])
+    await cluster.untilInSync()
+    await cluster.stop(2)
+    await cluster.produce('orders', ['middle', 'late'])
+    await cluster.pass(500)
+    await cluster.stop()
+    flipBit(cluster, 1, directory, 'late')
+    await recover(cluster.clock, [cluster.machine(1), cluster.machine(2)])
+    await cluster.start(1, 2)
+    t.strictSame(await cluster.consume('orders'), ['0 early', '1 middle'])
+  }),
+)
+
+t.test('a recovery keeps the committed offsets before a damaged batch', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings: { 'offsets.topic.num.partitions': 1 } }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 3)
+    await cluster.produce('orders', ['early'])
+    for (const group of ['first-group', 'last-group'])
+      await cluster.withClient(async (client) => {
+        const options = { topics: ['orders'], groupId: group, from: 'beginning', stopAtEnd: true } as const
+        for await (const _ of client.consumer(options));
+      })
+    await cluster.pass(5000)
+    for (const machine of cluster.machines) machine.kill()
+    const [path = ''] =
+      [...cluster.files(1)].find(([name, bytes]) => name.endsWith('.log') && bytes?.includes('last-group')) ??
+      []
+    flipBit(cluster, 1, path.replace(`/${segmentName}`, ''), 'last-group')
+    await recover(cluster.clock, [cluster.machine(1)])
+    await cluster.start(1)
+    t.match(await cluster.withClient((client) => client.admin().committedOffsets('first-group')), [
+      { offset: 1 },
+    ])
   }),
 )
 
