@@ -24,7 +24,7 @@ import { LogWriter } from './log-writer.ts'
 import { LogReader } from './read/log-reader.ts'
 import { PageCache } from './read/page-cache.ts'
 import { scrubBatches } from './read/scrub.ts'
-import type { TailKeeper } from './recovery/doubtful-tail.ts'
+import { type DoubtfulTail, strandedTail, type TailKeeper } from './recovery/doubtful-tail.ts'
 import { type Recovered, recover } from './recovery/recovery.ts'
 import type { IndexCache } from './segment/index-cache.ts'
 import { damaged, type Segment } from './segment/segment.ts'
@@ -123,10 +123,17 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     log = new SegmentedLog(context, recovered, current, options.appendTime ?? (() => clock.now()))
     await log.writer.finishRecovery(recovered)
     const recoveredBytes = log.sizeBytes
-    if (walFiles !== undefined) await log.attach(walFiles)
-    const { doubtfulTail } = recovered
-    if (doubtfulTail?.hasControlEntries === false && log.sizeBytes - recoveredBytes >= doubtfulTail.bytes)
-      await options.tailKeeper?.release()
+    if (walFiles === undefined) return log
+    const stranded = await log.replay(walFiles)
+    const [{ doubtfulTail }, { tailKeeper }] = [recovered, options]
+    const isRestored = stranded === null && doubtfulTail?.hasControlEntries === false
+    if (isRestored && log.sizeBytes - recoveredBytes >= doubtfulTail.bytes) await tailKeeper?.release()
+    // The copy of a doubtful tail has the stranded batches already.
+    if (stranded !== null && doubtfulTail === null) {
+      await tailKeeper?.doubt()
+      await tailKeeper?.keep(stranded)
+    }
+    log.attach(walFiles)
     return log
   } catch (error) {
     // A replay that has failed leaves batches in memory, which the flusher counts.
@@ -203,23 +210,24 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     return this.writer.lacksProducerStates
   }
 
-  /** Replays what the log lacks, and takes part in checkpoints from now on. @throws Faulted */
-  async attach(walFiles: WalFiles): Promise<void> {
+  /** Replays what the log lacks, and returns the batches that cannot be replayed. @throws Faulted */
+  async replay(walFiles: WalFiles): Promise<DoubtfulTail | null> {
     const { directory, onEvent } = this.#parts.context
     const name = logNameOf(directory)
     const { end, segments } = this
-    if (walFiles.isHeldBy(name) && segments.last !== undefined) {
-      const lastCrc = segments.last.lastBatchCrc()
-      const logEnd = { offset: end, position: this.endPosition, epoch: this.lastEpoch, lastCrc }
-      this.writer.tail.isReplaying = true
-      for (const chunk of continuationOf(logEnd, await walFiles.recordsOf(name))) {
-        for (const { bytes, appendedMs } of chunk) this.append(bytes, appendedMs)
-        // Sync each chunk, so that the next one is read only when this one has left the memory.
-        await this.writer.sync('background')
-        if (this.writeStall !== null) throw this.writeStall
-      }
-      this.writer.tail.isReplaying = false
+    const { last } = segments
+    if (!walFiles.isHeldBy(name) || last === undefined) return null
+    const written = await walFiles.recordsOf(name)
+    const lastCrc = last.lastBatchCrc()
+    const logEnd = { offset: end, position: this.endPosition, epoch: this.lastEpoch, lastCrc }
+    this.writer.tail.isReplaying = true
+    for (const chunk of continuationOf(logEnd, written)) {
+      for (const { bytes, appendedMs } of chunk) this.append(bytes, appendedMs)
+      // Sync each chunk, so that the next one is read only when this one has left the memory.
+      await this.writer.sync('background')
+      if (this.writeStall !== null) throw this.writeStall
     }
+    this.writer.tail.isReplaying = false
     if (this.end > end) {
       const message = `${directory}: restored offsets ${end} to ${this.end - 1} from the write-ahead log`
       onEvent({
@@ -231,6 +239,15 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
         endOffset: this.end,
       })
     }
+    return strandedTail(written, this.controlEntries, last.file.path, {
+      offset: this.end,
+      position: last.bytes,
+    })
+  }
+
+  /** Gives up the log's old records in the write-ahead log, and lets its checkpoints sync this log. */
+  attach(walFiles: WalFiles): void {
+    const name = logNameOf(this.directory)
     walFiles.release(name)
     walFiles.openLogs.set(name, this)
     this.#walFiles = walFiles

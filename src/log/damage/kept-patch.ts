@@ -20,7 +20,9 @@ export async function readKeptPatch(disk: Disk, directory: string, request: Patc
   const collector = new PatchCollector(request)
   for (const segment of segmentsFrom(segments, request.offset)) {
     await scanIntactBatches(disk, segment, collector.add)
-    if (!collector.awaitsMarker) break
+    const mayFollow =
+      collector.batches.length === 0 && (segment.nextBaseOffset ?? Infinity) < request.endOffset
+    if (!collector.awaitsMarker && !mayFollow) break
   }
   if (collector.batches.length === 0) return noPatch
   const log = { disk, directory, files: new FilePool({ disk, openMax: 2 }) }

@@ -4,6 +4,7 @@
  * the bytes cannot tell which. @see docs/internals/repair.md
  */
 import { crc32c } from '../../base/crc32c.ts'
+import { sumOf } from '../../base/sum.ts'
 import type { Disk, File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
@@ -12,11 +13,12 @@ import type { LogFiles } from '../log-context.ts'
 import { beginsBatch, headerAt, nextIntactBatch, placeAfter } from '../segment/holes.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
+import type { WalRecords } from '../wal/replay.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
 import type { SegmentFile } from './dump.ts'
 import type { InspectedSegment, LogBounds } from './inspection.ts'
 import type { CheckResult } from './segment-checker.ts'
-import { type TailFile, type TailSegment, tailSegments } from './tail-segments.ts'
+import { strandedSegments, type TailFile, type TailSegment, tailSegments } from './tail-segments.ts'
 import { sectorBytes } from './torn-writes.ts'
 import { type FlawFacts, verdictOn } from './verdict.ts'
 
@@ -77,6 +79,21 @@ export async function findDoubtfulTail(
   } finally {
     file.close()
   }
+}
+
+/**
+ * Returns the synced batches that follow a gap at the end of a replayed log. Either the write of that gap has stopped, or
+ * damage has erased it. @throws Faulted
+ */
+export function strandedTail(
+  written: WalRecords,
+  controlEntries: ControlEntries,
+  path: string,
+  from: OffsetPosition,
+): DoubtfulTail | null {
+  const segments = strandedSegments(written, controlEntries, from.offset)
+  const bytes = sumOf(segments, (one) => one.bytes)
+  return bytes === 0 ? null : { path, from, segments, bytes, hasControlEntries: false }
 }
 
 export interface InspectedLog {

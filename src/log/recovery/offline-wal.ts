@@ -10,10 +10,12 @@ import { FilePool } from '../files/file-pool.ts'
 import * as names from '../files/names.ts'
 import type { LogFiles } from '../log-context.ts'
 import { isDamage } from '../segment/segment.ts'
+import type { ControlEntries } from '../state/control-entries.ts'
 import { ControlLog } from '../state/control-log.ts'
 import { continuationOf, type LogEnd } from '../wal/replay.ts'
 import type { WalBatch } from '../wal/stored-records.ts'
 import { WalFiles } from '../wal/wal-files.ts'
+import { strandedSegments } from './tail-segments.ts'
 
 const filesOpenMax = 16
 /** The directories to which a broker moves a log that it has completed from its write-ahead log, or no longer needs. */
@@ -70,6 +72,20 @@ export class OfflineWal {
     if (walFiles?.isHeldBy(name) !== true) return null
     const log = { disk: this.#disk, files: this.#files, directory }
     return (last) => batchesAfter(last, log, walFiles, name)
+  }
+
+  /** Whether a start would find batches after a gap at `end`. @throws Faulted */
+  async hasStranded(directory: string, controlEntries: ControlEntries, end: number): Promise<boolean> {
+    const dataDir = this.#dataDirOf(directory)
+    const walFiles = dataDir === null ? null : await this.open(dataDir)
+    if (walFiles === null) return false
+    try {
+      const written = await walFiles.recordsOf(basename(this.#resolve(directory)))
+      return strandedSegments(written, controlEntries, end).length > 0
+    } catch (error) {
+      if (error instanceof Faulted && walFiles.forgetFreed()) return false
+      throw error
+    }
   }
 
   /** Whether `directory` has a log that was not closed cleanly, and was then taken away from its write-ahead log. */

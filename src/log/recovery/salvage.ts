@@ -35,6 +35,7 @@ import { completeSwaps } from './interrupted-swaps.ts'
 import { LostMarkers, type ReplacedMarker } from './lost-markers.ts'
 import { inspectState } from './state-inspection.ts'
 import { gapsIn, type IntactRun, type OffsetRange, Survey, type SurveyedSegment } from './survey.ts'
+import { strandedSegments } from './tail-segments.ts'
 import { verdictOn } from './verdict.ts'
 
 export interface SalvageOptions
@@ -92,17 +93,20 @@ export async function conditionOf(options: SalvageOptions, hasPeers: boolean): P
   const fileNames = disk.list(directory)
   if (fileNames.includes(names.salvagingName)) return 'damaged'
   try {
-    const { bounds, flaws } = inspectState(options, fileNames, false)
+    const { bounds, flaws, controlLog } = inspectState(options, fileNames, false)
     const segments = segmentFiles(disk, directory)
     const verdicts = new Set(flaws.map((flaw) => verdictOn(flaw, hasPeers)))
     let isDoubtful = false
+    let end = Infinity
     for await (const segment of inspectSegments(files, segments, bounds)) {
       for (const flaw of [segment.gap, ...segment.flaws])
         if (flaw !== null) verdicts.add(verdictOn(flaw, hasPeers))
       if (verdicts.has('refuse') || verdicts.has('patch')) return 'damaged'
       isDoubtful ||= await hasDoubtfulTail(files, segment, { segments, bounds, hasPeers })
+      end = segment.endOffset
     }
-    if (isDoubtful) return 'doubtful'
+    const written = await options.walFiles.recordsOf(names.logNameOf(directory))
+    if (isDoubtful || strandedSegments(written, controlLog.controlEntries, end).length > 0) return 'doubtful'
     return verdicts.has('rebuild') ? 'rebuilt' : 'intact'
   } finally {
     files.releaseDirectory(directory)

@@ -29,6 +29,14 @@ interface Run {
   endOffset: number
 }
 
+interface WalRun extends Run {
+  bytes: number
+}
+
+export interface WalSegment extends TailSegment {
+  readonly bytes: number
+}
+
 type FileRun = Run & OffsetPosition
 type History = Pick<ControlEntries, 'epochAt' | 'positionOf'>
 
@@ -46,9 +54,7 @@ export async function tailSegments(
   const firstBatches = tailFiles.map(({ from: { offset } }) => ({ offset, endOffset: offset + 1 }))
   const inFiles = [...firstBatches, ...[...intact.values()].flat()]
   const inWal = runsOnlyInWal(written, history, tailFiles[0].from.offset, inFiles)
-  const segments = inWal.map(
-    (run): TailSegment => ({ baseOffset: run.offset, read: () => readWal(written, run) }),
-  )
+  const segments = inWal.map((run): TailSegment => walSegment(written, run))
   for (const [{ path, from, fileBytes }, runs] of intact) {
     // A file is split where batches of the write-ahead log belong between its own.
     const splits = runs.filter((run, at) =>
@@ -60,6 +66,15 @@ export async function tailSegments(
     }
   }
   return segments.sort((a, b) => a.baseOffset - b.baseOffset)
+}
+
+/** Returns the batches of the write-ahead log that a gap separates from the log, so that no start replays them. @throws Faulted */
+export function strandedSegments(written: WalRecords, history: History, logEnd: number): WalSegment[] {
+  return runsOnlyInWal(written, history, logEnd, []).map((run) => walSegment(written, run))
+}
+
+function walSegment(written: WalRecords, run: WalRun): WalSegment {
+  return { baseOffset: run.offset, bytes: run.bytes, read: () => readWal(written, run) }
 }
 
 async function intactRuns(files: FilePool, { path, from, fileBytes }: TailFile): Promise<FileRun[]> {
@@ -87,8 +102,8 @@ function runsOnlyInWal(
   history: History,
   logEnd: number,
   inFiles: readonly Run[],
-): Run[] {
-  const runs: Run[] = []
+): WalRun[] {
+  const runs: WalRun[] = []
   let replayedEnd = logEnd
   for (const chunk of chunksFrom(logEnd, written)) {
     for (const { bytes, position } of chunk) {
@@ -99,8 +114,10 @@ function runsOnlyInWal(
       if (offset < replayedEnd || inFiles.some((run) => run.offset < endOffset && offset < run.endOffset))
         continue
       const last = runs.at(-1)
-      if (last?.endOffset === offset) last.endOffset = endOffset
-      else runs.push({ offset, endOffset })
+      if (last?.endOffset === offset) {
+        last.endOffset = endOffset
+        last.bytes += bytes.length
+      } else runs.push({ offset, endOffset, bytes: bytes.length })
     }
   }
   return runs

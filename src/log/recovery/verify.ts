@@ -204,6 +204,13 @@ class LogCheck {
     if (state === null) return this.#counts
     const end = this.#end ?? state.bounds.baseOffset
     const gap = gapAtEnd(end, state.bounds)
+    const { forecasts } = this.#counts
+    const path =
+      gap === null && forecasts.every(({ condition }) => condition !== 'doubtful')
+        ? this.#lastPath
+        : undefined
+    if (path !== undefined && (await this.#wal.hasStranded(directory, state.controlLog.controlEntries, end)))
+      forecasts.push({ condition: 'doubtful', path })
     const flaw = gap === null ? controlLogFlaw(state, directory, end) : null
     if (flaw !== null) this.#report(flaw, flaw.path, null, flaw.detail)
     if (gap !== null) {

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { segmentPath } from '../../../src/log/files/names.ts'
 import { intactSummaries, segmentFiles } from '../../../src/log/recovery/dump.ts'
+import { verify } from '../../../src/log/recovery/verify.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 import { flipBit } from './flip-bit.ts'
 
@@ -49,6 +50,21 @@ for (const [place, recent, zerosTo] of [
     }),
   )
 }
+
+t.test('batches in the write-ahead log show that zeros up to the end of a segment are doubtful', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    const directory = await crashAfter(cluster, [large('b'), '<c>', '<d>'])
+    const machine = cluster.machine(1)
+    const path = `${machine.dataDir}/${directory}`
+    machine.disk.damage(segmentPath(path, 0), (bytes) => bytes.fill(0, 512))
+    const verified = verify({ disk: machine.mount, path, expandedBytesMax: 1 << 20 })
+    t.match(await verified, { forecasts: [{ condition: 'doubtful' }] })
+    await cluster.start()
+    await cluster.produce('orders', values('new', 6))
+    await cluster.pass(5000)
+    t.match(cluster.eventsOf(1, 'partition.tail.missing'), [{ offset: 2, endOffset: 4 }])
+  }),
+)
 
 t.test('retention does not take the repaired start of a log for expired', (t) =>
   SimulatedCluster.run(
