@@ -5,7 +5,7 @@
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
  */
 
-import { isError } from '../../src/base/errors.ts'
+import { isError, messageOf } from '../../src/base/errors.ts'
 import { BoundedMap } from '../../src/base/maps.ts'
 import { timerDelay } from '../../src/base/timer-delay.ts'
 import { exponentialBackoff } from '../base/backoff.ts'
@@ -432,8 +432,10 @@ function noResponse(request: string, cause: unknown): RegistryFailed {
   return new RegistryFailed(message, 0, 0, { cause, retriable: false, advice })
 }
 
-/** fetch rejects with a generic message, and its cause has the reason. */
+/** fetch rejects with a generic message, and its cause has the reason, or one for each address of the host. */
 function reasonOf(thrown: unknown): string {
   if (!isError(thrown)) return String(thrown)
-  return isError(thrown.cause) && thrown.cause.message !== '' ? thrown.cause.message : thrown.message
+  const reason = isError(thrown.cause) ? thrown.cause : thrown
+  const { errors } = (reason.cause ?? reason) as Partial<AggregateError>
+  return (Array.isArray(errors) ? errors : [reason]).map(messageOf).join(', ') || thrown.message
 }
