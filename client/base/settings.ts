@@ -96,7 +96,9 @@ export interface ClientOptions {
    * How many threads may compress large batches: by default one less than the cores, from 1 to 4. With 0, or after a
    * thread has died, the client compresses on the event loop. So does an application that is bundled into one file,
    * unless it has a second entry point: `esbuild app.js compression-thread=lograft/client/compression-thread --bundle
-   * --platform=node --format=esm --splitting --outdir=dist`.
+   * --platform=node --format=esm --splitting --outdir=dist
+   * --banner:js="const require = process.getBuiltinModule('module').createRequire(import.meta.url);"`. In any ES bundle,
+   * CommonJS packages such as the Avro library need that banner.
    */
   readonly compressionThreadsMax?: number
   /**

@@ -36,29 +36,32 @@ const location = import.meta.url ?? (typeof __filename === 'string' ? pathToFile
 export const nodeWorkerThreads: WorkerThreads = {
   // One core is left to the event loop.
   max: Math.min(4, Math.max(1, availableParallelism() - 1)),
-  start(events) {
-    if (location === null) return null
-    let hasStarted = false
-    const thread = new WorkerThread<CompressionTask, CompressionOutcome>(
-      new URL('./compression-thread.js', location),
-      'lograft-compression',
-      (cause) => {
-        thread.close()
-        if (hasStarted) events.ended(cause)
-      },
-    )
-    hasStarted = thread.start()
-    if (!hasStarted) return null
-    return {
-      run(task) {
-        void thread
-          .run(task, [task.bytes.buffer as ArrayBuffer])
-          .then((outcome) => outcome && events.done(outcome))
-      },
-      end() {
-        thread.close()
-        events.ended(new Error('the client has closed it'))
-      },
-    }
-  },
+  // An application's bundler chooses the extension of the script.
+  start: (events) => startThread('js', events) ?? startThread('mjs', events) ?? startThread('cjs', events),
+}
+
+function startThread(extension: string, events: WorkerThreadEvents): CompressionThread | null {
+  if (location === null) return null
+  let hasStarted = false
+  const thread = new WorkerThread<CompressionTask, CompressionOutcome>(
+    new URL(`./compression-thread.${extension}`, location),
+    'lograft-compression',
+    (cause) => {
+      thread.close()
+      if (hasStarted) events.ended(cause)
+    },
+  )
+  hasStarted = thread.start()
+  if (!hasStarted) return null
+  return {
+    run(task) {
+      void thread
+        .run(task, [task.bytes.buffer as ArrayBuffer])
+        .then((outcome) => outcome && events.done(outcome))
+    },
+    end() {
+      thread.close()
+      events.ended(new Error('the client has closed it'))
+    },
+  }
 }

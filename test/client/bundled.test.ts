@@ -1,7 +1,7 @@
 // @slow
 /** Applications that bundle the client with esbuild. */
 import { execFile } from 'node:child_process'
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { build } from 'esbuild'
@@ -13,6 +13,11 @@ const run = promisify(execFile)
 const address = await bootstrap(t)
 const directory = t.testdir({
   'package.json': '{ "type": "module" }',
+  'app.js': `
+    import './application.js'
+    import { avro } from 'lograft/client/avro'
+    console.log(typeof avro)
+  `,
   'application.js': `
     import { Client } from 'lograft/client'
     async function main() {
@@ -59,11 +64,16 @@ t.test('bundled into one file: compresses on the event loop', async (t) => {
   t.equal(await play('one/main.js', 'gzip'), '2000 false\n')
 })
 
-t.test('bundled with the compression thread as a second file: compresses on a thread', async (t) => {
-  const entryPoints = { main: 'application.js', 'compression-thread': 'lograft/client/compression-thread' }
-  await build({ ...common, entryPoints, format: 'esm', splitting: true, outdir: join(directory, 'two') })
-  t.equal(await play('two/main.js', 'gzip'), '2000 true\n')
-})
+for (const extension of ['js', 'mjs'])
+  t.test(
+    `bundled as .${extension} by the documented command: loads Avro, and compresses on a thread`,
+    async (t) => {
+      const [, command] = /`(esbuild app\.js .*?)`/.exec(readFileSync('docs/reference/client.md', 'utf8'))!
+      const line = `node_modules/lograft/node_modules/.bin/${command} --target=node20 --out-extension:.js=.${extension} --outdir=${extension}`
+      await run('sh', ['-c', line], { cwd: directory })
+      t.equal(await play(`${extension}/app.${extension}`, 'gzip'), 'function\n2000 true\n')
+    },
+  )
 
 t.test('bundled as CommonJS, with packages outside the bundle', async (t) => {
   const outdir = join(directory, 'three')
