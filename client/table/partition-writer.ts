@@ -290,8 +290,9 @@ export class PartitionWriter {
   async #appendRefused(writing: readonly Decision[], error: KafkaError): Promise<void> {
     const { cluster, topic } = this.#context
     if (error instanceof OffsetConflict) {
-      for (const { call } of writing) call.conflicts++
       await this.#passConflict(error)
+      // A conflict counts once it is passed, because until then the update may be waiting for an open transaction.
+      for (const { call } of writing) call.conflicts++
     } else if (error.code === 'POSITION_OUT_OF_RANGE' || error.code === 'INVALID_PARTITIONS') {
       // The barrier rebuilds the state or ends the table, unless a broker with outdated metadata has responded.
       await this.#catchUp()

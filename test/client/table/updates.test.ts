@@ -88,6 +88,18 @@ test('updates wait for an open transaction, and only committed records count', a
   }
 })
 
+test('an update that times out behind an open transaction reports no conflict', async (t, { client }) => {
+  const stock = await openStock(client)
+  const transaction = client.producer({ transactionalId: 'import' }).transaction()
+  await transaction.send({ topic, key: 'desk', value: '5' })
+  for (const timeoutMs of [300, 5000]) {
+    const error = await failure(stock.update('lamp', () => [1], { timeoutMs }))
+    t.notMatch(error.message, /conflict/)
+    t.match(error, { code: 'REQUEST_TIMED_OUT', advice: /^check .* no transaction stays open/ })
+  }
+  await transaction.abort()
+})
+
 test('identical events count once each, whichever request or response is lost', async (t, {
   client,
   connect,
