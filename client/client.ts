@@ -39,7 +39,7 @@ import { ShareConsumer } from './share/share-consumer.ts'
 import type { ShareConsumerOptions } from './share/share-settings.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
 import { EventTable, type Table, ValueTable } from './table/table.ts'
-import { type EventTableOptions, type TableOptions, tableSettingsOf } from './table/table-settings.ts'
+import { type EventTableOptions, tableSettingsOf, type ValueTableOptions } from './table/table-settings.ts'
 import { PendingSends } from './typed/pending-sends.ts'
 import { TypedClient } from './typed/typed.ts'
 
@@ -281,7 +281,7 @@ export class Client {
    * @throws TableFailed if the topic's configs, records or snapshots do not yield a complete state
    */
   table<S, E>(topic: string, options: EventTableOptions<S, E>): Promise<EventTable<S, E>>
-  table<V>(topic: string, options?: TableOptions<V>): Promise<ValueTable<V>>
+  table<V>(topic: string, options?: ValueTableOptions<V>): Promise<ValueTable<V>>
   table(topic: string, options: object = {}): Promise<unknown> {
     return this.openTable(topic, { value: json() }, options)
   }

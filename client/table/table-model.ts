@@ -99,6 +99,11 @@ export class TableModel {
     return andThen(key, (decoded) => ({ id: this.#idOfDecoded(decoded), bytes }))
   }
 
+  /** Encodes a stored key as this instance would. It bypasses the id, which has lost the order of properties. */
+  async reencodeKey(bytes: Buffer): Promise<EncodedKey> {
+    return await this.encodeKey(await this.#keySerde.deserialize(bytes, this.#contextOf('key', [])))
+  }
+
   #contextOf(part: 'key' | 'value', headers: readonly RecordHeader[]): SerdeContext {
     return { topic: this.settings.topic, part, headers, warn: this.warn }
   }

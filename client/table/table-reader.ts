@@ -23,6 +23,7 @@ import { isUnknownSchema } from '../typed/typed-records.ts'
 import type { Drafts } from './drafts.ts'
 import { hasUndeclaredEffect, neededBy } from './event-writers.ts'
 import { Feed } from './feed.ts'
+import { KeyEncodings } from './key-encodings.ts'
 import { KeysMerged, TableFailed } from './table-errors.ts'
 import { type Awaitable, andThen, type EncodedKey, type StateText, type TableModel } from './table-model.ts'
 import { type Entry, entryOf, entryOverheadBytes, type KeyDoubt, TablePartition } from './table-partition.ts'
@@ -50,6 +51,8 @@ export class TableReader {
   /** The visible state of each partition. Its offset is -1 before the first load. */
   readonly states: TablePartition[]
   readonly watchers = new Set<(id: string, text: StateText) => void>()
+  /** null for string keys, which have only one encoding. */
+  readonly encodings: KeyEncodings | null
   /** The round whose `decide` is running. The application's reads then go through its drafts. */
   deciding: Drafts | null = null
   /** Set when latest values are partitioned by an unknown rule, such as librdkafka's. They can then only be read. */
@@ -80,6 +83,7 @@ export class TableReader {
     this.#start = start
     this.#slice = new TimeSlice(cluster.clock, 16)
     this.states = topic.partitions.map((partition) => new TablePartition(partition, -1))
+    this.encodings = model.hasStringKeys ? null : new KeyEncodings(model, this.states.length)
     this.#consumerSettings = consumerSettingsOf({
       topics: [topic.name],
       isolation: 'read_committed',
@@ -115,6 +119,18 @@ export class TableReader {
 
   doubtOf(id: string): KeyDoubt | undefined {
     return this.states.find(({ doubts }) => doubts.size > 0 && doubts.has(id))?.doubts.get(id)
+  }
+
+  hasFailed(id: string): boolean {
+    return this.doubtOf(id)?.kind === 'failed'
+  }
+
+  /** The ids of the keys that have an entry in one partition, and have failed because of their records in another. */
+  get splitKeys(): string[] {
+    const doubted = new Set(this.states.flatMap(({ doubts }) => [...doubts.keys()]))
+    return [...doubted]
+      .filter((id) => id !== null)
+      .filter((id) => this.hasFailed(id) && this.find(id) !== undefined)
   }
 
   /** Returns undefined while the partition is invalid or loading. */
@@ -377,8 +393,7 @@ export class TableReader {
     this.#progress++
     this.#checkSize(this.sizeBytes + (this.#deletedIn?.size ?? 0) * entryOverheadBytes)
     if (state === this.states[state.partition])
-      for (const [id, entry] of changes)
-        if (state.doubts.get(id)?.kind !== 'failed') this.#notify(id, entry?.text)
+      for (const [id, entry] of changes) this.#notify(id, entry?.text)
   }
 
   #stage(staging: StagedBatch, record: RecordView): Awaitable<void> {
@@ -507,6 +522,7 @@ export class TableReader {
   /** Records in different partitions have no order, so a key's state is defined only if they are all in one. */
   #checkPartition(partition: number, { id, bytes }: EncodedKey): void {
     if (this.states.length === 1) return
+    this.encodings?.note({ id, bytes })
     const { topic, fold, partitionOf } = this.#model.settings
     const expected = this.#model.partitionOf(bytes, this.states.length)
     // The bytes of a key with a schema contain the id of that schema, so two writers may hash the key differently.
@@ -520,7 +536,8 @@ export class TableReader {
       throw new TableFailed(
         topic,
         `a key has records in partitions ${holder} and ${partition}, which have no order`,
-        'choose one partition with partitionOf, and skip the other records',
+        'make all writers encode and partition keys alike. Both partitions may have acknowledged writes, which skip would ' +
+          'drop: to keep them, see "A key in two partitions" in docs/reference/tables.md',
       )
     if (expected === partition || this.routingHazard !== null) return
     const error = new TableFailed(
@@ -557,12 +574,11 @@ export class TableReader {
     const old = this.states[partition]?.entries
     this.states[partition] = state
     if (old === undefined || this.watchers.size === 0) return
-    for (const id of old.keys())
-      if (!state.entries.has(id) && !state.doubts.has(id)) this.#notify(id, undefined)
+    for (const id of old.keys()) if (!state.entries.has(id)) this.#notify(id, undefined)
     for (const [id, { text }] of state.entries) if (old.get(id)?.text !== text) this.#notify(id, text)
   }
 
   #notify(id: string, text: StateText): void {
-    for (const watcher of this.watchers) watcher(id, text)
+    for (const watcher of this.watchers) if (!this.hasFailed(id)) watcher(id, text)
   }
 }

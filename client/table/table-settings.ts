@@ -19,7 +19,7 @@ export interface TableOptions<S> {
   readonly replicationFactor?: number
   /** Further configs, if the topic must be created. */
   readonly configs?: { readonly [name: string]: ConfigValue }
-  /** Returns the partition of a key. All writers must agree on it. Defaults to `partitionOfKey`, which is Java's rule. */
+  /** Returns the partition of a key's bytes. All writers must agree on it. Defaults to `partitionOfKey`, which is Java's rule. */
   readonly partitionOf?: (key: Buffer, partitionCount: number) => number
   /**
    * The table fails when its estimated memory exceeds this. From 90 % on, it rejects the writes that would enlarge it.
@@ -42,6 +42,9 @@ export interface TableOptions<S> {
   readonly codec?: { readonly encode: (state: S) => unknown; readonly decode: (data: never) => NoInfer<S> }
 }
 
+/** Without `initial` here, TypeScript may try this overload for an event table, and then infers no types for `evolve`. */
+export type ValueTableOptions<V> = TableOptions<V> & { readonly initial?: undefined }
+
 export interface EventTableOptions<S, E, K = string> extends TableOptions<S> {
   /** Returns the state of a key without events. It is called once. */
   readonly initial: () => S
@@ -61,7 +64,7 @@ export interface TableSnapshotOptions<S, E = unknown> {
   readonly keepHistory?: boolean
   /** The number of events of a partition after which a snapshot is due. Without it, this instance saves none. */
   readonly every?: number
-  /** Raise it whenever `initial`, `evolve` or `codec` gives different results. Defaults to 1. */
+  /** Raise it whenever `initial`, `evolve` or `codec` gives different results, or the fields of the key change. Defaults to 1. */
   readonly version?: number
   /**
    * Returns the oldest version that folds an event well enough to decide on its key. Older code fails that key when it

@@ -123,8 +123,8 @@ export class TableSnapshots {
   #differs({ partition, offset }: StoredSnapshot): 'different' {
     this.#topic.warn(
       `in partition ${partition}, the snapshot at offset ${offset} differs from this instance's state. ` +
-        'Unless a snapshot was discarded, another service uses this snapshot.name, or evolve is not deterministic or has ' +
-        'changed without a new snapshot.version: correct that, and discard the wrong snapshots',
+        'Unless a snapshot was discarded, another service uses this snapshot.name, evolve is not deterministic, or evolve or ' +
+        'the fields of the key have changed without a new snapshot.version: correct that, and discard the wrong snapshots',
     )
     return 'different'
   }

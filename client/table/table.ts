@@ -143,7 +143,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   /** The number of keys. */
   get size(): number {
     const reader = this.#wholeTable
-    let size = reader.states.reduce((sum, { entries }) => sum + entries.size, 0)
+    let size = reader.states.reduce((sum, { entries }) => sum + entries.size, 0) - reader.splitKeys.length
     for (const [id, text] of reader.deciding?.texts ?? [])
       size += Number(text !== undefined) - Number(reader.find(id) !== undefined)
     return size
@@ -168,11 +168,10 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
    */
   get failedKeys(): [K, KeyFailed][] {
     const { reader, model, topic } = this.#parts
-    return reader.states
-      .flatMap(({ doubts }) => [...doubts])
-      .flatMap(([id, { why, advice }]): [K, KeyFailed][] =>
+    return [...new Map(reader.states.flatMap(({ doubts }) => [...doubts]))].flatMap(
+      ([id, { why, advice }]): [K, KeyFailed][] =>
         id === null ? [] : [[model.keyOf(id) as K, new KeyFailed(topic.name, why, advice)]],
-      )
+    )
   }
 
   /** Whether the key has records, and is not deleted. */
@@ -183,10 +182,12 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   /** Iterates over `[key, state]`, in no particular order. Changes that arrive while the loop awaits may be included. */
   *[Symbol.iterator](): IterableIterator<[K, S]> {
     const { model } = this
-    const { states, deciding } = this.#wholeTable
+    const reader = this.#wholeTable
+    const { states, deciding } = reader
     const pairOf = (id: string, text: string): [K, S] => [model.keyOf(id) as K, model.stateOf(text) as S]
     for (const { entries } of states)
-      for (const [id, { text }] of entries) if (deciding?.texts.has(id) !== true) yield pairOf(id, text)
+      for (const [id, { text }] of entries)
+        if (deciding?.texts.has(id) !== true && !reader.hasFailed(id)) yield pairOf(id, text)
     for (const [id, text] of deciding?.texts ?? []) if (text !== undefined) yield pairOf(id, text)
   }
 
@@ -307,6 +308,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
       // An existing key keeps its bytes, and so its partition, when its schema changes.
       const known = this.model.hasStringKeys ? undefined : this.#parts.reader.find(key.id)
       const bytes = known === undefined ? key.bytes : Buffer.from(known.key, 'latin1')
+      void this.#parts.reader.encodings?.check(key.bytes, bytes)
       this.#writers[this.model.partitionOf(bytes, this.#writers.length)]?.add(call, { id: key.id, bytes })
     } catch (error) {
       call.reject(error)
@@ -359,9 +361,12 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   #saveSnapshots(): Promise<void> {
     const { topic, reader, snapshots } = this.#parts
     this.#saving = this.#saving.then(async () => {
+      // Instances differ in which half of a split key they have, and no table could start from snapshots of both.
+      const { splitKeys } = reader
       for (const partition of topic.partitions) {
         const state = reader.liveState(partition)
-        if (state !== undefined) await snapshots.maybeSave(state, this.#closing !== null)
+        if (state !== undefined && !splitKeys.some((id) => state.entries.has(id)))
+          await snapshots.maybeSave(state, this.#closing !== null)
       }
     })
     return this.#saving

@@ -15,7 +15,7 @@ import type { ShareConsumer } from '../share/share-consumer.ts'
 import type { ShareConsumerOptions } from '../share/share-settings.ts'
 import type { SnapshotConsumerOptions, Snapshots } from '../snapshots/snapshots.ts'
 import type { EventTable, ValueTable } from '../table/table.ts'
-import type { EventTableOptions, TableOptions } from '../table/table-settings.ts'
+import type { EventTableOptions, ValueTableOptions } from '../table/table-settings.ts'
 import type { PendingSends } from './pending-sends.ts'
 import { type DeserializationErrorHandler, TypedConsumer, TypedShareConsumer } from './typed-consumer.ts'
 import { TypedProducer } from './typed-producer.ts'
@@ -129,7 +129,7 @@ export class TypedClient<T extends TopicTypes> {
   ): Promise<EventTable<S, ValueInputOf<T[N]>, TableKey<T[N]>>>
   table<N extends TopicName<T>>(
     topic: N,
-    options?: TableOptions<ValueOf<T[N]>>,
+    options?: ValueTableOptions<ValueOf<T[N]>>,
   ): Promise<ValueTable<NonNullable<ValueOf<T[N]>>, NonNullable<ValueInputOf<T[N]>>, TableKey<T[N]>>>
   async table(topic: string, options: object = {}): Promise<unknown> {
     return this.#client.openTable(topic, declaredType(this.#topics, topic), options)

@@ -61,3 +61,19 @@ names.watch((_, name) => is<string | undefined>()(name))
 names.get('1')
 // @ts-expect-error: the topic is not declared
 await typed.table('other')
+
+const snapshot = { name: 'sums', every: 100 }
+const sums = await client.table('sums', {
+  isolateKeys: true,
+  initial: () => 0,
+  evolve: (sum, change: number) => sum + change,
+  snapshot,
+})
+is<number>()(sums.get('ada'))
+const counts = await typed.table('ledger', {
+  partitions: 1,
+  initial: () => 0,
+  evolve: (count) => count + 1,
+  snapshot,
+})
+is<number>()(counts.get('ada'))

@@ -1,0 +1,127 @@
+// @slow runs simulations
+/** Writers that encode the same key differently. */
+import t from 'tap'
+import { avro } from '../../../client/avro/avro.ts'
+import { json, partitionOfKey, SchemaRegistry, type TableOptions } from '../../../client/client.ts'
+import type { Stage } from '../simulated.ts'
+import { openStock, simulatedTests, topic } from './fixture.ts'
+
+const test = simulatedTests(t)
+const http = { http: true }
+const schema = { type: 'record', name: 'Key', fields: [{ name: 'id', type: 'string' }] } as const
+const withDoc = { doc: 'gets a new schema id' }
+const withField = { fields: [...schema.fields, { name: 'currency', type: 'string', default: 'EUR' }] }
+const keys = [...'abcdefgh'].map((id) => ({ id }))
+const claim = (count: number) => (count === 0 ? [1] : [])
+
+function open({ client, cluster }: Stage, change: object, options: TableOptions<number> = {}) {
+  const key = avro(new SchemaRegistry({ url: cluster.brokers[0]?.http ?? '' }), { ...schema, ...change })
+  return client.typed({ [topic]: { key, value: json<number>() } }).table(topic, {
+    initial: () => 0,
+    evolve: (count, change) => count + change,
+    snapshot: { every: 1 },
+    partitions: 4,
+    isolateKeys: true,
+    ...options,
+  })
+}
+
+const withoutId = { partitionOf: (key: Buffer, count: number) => partitionOfKey(key.subarray(5), count) }
+
+for (const [title, change, options, warnings] of [
+  ['the same schema', {}, {}, 0],
+  ['a new doc', withDoc, {}, 1],
+  ['a new doc in one partition', withDoc, { partitions: 1 }, 0],
+  ['a new doc, and a rule without the id', withDoc, withoutId, 0],
+  ['a new field, and a rule without the id', withField, withoutId, 1],
+] as const)
+  test(
+    `a writer with ${title} ${warnings === 0 ? 'does not warn' : 'warns'} of its encoding`,
+    async (t, stage) => {
+      const old = await open(stage, {}, options)
+      await Promise.all(keys.map((key) => old.update(key, claim)))
+      t.equal(await (await open(stage, change, options)).update({ id: 'new' }, claim), 1)
+      t.equal(stage.logged.filter((line) => /encode.*partitionOf/.test(line)).length, warnings)
+    },
+    http,
+  )
+
+test('JSON keys with their properties in a different order cause the warning', async (t, stage) => {
+  const table = await stage.client
+    .typed({ [topic]: { key: json(), value: json() } })
+    .table(topic, { partitions: 4 })
+  await table.put({ b: 1, a: 1 }, 1)
+  await table.put({ b: 1, a: 1 }, 2)
+  t.strictSame(stage.logged, [])
+  await table.put({ a: 1, b: 1 }, 3)
+  t.match(stage.logged, [/encode.*partitionOf/])
+})
+
+test(
+  'a rule with the first schema id lets one of two racing updates win on an existing topic',
+  async (t, stage) => {
+    const partitionOf = (key: Buffer, count: number) =>
+      partitionOfKey(Buffer.concat([Buffer.from('0000000001', 'hex'), key.subarray(5)]), count)
+    const old = await open(stage, {})
+    await old.update({ id: 'a' }, claim)
+    await old.close()
+    const tables = [await open(stage, {}, { partitionOf }), await open(stage, withDoc, { partitionOf })]
+    await Promise.all(tables.flatMap((table) => keys.map((key) => table.update(key, claim))))
+    t.strictSame([(await stage.cluster.records(topic)).length, stage.logged], [keys.length, []])
+  },
+  http,
+)
+
+test('no snapshot replaces the events of a key in two partitions, so they can be merged', async (t, {
+  client,
+}) => {
+  const openCounts = (options: TableOptions<number> = {}) =>
+    client.typed({ [topic]: { key: json(), value: json() } }).table(topic, {
+      initial: () => 0,
+      evolve: (count) => count + 1,
+      snapshot: { every: 1 },
+      partitions: 2,
+      partitionOf: (key) => key.length - 1,
+      isolateKeys: true,
+      ...options,
+    })
+  const table = await openCounts()
+  await client
+    .producer()
+    .sendAll(['1', ' 1'].map((key, partition) => ({ topic, partition, key, value: '1' })))
+  await table.refresh()
+  t.throws(() => table.get(1), { code: 'KEY_FAILED', advice: /acknowledged writes, which skip would drop/ })
+  await table.close()
+  t.strictSame(await client.snapshots.list(topic), [])
+  const merged = await openCounts({ partitionOf: () => 0, skip: ({ partition }) => partition === 1 })
+  t.equal(await merged.update(1, () => [1]), 2)
+})
+
+for (const order of [
+  [0, 1, 2, 0],
+  [1, 0],
+])
+  test(`a key with records in the partitions ${order.join()} appears only in failedKeys`, async (t, {
+    client,
+  }) => {
+    const stock = await openStock(client, { partitions: 3, partitionOf: () => 0, isolateKeys: true })
+    await stock.update('desk', claim)
+    for (const partition of order) {
+      if (partition === 1) stock.watch(() => t.fail('the listener gets a failed key'))
+      await client.producer().send({ topic, partition, key: 'lamp', value: '1' })
+      await stock.refresh()
+    }
+    t.strictSame([stock.size, [...stock], stock.failedKeys.map(([key]) => key)], [1, [['desk', 1]], ['lamp']])
+  })
+
+test(
+  'a dispute names a new key field as a cause',
+  async (t, stage) => {
+    const old = await open(stage, {}, { partitions: 1 })
+    await open(stage, withField)
+    await old.update({ id: 'a' }, claim)
+    await stage.sleep('16s')
+    t.match(stage.logged.join(), /differs from this instance's state.*the fields of the key/)
+  },
+  http,
+)
