@@ -14,8 +14,8 @@ import type { ControlEntries } from '../state/control-entries.ts'
 import { ControlLog } from '../state/control-log.ts'
 import { continuationOf, type LogEnd } from '../wal/replay.ts'
 import type { WalBatch } from '../wal/stored-records.ts'
+import { runsOnlyInWal } from '../wal/stranded-runs.ts'
 import { WalFiles } from '../wal/wal-files.ts'
-import { strandedSegments } from './tail-segments.ts'
 
 const filesOpenMax = 16
 /** The directories to which a broker moves a log that it has completed from its write-ahead log, or no longer needs. */
@@ -81,7 +81,7 @@ export class OfflineWal {
     if (walFiles === null) return false
     try {
       const written = await walFiles.recordsOf(basename(this.#resolve(directory)))
-      return strandedSegments(written, controlEntries, end).length > 0
+      return runsOnlyInWal(written, controlEntries, end).length > 0
     } catch (error) {
       if (error instanceof Faulted && walFiles.forgetFreed()) return false
       throw error

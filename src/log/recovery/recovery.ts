@@ -12,7 +12,8 @@
  * A batch counts as intact only if its offset follows the previous batch, and the Raft control entries give that offset
  * the same epoch. So batches that a truncation has left behind do not count as part of the log.
  */
-import { Faulted } from '../../base/errors.ts'
+
+import { Faulted, isBadSector } from '../../base/errors.ts'
 import * as names from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import { holeStub, type Segment } from '../segment/segment.ts'
@@ -25,6 +26,7 @@ import { readSegmentList } from '../state/segment-list.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
 import { type DoubtfulTail, findDoubtfulTail, type TailKeeper } from './doubtful-tail.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
+import { restoreTail } from './salvage.ts'
 import {
   type CheckResult,
   damagedBelowRecoveryPoint,
@@ -60,6 +62,7 @@ export interface Recovered {
 /**
  * @param wasSynced whether the log is known to have been synced before, so that it cannot be a new one
  * @param walFiles the write-ahead log, whose batches of this log are dropped once the log is synced
+ * @param mayFillHoles false once the write-ahead log has filled the holes that it can
  * @throws Faulted 'bytes' when something that was durable is damaged; no file is changed then, except that a
  *   segment swap is completed
  */
@@ -68,6 +71,7 @@ export async function recover(
   wasSynced = false,
   walFiles?: Pick<WalFiles, 'isHeldBy' | 'recordsOf'>,
   tailKeeper?: TailKeeper,
+  mayFillHoles = true,
 ): Promise<Recovered> {
   const { disk, files, directory, settings } = context
   const isInWal = walFiles?.isHeldBy(names.logNameOf(directory)) === true
@@ -111,6 +115,16 @@ export async function recover(
   const flaw = controlLogFlaw(state, directory, end)
   if (flaw !== null && verdictOn(flaw, false) === 'refuse')
     throw damagedBelowRecoveryPoint(directory, flaw.detail)
+
+  // The write-ahead log may have the last intact copy of a damaged batch, and drops it once the log is open.
+  if (isInWal && mayFillHoles && checked.segments.slice(-2).some(({ holes = [] }) => holes.length > 0)) {
+    files.releaseDirectory(directory)
+    context.producerMemory?.release(directory)
+    await restoreTail({ ...context, walFiles }).catch((error: unknown) => {
+      if (!isBadSector(error)) throw error
+    })
+    return await recover(context, wasSynced, walFiles, tailKeeper, false)
+  }
 
   // An expired segment outlives a clean shutdown if another program holds it.
   const hasObsolete = (baseOffsets[1] ?? Infinity) <= base.offset

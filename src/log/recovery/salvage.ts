@@ -27,6 +27,7 @@ import { ImageFiles } from '../state/images.ts'
 import { disowningControlEntry, uploadedEnd } from '../state/manifest.ts'
 import { RecoveryPoint } from '../state/recovery-point.ts'
 import { continuationOf, lastWrittenEnd, type WalRecords } from '../wal/replay.ts'
+import { runsOnlyInWal } from '../wal/stranded-runs.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
 import { hasDoubtfulTail } from './doubtful-tail.ts'
 import { segmentFiles } from './dump.ts'
@@ -35,7 +36,6 @@ import { completeSwaps } from './interrupted-swaps.ts'
 import { LostMarkers, type ReplacedMarker } from './lost-markers.ts'
 import { inspectState } from './state-inspection.ts'
 import { gapsIn, type IntactRun, type OffsetRange, Survey, type SurveyedSegment } from './survey.ts'
-import { strandedSegments } from './tail-segments.ts'
 import { verdictOn } from './verdict.ts'
 
 export interface SalvageOptions
@@ -106,7 +106,7 @@ export async function conditionOf(options: SalvageOptions, hasPeers: boolean): P
       end = segment.endOffset
     }
     const written = await options.walFiles.recordsOf(names.logNameOf(directory))
-    if (isDoubtful || strandedSegments(written, controlLog.controlEntries, end).length > 0) return 'doubtful'
+    if (isDoubtful || runsOnlyInWal(written, controlLog.controlEntries, end).length > 0) return 'doubtful'
     return verdicts.has('rebuild') ? 'rebuilt' : 'intact'
   } finally {
     files.releaseDirectory(directory)
@@ -133,7 +133,7 @@ export async function salvageLog(options: SalvageOptions, check: (loss: Loss) =>
 }
 
 /**
- * Copies what only the write-ahead log has of a log into its segments, before its directory is moved aside. The log must
+ * Copies what only the write-ahead log has of a log into its segments, also into their holes. The log must
  * not be open, and may be damaged. Nothing else is repaired. @throws Faulted
  */
 export async function restoreTail(

@@ -6,8 +6,8 @@ import * as batch from '../../records/batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
-import type { ControlEntries } from '../state/control-entries.ts'
 import { chunksFrom, type WalRecords } from '../wal/replay.ts'
+import { type History, type Run, runsOnlyInWal, type StrandedRun } from '../wal/stranded-runs.ts'
 import { walkSegment } from './inspection.ts'
 
 export interface TailSegment {
@@ -23,22 +23,11 @@ export interface TailFile {
   readonly fileBytes: number
 }
 
-/** Consecutive intact batches, with the offsets [offset, endOffset). */
-interface Run {
-  readonly offset: number
-  endOffset: number
-}
-
-interface WalRun extends Run {
-  bytes: number
-}
-
 export interface WalSegment extends TailSegment {
   readonly bytes: number
 }
 
 type FileRun = Run & OffsetPosition
-type History = Pick<ControlEntries, 'epochAt' | 'positionOf'>
 
 const chunkBytes = 1_048_576
 
@@ -70,10 +59,10 @@ export async function tailSegments(
 
 /** Returns the batches of the write-ahead log that a gap separates from the log, so that no start replays them. @throws Faulted */
 export function strandedSegments(written: WalRecords, history: History, logEnd: number): WalSegment[] {
-  return runsOnlyInWal(written, history, logEnd, []).map((run) => walSegment(written, run))
+  return runsOnlyInWal(written, history, logEnd).map((run) => walSegment(written, run))
 }
 
-function walSegment(written: WalRecords, run: WalRun): WalSegment {
+function walSegment(written: WalRecords, run: StrandedRun): WalSegment {
   return { baseOffset: run.offset, bytes: run.bytes, read: () => readWal(written, run) }
 }
 
@@ -93,33 +82,6 @@ async function intactRuns(files: FilePool, { path, from, fileBytes }: TailFile):
       return true
     },
   }).finally(() => file.close())
-  return runs
-}
-
-/** Leaves out stale batches, and those that continue the log at `logEnd`, which the start replays. */
-function runsOnlyInWal(
-  written: WalRecords,
-  history: History,
-  logEnd: number,
-  inFiles: readonly Run[],
-): WalRun[] {
-  const runs: WalRun[] = []
-  let replayedEnd = logEnd
-  for (const chunk of chunksFrom(logEnd, written)) {
-    for (const { bytes, position } of chunk) {
-      const [offset, endOffset] = [batch.baseOffset(bytes, 0), batch.nextOffset(bytes, 0)]
-      if (offset < logEnd || position !== history.positionOf(offset)) continue
-      if (batch.leaderEpoch(bytes, 0) !== history.epochAt(offset)) continue
-      if (offset === replayedEnd) replayedEnd = endOffset
-      if (offset < replayedEnd || inFiles.some((run) => run.offset < endOffset && offset < run.endOffset))
-        continue
-      const last = runs.at(-1)
-      if (last?.endOffset === offset) {
-        last.endOffset = endOffset
-        last.bytes += bytes.length
-      } else runs.push({ offset, endOffset, bytes: bytes.length })
-    }
-  }
   return runs
 }
 

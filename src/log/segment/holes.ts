@@ -92,7 +92,8 @@ async function endByLength(
 
 /** Whether an intact batch begins at `place`, or the file ends there. */
 async function endsHole(file: Readable, place: OffsetPosition, search: HoleSearch): Promise<boolean> {
-  return place.position === search.fileSize || (await beginsBatch(file, place, search))
+  if (place.position === search.fileSize) return true
+  return place.offset <= search.endOffset && (await beginsBatch(file, place, search))
 }
 
 /** Whether an intact batch begins at `place`. @throws Faulted */

@@ -66,6 +66,15 @@ t.test('batches in the write-ahead log show that zeros up to the end of a segmen
   }),
 )
 
+t.test('the write-ahead log restores a batch that is damaged in the segments of all replicas', (t) =>
+  SimulatedCluster.run({ brokers: 2 }, async (cluster) => {
+    const directory = await crashAfter(cluster, ['<b>', '<c>', large('d')])
+    for (const id of cluster.ids) flipBit(cluster, id, directory, '<c>')
+    await cluster.start()
+    t.strictSame((await cluster.consume('orders')).slice(0, 3), ['0 a', '1 <b>', '2 <c>'])
+  }),
+)
+
 t.test('retention does not take the repaired start of a log for expired', (t) =>
   SimulatedCluster.run(
     { brokers: 1, settings: { 'log.retention.check.interval.ms': 1000 } },

@@ -210,6 +210,14 @@ t.test('two offsets with the same flipped bit do not outvote the intact batches 
   t.strictSame(copy.log.damage, [range(4, 6), range(8)])
 })
 
+t.test('a hole never ends beyond its segment, even if two damaged headers agree', async (t) => {
+  const copy = await copyOf(await leaderWith(12), oneSegment)
+  flip(copy, 6, 4, 3)
+  flip(copy, 5, 23, 3)
+  await patch(copy.log)
+  t.strictSame(copy.log.damage, [range(5, 7)])
+})
+
 t.test('a lone batch whose own offset is damaged stays in the hole', async (t) => {
   const leader = await leaderWith(12)
   const { zeros, 'a low bit of the offset': lowBit } = headerDamages
