@@ -1,8 +1,9 @@
 /** What the builds of lograft, lograft-client and lograft-kafkajs share. */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { BuildOptions } from 'esbuild'
+import { removeDirectorySync } from '../src/io/node-remove.ts'
 import { zstdNotice } from './embedded-zstd.ts'
 
 export interface EntryPoint {
@@ -48,7 +49,7 @@ export function write(file: string, content: string | Uint8Array): void {
  */
 export function createPackage(directory: string, manifest: object, copies: Record<string, string>): void {
   const { license, engines } = manifestOf(root)
-  rmSync(directory, { recursive: true, force: true })
+  removeDirectorySync(directory)
   write(join(directory, 'package.json'), `${JSON.stringify({ ...manifest, license, engines }, null, 2)}\n`)
   write(join(directory, 'LICENSES.txt'), zstdNotice)
   for (const [source, target] of Object.entries({ LICENSE: 'LICENSE', ...copies }))

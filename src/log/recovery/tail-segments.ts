@@ -7,7 +7,7 @@ import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
 import { chunksFrom, type WalRecords } from '../wal/replay.ts'
-import { type History, type Run, runsOnlyInWal, type StrandedRun } from '../wal/stranded-runs.ts'
+import { type EpochHistory, type OffsetRun, runsOnlyInWal, type StrandedRun } from '../wal/stranded-runs.ts'
 import { walkSegment } from './inspection.ts'
 
 export interface TailSegment {
@@ -27,7 +27,7 @@ export interface WalSegment extends TailSegment {
   readonly bytes: number
 }
 
-type FileRun = Run & OffsetPosition
+type FileRun = OffsetRun & OffsetPosition
 
 const chunkBytes = 1_048_576
 
@@ -36,7 +36,7 @@ export async function tailSegments(
   files: FilePool,
   tailFiles: readonly [TailFile, ...TailFile[]],
   written: WalRecords,
-  history: History,
+  history: EpochHistory,
 ): Promise<TailSegment[]> {
   const intact = new Map<TailFile, FileRun[]>()
   for (const file of tailFiles) intact.set(file, written.length === 0 ? [] : await intactRuns(files, file))
@@ -58,7 +58,7 @@ export async function tailSegments(
 }
 
 /** Returns the batches of the write-ahead log that a gap separates from the log, so that no start replays them. @throws Faulted */
-export function strandedSegments(written: WalRecords, history: History, logEnd: number): WalSegment[] {
+export function strandedSegments(written: WalRecords, history: EpochHistory, logEnd: number): WalSegment[] {
   return runsOnlyInWal(written, history, logEnd).map((run) => walSegment(written, run))
 }
 
@@ -85,7 +85,7 @@ async function intactRuns(files: FilePool, { path, from, fileBytes }: TailFile):
   return runs
 }
 
-function* readWal(written: WalRecords, { offset, endOffset }: Run): Generator<Buffer[]> {
+function* readWal(written: WalRecords, { offset, endOffset }: OffsetRun): Generator<Buffer[]> {
   for (const chunk of chunksFrom(offset, written)) {
     const batches = chunk.map(({ bytes }) => bytes).filter((bytes) => batch.baseOffset(bytes, 0) >= offset)
     const inRun = batches.filter((bytes) => batch.baseOffset(bytes, 0) < endOffset)

@@ -4,24 +4,27 @@ import type { ControlEntries } from '../state/control-entries.ts'
 import { chunksFrom, type WalRecords } from './replay.ts'
 
 /** Consecutive intact batches, with the offsets [offset, endOffset). */
-export interface Run {
+export interface OffsetRun {
   readonly offset: number
   endOffset: number
 }
 
-export interface StrandedRun extends Run {
+export interface StrandedRun extends OffsetRun {
   bytes: number
 }
 
-export type History = Pick<ControlEntries, 'epochAt' | 'positionOf'>
+export type EpochHistory = Pick<ControlEntries, 'epochAt' | 'positionOf'>
 
 /** Leaves out stale batches, and those that continue the log at `logEnd`, which the start replays. */
 export function runsOnlyInWal(
   written: WalRecords,
-  history: History,
+  history: EpochHistory,
   logEnd: number,
-  inFiles: readonly Run[] = [],
+  inFiles: readonly OffsetRun[] = [],
 ): StrandedRun[] {
+  // Every start after a crash asks, and the offset of the last record usually answers without a read.
+  const newest = written.at(-1)
+  if (newest === undefined || newest.baseOffset(newest.count - 1) <= logEnd) return []
   const runs: StrandedRun[] = []
   let replayedEnd = logEnd
   for (const chunk of chunksFrom(logEnd, written)) {

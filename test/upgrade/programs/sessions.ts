@@ -70,7 +70,7 @@ const obstacles: readonly (readonly [reason: string, pattern: RegExp])[] = [
   ['needs other tools', /mirror-maker|^kafka-[a-z]|pytest|^bun |@nestjs|ts-jest/m],
   [
     "needs a checkout, a registry or the reader's own code",
-    /^[^#\n]*npm (ci|run|test|start|install kafkajs)|^esbuild /m,
+    /^[^#\n]*npm (ci|run|test|start|install (kafkajs|\.\/lograft-client))|^esbuild /m,
   ],
   [
     'needs the object store of a lost cluster',
