@@ -89,7 +89,8 @@ export class ConditionalAppend {
     this.#id = Buffer.from(digits() + digits() + digits())
     const now = clock.now()
     const contents = records.map((record, i) => {
-      const content = toRecordContent({ ...record, topic }, now, cluster)
+      // On Node 20, adding a property after a spread makes every access to the copy slow.
+      const content = toRecordContent(Object.assign({}, record, { topic }), now, cluster)
       return i === 0 ? withId(content, this.#id) : content
     })
     const bytes = contents.reduce((sum, content) => sum + estimateSize(content), 0)
@@ -123,8 +124,10 @@ export class ConditionalAppend {
         () => this.#attempt(cluster),
         deliveryTimeoutMs,
       )
+      const { topic, partition } = this.#target
       return this.#timestamps.map((timestamp, i) => ({
-        ...this.#target,
+        topic,
+        partition,
         offset: baseOffset + i,
         timestamp: logAppendTimeMs < 0 ? timestamp : logAppendTimeMs,
       }))
