@@ -76,6 +76,7 @@ export class EventWriters {
       else if (needed?.name !== name) this.lastForeign = offset
       this.hasUnnamed ||= writer?.knowsNames === false && name !== defaultName
     }
+    if (this.highestVersion <= version) return null
     const first = writerOf(records[0]?.headers ?? [])
     if (snapshot === undefined || first?.name !== name || first.version <= version) return null
     if (records.some(({ headers }) => neededBy(headers) === null))
@@ -104,5 +105,6 @@ function seriesOf(label: string | undefined): SeriesId | null {
 }
 
 function textOf(headers: readonly RecordHeader[], name: string): string | undefined {
-  return headers.find(({ key }) => key === name)?.value?.toString()
+  for (const { key, value } of headers) if (key === name) return value?.toString()
+  return undefined
 }

@@ -234,11 +234,11 @@ export class PartitionWriter {
     }
     for (const { call } of writing) call.moveTo('sent')
     const terms = {
-      ...this.#keyCondition(drafts),
-      ...this.#requestTurn(),
       lastEpoch: reader.epochOf(this.#partition),
       partitionCount: topic.partitions.length,
       wantsRecords: true,
+      ...this.#keyCondition(drafts),
+      ...this.#requestTurn(),
     }
     let endOffset: number
     let committed: Buffer | null
