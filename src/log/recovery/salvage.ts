@@ -31,7 +31,7 @@ import { runsOnlyInWal } from '../wal/stranded-runs.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
 import { hasDoubtfulTail } from './doubtful-tail.ts'
 import { segmentFiles } from './dump.ts'
-import { inspectSegments } from './inspection.ts'
+import { gapAtEnd, inspectSegments } from './inspection.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
 import { LostMarkers, type ReplacedMarker } from './lost-markers.ts'
 import { inspectState } from './state-inspection.ts'
@@ -106,7 +106,10 @@ export async function conditionOf(options: SalvageOptions, hasPeers: boolean): P
       end = segment.endOffset
     }
     const written = await options.walFiles.recordsOf(names.logNameOf(directory))
-    if (isDoubtful || runsOnlyInWal(written, controlLog.controlEntries, end).length > 0) return 'doubtful'
+    // A log that ends below its recovery point does not open, whatever the write-ahead log has.
+    if (gapAtEnd(end, bounds) === null)
+      isDoubtful ||= runsOnlyInWal(written, controlLog.controlEntries, end).length > 0
+    if (isDoubtful) return 'doubtful'
     return verdicts.has('rebuild') ? 'rebuilt' : 'intact'
   } finally {
     files.releaseDirectory(directory)
