@@ -437,7 +437,9 @@ export class Partition {
   /** Like `Log.epochEnd`, but also knows the current epoch, which is not in the log before its first record. */
   epochEnd(epoch: number): EpochEnd {
     const { log, epoch: current } = this.replica
-    return epoch === current ? { epoch, endOffset: log.end } : log.epochEnd(epoch)
+    if (epoch === current) return { epoch, endOffset: log.end }
+    // An epoch between the log's last and the current one has lost all its records, as after a restore.
+    return log.epochEnd(log.lastEpoch < epoch && epoch < current ? log.lastEpoch : epoch)
   }
 
   /**

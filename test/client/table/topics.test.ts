@@ -186,6 +186,17 @@ test('latest values of an unknown partitioner can be read, unless a key is in tw
   }
 })
 
+t.test('a consumer notices a restore before the new epoch has a record', async (t) => {
+  await using cluster = await startCluster({ topics: [topic] })
+  await using client = new Client({ bootstrap: cluster.bootstrap, logger: warningLogger().logger })
+  const checkpoint = await cluster.checkpoint()
+  await client.producer().send({ topic, value: 'lost' })
+  const batches = client.consumer({ topics: [topic], from: 'beginning', offsetReset: 'none' }).batches()
+  await batches.next()
+  await checkpoint.restore()
+  await t.rejects(batches.next(), { name: 'LogTruncated', truncation: { position: 1, divergedAt: 0 } })
+})
+
 t.test('an update is not decided on a state from before a restore', async (t) => {
   await using cluster = await startCluster()
   await using client = new Client({ bootstrap: cluster.bootstrap, logger: warningLogger().logger })
