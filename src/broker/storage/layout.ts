@@ -60,7 +60,7 @@ export const replicaEntries: readonly LayoutEntry[] = [
   ['<offset>-<epoch>.image', 'log/state', true, 'no', 'The state of a replicated machine, such as the controller or a coordinator.'],
   ['journal', 'log/state', true, 'no', 'Epoch starts, voters and log starts, and the manifest of a tiered partition.'],
   ['vote', 'replica', true, 'no', 'The epoch and the vote.'],
-  ['barrier', 'log/state', true, 'no', 'How far the files are synced. A tail after it may be torn, and damage before it is patched or refused.'],
+  ['barrier', 'log/state', true, 'no', 'How far the files are synced. Bad bytes after that point may be a torn write. Damage before it is repaired from other replicas, or by `lograft log repair`.'],
   ['watermark', 'replica', false, 'yes', 'How far the log was known to be committed.'],
   ['clean', 'log/state', false, 'yes', 'The log was closed or is idle, so the next start checks only sizes. Any change removes it.'],
   ['segments', 'log/state', false, 'yes', 'The sizes and times of the closed segments. Without it, a start after a crash reads the end of each.'],

@@ -182,7 +182,7 @@ export function RecordOptions({ partitions }: { partitions: number }) {
       </div>
       <button type="submit">{start === 'offset' || start === 'time' ? 'Apply' : 'Search'}</button>
       <Checkbox
-        label="Committed only"
+        label="Hide uncommitted transactions"
         value={parameter('committed') === 'true'}
         onChange={(isOn) => apply({ committed: isOn ? 'true' : null })}
       />
