@@ -6,6 +6,7 @@ import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 
 export interface ThreadData {
   readonly lograftPort: MessagePort
+  readonly isAddressSpaceLimited: boolean
 }
 
 export interface ThreadRequest<Task> {
@@ -21,7 +22,7 @@ export type Respond<Outcome> = (outcome: Outcome, transfer?: readonly ArrayBuffe
 
 /** Serves tasks until the thread is ended. An error that `handle` throws ends it too. */
 export function serveThread<Task, Outcome>(handle: (task: Task, respond: Respond<Outcome>) => void): void {
-  const port = (workerData as Partial<ThreadData> | null | undefined)?.lograftPort
+  const { lograftPort: port, isAddressSpaceLimited } = (workerData ?? {}) as Partial<ThreadData>
   if (port === undefined) {
     // Applications may start the exported lograft/client/compression-thread with `new Worker`. They pass no port,
     // and expect bare tasks and outcomes on `parentPort`.
@@ -30,6 +31,9 @@ export function serveThread<Task, Outcome>(handle: (task: Task, respond: Respond
     )
     return
   }
+  // A WebAssembly memory reserves up to 8 GiB. If that fails, Node 26 ends the thread instead of throwing, so the thread
+  // uses the fallbacks, as under --jitless. A Node without zstd of its own has no fallback for it.
+  if (isAddressSpaceLimited && 'zstd' in process.versions) Reflect.deleteProperty(globalThis, 'WebAssembly')
   const post: Respond<ThreadResponse<Outcome>> = (response, transfer = []) =>
     port.postMessage(response, transfer)
   port.on('message', ({ id, task }: ThreadRequest<Task>) =>

@@ -121,7 +121,7 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
       name: this.#name,
       // The thread inherits no flags, because some, such as --eval, apply to the main thread only.
       execArgv: [],
-      workerData: { lograftPort } satisfies ThreadData,
+      workerData: { lograftPort, isAddressSpaceLimited: freeAddressBytes() < Infinity } satisfies ThreadData,
       transferList: [lograftPort],
     })
     const started: StartedWorker = { worker, port, state: 'new', ending: null }

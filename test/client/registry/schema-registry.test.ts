@@ -11,3 +11,10 @@ t.test('a failed connection names the error of each address', async (t) => {
     await t.rejects(registry.schema(1), { message: refusals.join(', ') })
   }
 })
+
+t.test("a timeout beyond the range of Node's timers does not expire at once", async (t) => {
+  const calls = t.capture(AbortSignal, 'timeout', AbortSignal.timeout)
+  const fetch = () => Promise.resolve(Response.json({ schema: '"string"' }))
+  await new SchemaRegistry({ url: 'http://localhost:8081', fetch, timeoutMs: 2 ** 31 }).schema(1)
+  t.strictSame(calls.args(), [[2 ** 31 - 1]])
+})

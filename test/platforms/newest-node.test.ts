@@ -1,0 +1,46 @@
+// @needs image linux
+/** The limits and flags of docs/reference/deployment.md that have their effect only on the newest Node. */
+import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { baseImageNode } from '../docker/tools.ts'
+import { notInstalled } from '../install/cache.ts'
+import { newDirectory } from '../support/directory.ts'
+import { executable } from '../support/processes.ts'
+
+const timeout = 120_000
+t.setTimeout(2 * timeout)
+const node = join(baseImageNode, 'bin/node')
+const options = { timeout, skip: !existsSync(node) && notInstalled(node) }
+const source = (path: string): string => JSON.stringify(new URL(`../../src/${path}`, import.meta.url))
+
+t.test('a thread survives a limit that leaves no address space for WebAssembly', options, async (t) => {
+  const program = `import { serveThread } from ${source('io/serve-thread.js')}
+    import { compress, expand } from ${source('records/codecs.js')}
+    serveThread((codec, respond) =>
+      respond(expand(codec, compress(codec, Buffer.alloc(5000)), 5000).length))`
+  const directory = t.testdir({ 'program.mjs': program })
+  const script = `import { WorkerThread } from ${source('io/worker-thread.js')}
+    const file = new URL('program.mjs', import.meta.url)
+    const thread = new WorkerThread(file, 'test', ({ message }) => console.log(message))
+    for (const codec of ['snappy', 'lz4', 'zstd']) console.log(await thread.run(codec, []))`
+  const command = ['-c', 'ulimit -v 5000000; exec "$@"', 'sh', node, '--input-type=module', '-e', script]
+  const { stdout, stderr } = spawnSync('sh', command, { cwd: directory, encoding: 'utf8', timeout })
+  t.equal(stdout + stderr, '5000\n'.repeat(3))
+})
+
+for (const [flags, reason] of [
+  [['--disallow-code-generation-from-strings'], /code generation/i],
+  [
+    ['--permission', '--allow-fs-read=*', '--allow-fs-write=*', '--allow-net', '--allow-child-process'],
+    /Permission Model/,
+  ],
+] as const) {
+  t.test(`under ${flags[0]}, a broker says why it cannot start`, options, async (t) => {
+    const start = [executable, 'start', '--port', '0', '--no-http', '--data-dir', newDirectory(t)]
+    const { status, stderr } = spawnSync(node, [...flags, ...start], { encoding: 'utf8', timeout })
+    t.ok(status, 'it exits with an error')
+    t.match(stderr, reason)
+  })
+}
