@@ -27,7 +27,8 @@ const noRecords: Buffer = Buffer.alloc(0)
 export const conditionalProduceHandler = handler(
   ConditionalProduce,
   conditionalProduceAccess,
-  (request, context) => {
+  (received, context) => {
+    const request = permittedPartOf(received, context)
     const condition = new AppendCondition(request, context.broker)
     return catchRefused(
       async () => {
@@ -51,6 +52,19 @@ export const conditionalProduceHandler = handler(
   },
   { isPipelined: true, releasesFrame: true },
 )
+
+/**
+ * A table's fields need Read, which every table has. Without it, the append is a plain one, because its outcome would
+ * reveal the recent keys, and its turn would delay the readers' updates.
+ */
+function permittedPartOf(request: Request, { broker, permissions }: RequestContext): Request {
+  const { topicId, wantsRecords, writerId, keyHashes, producerKeyHashes } = request
+  const isPlain = !wantsRecords && writerId === 0 && keyHashes.length + producerKeyHashes.length === 0
+  if (permissions === null || isPlain) return request
+  const topic = broker.image.topics.byId(topicId)
+  if (topic !== undefined && permissions.has(onTopic('Read', topic.name))) return request
+  return { ...request, wantsRecords: false, writerId: 0, keyHashes: [], producerKeyHashes: [] }
+}
 
 /** Resolves when the batch is committed. @throws Refused */
 async function append(
@@ -87,11 +101,10 @@ async function append(
 async function readBack(
   { wantsRecords, expectedEnd }: Request,
   { appended }: AppendCondition,
-  { permissions, quota }: RequestContext,
+  { quota }: RequestContext,
 ): Promise<Buffer> {
   if (!wantsRecords || appended === null || quota.limitsFetchedBytes) return noRecords
   const { partition, endOffset } = appended
-  if (permissions?.has(onTopic('Read', partition.topic.name)) === false) return noRecords
   if (partition.refusal(appended.epoch) !== null || partition.lastStableOffset < endOffset) return noRecords
   try {
     const limits = { maxBytes: returnedBytesMax, minOne: false, boundOffset: endOffset }

@@ -1,5 +1,6 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
+import { hashText } from '../../../src/base/text-hash.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
@@ -119,15 +120,43 @@ t.test('internal topics refuse it', async (t) => {
   })
 })
 
-t.test('only a writer that may read the topic gets records back', async (t) => {
+/** The user ann has only Write on a new topic. */
+async function startWithWriter(t: Test) {
   const { as, admin } = await startSecured(t)
   const topic = { name: 'stock', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
   const { topics } = await admin.ask(CreateTopics, { topics: [topic], timeoutMs: 10_000 })
-  const ann = await as('ann')
-  for (const [offset, operation] of (['Write', 'Read'] as const).entries()) {
-    await grant(admin, { principal: 'User:ann', resourceType: 'Topic', resourceName: 'stock', operation })
-    const request = append(offset, { topicId: topics[0]?.topicId, wantsRecords: true })
-    const { errorCode, committedRecords } = await ann.ask(ConditionalProduce, request)
-    t.strictSame([errorCode, committedRecords.length], [0, operation === 'Read' ? request.records.length : 0])
+  const allow = (operation: 'Read' | 'Write') =>
+    grant(admin, { principal: 'User:ann', resourceType: 'Topic', resourceName: 'stock', operation })
+  await allow('Write')
+  const users = { admin, ann: await as('ann') }
+  const appendAs = (user: keyof typeof users, expectedEnd: number, more = {}) =>
+    users[user].ask(ConditionalProduce, append(expectedEnd, { topicId: topics[0]?.topicId, ...more }))
+  return { allow, appendAs }
+}
+
+t.test('only a writer that may read the topic gets records back', async (t) => {
+  const { allow, appendAs } = await startWithWriter(t)
+  const returnedAt = async (offset: number) => {
+    const { errorCode, committedRecords } = await appendAs('ann', offset, { wantsRecords: true })
+    return [errorCode, committedRecords.length]
   }
+  t.strictSame(await returnedAt(0), [0, 0])
+  await allow('Read')
+  t.strictSame(await returnedAt(1), [0, batchOf(['x']).length])
+})
+
+t.test('a writer that may not read the topic cannot tell which keys were written', async (t) => {
+  const { allow, appendAs } = await startWithWriter(t)
+  await appendAs('admin', 0, { writerId: 1, keyHashes: [hashText('ada')] })
+  const errorFor = async (key: string) =>
+    errorName((await appendAs('ann', 0, { keyHashes: [hashText(key)] })).errorCode)
+  t.equal(await errorFor('bob'), await errorFor('ada'))
+  await allow('Read')
+  t.equal(await errorFor('eve'), 'NONE')
+})
+
+t.test('a writer that may not read the topic gets no turn', async (t) => {
+  const { appendAs } = await startWithWriter(t)
+  await appendAs('ann', 9, { writerId: 2, waitedMs: 60_000, turnMs: 3000, pausesProducers: true })
+  t.equal(errorName((await appendAs('admin', 0, { writerId: 1 })).errorCode), 'NONE')
 })
