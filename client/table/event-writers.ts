@@ -43,14 +43,28 @@ export function eventHeaders(
   }
 }
 
-/** The oldest code that may apply an event; null if its writer has not declared any. */
-export function neededBy(headers: readonly RecordHeader[]): SeriesId | null {
-  return seriesOf(textOf(headers, needsHeader))
+/**
+ * The oldest code that may apply an event; null if its writer has not declared any. A producer may repeat the header for
+ * several names, so this is the highest version of the reader's `name`, or else of any other.
+ */
+export function neededBy(headers: readonly RecordHeader[], name: string): SeriesId | null {
+  let own: SeriesId | null = null
+  let other: SeriesId | null = null
+  for (const { key, value } of headers) {
+    const id = key === needsHeader ? seriesOf(value?.toString()) : null
+    if (id?.name === name) own = laterOf(own, id)
+    else if (id !== null) other = laterOf(other, id)
+  }
+  return own ?? other
+}
+
+function laterOf(one: SeriesId | null, other: SeriesId): SeriesId {
+  return one !== null && one.version >= other.version ? one : other
 }
 
 /** Whether an event without a declaration has changed its writer's state. */
-export function hasUndeclaredEffect(headers: readonly RecordHeader[]): boolean {
-  return textOf(headers, noEffectHeader) === undefined && neededBy(headers) === null
+export function hasUndeclaredEffect(headers: readonly RecordHeader[], name: string): boolean {
+  return textOf(headers, noEffectHeader) === undefined && neededBy(headers, name) === null
 }
 
 /** What a partition's events have told about their writers. */
@@ -67,7 +81,7 @@ export class EventWriters {
     const { name, version, snapshot, isStrict } = settings
     let writer: Writer | null = null
     for (const { headers, offset } of records) {
-      const needed = neededBy(headers)
+      const needed = neededBy(headers, name)
       if (needed === null && textOf(headers, needsHeader) !== undefined)
         warn(`it ignores a header ${needsHeader} whose value is not NAME/VERSION`)
       // A copy of a topic has different batches, so any record may name a writer.
@@ -79,7 +93,7 @@ export class EventWriters {
     if (this.highestVersion <= version) return null
     const first = writerOf(records[0]?.headers ?? [])
     if (snapshot === undefined || first?.name !== name || first.version <= version) return null
-    if (records.some(({ headers }) => neededBy(headers) === null))
+    if (records.some(({ headers }) => neededBy(headers, name) === null))
       warn(
         `version ${first.version} has written events, which this table applies with the evolve of version ${version}. ` +
           'If it may misread them, declare that in the later version with snapshot.minVersion',

@@ -407,7 +407,7 @@ export class TableReader {
       const before = (entries.has(key.id) ? entries : state.entries).get(key.id)
       if (before === undefined) this.#checkPartition(state.partition, key)
       else model.checkSameKey(before.key, key)
-      const needed = isFolding ? neededBy(headers) : null
+      const needed = isFolding ? neededBy(headers, model.settings.name) : null
       if (needed?.name === model.settings.name && needed.version > model.settings.version)
         return this.#failKey(staging, key.id, {
           why: `the event at offset ${record.offset} of partition ${state.partition} needs version ${needed.version}, and this table has only version ${model.settings.version}`,
@@ -437,7 +437,7 @@ export class TableReader {
     key: EncodedKey,
     { offset, headers }: RecordView,
   ): void {
-    if (guardedVersion === null || !hasUndeclaredEffect(headers)) return
+    if (guardedVersion === null || !hasUndeclaredEffect(headers, this.#model.settings.name)) return
     doubts.set(key.id, {
       kind: 'outdated',
       why: `version ${guardedVersion} has written the event at offset ${offset} of partition ${state.partition}, and version ${this.#model.settings.version} ignores it`,
@@ -466,7 +466,7 @@ export class TableReader {
       return
     }
     // A later value corrects a bad one, and a declared event may be of a type that is new to this projection.
-    const needed = neededBy(record.headers)
+    const needed = neededBy(record.headers, name)
     const mayBeNew = needed !== null && needed.version > 1 && needed.name !== name
     const isOfKey = key !== null && !isMisplaced && (fold === null || mayBeNew)
     if (!isolateKeys && !isOfKey) throw new TableFailed(topic, why, advice, error)

@@ -182,6 +182,24 @@ test("another producer's declaration fails the key, and keeps the event", async 
   t.equal((await open(client, 2, { snapshot: { name: 'sums' } })).get('ada'), -100)
 })
 
+test('of several declarations, the highest for the name of the table counts', async (t, { client }) => {
+  const old = await open(client, 1, { snapshot: { name: 'sums' } })
+  const declarations = {
+    ada: ['other/3', 'sums/2'],
+    bob: ['sums/1', 'sums/2', 'sums/1'],
+    eve: ['other/2', 'sums/1', 'other/3'],
+  }
+  for (const [key, labels] of Object.entries(declarations)) {
+    const headers = labels.map((label) => ({ key: 'lograft.table.needs', value: Buffer.from(label) }))
+    await client.producer().send({ topic, key, value: JSON.stringify(transferred()[0]), headers })
+  }
+  await old.refresh()
+  t.strictSame(
+    old.failedKeys.map(([key]) => key),
+    ['ada', 'bob'],
+  )
+})
+
 for (const writer of ['a producer', 'a table of another name'])
   for (const isRetired of [false, true])
     test(`a rollback keeps the undeclared event of ${writer}${isRetired ? ', also after a retirement' : ''}`, async (t, {
