@@ -1,11 +1,12 @@
 /**
- * What a start checks of a replica apart from its log: its standing, its vote and the image of its machine. It changes
- * nothing and takes no lock, so the broker may be running.
+ * What a start checks of a replica apart from its log: its broker's identity, its standing, its vote and the image of its
+ * machine. It changes nothing and takes no lock, so the broker may be running.
  */
 import { Faulted } from '../../base/errors.ts'
 import { clusterLogName, hasMachine } from '../../broker/partitions/internal-topics.ts'
 import { parseDirectory } from '../../broker/partitions/partition-table.ts'
 import { brokerDirectories } from '../../broker/storage/host-directory.ts'
+import { DataFolderRefused, identityPath, readIdentity } from '../../broker/storage/identity.ts'
 import { StandingStore } from '../../broker/storage/standing-store.ts'
 import { basename, dirname } from '../../io/paths.ts'
 import type { Disk } from '../../io/world.ts'
@@ -66,6 +67,9 @@ export async function verifyReplicas(options: VerifyOptions): Promise<VerifyRepo
   const findings: Finding[] = []
   for (const dataDir of new Set([...dataDirs, ...parents.map(dirname)])) {
     if (disk.stat(`${dataDir}/inventory`) === null) continue
+    const fault = dataDirs.includes(dataDir) ? identityFault(disk, dataDir) : null
+    if (fault !== null)
+      findings.push({ kind: 'damage', path: identityPath(dataDir), position: null, detail: fault })
     const standings = new StandingStore(disk, dataDir)
     const topics = await topicNamesIn(disk, dataDir)
     const replicas = [...standings.listed()].sort().map(
@@ -94,6 +98,16 @@ export async function verifyReplicas(options: VerifyOptions): Promise<VerifyRepo
   }
   const report = await verify({ ...options, knownLog: (directory) => known.get(resolve(directory)) })
   return { ...report, findings: [...findings, ...report.findings] }
+}
+
+/** Returns why a start would refuse the identity of a data directory that has been used; null if it would not. */
+function identityFault(disk: Disk, dataDir: string): string | null {
+  try {
+    return readIdentity(disk, dataDir) === null ? 'it is missing, so the broker does not start' : null
+  } catch (error) {
+    if (error instanceof DataFolderRefused || error instanceof Faulted) return error.message
+    throw error
+  }
 }
 
 function isSuspect(disk: Disk, standings: StandingStore, replica: ExpectedReplica): boolean {
