@@ -369,7 +369,8 @@ export class KeptCopySweeper {
   }
 
   async #endOf(segment: SegmentFile): Promise<number> {
-    let end = segment.baseOffset
+    // A doubtful tail may consist of damaged bytes alone, which stand for at least one offset.
+    let end = segment.baseOffset + Math.min(1, segment.bytes)
     for await (const summary of intactSummaries(this.#options.world.disk, segment))
       end = summary.lastOffset + 1
     return end

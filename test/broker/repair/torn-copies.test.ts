@@ -106,3 +106,16 @@ t.test('replicas that are offline after a crash report their damaged offsets', (
     t.match(JSON.stringify(storage), /the replica is offline: offsets 1 to 1/)
   }),
 )
+
+t.test('a copy without an intact batch stays although the log starts at its offset', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    const directory = await crashAfter(cluster, [large('b')])
+    flipBit(cluster, 1, directory, '<b>')
+    await cluster.start()
+    await cluster.withClient((client) =>
+      client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: 1 }]),
+    )
+    await cluster.pass(5000)
+    t.ok([...cluster.files(1).keys()].some((path) => path.endsWith('.torn')))
+  }),
+)
