@@ -216,8 +216,11 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     const name = logNameOf(directory)
     const { end, segments } = this
     const { last } = segments
-    if (!walFiles.isHeldBy(name) || last === undefined) return null
+    if (!walFiles.isHeldBy(name)) return null
     const written = await walFiles.recordsOf(name)
+    const stranded = () =>
+      strandedTail(written, this.controlEntries, segments.path(last?.baseOffset ?? end, 'batches'), this.end)
+    if (last === undefined) return stranded()
     const lastCrc = last.lastBatchCrc()
     const logEnd = { offset: end, position: this.endPosition, epoch: this.lastEpoch, lastCrc }
     this.writer.tail.isReplaying = true
@@ -239,10 +242,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
         endOffset: this.end,
       })
     }
-    return strandedTail(written, this.controlEntries, last.file.path, {
-      offset: this.end,
-      position: last.bytes,
-    })
+    return stranded()
   }
 
   /** Gives up the log's old records in the write-ahead log, and lets its checkpoints sync this log. */

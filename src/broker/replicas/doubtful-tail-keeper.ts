@@ -28,7 +28,7 @@ export class DoubtfulTailKeeper implements TailKeeper {
   }
 
   async keep(tail: DoubtfulTail): Promise<void> {
-    const { offset } = tail.from
+    const { offset } = tail
     const purpose = this.#mustOpen ? 'control' : 'rewrite'
     const copy = { directoryName: this.#directoryName, reason: 'torn', purpose } as const
     this.#copy = await this.#store(storeTail(this.#options, copy, tail.segments))

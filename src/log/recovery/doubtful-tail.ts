@@ -25,7 +25,8 @@ import { type FlawFacts, verdictOn } from './verdict.ts'
 export interface DoubtfulTail {
   /** The segment in which the intact log ends. */
   readonly path: string
-  readonly from: OffsetPosition
+  /** The offset at which the intact log ends. */
+  readonly offset: number
   /** What a copy needs. They can be read until the tail is truncated. */
   readonly segments: readonly TailSegment[]
   /** How much the log loses, including later segments and excluding preallocated zeros. */
@@ -47,11 +48,29 @@ const windowBytes = 65_536
 
 /** @throws Faulted */
 export async function findDoubtfulTail(
-  { disk, files, directory }: LogFiles,
-  { segments, detached, end }: CheckResult,
-  controlEntries: Pick<ControlEntries, 'list' | 'epochAt' | 'positionOf'>,
+  log: LogFiles,
+  checked: CheckResult,
+  controlEntries: ControlEntries,
   walFiles: Pick<WalFiles, 'recordsOf'> | undefined,
 ): Promise<DoubtfulTail | null> {
+  const inWal = async () => (await walFiles?.recordsOf(logNameOf(log.directory))) ?? []
+  const { segments, end } = checked
+  const hasControlEntries = (controlEntries.list.at(-1)?.offset ?? 0) > end
+  const tail = await tailInSegments(log, checked, controlEntries, inWal)
+  if (tail !== null) return { ...tail, hasControlEntries }
+  if (!hasControlEntries) return null
+  // The start truncates those control entries, after which the batches that follow them would pass for stale ones.
+  const path = segmentPath(log.directory, segments.at(-1)?.baseOffset ?? end)
+  const stranded = strandedTail(await inWal(), controlEntries, path, end)
+  return stranded === null ? null : { ...stranded, hasControlEntries }
+}
+
+async function tailInSegments(
+  { disk, files, directory }: LogFiles,
+  { segments, detached }: CheckResult,
+  controlEntries: ControlEntries,
+  inWal: () => Promise<WalRecords>,
+): Promise<Omit<DoubtfulTail, 'hasControlEntries'> | null> {
   const last = segments.at(-1)
   if (last === undefined || (last.flaw === null && detached.length === 0)) return null
   const { fileBytes, totals } = last
@@ -65,16 +84,18 @@ export async function findDoubtfulTail(
   try {
     const written = await endOfWrittenBytes(file, totals.bytes, fileBytes)
     if (detachedBytes === 0 && (await isUnfinishedWrite(file, totals.end, written, fileBytes))) return null
-    const hasControlEntries = (controlEntries.list.at(-1)?.offset ?? 0) > end
     const from = totals.end
     const later = detachedFiles.filter((one) => one.from.offset > from.offset && one.fileBytes > 0)
-    const inWal = (await walFiles?.recordsOf(logNameOf(directory))) ?? []
     return {
       path,
-      from,
-      segments: await tailSegments(files, [{ path, from, fileBytes }, ...later], inWal, controlEntries),
+      offset: from.offset,
+      segments: await tailSegments(
+        files,
+        [{ path, from, fileBytes }, ...later],
+        await inWal(),
+        controlEntries,
+      ),
       bytes: written - totals.bytes + detachedBytes,
-      hasControlEntries,
     }
   } finally {
     file.close()
@@ -82,18 +103,18 @@ export async function findDoubtfulTail(
 }
 
 /**
- * Returns the synced batches that follow a gap at the end of a replayed log. Either the write of that gap has stopped, or
+ * Returns the synced batches that follow a gap at the end of a log. Either the write of that gap has stopped, or
  * damage has erased it. @throws Faulted
  */
 export function strandedTail(
   written: WalRecords,
   controlEntries: ControlEntries,
   path: string,
-  from: OffsetPosition,
+  offset: number,
 ): DoubtfulTail | null {
-  const segments = strandedSegments(written, controlEntries, from.offset)
+  const segments = strandedSegments(written, controlEntries, offset)
   const bytes = sumOf(segments, (one) => one.bytes)
-  return bytes === 0 ? null : { path, from, segments, bytes, hasControlEntries: false }
+  return bytes === 0 ? null : { path, offset, segments, bytes, hasControlEntries: false }
 }
 
 export interface InspectedLog {

@@ -15,6 +15,7 @@ import { brokerOf, incarnationOf } from '../../base/member.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
 import { nextOffset, stamp } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
+import { readCleanerOffset } from '../compaction/cleaner-offset.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import * as names from '../files/names.ts'
 import { readCheckedFile, replaceWholeFile } from '../files/whole-file.ts'
@@ -222,8 +223,10 @@ class Salvage {
 
   async restoreTail(): Promise<void> {
     const written = await this.#walRecords()
-    // The segment before the last one may not have been synced yet.
-    if (written.length > 0) await this.#replay(await this.#survey(-2), written)
+    if (written.length === 0) return
+    // The segment before the last one may not have been synced yet. Below the clean offset, the write-ahead log has
+    // records that compaction has removed, and would never remove again.
+    await this.#replay(await this.#survey(-2), written, readCleanerOffset(this.#options))
   }
 
   async apply({ segments, kept, snapshotOffset, markers, endOffset: end }: Plan): Promise<void> {
@@ -268,9 +271,9 @@ class Salvage {
     return survey.segments(this.#fileNames.length === 0 ? [] : segmentFiles(disk, directory).slice(from))
   }
 
-  /** Writes the batches of the write-ahead log into the gaps and after the end. Returns whether there were any. */
-  async #replay(segments: readonly SurveyedSegment[], written: WalRecords): Promise<boolean> {
-    const runs = segments.flatMap((segment) => segment.runs)
+  /** Writes the batches of the write-ahead log into the gaps from `offset` on, and after the end. Returns whether there were any. */
+  async #replay(segments: readonly SurveyedSegment[], written: WalRecords, offset = 0): Promise<boolean> {
+    const runs = segments.flatMap((segment) => segment.runs).filter(({ to }) => to >= offset)
     let isChanged = false
     for (const [index, run] of runs.entries()) {
       const next = runs[index + 1]

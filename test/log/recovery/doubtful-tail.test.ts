@@ -26,9 +26,9 @@ async function doubtsAfter(change: Change): Promise<number[]> {
   })
   const damaged = Buffer.from(bench.disk.bytesOf(segmentPath(0)))
   const offsets: number[] = []
-  const keep = async ({ path, from }: DoubtfulTail) => {
+  const keep = async ({ path, offset }: DoubtfulTail) => {
     assert.deepEqual(bench.disk.bytesOf(path), damaged, 'nothing is truncated before the tail is kept')
-    offsets.push(from.offset)
+    offsets.push(offset)
   }
   await openOn(bench.mount, { ...bench, tailKeeper: keeperWith(keep) })
   return offsets

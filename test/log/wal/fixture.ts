@@ -4,7 +4,7 @@ import type { BrokerEvent } from '../../../src/base/event.ts'
 import { nextTurn } from '../../../src/io/waiting.ts'
 import { parentOf } from '../../../src/log/files/names.ts'
 import type { Log } from '../../../src/log/log.ts'
-import { openLog } from '../../../src/log/segmented-log.ts'
+import { type OpenLogOptions, openLog } from '../../../src/log/segmented-log.ts'
 import { WalFiles } from '../../../src/log/wal/wal-files.ts'
 import { WriteAheadLog } from '../../../src/log/wal/write-ahead-log.ts'
 import type { DiskFault, DiskOperation, SimDiskOptions } from '../../../src/testkit/world/sim-disk.ts'
@@ -90,6 +90,7 @@ export class Store {
   fault: (operation: DiskOperation) => DiskFault | undefined = () => undefined
   walReads = 0
   isEnabled = true
+  openOptions: Pick<OpenLogOptions, 'allowsHoles' | 'tailKeeper'> = {}
   readonly #fileBytes: number
   readonly #ringBytes: number
   #walFiles!: WalFiles
@@ -164,6 +165,7 @@ export class Store {
     const { mount: disk, files, clock, settings, space } = this.bench
     partition.log = await openLog({
       ...{ files, settings, ...(space && { space }) },
+      ...this.openOptions,
       world: { disk, clock },
       directory: partition.directory,
       walFiles: this.#walFiles,
