@@ -138,7 +138,7 @@ export const eventCatalog = {
     'log.segment.aside': ['warn', 'A segment without acknowledged records followed a gap, and was renamed to `*.cut`.', 'Delete the file when you no longer need it.'],
     'log.index.rebuilt': ['warn', 'An index did not match its segment, and was rebuilt.'],
     'log.barrier.damaged': ['error', 'The file that records how far a log was synced is corrupt, so a partial write cannot be told from corruption.', 'Check the disk, and run `lograft log verify`.'],
-    'log.file.rewritten': ['warn', 'The scrubber has found a damaged file, and the broker has stored it again. Nothing was lost.', 'Check the disk.'],
+    'log.file.rewritten': ['warn', 'The scrubber has found a damaged file, or a start has found stray bytes in a segment. The broker has stored the file again. Nothing was lost.', 'Check the disk.'],
     'log.image.damaged': ['error', 'An image of a controller or coordinator is corrupt, and was renamed to `*.damaged`.', 'Check the disk. If the partition goes offline, see [missing files](../recovery.md#missing-files).'],
     'partition.offline': ['error', 'A replica could not be opened.', 'See [missing files](../recovery.md#missing-files).'],
     'partition.read.failed': ['error', 'Records cannot be read, and consumers get an error.', 'See [corrupt bytes](../recovery.md#corrupt-bytes).'],

@@ -70,7 +70,7 @@ export const replicaEntries: readonly LayoutEntry[] = [
   ['<offset>-<end offset>.swap', 'log/compaction', true, 'no', 'A compacted segment that is about to replace others. The next start completes that.'],
   ['sync-failed', 'log', false, 'no', 'A sync has failed, so the next start writes again what it may have lost.'],
   ['salvaging', 'log/recovery', true, 'no', 'A repair is changing the log. An interrupted one is repeated.'],
-  ['*.cut', 'log/recovery', true, ifUnneeded, 'A segment that recovery or a repair has set aside.'],
+  ['*.cut', 'log/recovery', true, ifUnneeded, 'A segment, or a part of one, that recovery or a repair has set aside.'],
   ['*.image.damaged', 'log/state', false, 'yes', 'A corrupt image, kept for examination.'],
   ['*.recovered', 'tools/recovery', true, 'yes', 'In a kept copy, the offsets that `log recover` has appended. Without it, they are appended again.'],
   ['cleaner-offset-checkpoint', 'the release of feature level 2', false, 'yes', 'How far that release has compacted the log.'],

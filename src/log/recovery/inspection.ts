@@ -6,6 +6,7 @@ import type { Disk } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import {
   beginsBatch,
+  displacedBatches,
   type HoleEnd,
   type HoleSearch,
   headerAt,
@@ -14,7 +15,7 @@ import {
 } from '../segment/holes.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { type Readable, type ScanOptions, type ScanProblem, scanFile } from '../segment/scan.ts'
-import type { Hole, OffsetPosition } from '../segment/segment.ts'
+import { type Hole, holeStub, type OffsetPosition } from '../segment/segment.ts'
 import { relativeOffsetMax } from '../segment/segment-index.ts'
 import type { BatchRun, SegmentFile } from './dump.ts'
 import { endOfLastBatch, hasEmptySector } from './torn-writes.ts'
@@ -79,20 +80,30 @@ async function flawAt(
 ): Promise<SegmentFlaw | null> {
   const { baseOffset, durableOffset, endOffset, fileSize } = bounds
   const zone = endOffset <= baseOffset ? 'deleted' : zoneAt(from.offset, bounds)
-  const flaw = (kind: FlawKind, to: HoleEnd | null): SegmentFlaw => ({
+  const flaw = (kind: FlawKind, to: HoleEnd | null, detail?: string): SegmentFlaw => ({
     kind,
     zone,
     isBounded: to !== null && to.isAssumed !== true,
     from,
     to,
-    problem,
+    problem:
+      detail === undefined ? problem : { ...problem, reason: kind === 'stray' ? kind : 'missing', detail },
   })
   const lacksOffsets = Math.max(from.offset, baseOffset) < endOffset
   const syncedEnd =
     lacksOffsets && endOffset <= (durableOffset ?? 0) ? { offset: endOffset, position: fileSize } : null
   if (problem.reason === 'zeros' && (await isZeros(file, from.position, fileSize)))
     return syncedEnd === null ? null : flaw('missing', syncedEnd)
+  if (syncedEnd !== null && (await isStub(file, from, fileSize)))
+    return flaw(
+      'missing',
+      syncedEnd,
+      `offsets ${from.offset} to ${endOffset - 1}, for which a start has left a placeholder`,
+    )
   const next = lacksOffsets ? await nextIntactBatch(file, from, bounds) : null
+  const strayEnd = zone === 'synced' ? await endOfStrayBytes(file, from, next ?? syncedEnd, bounds) : null
+  if (strayEnd !== null)
+    return flaw('stray', strayEnd, `${strayEnd.position - from.position} bytes that hide no offset`)
   if (zone !== 'unsynced' || problem.reason === 'unreadable') {
     const to = next ?? syncedEnd ?? (lacksOffsets ? await endAtRecoveryPoint(file, from, bounds) : null)
     return flaw(problem.reason === 'unreadable' ? 'unreadable' : 'corrupt', to)
@@ -102,6 +113,29 @@ async function flawAt(
   const to = next ?? (await endOfLastBatch(file, from, bounds))
   const isComplete = to !== null && !(await hasEmptySector(file, from.position, to.position))
   return isComplete ? flaw('corrupt', to) : flaw('torn', next)
+}
+
+async function isStub(file: Readable, from: OffsetPosition, fileSize: number): Promise<boolean> {
+  const stub = holeStub(from.offset)
+  if (fileSize - from.position !== stub.length) return false
+  return stub.equals((await headerAt(file, from.position)).subarray(0, stub.length))
+}
+
+/**
+ * Returns where the segment continues with `from.offset`, or ends at it; null if the bytes at `from` may hide an offset.
+ * Only a segment that ends below the recovery point qualifies, because no write or truncation of it can be in progress.
+ * @param holeEnd where the bytes would end as a hole
+ */
+async function endOfStrayBytes(
+  file: Readable,
+  from: OffsetPosition,
+  holeEnd: OffsetPosition | null,
+  bounds: SegmentBounds,
+): Promise<OffsetPosition | null> {
+  const { durableOffset, endOffset, fileSize } = bounds
+  if (from.position === 0 || endOffset >= (durableOffset ?? 0)) return null
+  if (from.offset === endOffset) return { offset: endOffset, position: fileSize }
+  return holeEnd === null ? null : await displacedBatches(file, from, holeEnd, bounds)
 }
 
 /** Returns where the lengths in the damaged headers from `from` on reach the recovery point; null if they miss it. */

@@ -2,8 +2,8 @@
  * Opens the files in a partition's directory and brings them into a state that can be appended to.
  *
  * Recovery first inspects the files and changes nothing. The table in verdict.ts then decides about each flaw: the log
- * is refused and its files stay as they are, or a torn tail is truncated, or the flaw becomes a hole that the peers can
- * fill (damage/).
+ * is refused and its files stay as they are, or a torn tail is truncated, or stray bytes are moved aside, or the flaw
+ * becomes a hole that the peers can fill (damage/).
  *
  * After a clean shutdown, recovery checks the file sizes and the batches after the last index entry. After a crash it
  * also checks every batch after the last producer snapshot below the recovery point, and the ends of the closed segments
@@ -34,6 +34,7 @@ import {
   SegmentChecker,
 } from './segment-checker.ts'
 import { controlLogFlaw, endingAbove, type FileFlaw, inspectState } from './state-inspection.ts'
+import { removeStrayBytes } from './stray-bytes.ts'
 import { type FlawFacts, type FlawVerdict, verdictOn } from './verdict.ts'
 
 export interface Recovered {
@@ -116,6 +117,14 @@ export async function recover(
   if (flaw !== null && verdictOn(flaw, false) === 'refuse')
     throw damagedBelowRecoveryPoint(directory, flaw.detail)
 
+  const withStrays = checked.segments.filter(({ strays = [] }) => strays.length > 0)
+  if (withStrays.length > 0) {
+    files.releaseDirectory(directory)
+    context.producerMemory?.release(directory)
+    for (const segment of withStrays) await removeStrayBytes(context, segment)
+    return await recover(context, wasSynced, walFiles, tailKeeper, mayFillHoles)
+  }
+
   // The write-ahead log may have the last intact copy of a damaged batch, and drops it once the log is open.
   if (isInWal && mayFillHoles && checked.segments.slice(-2).some(({ holes = [] }) => holes.length > 0)) {
     files.releaseDirectory(directory)
@@ -178,8 +187,7 @@ function verdictFor({ allowsHoles, acknowledgesAlone }: LogContext, flaw: FlawFa
 function followVerdict(context: LogContext, flaw: FileFlaw): void {
   const { directory, onEvent } = context
   const verdict = verdictFor(context, flaw)
-  if (verdict === 'refuse')
-    throw new Faulted('bytes', `open log ${directory}: ${flaw.detail}; nothing was changed`)
+  if (verdict === 'refuse') throw new Faulted('bytes', `open log ${directory}: ${flaw.detail}`)
   if (verdict === 'rebuild')
     onEvent({ level: 'error', event: 'log.barrier.damaged', message: flaw.detail, folder: directory })
 }

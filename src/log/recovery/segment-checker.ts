@@ -45,6 +45,8 @@ export interface CheckedSegment extends SegmentContent {
   readonly flaw: SegmentFlaw | null
   /** Whether it has no file, and consists of a hole. */
   readonly isMissing?: boolean
+  /** The stray bytes in its file. The segment cannot be used until they are removed. */
+  readonly strays?: readonly Pick<Hole, 'from' | 'to'>[]
 }
 
 export interface CheckResult {
@@ -188,8 +190,7 @@ export class SegmentChecker {
   #flawRefused({ from, zone, problem }: SegmentFlaw, baseOffset: number): Faulted {
     const { directory, bounds } = this.#options
     const what = `${this.#path(baseOffset)} at ${from.position}: ${describeProblem(problem)}`
-    if (zone === 'unsynced')
-      return new Faulted('bytes', `open log ${directory}: ${what}; nothing was changed`)
+    if (zone === 'unsynced') return new Faulted('bytes', `open log ${directory}: ${what}`)
     return this.#refused(Math.max(from.offset, bounds.baseOffset), what)
   }
 
@@ -342,12 +343,15 @@ export class SegmentChecker {
       this.#producersOffset = batch.nextOffset(buffer, at)
     }
     const holes: Hole[] = []
+    const strays: Hole[] = []
     let last: SegmentFlaw | null = null
     const onFlaw = (flaw: SegmentFlaw): boolean => {
       // Before the producer checkpoint, a flaw may come from a wrong index. The caller then scans without it.
       const isCertain = index === null || flaw.from.offset >= this.#producersOffset
-      const hole = isCertain && verdictOn(flaw) === 'patch' ? holeOf(flaw) : null
+      const verdict = isCertain ? verdictOn(flaw) : null
+      const hole = verdict === 'patch' || verdict === 'rebuild' ? holeOf(flaw) : null
       if (hole === null) last = flaw
+      else if (verdict === 'rebuild') strays.push(hole)
       else {
         holes.push(hole)
         this.#skip(hole, totals, entries)
@@ -366,6 +370,7 @@ export class SegmentChecker {
       lastAppendMs,
       isScanned: true,
       holes,
+      strays,
       flaw: last,
     }
   }
@@ -441,8 +446,5 @@ function beginsAt(file: File, offset: number): boolean {
 export const describeProblem = ({ reason, detail }: ScanProblem): string => `${reason}: ${detail}`
 
 export function damagedBelowRecoveryPoint(directory: string, what: string): Faulted {
-  return new Faulted(
-    'bytes',
-    `open log ${directory}: ${what}. Damage below the durable end; nothing was changed`,
-  )
+  return new Faulted('bytes', `open log ${directory}: ${what}. Damage below the durable end`)
 }

@@ -13,6 +13,8 @@ export type FlawKind =
   | 'unreadable'
   /** Offsets without bytes: a segment is gone, ends early, or has zeros in their place. */
   | 'missing'
+  /** Bytes between or after the batches of a closed segment, which hide no offset. */
+  | 'stray'
   /** A file that tells what the log has promised is gone or incomplete. */
   | 'lostState'
   /** A damaged file that intact segments can replace. */
@@ -57,6 +59,7 @@ const table: readonly Row[] = [
   ['lostState',    _,          _,       'refuse',   'refuse'],
   ['derivedState', _,          _,       'rebuild',  'rebuild'],
   [_,              'deleted',  _,       'ignore',   'ignore'],
+  ['stray',        'synced',   true,    'rebuild',  'rebuild'],
   [_,              'synced',   true,    'refuse',   'patch'],
   ['unreadable',   'unsynced', true,    'refuse',   'patch'],
   ['corrupt',      'unsynced', true,    'truncate', 'patch'],

@@ -42,6 +42,22 @@ export async function nextIntactBatch(
   return next.position < search.fileSize ? next : null
 }
 
+/**
+ * Returns where intact batches begin that have all offsets of a hole; null if there are none. They must end exactly
+ * with the hole, because a record's value may hold a batch. @throws Faulted
+ */
+export async function displacedBatches(
+  file: Readable,
+  from: OffsetPosition,
+  to: OffsetPosition,
+  search: HoleSearch,
+): Promise<OffsetPosition | null> {
+  const inHole = { ...search, fileSize: to.position, endOffset: to.offset }
+  for await (const { start, end } of runsAfter(file, { ...from, offset: from.offset - 1 }, inHole))
+    if (start.offset === from.offset && end.offset === to.offset && end.position === to.position) return start
+  return null
+}
+
 /** Returns the end of a batch in which only the length is damaged: where its checksum is right, before an intact batch. */
 async function endByChecksum(
   file: Readable,

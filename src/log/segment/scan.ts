@@ -16,7 +16,12 @@ export type Readable = Pick<File, 'read' | 'readAsync'>
 /** Where the scan has found something other than an intact batch in its place. */
 export interface ScanProblem {
   readonly position: number
-  readonly reason: Extract<BatchCheck, { ok: false }>['reason'] | 'misplaced' | 'unreadable'
+  readonly reason:
+    | Extract<BatchCheck, { ok: false }>['reason']
+    | 'misplaced'
+    | 'unreadable'
+    | 'missing'
+    | 'stray'
   readonly detail: string
 }
 

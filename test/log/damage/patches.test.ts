@@ -199,7 +199,7 @@ t.test('a lone last batch tells where a log ends only if the recovery point conf
   await restart(right, 'kill')
   t.strictSame(right.log.damage, [range(10)])
   damageHeaders(wrong, { 10: zeros, 11: highBit })
-  await t.rejects(restart(wrong, 'kill'), /nothing was changed/)
+  await t.rejects(restart(wrong, 'kill'), /Damage below the durable end/)
 })
 
 t.test('two offsets with the same flipped bit do not outvote the intact batches between them', async (t) => {

@@ -33,6 +33,12 @@ const damages: Record<string, (bytes: Buffer) => Buffer | null> = {
   },
   'with zeros at its start': (bytes) => Buffer.from(bytes).fill(0, 0, Math.min(bytes.length, 70)),
   extended: (bytes) => Buffer.concat([bytes, Buffer.alloc(100, 0xa5)]),
+  'extended by one byte': (bytes) => Buffer.concat([bytes, Buffer.from('\n')]),
+  doubled: (bytes) => Buffer.concat([bytes, bytes]),
+  'with a byte after its first batch': (bytes) => {
+    const at = bytes.length < 12 ? 0 : Math.min(bytes.length, bytes.readUInt32BE(8) + 12)
+    return Buffer.concat([bytes.subarray(0, at), Buffer.from('\n'), bytes.subarray(at)])
+  },
 }
 
 interface Case {
@@ -130,7 +136,10 @@ function opinions(files: readonly Files[], topicName: string) {
     const start = worstOf({
       damaged: events,
       doubtful: cluster.eventsOf(1, 'partition.tail.doubtful'),
-      rebuilt: cluster.eventsOf(1, 'log.barrier.damaged'),
+      rebuilt: [
+        ...cluster.eventsOf(1, 'log.barrier.damaged'),
+        ...cluster.eventsOf(1, 'log.file.rewritten').filter(({ message }) => message.includes('stray bytes')),
+      ],
     })
     const verify = worstOf({
       damaged: findings.filter(({ kind, path }) => kind !== 'torn' && !pathsOf('rebuilt').includes(path)),

@@ -111,7 +111,7 @@ async function findDamaged(logs: readonly LogRepair[]): Promise<LogRepair[]> {
   }
   for (const { topic, index } of rebuilt)
     printMessage(
-      `${topic.name}-${index}: its barrier file was damaged, and has been written again, as at a start.`,
+      `${topic.name}-${index}: its barrier file was damaged, or a segment had stray bytes. That file has been written again, as at a start.`,
     )
   return damaged
 }
