@@ -55,6 +55,12 @@ export class HoleRepair implements Repair {
     this.#compaction = compaction
     this.#stored = readDamagedSegments(parts.context)
     this.#suspects = new Set(this.#stored.flatMap((offset) => parts.segments.holding(offset) ?? []))
+    // After a close, the clean marker vouches for a segment in which this start has found holes.
+    const found = this.#damagedSegments.map(({ baseOffset }) => baseOffset)
+    if (found.some((offset) => !this.#stored.includes(offset))) {
+      this.#stored = [...new Set([...this.#stored, ...found])]
+      writeDamagedSegments(parts.context, this.#stored)
+    }
   }
 
   get #damagedSegments(): Segment[] {

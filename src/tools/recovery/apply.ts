@@ -2,8 +2,9 @@
 
 import { brokerOf, incarnationOf, memberOf, memberOn } from '../../base/member.ts'
 import { clusterLogName, hasMachine } from '../../broker/partitions/internal-topics.ts'
-import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
+import { directoryOf, keyOf, parseDirectory } from '../../broker/partitions/partition-table.ts'
 import { lostHoldsBatch } from '../../broker/snapshots/lost-holds.ts'
+import { keptCopiesIn, keptPath } from '../../broker/storage/kept-copies.ts'
 import { ChangeBatch } from '../../executor/change-batch.ts'
 import type { Log } from '../../log/log.ts'
 import { salvageLog } from '../../log/recovery/salvage.ts'
@@ -47,6 +48,7 @@ export async function applyRecovery(broker: StoppedBroker, plan: RecoveryPlan): 
   const outdated = placed.filter(({ source }) => source !== nodeId).map(({ name }) => name)
   if (plan.controller !== nodeId) outdated.push(clusterLogName)
   await directory.standings.change(outdated, { type: 'diskReplaced' })
+  await keepDamagedCopies(broker, plan)
   for (const partition of placed)
     if (partition.source === nodeId) await forcePartition(broker, partition, plan)
   if (plan.controller === nodeId) await forceClusterLog(broker, plan)
@@ -63,6 +65,33 @@ export async function applyRecovery(broker: StoppedBroker, plan: RecoveryPlan): 
     incarnation: incarnationAfter(plan, nodeId),
     ...(plan.fork && forkIdentity(plan.fork, nodeId, plan.controller)),
   })
+}
+
+/**
+ * Gives the reason `loss` to the damaged copies of each partition that may lose records. Such a copy may be the last
+ * that has them, so it must not expire.
+ */
+async function keepDamagedCopies(broker: StoppedBroker, plan: RecoveryPlan): Promise<void> {
+  const { nodeId, directory, world } = broker
+  const lossy = new Map(plan.partitions.filter(({ loss }) => loss !== 'none').map((one) => [one.name, one]))
+  const lossyPartitionOf = (name: string): ForcedPartition | undefined => {
+    const { topicId = '', index = 0 } = parseDirectory(name) ?? {}
+    return lossy.get(keyOf(topicId, index))
+  }
+  const copies = keptCopiesIn(world.disk, directory.path).filter(
+    ({ name, reason }) => reason === 'damaged' && lossyPartitionOf(name) !== undefined,
+  )
+  for (const copy of copies)
+    world.disk.rename(copy.path, keptPath(directory.path, { ...copy, reason: 'loss' }), 'control')
+  if (world.disk.stat(`${directory.path}/damaged`) !== null)
+    await world.disk.syncFolder(`${directory.path}/damaged`)
+  const replicas = plan.survivors.find((one) => one.nodeId === nodeId)?.replicas ?? {}
+  for (const [name, replica] of Object.entries(replicas)) {
+    const isReplaced = (lossyPartitionOf(name)?.source ?? nodeId) !== nodeId
+    if (!isReplaced || (replica !== null && replica.hasHoles !== true) || !directory.hasFiles(name)) continue
+    await broker.restoreTail(name)
+    await directory.setAside(name, world.clock.now(), 'loss')
+  }
 }
 
 /** The incarnation of a survivor's replica of the metadata log. All but the controller's start over. */

@@ -28,7 +28,10 @@ export class ClusterRecovery {
     const input = interrupted ?? { ...given, survivors: await allSurvivors(local, given.survivors) }
     const plan = planRecovery(input)
     const pending = local.filter((broker) => isPending(broker, plan))
-    for (const broker of pending) if (readInput(broker) === null) await checkUnchanged(broker, plan)
+    const hasExport = ({ nodeId }: StoppedBroker): boolean =>
+      interrupted !== undefined || given.survivors.some((one) => one.nodeId === nodeId)
+    for (const broker of pending.filter(hasExport))
+      if (readInput(broker) === null) await checkUnchanged(broker, plan)
     return new ClusterRecovery(plan, input, pending, interrupted !== undefined)
   }
 

@@ -30,6 +30,8 @@ const replicaSchema = Type.Object({
   hasHoles: Type.Optional(Type.Literal(true)),
   /** The offset of the first of them. An export of release 0.9 lacks it. */
   intactEnd: Type.Optional(count),
+  /** The offsets of all of them. An export of release 0.9 lacks it. */
+  holes: Type.Optional(Type.Array(Type.Object({ offset: count, endOffset: count }))),
 })
 
 const metadataSchema = Type.Object({
@@ -81,9 +83,13 @@ export async function inspect(broker: StoppedBroker): Promise<Inspection> {
     return (state?.topics.byId(topicId)?.placements[index]?.length ?? 0) > 1
   }
   for (const name of directory.replicaNames()) {
-    replicas[name] = await unlessDamaged(
-      broker.withLog(name, (log) => describe(broker, name, log), undefined, isReplicated(name)),
-    )
+    const allowsHoles = isReplicated(name)
+    const inspectLog = async (log: Log): Promise<InspectedReplica> => {
+      // Opening trusts the segments in which an earlier run has found holes. A round without peers scans them.
+      if (allowsHoles && log.needsRepair) await log.repair.patch([], 0)
+      return describe(broker, name, log)
+    }
+    replicas[name] = await unlessDamaged(broker.withLog(name, inspectLog, undefined, allowsHoles))
   }
   const metadata = state === null || state.clusterId === '' ? null : metadataOf(broker, state)
   return { version: 2, nodeId, clusterId, diskId, diskEpoch, incarnation, recoveries, metadata, replicas }
@@ -110,7 +116,7 @@ function describe(broker: StoppedBroker, name: string, log: Log): InspectedRepli
   const mayBeCopy = endPosition > 0 || kind === 'earlierCopy'
   const isPartial = kind === 'standIn' || (mayBeCopy && isUnfinished(broker, log))
   const hasHoles = log.lacksProducerStates || log.damage.length > 0
-  const damage = hasHoles && { hasHoles, intactEnd: log.damage[0]?.offset ?? 0 }
+  const damage = hasHoles && { hasHoles, intactEnd: log.damage[0]?.offset ?? 0, holes: [...log.damage] }
   return { lastEpoch, endPosition, endOffset: log.end, membership, isPartial, ...damage }
 }
 

@@ -40,6 +40,8 @@ export interface ForcedPartition extends ForcedQuorum {
   readonly isMoved: boolean
   /** Set if the source has damaged batches, which are given up. */
   readonly hasHoles?: true
+  /** The offsets of those batches, if its inspection names them. */
+  readonly holes?: InspectedReplica['holes']
 }
 
 export interface RecoveryPlan {
@@ -186,7 +188,7 @@ function planTopic(
     const isMoved = holders.length === 0
     return {
       ...{ name, topicId: id, topic, index, source, loss, endOffset, isMoved },
-      ...(best?.hasHoles && { hasHoles: true }),
+      ...(best?.hasHoles && { hasHoles: true, holes: best.holes }),
       nextOffset: endOffset + skipped,
       members: isMoved ? members.with(0, voter) : members,
     }

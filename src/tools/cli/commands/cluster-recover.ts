@@ -83,7 +83,7 @@ export function planSummary({
       unaffected,
       orphans,
     },
-    partitions: partitions.map(({ topic, index, source, loss, endOffset, nextOffset, hasHoles }) => {
+    partitions: partitions.map(({ topic, index, source, loss, endOffset, nextOffset, hasHoles, holes }) => {
       return {
         topic,
         partition: index,
@@ -91,7 +91,7 @@ export function planSummary({
         loss,
         endOffset,
         nextOffset,
-        ...(hasHoles && { hasDamage: true }),
+        ...(hasHoles && { hasDamage: true, damagedOffsets: holes }),
       }
     }),
   }
@@ -137,8 +137,14 @@ export async function printRecoveryPlan(plan: RecoveryPlan): Promise<void> {
     ])
 }
 
-function describeLoss({ loss, endOffset, hasHoles }: ForcedPartition): string {
-  if (hasHoles === true) return `damaged batches, and offsets from ${endOffset} on`
+/** The table has one line for each partition, and `--json` lists all holes. */
+const namedHolesMax = 5
+
+function describeLoss({ loss, endOffset, hasHoles, holes = [] }: ForcedPartition): string {
+  const ranges = holes.slice(0, namedHolesMax).map((hole) => `${hole.offset}-${hole.endOffset - 1}`)
+  if (holes.length > namedHolesMax) ranges.push(`${holes.length - namedHolesMax} more`)
+  const named = ranges.length > 0 ? ` (${ranges.join(', ')})` : ''
+  if (hasHoles === true) return `damaged batches${named}, and offsets from ${endOffset} on`
   return { none: 'nothing', tail: `offsets from ${endOffset} on`, all: 'ALL RECORDS' }[loss]
 }
 
