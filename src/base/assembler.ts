@@ -65,7 +65,9 @@ export function assemble(memoryBytes: number, functions: Readonly<Record<string,
   const header = [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0]
   const types = [[0x60, 3, i32, i32, i32, 1, i32]]
   const typeIndexes = Object.keys(functions).map(() => [0])
-  const memories = [[0, ...leb128(Math.ceil(memoryBytes / pageBytes))]]
+  const pages = leb128(Math.ceil(memoryBytes / pageBytes))
+  // The memory has a maximum, because under ulimit -v Node 26 would otherwise reserve 4 GiB and starve the heap.
+  const memories = [[1, ...pages, ...pages]]
   const names = [exported('memory', 2, 0), ...Object.keys(functions).map((name, i) => exported(name, 0, i))]
   const bodies = Object.values(functions).map((body) => sized(emit([[1, variableCount, i32], body], end)))
   return Uint8Array.from(

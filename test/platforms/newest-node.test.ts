@@ -30,6 +30,17 @@ t.test('a thread survives a limit that leaves no address space for WebAssembly',
   t.equal(stdout + stderr, '5000\n'.repeat(3))
 })
 
+t.test('checksums and decoders leave the address space to the heap', options, async (t) => {
+  const script = `import { readFileSync } from 'node:fs'
+    import { Crc32cFold } from ${source('base/crc32c-fold.js')}
+    const reservedKiB = () => /VmSize:\\s+(\\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))[1]
+    const before = reservedKiB()
+    globalThis.fold = new Crc32cFold(new Int32Array(0))
+    console.log(reservedKiB() - before < 2 ** 20)`
+  const command = ['-c', 'ulimit -v 7000000; exec "$@"', 'sh', node, '--input-type=module', '-e', script]
+  t.match(spawnSync('sh', command, { encoding: 'utf8', timeout }), { stdout: 'true', stderr: '' })
+})
+
 for (const [flags, reason] of [
   [['--disallow-code-generation-from-strings'], /code generation/i],
   [
