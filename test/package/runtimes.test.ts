@@ -89,6 +89,15 @@ for (const [name, { command, refused }] of Object.entries(runtimes)) {
     t.equal(code, 0, stderr)
     t.equal(stderr.match(/thread\.failed/g)?.length ?? 0, name === 'Deno' ? 1 : 0, 'the other threads work')
   })
+
+  t.test(`${name} runs the child processes of --brokers`, { skip, timeout }, async (t) => {
+    const flags = ['--json', '--port', '0', '--peer-port', '0', '--no-http', '--data-dir', t.testdir()]
+    const program = [join(root, 'build/bundle/cli/lograft.js'), 'start', '--brokers', '2', ...flags]
+    const { child, lines, ended } = start(command, program)
+    const ready = await lines.next()
+    child.kill('SIGTERM')
+    t.match({ ready: ready.value, ...(await ended) }, { ready: '"event":"ready"', code: 0 })
+  })
 }
 
 t.test('Bun refuses an RSA-PSS key with the reason', { skip, timeout }, async (t) => {

@@ -1,6 +1,7 @@
 /** Starts a broker in a child process that cannot outlive this one. */
 import { type ChildProcess, fork, spawnSync } from 'node:child_process'
 import { messageOf } from '../../base/errors.ts'
+import { runtime } from '../../io/runtime.ts'
 import { IpcChannel } from './ipc-channel.ts'
 import type { BrokerCalls, BrokerEnding, SupervisorCalls } from './messages.ts'
 
@@ -66,6 +67,7 @@ function deathSignalPrefix(): readonly string[] {
   const flags = ['--pdeathsig', 'KILL']
   const works = () =>
     spawnSync('setpriv', [...flags, 'true'], { stdio: 'ignore', timeout: 5000 }).status === 0
-  prefix ??= process.platform === 'linux' && works() ? ['setpriv', ...flags] : []
+  // Deno's fork passes Deno's own arguments to whatever program it starts.
+  prefix ??= process.platform === 'linux' && runtime !== 'Deno' && works() ? ['setpriv', ...flags] : []
   return prefix
 }
