@@ -264,11 +264,12 @@ export class PartitionWriter {
   /** The keys with which the round conflicts. An empty list stands for all. */
   #keyCondition({ readIds }: Drafts) {
     const { model, reader } = this.#context
-    const { isStrict } = model.settings
     // Other instances may encode or identify a key with a serde differently, and a listener may index any key.
-    const isKnown = readIds !== null && model.hasStringKeys && (isStrict || reader.watchers.size === 0)
-    const hashes = isKnown ? Array.from(readIds, (id) => hashText(id)) : []
-    return { keyHashes: isStrict ? hashes : [], producerKeyHashes: hashes }
+    const hashes = readIds !== null && model.hasStringKeys ? Array.from(readIds, (id) => hashText(id)) : []
+    return {
+      keyHashes: model.settings.isStrict ? hashes : [],
+      producerKeyHashes: reader.watchers.size === 0 ? hashes : [],
+    }
   }
 
   /** Asks for twice the time of the last attempt, so that the turn fits a slow network or a slow `decide`. */

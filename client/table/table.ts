@@ -260,10 +260,12 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   }
 
   #draftOf(id: string, stored: StateText, drafts: Drafts): StateText {
-    const { states } = this.#parts.reader
+    const { states, watchers } = this.#parts.reader
     const { partition, readIds } = drafts
     const isKnown = states.length === 1 || readIds?.has(id) || states[partition]?.entries.has(id)
     if (!isKnown && !this.model.belongsIn(id, partition, states.length)) this.model.warnOnce(unguardedRead)
+    // A `decide` that reads the table may also consult an index that a listener keeps.
+    if (watchers.size > 0) drafts.readAll()
     return drafts.read(id, stored)
   }
 
@@ -391,10 +393,10 @@ export class EventTable<S, E, K = string> extends Table<S, K> {
     const { model } = this
     const values = (text: StateText) => {
       const events = synchronous('decide', decide(model.stateOf(text) as S))
-      if (!Array.isArray(events) || events.includes(undefined))
-        throw new InvalidArgument(
-          `decide must return a list of events, none of them undefined, not ${describeValue(events)}`,
-        )
+      if (!Array.isArray(events))
+        throw new InvalidArgument(`decide must return a list of events, not ${describeValue(events)}`)
+      if (events.includes(undefined))
+        throw new InvalidArgument('decide must return a list of events, none of them undefined')
       return events.map((event) => model.encode('value', event))
     }
     return (await this.write(key, { isConditional: true, values }, options)) as S

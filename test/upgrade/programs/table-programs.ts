@@ -143,6 +143,58 @@ const of09: readonly TableProgram[] = [
     },
   },
   {
+    title: 'a decide that reads the table conflicts with the updates that an index of watch lacks',
+    result: 10,
+    async run(connect, topic) {
+      async function instance() {
+        const users = await connect().table<string>(topic, { partitions: 1, isolateKeys: true })
+        const taken = new Set<unknown>()
+        users.watch((_, address) => taken.add(address))
+        return (user: string, address: string) =>
+          users.update(user, () => (users.has(user) || taken.has(address) ? undefined : address))
+      }
+      const instances = [await instance(), await instance()]
+      const given: unknown[] = []
+      for (let n = 0; n < 10; n++)
+        given.push(...(await Promise.all(instances.map((claim, i) => claim(`${n}/${i}`, `address ${n}`)))))
+      return given.filter(Boolean).length
+    },
+  },
+  {
+    title: "an update sees a producer's acknowledged record in an index of watch",
+    result: [],
+    async run(connect, topic) {
+      const accounts = await connect().table<string>(topic, { partitions: 1, isolateKeys: true })
+      const frozen = new Set<unknown>()
+      accounts.watch((_, account) => frozen.add(account))
+      const producer = connect().producer({ lingerMs: 0 })
+      for (let n = 0; n < 20; n++) {
+        const account = `account ${n}`
+        await accounts.update(account, () => 'open')
+        await producer.send({ topic, key: `freeze ${n}`, value: JSON.stringify(account) })
+        await accounts.update(account, () => (frozen.has(account) ? undefined : 'paid'))
+      }
+      return [...accounts].filter(([, state]) => state === 'paid')
+    },
+  },
+  {
+    title: 'a serde passes its context to a different thread',
+    result: ['lamp', 'lamp'],
+    async run(connect, topic) {
+      const value = {
+        serialize: (text: string) => Buffer.from(text),
+        deserialize: (bytes: Buffer | null, context: object) => structuredClone(context) && String(bytes),
+      }
+      const typed = connect().typed({ [topic]: { value } })
+      const table = await typed.table(topic)
+      await table.put('ada', 'lamp')
+      const values = [table.get('ada')]
+      for await (const record of typed.consumer({ topics: [topic], from: 'beginning', stopAtEnd: true }))
+        values.push(record.value)
+      return values
+    },
+  },
+  {
     title: 'a second service that copies the name saves nothing',
     result: [],
     async run(connect, topic) {
