@@ -20,6 +20,24 @@ export interface SerdeContext {
   readonly warn?: ((message: string) => void) | undefined
 }
 
+/** The context of a record that is deserialized. `warn` is no own property, so a serde can send the rest to a thread. */
+export class ReadContext implements SerdeContext {
+  readonly #warn: SerdeContext['warn']
+
+  constructor(
+    readonly topic: string,
+    readonly part: 'key' | 'value',
+    readonly headers: readonly RecordHeader[],
+    warn: SerdeContext['warn'],
+  ) {
+    this.#warn = warn
+  }
+
+  get warn(): SerdeContext['warn'] {
+    return this.#warn
+  }
+}
+
 /**
  * Both methods may return a promise, for example to look up a schema; a direct result is cheaper. null stands
  * for a record without a key or for a tombstone. Most serdes reject null; wrap them in `nullable` to allow
@@ -86,7 +104,7 @@ export interface JsonOptions {
  */
 export function json<T>(
   check?: StandardSchema<T> | ((value: unknown) => T) | JsonOptions,
-  options: JsonOptions = {},
+  options: JsonOptions | number | string = {},
 ): Serde<T> {
   // As the callback of `map` or `mapValues`, this function gets an index or a name in the place of the options.
   if (typeof options === 'number' || typeof options === 'string') return json(check)

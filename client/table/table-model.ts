@@ -6,7 +6,7 @@ import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { toBuffer } from '../base/record.ts'
-import { isSerdeOfKind, type Serde, type SerdeContext, string } from '../base/serdes.ts'
+import { isSerdeOfKind, ReadContext, type Serde, type SerdeContext, string } from '../base/serdes.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
 import { serialize } from '../typed/typed-records.ts'
 import { differOnlyBeforeRounding, jsonLosses } from './json-losses.ts'
@@ -105,7 +105,7 @@ export class TableModel {
   }
 
   #contextOf(part: 'key' | 'value', headers: readonly RecordHeader[]): SerdeContext {
-    return { topic: this.settings.topic, part, headers, warn: this.warn }
+    return new ReadContext(this.settings.topic, part, headers, this.warn)
   }
 
   /**

@@ -42,8 +42,11 @@ export interface TableOptions<S> {
   readonly codec?: { readonly encode: (state: S) => unknown; readonly decode: (data: never) => NoInfer<S> }
 }
 
-/** Without `initial` here, TypeScript may try this overload for an event table, and then infers no types for `evolve`. */
-export type ValueTableOptions<V> = TableOptions<V> & { readonly initial?: undefined }
+/**
+ * A table of latest values refuses `snapshot`. Without that member, TypeScript would prefer this overload for an event
+ * table whose `snapshot` is a variable, and infer no types for `evolve`.
+ */
+export type ValueTableOptions<V> = TableOptions<V> & Pick<EventTableOptions<V, never>, 'snapshot'>
 
 export interface EventTableOptions<S, E, K = string> extends TableOptions<S> {
   /** Returns the state of a key without events. It is called once. */
@@ -71,8 +74,8 @@ export interface TableSnapshotOptions<S, E = unknown> {
    * reads the event. It gets each event that this instance writes, as `evolve` does.
    */
   readonly minVersion?: (event: E) => number | undefined
-  /** Converts a key's state from a snapshot of the earlier `version`. The state has not passed `codec.decode`. */
-  readonly migrate?: (state: never, version: number) => S
+  /** Converts a key's state from a snapshot of the earlier `version`. The state has not passed `codec.decode`. null deletes the key. */
+  readonly migrate?: (state: never, version: number) => S | null
 }
 
 export interface TableCallOptions extends CallOptions {

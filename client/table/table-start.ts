@@ -145,10 +145,10 @@ export class TableStart {
       for (const [bytes, saved] of entries) {
         const decoded = model.decodeKey(Buffer.from(bytes, 'latin1'))
         const key = isPromise(decoded) ? await decoded : decoded
-        const text =
-          migrate === null
-            ? saved
-            : model.textOf(synchronous('migrate', migrate(fromText(saved) as never, version)))
+        const migrated = migrate && synchronous('migrate', migrate(fromText(saved) as never, version))
+        // As with `evolve`, null deletes the key.
+        if (migrate !== null && migrated === null) continue
+        const text = migrate === null ? saved : model.textOf(migrated)
         if (text === undefined) throw new Error('migrate has returned undefined')
         model.checkSameKey(state.entries.get(key.id)?.key, key)
         check(state, key)

@@ -3,7 +3,14 @@ import { messageOf } from '../../src/base/errors.ts'
 import { InvalidArgument, KafkaError, RegistryFailed, SerdeFailed, SerdeUnavailable } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import type { Bytes, ConsumerRecord } from '../base/record.ts'
-import type { KeyOf, SerdeContext, TopicType, TopicTypes, ValueOf } from '../base/serdes.ts'
+import {
+  type KeyOf,
+  ReadContext,
+  type SerdeContext,
+  type TopicType,
+  type TopicTypes,
+  type ValueOf,
+} from '../base/serdes.ts'
 import type { ConsumerBatch } from '../consumer/consumer.ts'
 import { type DeliveredRecord, isRejection } from '../handlers/handler.ts'
 
@@ -82,13 +89,13 @@ export function deserialize<R>({ topics, warn }: Deserializing, record: Consumer
   try {
     const declared = declaredType(topics, topic)
     const withKey = (key: unknown): R | Promise<R> => {
-      const value = declared.value.deserialize(raw.value, { topic, part: 'value', headers, warn })
+      const value = declared.value.deserialize(raw.value, new ReadContext(topic, 'value', headers, warn))
       return isPromise(value) ? Promise.resolve(value).then((found) => typed(key, found)) : typed(key, value)
     }
     const key =
       declared.key === undefined
         ? raw.key
-        : declared.key.deserialize(raw.key, { topic, part: 'key', headers, warn })
+        : declared.key.deserialize(raw.key, new ReadContext(topic, 'key', headers, warn))
     const result = isPromise(key) ? Promise.resolve(key).then(withKey) : withKey(key)
     return result instanceof Promise ? result.catch(fail) : result
   } catch (cause) {

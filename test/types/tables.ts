@@ -1,6 +1,14 @@
 /** The types that tables infer, and the errors that the compiler must report. This file never runs. */
 import { avro } from '../../client/avro/avro.ts'
-import { type Client, json, nullable, type SchemaRegistry, type Serde } from '../../client/client.ts'
+import {
+  type Client,
+  type EventTableOptions,
+  json,
+  nullable,
+  type SchemaRegistry,
+  type Serde,
+  type TableOptions,
+} from '../../client/client.ts'
 
 type Equal<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 const is =
@@ -77,3 +85,9 @@ const counts = await typed.table('ledger', {
   snapshot,
 })
 is<number>()(counts.get('ada'))
+
+declare const either: TableOptions<number> | EventTableOptions<number, number>
+await client.table('either', either)
+
+declare const checks: ((value: unknown) => string)[]
+is<Serde<string>[]>()(checks.map(json))

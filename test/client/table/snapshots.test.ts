@@ -90,6 +90,12 @@ test('after a trim, new code migrates, and old code runs on with its own snapsho
   t.equal(await addOne(client, second), 400)
 })
 
+test('a key for which migrate returns null is deleted', async (t, { client }) => {
+  await addOne(client, { ...first, ...trimming })
+  const stock = await openStock(client, { ...second, snapshot: { ...second.snapshot, migrate: () => null } })
+  t.strictSame([stock.has('lamp'), stock.get('lamp')], [false, 0])
+})
+
 test('old code deletes no newer events, even before the first newer snapshot', async (t, { client }) => {
   await addOne(client, { ...second, ...trimming, snapshot: { version: 2 } })
   await addOne(client, first)
