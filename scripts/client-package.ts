@@ -32,8 +32,8 @@ const entryPoints = Object.entries(lograft.exports).flatMap(([path, entry]) => {
 const main = entryPoints.find(({ path }) => path === '.')
 const subpaths = entryPoints.filter((entry) => entry !== main)
 
+/** Any version is accepted, or npm would refuse a project that has a different one and does not even use its serde. */
 const peers = ['@opentelemetry/api', 'ajv', 'avsc', 'protobufjs']
-const ranges = { ...lograft.dependencies, ...lograft.peerDependencies }
 
 const manifest = {
   name,
@@ -52,7 +52,7 @@ const manifest = {
     ...Object.fromEntries(entryPoints.map(({ path, conditions }) => [path, conditions])),
     './package.json': './package.json',
   },
-  peerDependencies: Object.fromEntries(peers.map((peer) => [peer, ranges[peer]])),
+  peerDependencies: Object.fromEntries(peers.map((peer) => [peer, '*'])),
   peerDependenciesMeta: Object.fromEntries(peers.map((peer) => [peer, { optional: true }])),
 }
 

@@ -26,7 +26,14 @@ import {
 import type { SchemaRegistry } from '../registry/schema-registry.ts'
 import { headerBytes } from '../registry/wire-format.ts'
 
-export type { AvroInput, AvroValue, LogicalTypes, Longs } from '../../src/formats/avro/avro-types.ts'
+// A declaration file that exports a serde has to name `Simplify`.
+export type {
+  AvroInput,
+  AvroValue,
+  LogicalTypes,
+  Longs,
+  Simplify,
+} from '../../src/formats/avro/avro-types.ts'
 
 /** A registered schema whose types the serde's schema uses by name. */
 export type AvroReference = ReferencedSchema<unknown>

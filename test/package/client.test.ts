@@ -68,6 +68,16 @@ t.test('alone in an empty project', options, async (t) => {
     }
   })
 
+  await t.test('a module exports an Avro serde with declarations, beside an old ajv', async (t) => {
+    const schema = `import { SchemaRegistry } from 'lograft-client'
+      import { avro } from 'lograft-client/avro'
+      const registry = new SchemaRegistry({ url: 'http://127.0.0.1:8081' })
+      export const order = avro(registry, { type: 'record', name: 'Order', fields: [{ name: 'id', type: 'int' }] })`
+    const commands = `npm install --silent --no-audit ajv@6.12.6 avsc@5; ${install}; ${tsc} --declaration schema.mts`
+    const result = await installation.runIn(installation.newDirectory(), commands, { 'schema.mts': schema })
+    t.strictSame(result, { code: 0, output: '' })
+  })
+
   await t.test('publint and attw have no complaint', async (t) => {
     const { code, output } = await run(
       `publint run --strict '${tarball}'; attw --no-definitely-typed '${tarball}'`,
