@@ -83,7 +83,9 @@ export class EventWriters {
     for (const { headers, offset } of records) {
       const needed = neededBy(headers, name)
       if (needed === null && textOf(headers, needsHeader) !== undefined)
-        warn(`it ignores a header ${needsHeader} whose value is not NAME/VERSION`)
+        warn(
+          `it ignores a header ${needsHeader} whose value is not NAME/VERSION. For several names, repeat the header`,
+        )
       // A copy of a topic has different batches, so any record may name a writer.
       writer = writerOf(headers) ?? writer
       if (writer?.name === name) this.highestVersion = Math.max(this.highestVersion, writer.version)

@@ -515,7 +515,7 @@ export class TableReader {
       failures.length === 1 ? 'a key has failed' : `${failures.length} keys have failed, the first`
     this.#cluster.settings.logger.error(
       { topic, partition, code: 'KEY_FAILED' },
-      `table ${topic}: ${subject} because ${first.why}; ${first.advice}. table.failedKeys lists the keys`,
+      `table ${topic}: ${subject} because ${first.why}; ${first.advice}. table.failedKeys lists the keys that can be decoded`,
     )
   }
 

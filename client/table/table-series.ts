@@ -113,7 +113,7 @@ export class TableSeries {
           `the snapshots ${label} belong to code with a different initial state, ` +
             (yields
               ? 'so this table saves none and does not hold the log: '
-              : 'which has saved none yet. If that code still runs, ') +
+              : "which has saved none yet. This table's snapshots will replace the events that it needs. If that code is still in use, ") +
             'give this table its own snapshot.name, or raise snapshot.version',
         )
       if (yields) return false
