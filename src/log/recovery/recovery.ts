@@ -26,7 +26,7 @@ import { readSegmentList } from '../state/segment-list.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
 import { type DoubtfulTail, findDoubtfulTail, type TailKeeper } from './doubtful-tail.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
-import { restoreTail } from './salvage.ts'
+import { fillHoles } from './salvage.ts'
 import {
   type CheckResult,
   damagedBelowRecoveryPoint,
@@ -36,6 +36,7 @@ import {
 import { controlLogFlaw, endingAbove, type FileFlaw, inspectState } from './state-inspection.ts'
 import { removeStrayBytes } from './stray-bytes.ts'
 import { type FlawFacts, type FlawVerdict, verdictOn } from './verdict.ts'
+import { mayHaveOnlyCopy } from './wal-copies.ts'
 
 export interface Recovered {
   /** The state files in the directory before any repair. Their names have no suffix. */
@@ -126,10 +127,12 @@ export async function recover(
   }
 
   // The write-ahead log may have the last intact copy of a damaged batch, and drops it once the log is open.
-  if (isInWal && mayFillHoles && checked.segments.slice(-2).some(({ holes = [] }) => holes.length > 0)) {
+  const written = isInWal && mayFillHoles ? await walFiles.recordsOf(names.logNameOf(directory)) : []
+  const checkedLog = { segments: checked.segments, controlEntries, bounds, scannedFrom: from }
+  if (isInWal && (await mayHaveOnlyCopy(context, checkedLog, written))) {
     files.releaseDirectory(directory)
     context.producerMemory?.release(directory)
-    await restoreTail({ ...context, walFiles }).catch((error: unknown) => {
+    await fillHoles({ ...context, walFiles }, end, context.allowsHoles).catch((error: unknown) => {
       if (!isBadSector(error)) throw error
     })
     return await recover(context, wasSynced, walFiles, tailKeeper, false)

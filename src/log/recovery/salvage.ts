@@ -2,7 +2,7 @@
  * Makes a log that recovery refuses usable again, when it has no other replica and an operator has accepted the
  * loss. Every intact batch is kept at its offset, and no offset that is known to have been used is used again:
  *
- *     missing records          empty batches take the place of the records, as after compaction
+ *     missing records          restored from the write-ahead log, or else replaced by empty batches, as after compaction
  *     missing marker           written again in the gap (lost-markers.ts)
  *     missing control log      rebuilt from the epochs of the batches; the log starts at the first one that is left
  *     missing, but uploaded    the local log starts after the gap, and the object store serves what lies below
@@ -11,9 +11,10 @@
  * bytes that are left out go to `*.cut` files. After a crash the salvage can be repeated.
  */
 
+import { Faulted } from '../../base/errors.ts'
 import { brokerOf, incarnationOf } from '../../base/member.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
-import { nextOffset, stamp } from '../../records/batch.ts'
+import { crc, nextOffset, stamp } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
 import { readCleanerOffset } from '../compaction/cleaner-offset.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
@@ -28,7 +29,13 @@ import { ImageFiles } from '../state/images.ts'
 import { disowningControlEntry, uploadedEnd } from '../state/manifest.ts'
 import { RecoveryPoint } from '../state/recovery-point.ts'
 import { continuationOf, lastWrittenEnd, type WalRecords } from '../wal/replay.ts'
-import { runsOnlyInWal } from '../wal/stranded-runs.ts'
+import {
+  type EpochHistory,
+  lowestOffset,
+  runsInWal,
+  runsOnlyInWal,
+  type StrandedRun,
+} from '../wal/stranded-runs.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
 import { hasDoubtfulTail } from './doubtful-tail.ts'
 import { segmentFiles } from './dump.ts'
@@ -37,6 +44,7 @@ import { completeSwaps } from './interrupted-swaps.ts'
 import { LostMarkers, type ReplacedMarker } from './lost-markers.ts'
 import { inspectState } from './state-inspection.ts'
 import { gapsIn, type IntactRun, type OffsetRange, Survey, type SurveyedSegment } from './survey.ts'
+import { readWal } from './tail-segments.ts'
 import { verdictOn } from './verdict.ts'
 
 export interface SalvageOptions
@@ -65,6 +73,8 @@ export interface Loss {
 interface Plan extends Loss {
   readonly segments: readonly SurveyedSegment[]
   readonly kept: readonly IntactRun[]
+  /** The runs that only the write-ahead log has, each in a temporary file. */
+  readonly staged: readonly IntactRun[]
   /** The only producer snapshot that is kept, because no batch can replace it; -1 for none. */
   readonly snapshotOffset: number
 }
@@ -136,16 +146,24 @@ export async function salvageLog(options: SalvageOptions, check: (loss: Loss) =>
   })
 }
 
+type RestoreOptions = Omit<SalvageOptions, 'member' | 'hasMachine' | 'endOffsetMin'>
+
+const withoutRepair = { member: 0, hasMachine: false, endOffsetMin: 0 }
+
 /**
- * Copies what only the write-ahead log has of a log into its segments, also into their holes. The log must
+ * Copies what only the write-ahead log has of a log into its directory, which is about to be moved aside. The log must
  * not be open, and may be damaged. Nothing else is repaired. @throws Faulted
  */
-export async function restoreTail(
-  options: Omit<SalvageOptions, 'member' | 'hasMachine' | 'endOffsetMin'>,
-): Promise<void> {
-  await withSalvage({ ...options, member: 0, hasMachine: false, endOffsetMin: 0 }, (salvage) =>
-    salvage.restoreTail(),
-  )
+export async function restoreTail(options: RestoreOptions): Promise<void> {
+  await withSalvage({ ...options, ...withoutRepair }, (salvage) => salvage.restoreTail())
+}
+
+/**
+ * Fills the holes below `end` from the write-ahead log, for a start. Batches that continue no intact one are set aside
+ * if peers can fill the hole. @throws Faulted; 'bytes' if there are such batches and no peers, so that only a salvage helps
+ */
+export async function fillHoles(options: RestoreOptions, end: number, hasPeers = false): Promise<void> {
+  await withSalvage({ ...options, ...withoutRepair }, (salvage) => salvage.fillHoles(end, hasPeers))
 }
 
 async function withSalvage<T>(options: SalvageOptions, work: (salvage: Salvage) => Promise<T>): Promise<T> {
@@ -171,6 +189,7 @@ class Salvage {
    * is the file with the Raft entries that are not records.
    */
   readonly #wasControlLogComplete: boolean
+  readonly #stagedPaths: string[] = []
 
   constructor(options: SalvageOptions, fileNames: readonly string[]) {
     this.#options = options
@@ -192,7 +211,9 @@ class Salvage {
     const written = await this.#walRecords()
     let segments = await this.#survey()
     if (await this.#replay(segments, written)) segments = await this.#survey()
-    const intact = segments.flatMap((segment) => segment.runs)
+    const inSegments = segments.flatMap((segment) => segment.runs)
+    const staged = await this.#stage(written, this.#stranded(written, inSegments))
+    const intact = [...inSegments, ...staged].sort((a, b) => a.from - b.from)
     const knownEnd = Math.max(this.#knownEnd(intact), lastWrittenEnd(written))
     const { kept, end } = hasMachine
       ? this.#keptForMachine(intact)
@@ -213,6 +234,7 @@ class Salvage {
     return {
       segments,
       kept,
+      staged,
       snapshotOffset,
       markers,
       lost: gapsIn(kept, { from: this.#uploadedEnd ?? controlEntries.start, to: Math.max(knownEnd, end) }),
@@ -222,14 +244,33 @@ class Salvage {
   }
 
   async restoreTail(): Promise<void> {
+    const { disk, directory } = this.#options
     const written = await this.#walRecords()
     if (written.length === 0) return
-    // The segment before the last one may not have been synced yet. Below the clean offset, the write-ahead log has
-    // records that compaction has removed, and would never remove again.
-    await this.#replay(await this.#survey(-2), written, readCleanerOffset(this.#options))
+    const intact = await this.#restore(written)
+    const end = intact.at(-1)?.to ?? 0
+    const staged = await this.#stage(written, this.#stranded(written, intact))
+    // A new segment would hide the later batches of the one in which it begins.
+    for (const run of staged) this.#place(run, run.from >= end && disk.stat(this.#path(run.from)) === null)
+    if (staged.length > 0) await disk.syncFolder(directory)
   }
 
-  async apply({ segments, kept, snapshotOffset, markers, endOffset: end }: Plan): Promise<void> {
+  async fillHoles(end: number, hasPeers: boolean): Promise<void> {
+    const { disk, directory } = this.#options
+    const written = await this.#walRecords()
+    const stranded = this.#stranded(written, await this.#restore(written), end)
+    if (stranded[0] === undefined) return
+    if (!hasPeers)
+      throw new Faulted(
+        'bytes',
+        `open log ${directory}: the batches before offset ${stranded[0].offset} are damaged, and only the ` +
+          'write-ahead log has the next ones',
+      )
+    for (const run of await this.#stage(written, stranded)) this.#place(run, false)
+    await disk.syncFolder(directory)
+  }
+
+  async apply({ segments, kept, staged, snapshotOffset, markers, endOffset: end }: Plan): Promise<void> {
     const { disk, directory, hasMachine } = this.#options
     // Mark the salvage as in progress. Otherwise the log would open as soon as its gaps are filled, with the producer
     // states from before the loss.
@@ -240,6 +281,13 @@ class Salvage {
     const keptRuns = new Set(kept)
     for (const segment of segments)
       await this.#reduce({ ...segment, runs: segment.runs.filter((run) => keptRuns.has(run)) })
+    for (const run of staged) this.#place(run, keptRuns.has(run))
+    if (!this.#wasControlLogComplete) {
+      // Without their control entries, batches of the write-ahead log cannot be told from stale ones.
+      const written = await this.#walRecords()
+      const unconfirmed = this.#stranded(written, [...kept, ...staged], Infinity, null)
+      for (const run of await this.#stage(written, unconfirmed)) this.#place(run, false)
+    }
     if (hasMachine) this.#truncateControlLog(end)
     const first = Math.min(this.#firstOffset(kept), end, this.#uploadedEnd ?? Infinity)
     if (first > this.#controlLog.controlEntries.base.offset) this.#controlLog.advanceLogStart(first, first)
@@ -257,18 +305,75 @@ class Salvage {
   close(): void {
     this.#controlLog.close()
     this.#recoveryPoint?.close()
+    for (const path of this.#stagedPaths) this.#options.disk.remove(path)
   }
 
   #walRecords(): Promise<WalRecords> {
     return this.#options.walFiles.recordsOf(names.logNameOf(this.#options.directory))
   }
 
-  /** @param from the index of the first segment, which counts from the end if it is negative */
-  #survey(from = 0): Promise<SurveyedSegment[]> {
+  /** @param offset segments that end below it are left out */
+  #survey(offset = 0): Promise<SurveyedSegment[]> {
     const durable = this.#clean ?? this.#recoveryPoint?.durable ?? { offset: 0, position: 0 }
     const survey = new Survey({ ...this.#options, controlLog: this.#controlLog, durable })
     const { disk, directory } = this.#options
-    return survey.segments(this.#fileNames.length === 0 ? [] : segmentFiles(disk, directory).slice(from))
+    const files = this.#fileNames.length === 0 ? [] : segmentFiles(disk, directory)
+    return survey.segments(files.filter(({ nextBaseOffset = Infinity }) => nextBaseOffset >= offset))
+  }
+
+  /** Replays the write-ahead log into the segments of which it has batches, and returns their intact runs. */
+  async #restore(written: WalRecords): Promise<IntactRun[]> {
+    const lowest = lowestOffset(written)
+    let segments = await this.#survey(lowest)
+    // Below the clean offset, the write-ahead log has records that compaction has removed, and would never remove again.
+    if (await this.#replay(segments, written, readCleanerOffset(this.#options)))
+      segments = await this.#survey(lowest)
+    return segments.flatMap((segment) => segment.runs)
+  }
+
+  /** The uncompacted batches below `endOffset` that only the write-ahead log has, even after a replay. */
+  #stranded(
+    written: WalRecords,
+    intact: readonly OffsetRange[],
+    endOffset = Infinity,
+    history: EpochHistory | null = this.#controlLog.controlEntries,
+  ): StrandedRun[] {
+    const offset = Math.max(this.#controlLog.controlEntries.base.offset, readCleanerOffset(this.#options))
+    const inFiles = intact.map(({ from, to }) => ({ offset: from, endOffset: to }))
+    return runsInWal(written, history, { offset, endOffset }, inFiles)
+  }
+
+  /** Copies each run to a temporary file, which `close` removes unless `#place` has renamed it. */
+  async #stage(written: WalRecords, runs: readonly StrandedRun[]): Promise<IntactRun[]> {
+    const staged: IntactRun[] = []
+    for (const run of runs) {
+      const path = `${this.#path(run.offset)}.wal${names.temporarySuffix}`
+      this.#stagedPaths.push(path)
+      let [endPosition, lastCrc] = [0, 0]
+      const file = this.#options.files.open(path, 'create', 'rewrite')
+      try {
+        file.truncate(0)
+        for (const batches of readWal(written, run)) {
+          await file.writeAsync(batches, endPosition)
+          for (const bytes of batches) {
+            endPosition += bytes.length
+            lastCrc = crc(bytes, 0)
+          }
+        }
+        await file.sync()
+      } finally {
+        file.close()
+      }
+      staged.push({ from: run.offset, to: run.endOffset, path, position: 0, endPosition, lastCrc })
+    }
+    return staged
+  }
+
+  /** Makes a staged run a segment, or sets it aside. */
+  #place({ from, path }: IntactRun, isSegment: boolean): void {
+    if (isSegment) this.#removeIndex(from)
+    const target = isSegment ? this.#path(from) : this.#asidePath(from, '.wal')
+    this.#options.disk.rename(path, target, 'control')
   }
 
   /** Writes the batches of the write-ahead log into the gaps from `offset` on, and after the end. Returns whether there were any. */
@@ -499,8 +604,8 @@ class Salvage {
     this.#options.disk.remove(this.#path(baseOffset, 'index'))
   }
 
-  #asidePath(baseOffset: number): string {
-    return `${this.#path(baseOffset)}.${Math.floor(this.#options.clock.now())}${names.setAsideSuffix}`
+  #asidePath(baseOffset: number, origin = ''): string {
+    return `${this.#path(baseOffset)}${origin}.${Math.floor(this.#options.clock.now())}${names.setAsideSuffix}`
   }
 
   #path(baseOffset: number, kind?: names.SegmentFileKind): string {

@@ -85,7 +85,7 @@ async function intactRuns(files: FilePool, { path, from, fileBytes }: TailFile):
   return runs
 }
 
-function* readWal(written: WalRecords, { offset, endOffset }: OffsetRun): Generator<Buffer[]> {
+export function* readWal(written: WalRecords, { offset, endOffset }: OffsetRun): Generator<Buffer[]> {
   for (const chunk of chunksFrom(offset, written)) {
     const batches = chunk.map(({ bytes }) => bytes).filter((bytes) => batch.baseOffset(bytes, 0) >= offset)
     const inRun = batches.filter((bytes) => batch.baseOffset(bytes, 0) < endOffset)

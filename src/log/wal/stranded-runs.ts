@@ -15,12 +15,17 @@ export interface StrandedRun extends OffsetRun {
 
 export type EpochHistory = Pick<ControlEntries, 'epochAt' | 'positionOf'>
 
-/** Leaves out stale batches, and those that continue the log at `logEnd`, which the start replays. */
+/**
+ * Leaves out stale batches, and those that continue the log at `logEnd`, which the start replays.
+ * @param history null to include batches that may be stale
+ * @param until the offset at which the search ends
+ */
 export function runsOnlyInWal(
   written: WalRecords,
-  history: EpochHistory,
+  history: EpochHistory | null,
   logEnd: number,
   inFiles: readonly OffsetRun[] = [],
+  until = Infinity,
 ): StrandedRun[] {
   // Every start after a crash asks, and the offset of the last record usually answers without a read.
   const newest = written.at(-1)
@@ -30,8 +35,9 @@ export function runsOnlyInWal(
   for (const chunk of chunksFrom(logEnd, written)) {
     for (const { bytes, position } of chunk) {
       const [offset, endOffset] = [batch.baseOffset(bytes, 0), batch.nextOffset(bytes, 0)]
-      if (offset < logEnd || position !== history.positionOf(offset)) continue
-      if (batch.leaderEpoch(bytes, 0) !== history.epochAt(offset)) continue
+      if (endOffset > until) return runs
+      if (offset < logEnd || (history !== null && position !== history.positionOf(offset))) continue
+      if (history !== null && batch.leaderEpoch(bytes, 0) !== history.epochAt(offset)) continue
       if (offset === replayedEnd) replayedEnd = endOffset
       if (offset < replayedEnd || inFiles.some((run) => run.offset < endOffset && offset < run.endOffset))
         continue
@@ -43,4 +49,32 @@ export function runsOnlyInWal(
     }
   }
   return runs
+}
+
+/**
+ * Returns the batches of the write-ahead log that lie in `range`, and not in `inFiles`. Unlike `runsOnlyInWal`, it
+ * includes those that continue the log. @throws Faulted
+ */
+export function runsInWal(
+  written: WalRecords,
+  history: EpochHistory | null,
+  range: OffsetRun,
+  inFiles: readonly OffsetRun[] = [],
+): StrandedRun[] {
+  if (lowestOffset(written) >= range.endOffset) return []
+  return runsOnlyInWal(
+    written,
+    history,
+    -1,
+    [{ offset: 0, endOffset: range.offset }, ...inFiles],
+    range.endOffset,
+  )
+}
+
+/** The lowest offset of any record, even a stale one; Infinity without one. It needs no read. */
+export function lowestOffset(written: WalRecords): number {
+  let lowest = Infinity
+  for (const records of written)
+    for (let index = 0; index < records.count; index++) lowest = Math.min(lowest, records.baseOffset(index))
+  return lowest
 }

@@ -2,8 +2,11 @@
 import t from 'tap'
 import { segmentPath } from '../../../src/log/files/names.ts'
 import type { TailKeeper } from '../../../src/log/recovery/doubtful-tail.ts'
+import { planSalvage, restoreTail, salvageLog } from '../../../src/log/recovery/salvage.ts'
+import { WalFiles } from '../../../src/log/wal/wal-files.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { compactionOptions } from '../compaction/keyed-log.ts'
+import { readAll } from '../fixture.ts'
 import { Store } from './fixture.ts'
 
 /** Starts after a kill, and returns the base offsets of the batches that were kept. Each batch has two records. */
@@ -87,4 +90,105 @@ t.test('a hole is not filled with a value that compaction has removed', async (t
   store.openOptions = { allowsHoles: true }
   await store.start()
   t.strictSame(first.log.damage, [{ offset: 1, endOffset: 5 }])
+})
+
+/** Three synced segments of four batches, at the offsets 0, 8 and 16. The write-ahead log lacks the first of each. */
+async function killedWithThreeSegments() {
+  const store = new Store({ partitions: 1 })
+  const { bench, first } = store
+  await store.prepare()
+  await store.rounds(3)
+  const batchBytes = first.log.sizeBytes / 4
+  for (const _ of [8, 16]) {
+    first.log.maybeRoll(Infinity)
+    await store.rounds(4)
+  }
+  await first.log.sync()
+  const stored = await readAll(first.log)
+  bench.kill()
+  return { store, stored, batchBytes }
+}
+
+async function salvageOptions({ bench: { mount: disk, files, clock }, first: { directory } }: Store) {
+  const walFiles = await WalFiles.open({ disk, files, dataDir: '/data' })
+  return {
+    disk,
+    files,
+    clock,
+    walFiles,
+    directory,
+    member: 1,
+    hasMachine: false,
+    endOffsetMin: 0,
+    onEvent() {},
+  }
+}
+
+const filesOf = ({ bench, first }: Store, suffix: string): number[] =>
+  bench.mount
+    .list(first.directory)
+    .filter((name) => name.endsWith(suffix))
+    .map((name) => Number.parseInt(name, 10))
+    .sort((a, b) => a - b)
+
+for (const allowsHoles of [false, true]) {
+  t.test(
+    `a start restores a batch of an old segment, ${allowsHoles ? 'with' : 'without'} peers`,
+    async (t) => {
+      const { store, stored, batchBytes } = await killedWithThreeSegments()
+      damage(store, (segment) => segment.fill(0xa5, 2 * batchBytes - 9, 2 * batchBytes - 8))
+      store.openOptions = { allowsHoles }
+      await store.start()
+      t.strictSame(await readAll(store.first.log), stored)
+    },
+  )
+}
+
+/** Damages the first two batches, of which the write-ahead log has only the second. */
+async function withStrandedBatch(): Promise<Store> {
+  const { store, batchBytes } = await killedWithThreeSegments()
+  for (const end of [batchBytes, 2 * batchBytes])
+    damage(store, (segment) => segment.fill(0xa5, end - 9, end - 8))
+  return store
+}
+
+t.test('an only replica leaves a batch inside a hole to the repair', async (t) => {
+  const store = await withStrandedBatch()
+  await t.rejects(store.start(), /only the write-ahead log has/)
+  const { lost } = await salvageLog(await salvageOptions(store), () => {})
+  t.strictSame(lost, [{ from: 0, to: 2 }])
+  await store.start()
+  t.equal((await readAll(store.first.log)).length, 22)
+})
+
+t.test('a replica with peers sets a batch inside a hole aside', async (t) => {
+  const store = await withStrandedBatch()
+  store.openOptions = { allowsHoles: true }
+  await store.start()
+  t.strictSame(filesOf(store, '.cut'), [2])
+})
+
+t.test('a repair after a start keeps the batches of a missing newest segment', async (t) => {
+  const { store, stored } = await killedWithThreeSegments()
+  store.bench.mount.remove(segmentPath(store.first.directory, 16))
+  await t.rejects(store.start(), /Damage below the durable end/)
+  t.strictSame((await planSalvage(await salvageOptions(store))).lost, [{ from: 16, to: 18 }])
+  t.strictSame([filesOf(store, '.log'), filesOf(store, '.tmp')], [[0, 8], []], 'a dry run adds no file')
+  await salvageLog(await salvageOptions(store), () => {})
+  await store.start()
+  t.strictSame((await readAll(store.first.log)).slice(-6), stored.slice(-6))
+})
+
+t.test('a log that is moved aside gets the batches of a missing newest segment', async (t) => {
+  const { store } = await killedWithThreeSegments()
+  store.bench.mount.remove(segmentPath(store.first.directory, 16))
+  await restoreTail(await salvageOptions(store))
+  t.strictSame(filesOf(store, '.log'), [0, 8, 18])
+})
+
+t.test('a repair sets the batches aside if no control log confirms them', async (t) => {
+  const { store } = await killedWithThreeSegments()
+  await store.bench.mount.removeFolder(store.first.directory)
+  await salvageLog(await salvageOptions(store), () => {})
+  t.strictSame(filesOf(store, '.cut'), [2, 10, 18])
 })

@@ -29,9 +29,9 @@ t.test('the tail is restored after a corrupt batch', async (t) => {
   t.same(salvaged, { lost: [{ from: 0, to: 2 }], end: 10 })
 })
 
-t.test('offsets are not reused when the tail continues nothing', async (t) => {
+t.test('a tail that continues nothing is kept at its offsets', async (t) => {
   const salvaged = await salvagedAfter((segment) => segment.subarray(0, 0))
-  t.same(salvaged, { lost: [{ from: 0, to: 10 }], end: 10 })
+  t.same(salvaged, { lost: [{ from: 0, to: 2 }], end: 10 })
 })
 
 t.test('the tail is restored although the journal is lost', async (t) => {
