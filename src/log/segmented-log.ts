@@ -127,7 +127,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     const stranded = await log.replay(walFiles)
     const [{ doubtfulTail }, { tailKeeper }] = [recovered, options]
     const isRestored = stranded === null && doubtfulTail?.hasControlEntries === false
-    if (isRestored && log.sizeBytes - recoveredBytes >= doubtfulTail.bytes) await tailKeeper?.release()
+    if (isRestored && log.sizeBytes - recoveredBytes >= doubtfulTail.writtenBytes) await tailKeeper?.release()
     // The copy of a doubtful tail has the stranded batches already.
     if (stranded !== null && doubtfulTail === null) {
       await tailKeeper?.doubt()

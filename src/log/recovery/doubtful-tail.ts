@@ -29,8 +29,10 @@ export interface DoubtfulTail {
   readonly offset: number
   /** What a copy needs. They can be read until the tail is truncated. */
   readonly segments: readonly TailSegment[]
-  /** How much the log loses, including later segments and excluding preallocated zeros. */
+  /** How much is truncated, including later segments. */
   readonly bytes: number
+  /** The same without the zeros at the end of the segment, which may be preallocated. */
+  readonly writtenBytes: number
   /** Whether the log loses control entries too, which the write-ahead log cannot restore. */
   readonly hasControlEntries: boolean
 }
@@ -95,7 +97,8 @@ async function tailInSegments(
         await inWal(),
         controlEntries,
       ),
-      bytes: written - totals.bytes + detachedBytes,
+      bytes: fileBytes - totals.bytes + detachedBytes,
+      writtenBytes: written - totals.bytes + detachedBytes,
     }
   } finally {
     file.close()
@@ -114,7 +117,7 @@ export function strandedTail(
 ): DoubtfulTail | null {
   const segments = strandedSegments(written, controlEntries, offset)
   const bytes = sumOf(segments, (one) => one.bytes)
-  return bytes === 0 ? null : { path, offset, segments, bytes, hasControlEntries: false }
+  return bytes === 0 ? null : { path, offset, segments, bytes, writtenBytes: bytes, hasControlEntries: false }
 }
 
 export interface InspectedLog {

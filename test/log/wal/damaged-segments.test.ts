@@ -192,3 +192,26 @@ t.test('a repair sets the batches aside if no control log confirms them', async 
   await salvageLog(await salvageOptions(store), () => {})
   t.strictSame(filesOf(store, '.cut'), [2, 10, 18])
 })
+
+t.test('a doubtful tail is reported with the size of its truncation', async (t) => {
+  const store = new Store({ partitions: 1 })
+  await store.prepare()
+  const syncedBytes = store.first.log.sizeBytes
+  store.bench.kill()
+  damage(store, (segment) =>
+    Buffer.concat([segment.subarray(0, syncedBytes), Buffer.alloc(200, 0xa5).fill(0, 199)]),
+  )
+  const sizes: unknown[] = []
+  const tailKeeper: TailKeeper = {
+    async doubt() {},
+    keep: async ({ bytes }) => void sizes.push(bytes),
+    async release() {},
+  }
+  store.openOptions = { tailKeeper }
+  await store.start()
+  t.strictSame(sizes, [200])
+  t.match(
+    store.events.filter(({ event }) => event === 'log.tail.cut'),
+    [{ bytes: 200 }],
+  )
+})
