@@ -18,7 +18,7 @@ import { OfflineWal } from '../../../log/recovery/offline-wal.ts'
 import type { Finding } from '../../../log/recovery/verify.ts'
 import { verifyReplicas } from '../../recovery/stored-replicas.ts'
 import { CommandError } from '../errors.ts'
-import { count, visibleJson } from '../format.ts'
+import { count, visibleJson, withSingulars } from '../format.ts'
 import { storedRecordToJson } from '../record-format.ts'
 import { interruptSignal, print, printJson, printMessage, startProgressBar } from '../terminal.ts'
 
@@ -185,10 +185,9 @@ export async function runLogVerify(path: string, flags: { json?: boolean }): Pro
     for (const finding of findings) await printJson(finding)
     await printJson({ segments, batches, records, bytes, findings: findings.length })
   } else {
-    for (const finding of findings) await print(`${formatFinding(finding)}`)
-    printMessage(
-      `${segments} segments, ${batches} batches, ${records} records, ${bytes} bytes: ${findings.length} findings`,
-    )
+    for (const finding of findings) await print(withSingulars(formatFinding(finding), process.stdout))
+    const summary = `${segments} segments, ${batches} batches, ${records} records, ${bytes} bytes: ${findings.length} findings`
+    printMessage(withSingulars(summary, process.stderr))
   }
   for (const forecast of verified.forecasts)
     printMessage(`${forecast.path}: ${forecastTexts[forecast.condition]}`)
