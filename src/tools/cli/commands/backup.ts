@@ -16,6 +16,7 @@ import { DataFolderRefused } from '../../recovery/stopped-broker.ts'
 import { checkApart, checkOutsideDataDirs } from '../backup-paths.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { brokerNames, byteSize, count } from '../format.ts'
+import { offlineWorld } from '../offline-world.ts'
 import type { VoterAddress } from '../option-values.ts'
 import {
   interruptSignal,
@@ -141,7 +142,7 @@ export async function runBackupRestore(dir: string, flags: RestoreFlags): Promis
   checkApart(path, dataDir)
   const restored = await withProgress((progress) =>
     restoreBackup({
-      world: nodeWorld(),
+      world: offlineWorld(dataDir),
       path,
       dataDir,
       progress,

@@ -29,6 +29,7 @@ import { topicNamesIn } from '../../recovery/topic-names.ts'
 import { type ConfirmFlags, confirm } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { byteSize, count } from '../format.ts'
+import { offlineWorld } from '../offline-world.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
 import { type ClientFlags, withClientOptions } from '../with-client.ts'
 import { expandedBytesMax } from './log.ts'
@@ -180,7 +181,7 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   }
   const [first] = origin === null ? [] : await client.admin().listOffsets([{ ...origin, at: 'beginning' }])
   const logStart = first?.offset ?? 0
-  const recovered = new RecoveredRanges(disk, copy, target.topicId)
+  const recovered = new RecoveredRanges(offlineWorld(copy.path).disk, copy, target.topicId)
   const survey = await surveyCopy(batchesIn(copy, flags), isMissing, recovered, logStart)
   const { isCommitted, records, isRecovered, uncommitted, uncompared, missingFrom, corruptPlaces } = survey
   const name = `${target.name}-${partition}`
