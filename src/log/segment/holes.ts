@@ -30,11 +30,17 @@ export async function nextIntactBatch(
   search: HoleSearch,
 ): Promise<HoleEnd | null> {
   const followed = new Set<number>()
-  for (let place = await placeAfter(file, from); place !== null && place.position <= search.fileSize; ) {
+  for (let damaged = from; ; ) {
+    const place = await placeAfter(file, damaged)
+    if (place === null || place.position > search.fileSize) break
     if (place.position === search.fileSize && place.offset === search.endOffset) return null
-    if (place.position < search.fileSize && (await endsHole(file, place, search))) return place
+    if (place.position < search.fileSize) {
+      // A wrong number of offsets would lead past intact batches, perhaps to one whose base offset has the same error.
+      const next = (await endsHole(file, place, search)) ? place : await endByLength(file, damaged, search)
+      if (next !== null) return next
+    }
     followed.add(place.position)
-    place = await placeAfter(file, place)
+    damaged = place
   }
   // The search of all bytes comes last, because it alone can be misled by batches that are stored inside a record.
   const next = (await endByChecksum(file, from, search)) ?? (await endByLength(file, from, search))

@@ -210,6 +210,15 @@ t.test('two offsets with the same flipped bit do not outvote the intact batches 
   t.strictSame(copy.log.damage, [range(4, 6), range(8)])
 })
 
+t.test('a damaged count of offsets does not lead past intact batches to a wrong offset', async (t) => {
+  const copy = await copyOf(await leaderWith(12), oneSegment)
+  flip(copy, 11, 4, 4)
+  flip(copy, 7, 23, 4)
+  await restart(copy, 'kill')
+  t.equal(copy.log.end, 12)
+  t.strictSame(copy.log.damage, [range(7), range(11)])
+})
+
 t.test('a hole never ends beyond its segment, even if two damaged headers agree', async (t) => {
   const copy = await copyOf(await leaderWith(12), oneSegment)
   flip(copy, 6, 4, 3)
