@@ -8,6 +8,7 @@ import { crc32c } from '../../src/base/crc32c.ts'
 import { clusterPartition, clusterTopicId } from '../../src/broker/partitions/internal-topics.ts'
 import type { Disk } from '../../src/io/world.ts'
 import { batchesOf, recordsOf, segmentFiles } from '../../src/log/recovery/dump.ts'
+import * as batch from '../../src/records/batch.ts'
 import type { Machine } from '../support/machine.ts'
 import type { Copy, Operation, Poll } from './checker/history.ts'
 import type { Context } from './context.ts'
@@ -16,10 +17,16 @@ import type { StateChecker } from './state-checker.ts'
 import type { Placement } from './workloads/probes.ts'
 import { textOf } from './workloads/readers.ts'
 
-type Logs = Pick<StateChecker, 'logOf'>
+type Logs = Pick<StateChecker, 'logOf' | 'damagedBatches'>
 
-/** A description of each batch, by base offset. */
-type Batches = Map<number, string>
+interface StoredBatch {
+  readonly description: string
+  readonly isTransactional: boolean
+  readonly isEmpty: boolean
+}
+
+/** By base offset. */
+type Batches = Map<number, StoredBatch>
 
 /** Returns a sentence for each partition whose replicas hold different batches. */
 export async function compareDisks(
@@ -44,41 +51,61 @@ export async function compareDisks(
       const batches = disks.get(nodeId)?.get(logs.logOf(quorum, nodeId)?.directory ?? '')
       return [nodeId, batches ?? new Map()] as const
     })
+    const wasDamaged = (offset: number) =>
+      [...logs.damagedBatches].some((one) => one.endsWith(`/${quorum} ${offset}`))
     // Retention may have removed more on one replica than on another, so that only what lies above all log
     // starts is compared.
     return differences(
       name,
       copies,
       Math.max(...replicas.map((nodeId) => logs.logOf(quorum, nodeId)?.start ?? 0)),
+      wasDamaged,
     )
   })
 }
 
-function differences(name: string, copies: readonly (readonly [number, Batches])[], from: number): string[] {
+function differences(
+  name: string,
+  copies: readonly (readonly [number, Batches])[],
+  from: number,
+  wasDamaged: (offset: number) => boolean,
+): string[] {
   const [first, ...others] = copies
   if (first === undefined) return []
   for (const [nodeId, batches] of others) {
     const offsets = new Set([...first[1].keys(), ...batches.keys()])
     for (const offset of [...offsets].sort((a, b) => a - b)) {
       const [one, other] = [first[1].get(offset), batches.get(offset)]
-      if (offset < from || one === other) continue
+      if (offset < from || one?.description === other?.description) continue
+      if ((lacksRecordsOf(one, other) || lacksRecordsOf(other, one)) && wasDamaged(offset)) continue
       return [
-        `${name} at ${offset}: n${first[0]} holds ${one ?? 'nothing'}, n${nodeId} ${other ?? 'nothing'}`,
+        `${name} at ${offset}: n${first[0]} holds ${one?.description ?? 'nothing'}, n${nodeId} ${other?.description ?? 'nothing'}`,
       ]
     }
   }
   return []
 }
 
+/**
+ * A repair may leave out aborted records (docs/reference/recovery.md). replica-views.ts reports a replica that lacks
+ * committed ones.
+ */
+const lacksRecordsOf = (one: StoredBatch | undefined, other: StoredBatch | undefined): boolean =>
+  one?.isEmpty === true && other?.isTransactional === true
+
 async function batchesOn(disk: Disk, path: string): Promise<Map<string, Batches>> {
   const directories = new Map<string, Batches>()
   for (const segment of segmentFiles(disk, path)) {
-    const batches = directories.get(segment.directory) ?? new Map<number, string>()
+    const batches = directories.get(segment.directory) ?? new Map<number, StoredBatch>()
     directories.set(segment.directory, batches)
     for await (const { summary, buffer, at } of batchesOf(disk, segment)) {
       const { baseOffset, bytes, leaderEpoch } = summary
       const sum = crc32c(buffer.subarray(at, at + bytes))
-      batches.set(baseOffset, `a batch of epoch ${leaderEpoch}, ${bytes} bytes, sum ${sum}`)
+      batches.set(baseOffset, {
+        description: `a batch of epoch ${leaderEpoch}, ${bytes} bytes, sum ${sum}`,
+        isTransactional: batch.isTransactional(buffer, at) && !batch.isControl(buffer, at),
+        isEmpty: batch.recordCount(buffer, at) === 0,
+      })
     }
   }
   return directories

@@ -1,6 +1,5 @@
 /** Asks the peers for the batches of a hole, and returns those that the rules in patch.ts allow. */
 import { sizeOf } from '../../base/bytes.ts'
-import { Faulted } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 import { emptyBatch, emptyBatchOffsetsMax, withoutRecords } from '../../records/empty-batch.ts'
 import { type EndTransactionMarker, readEndTransactionMarker } from '../../records/end-transaction-marker.ts'
@@ -8,7 +7,7 @@ import type { CompactedLog } from '../compaction/cleaning-round.ts'
 import type { LogCompaction } from '../compaction/compaction.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import type { DamagedRange, Patch, PatchRequest, PatchSource } from '../log.ts'
-import type { Hole, Segment } from '../segment/segment.ts'
+import { type Hole, type Segment, SegmentDamaged } from '../segment/segment.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import {
   agreeOnRemovals,
@@ -156,7 +155,7 @@ export class PatchFetcher {
       return { aborted: await log.abortedTransactions(offset, endOffset), awaitsMarker }
     } catch (error) {
       // The index of aborted transactions may have to be rebuilt from the damaged batches.
-      if (error instanceof Faulted) return { aborted: [], awaitsMarker }
+      if (error instanceof SegmentDamaged) return { aborted: [], awaitsMarker }
       throw error
     }
   }

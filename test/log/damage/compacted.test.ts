@@ -1,12 +1,13 @@
 /** Patches between replicas that have compacted differently bring back no deleted key and no aborted record. */
 import t from 'tap'
+import { DiskHung } from '../../../src/base/errors.ts'
 import { writeCleanerOffset } from '../../../src/log/compaction/cleaner-offset.ts'
 import { readKeptPatch } from '../../../src/log/damage/kept-patch.ts'
 import { readPatch } from '../../../src/log/damage/patch-reader.ts'
 import type { PatchSource } from '../../../src/log/log.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { committedRecordsOf, compactionOptions, KeyedLog, tableOf } from '../compaction/keyed-log.ts'
-import { Bench, flush } from '../fixture.ts'
+import { Bench, flush, readAll } from '../fixture.ts'
 import { type Copy, copyOf, flip, patch, replicate } from './replicas.ts'
 
 const seeds = Number(process.env.LOGRAFT_SEEDS ?? 6)
@@ -176,6 +177,22 @@ t.test('aborted records stay hidden in a replica that has never seen their trans
   flip(added, 0)
   await patch(added.log, origin.log)
   t.strictSame(await tableIn(added), { committed: '2' })
+})
+
+t.test('a disk that hangs during a patch costs no aborted record', async (t) => {
+  const origin = await KeyedLog.open(new Bench())
+  transact(origin, 0, 'aborted', true)
+  transact(origin, 1, 'committed', false)
+  const [copy, peer] = [await copyOf(origin.log), await copyOf(origin.log)]
+  for (const offset of [0, 1, 2]) flip(copy, offset)
+  flip(peer, 2)
+  await patch(peer.log)
+  const hang = t.capture(copy.log, 'abortedTransactions', () => Promise.reject(new DiskHung('read')))
+  await patch(copy.log, peer.log).catch(() => {})
+  t.ok(hang.calls.length > 0)
+  hang.restore()
+  await patch(copy.log, origin.log)
+  t.strictSame(await readAll(copy.log), await readAll(origin.log))
 })
 
 t.test('an abort marker that the peer has removed hides no later transaction', async (t) => {
