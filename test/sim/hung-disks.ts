@@ -24,8 +24,11 @@ export function withHungDisks(plan: Plan): Plan | null {
     return faults.sort((a, b) => a.atMs - b.atMs)
   }
   const { damageWaves: waves } = plan
+  // These runs wait for all replicas under load. With one small append in flight, a follower never makes up for a hang.
+  const awaitsReplicas = (plan.fullMajority ?? plan.damage ?? waves) !== undefined
   return {
     ...plan,
+    ...(awaitsReplicas && { settings: { ...plan.settings, appendsInFlightMax: 64 } }),
     faults: withHangs(plan.faults, 500, plan.durationMs),
     ...(waves && {
       damageWaves: { ...waves, faults: withHangs(waves.faults, 0, Math.max(...waves.wavesAtMs)) },
