@@ -30,16 +30,18 @@ export async function nextIntactBatch(
   search: HoleSearch,
 ): Promise<HoleEnd | null> {
   const followed = new Set<number>()
-  for (let damaged = from; ; ) {
+  for (let damaged = from, countedOffset = from.offset; ; ) {
     const place = await placeAfter(file, damaged)
     if (place === null || place.position > search.fileSize) break
-    if (place.position === search.fileSize && place.offset === search.endOffset) return null
-    if (place.position < search.fileSize) {
-      // A wrong number of offsets would lead past intact batches, perhaps to one whose base offset has the same error.
-      const next = (await endsHole(file, place, search)) ? place : await endByLength(file, damaged, search)
-      if (next !== null) return next
-    }
-    followed.add(place.position)
+    const { position } = place
+    if (position === search.fileSize && place.offset === search.endOffset) return null
+    // The record counts are followed too, because one wrong number of offsets would lead past all intact batches.
+    countedOffset += batch.recordCount(await headerAt(file, damaged.position), 0)
+    const offsets = position < search.fileSize ? new Set([place.offset, countedOffset]) : []
+    for (const offset of offsets)
+      if (offset > from.offset && (await endsHole(file, { position, offset }, search)))
+        return { position, offset }
+    followed.add(position)
     damaged = place
   }
   // The search of all bytes comes last, because it alone can be misled by batches that are stored inside a record.

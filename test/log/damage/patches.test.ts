@@ -219,6 +219,14 @@ t.test('a damaged count of offsets does not lead past intact batches to a wrong 
   t.strictSame(copy.log.damage, [range(7), range(11)])
 })
 
+t.test('the record counts lead to a last batch after a damaged count and a damaged offset', async (t) => {
+  const copy = await copyOf(await leaderWith(12), oneSegment)
+  flip(copy, 10, 5, 4)
+  flip(copy, 9, 25, 4)
+  await restart(copy, 'kill')
+  t.strictSame([copy.log.end, copy.log.damage], [12, [range(9, 11)]])
+})
+
 t.test('a hole never ends beyond its segment, even if two damaged headers agree', async (t) => {
   const copy = await copyOf(await leaderWith(12), oneSegment)
   flip(copy, 6, 4, 3)
