@@ -69,6 +69,9 @@ export class DamageWaves {
     for (const atMs of this.#plan.wavesAtMs) {
       await sleep(context, startMs + atMs - context.clock.monotonic())
       for (const placement of placed) this.#damagePartition(placement, atMs)
+      // A broker that has started opens its logs only once it has joined the cluster.
+      for (const machine of cluster.machines)
+        if (!machine.isUp) this.#findHiddenEnds(machine, placed, 'partitions')
     }
     await sleep(context, aftermathMs)
     this.#traps.clear()
