@@ -4,7 +4,8 @@
  * partitions have jobs, or only one does. A run can fail in two ways:
  *
  * - job-repeated: a job runs twice. Running the jobs of one fetch response takes two thirds of the lock duration. So if
- *   a worker holds two responses at once, some locks expire and those jobs are delivered again.
+ *   a worker holds two responses at once, some locks expire and those jobs are delivered again. A response
+ *   that exceeds a poll, because it has the rest of one batch and all of the next, is exempt (docs/reference/share-groups.md).
  * - backlog-slow: draining the queue takes more than twice the time that one worker needs to drain one partition.
  */
 import type { Client } from '../../../client/client.ts'
@@ -31,6 +32,7 @@ export class BacklogWorkload implements Workload {
   readonly #plan: BacklogPlan
   readonly #processes: ClientProcess[] = []
   readonly #started = new Set<string>()
+  readonly #mayExpire = new Set<string>()
   #finished = 0
 
   constructor(context: GroupContext, queue: QueuePlan, plan: BacklogPlan) {
@@ -63,11 +65,13 @@ export class BacklogWorkload implements Workload {
     return [this.#drain().finally(() => this.end())]
   }
 
-  async #run(process: ClientProcess, { partition, offset }: JobRecord): Promise<void> {
+  async #run(process: ClientProcess, { partition, offset, responseRecords = 0 }: JobRecord): Promise<void> {
     const job = `${jobsTopic}-${partition} offset ${offset}`
     const isRepeated = this.#started.has(job)
-    if (isRepeated) this.#context.recorder.violate(`job-repeated: ${process.name} runs ${job} again`)
+    if (isRepeated && !this.#mayExpire.has(job))
+      this.#context.recorder.violate(`job-repeated: ${process.name} runs ${job} again`)
     this.#started.add(job)
+    if (responseRecords > javaPollRecords) this.#mayExpire.add(job)
     await sleep(process, jobMs)
     if (!isRepeated) this.#finished++
   }

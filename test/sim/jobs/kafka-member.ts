@@ -29,6 +29,8 @@ export interface JobRecord {
   readonly partition: number
   readonly offset: number
   readonly value: Buffer | null
+  /** How many records the worker has got together with this one. Only Kafka's consumers tell. */
+  readonly responseRecords?: number
 }
 
 export interface KafkaMemberOptions {
@@ -154,7 +156,7 @@ export class KafkaMember {
         continue
       }
       const types: number[] = []
-      for (const record of fetched.records) types.push(await this.#run(record))
+      for (const record of fetched.records) types.push(await this.#run(record, fetched.records.length))
       // The Java client and librdkafka acknowledge the records of a poll when the next poll begins.
       fetched.session.pending.push(...fetched.records.map((one, at) => ({ ...one, type: types[at] ?? 0 })))
     }
@@ -162,11 +164,11 @@ export class KafkaMember {
     await Promise.all(open.map((session) => this.#acknowledge(session, shareSessionEpoch.close)))
   }
 
-  async #run({ partition, offset, value }: Acquired): Promise<number> {
+  async #run({ partition, offset, value }: Acquired, responseRecords: number): Promise<number> {
     if (value === undefined) return acknowledgeType.gap
     this.#recorder.count(`job run like ${this.#options.library}`)
     try {
-      await this.#options.handle({ partition, offset, value })
+      await this.#options.handle({ partition, offset, value, responseRecords })
       return acknowledgeType.accept
     } catch (error) {
       return error instanceof RejectRecord ? acknowledgeType.reject : acknowledgeType.release
