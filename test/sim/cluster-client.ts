@@ -19,6 +19,11 @@ export interface Leader {
 
 type Row = ResponseOf<typeof Metadata>['topics'][number]['partitions'][number]
 
+interface ReportedEpoch {
+  readonly topicId: string
+  readonly epoch: number
+}
+
 export class ClusterClient {
   readonly #context: Context
   readonly #timeoutMs: number
@@ -32,7 +37,7 @@ export class ClusterClient {
    * connection, which must not go back.
    */
   readonly #epochs = new Map<string, number>()
-  readonly #reported = new WeakMap<object, Map<string, number>>()
+  readonly #reported = new WeakMap<object, Map<string, ReportedEpoch>>()
 
   constructor(context: Context, name: string, timeoutMs = 1000) {
     this.#context = context
@@ -103,19 +108,24 @@ export class ClusterClient {
     })
     const row = answer?.topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === tp.partition)
     if (row === undefined) return null
-    this.#checkEpoch(client, partitionName(tp), row)
+    this.#checkEpoch(client, partitionName(tp), answer?.topics[0]?.topicId ?? '', row)
     return row
   }
 
-  /** The leader epoch that one broker reports never goes back while its process runs. */
-  #checkEpoch(client: WireClient, key: string, { leaderId, leaderEpoch }: Row): void {
+  /**
+   * The leader epoch that one broker reports never goes back while its process runs. A re-created topic continues above
+   * its predecessor once it has a leader.
+   */
+  #checkEpoch(client: WireClient, key: string, topicId: string, { leaderId, leaderEpoch }: Row): void {
     if (client.connection === null) return
-    const reported = this.#reported.get(client.connection) ?? new Map<string, number>()
+    const reported = this.#reported.get(client.connection) ?? new Map<string, ReportedEpoch>()
     this.#reported.set(client.connection, reported)
-    const before = reported.get(key) ?? -1
-    if (leaderEpoch < before)
-      this.#context.recorder.violate(`${key}: a broker speaks of leader epoch ${leaderEpoch} after ${before}`)
+    const before = reported.get(key)
+    if (before !== undefined && leaderEpoch < before.epoch && (leaderId >= 0 || topicId === before.topicId))
+      this.#context.recorder.violate(
+        `${key}: a broker speaks of leader epoch ${leaderEpoch} after ${before.epoch}`,
+      )
     // During an election a broker may report an epoch without a leader, and the one before again later.
-    if (leaderId >= 0) reported.set(key, leaderEpoch)
+    if (leaderId >= 0) reported.set(key, { topicId, epoch: leaderEpoch })
   }
 }
