@@ -407,6 +407,7 @@ class Salvage {
           batches.push(bytes)
           end += bytes.length
         }
+        if (end > start && start === run.endPosition && next?.path === path) await this.#dropIndex(path)
         if (end > start) await file.writeAsync(batches, start)
         if (batches.length < chunk.length) break
       }
@@ -415,6 +416,14 @@ class Salvage {
     } finally {
       file.close()
     }
+  }
+
+  /** An index that was built around a hole lacks its batches, and would hide any bytes that they leave of the hole. */
+  async #dropIndex(path: string): Promise<void> {
+    const { disk, directory } = this.#options
+    const segment = segmentFiles(disk, directory).find((file) => file.path === path)
+    if (segment !== undefined) this.#removeIndex(segment.baseOffset)
+    await disk.syncFolder(directory)
   }
 
   /** Splits a segment so that each intact run is a segment of its own, and sets corrupt bytes aside. */

@@ -3,6 +3,7 @@ import t from 'tap'
 import { segmentPath } from '../../../src/log/files/names.ts'
 import type { TailKeeper } from '../../../src/log/recovery/doubtful-tail.ts'
 import { planSalvage, restoreTail, salvageLog } from '../../../src/log/recovery/salvage.ts'
+import { openLog } from '../../../src/log/segmented-log.ts'
 import { WalFiles } from '../../../src/log/wal/wal-files.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { compactionOptions } from '../compaction/keyed-log.ts'
@@ -143,6 +144,27 @@ for (const allowsHoles of [false, true]) {
     },
   )
 }
+
+t.test('a start leaves no stray bytes in a hole that was larger than its batches', async (t) => {
+  const { store, batchBytes } = await killedWithThreeSegments()
+  const { bench, first } = store
+  const path = segmentPath(first.directory, 0)
+  const intact = Buffer.from(bench.disk.bytesOf(path))
+  // A patched copy keeps all bytes of a hole for each part that stays. A start without the write-ahead log indexes that layout.
+  const parts = [
+    intact.subarray(0, batchBytes),
+    Buffer.alloc(3 * batchBytes, 0xa5),
+    intact.subarray(2 * batchBytes),
+  ]
+  damage(store, () => Buffer.concat(parts))
+  const { mount: disk, files, clock, settings } = bench
+  const { directory } = first
+  await openLog({ world: { disk, clock }, files, settings, directory, allowsHoles: true, onEvent() {} })
+  bench.kill()
+  store.openOptions = { allowsHoles: true }
+  await store.start()
+  t.strictSame(Buffer.from(bench.disk.bytesOf(path)), intact)
+})
 
 /** Damages the first two batches, of which the write-ahead log has only the second. */
 async function withStrandedBatch(): Promise<Store> {
