@@ -22,6 +22,8 @@ const windowBytes = 1024 * 1024
 const magicAt = 16
 /** Bounds the reads for each run that the search finds. */
 const confirmingHeadersMax = 16
+/** Compression leaves about one byte for each record, so only compaction gives a byte more offsets than this. */
+const offsetsPerByteMax = 16
 
 /** Returns the first intact batch after the damaged one at `from`; null if there is none. @throws Faulted */
 export async function nextIntactBatch(
@@ -199,6 +201,7 @@ async function* runsAfter(
       const place = { position: start + at, offset: batch.baseOffset(window, at) }
       const isPlausible =
         place.offset > from.offset &&
+        place.offset <= offsetMaxAt(place.position, from, search) &&
         batch.nextOffset(window, at) <= Math.min(endOffset, Number.MAX_SAFE_INTEGER) &&
         place.position + batch.batchSize(window, at) <= fileSize &&
         (headerProblem(window, at, place.offset) ?? misplaced?.(window, at) ?? null) === null
@@ -210,6 +213,16 @@ async function* runsAfter(
     }
     start += at
   }
+}
+
+/**
+ * Limits the offsets that a hole can hide above the recovery point of the last segment. Two neighbors with the same
+ * flipped bit would otherwise confirm each other. A batch beyond the limit is kept as part of a doubtful tail.
+ */
+function offsetMaxAt(position: number, from: OffsetPosition, search: HoleSearch): number {
+  const { endOffset, durableOffset = null } = search
+  if (endOffset < Infinity || durableOffset === null) return endOffset
+  return Math.max(from.offset, durableOffset) + offsetsPerByteMax * (position - from.position)
 }
 
 /** Consecutive intact batches. */

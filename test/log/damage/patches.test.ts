@@ -227,6 +227,14 @@ t.test('the record counts lead to a last batch after a damaged count and a damag
   t.strictSame([copy.log.end, copy.log.damage], [12, [range(9, 11)]])
 })
 
+t.test('two neighbors with the same flipped bit do not move the end of the log', async (t) => {
+  const copy = await copyOf(await leaderWith(12), oneSegment)
+  const { zeros, 'a high bit of the offset': highBit } = headerDamages
+  damageHeaders(copy, { 6: zeros, 7: highBit, 8: highBit })
+  await restart(copy, 'kill')
+  t.strictSame([copy.log.end, copy.log.damage], [12, [range(6, 9)]])
+})
+
 t.test('a hole never ends beyond its segment, even if two damaged headers agree', async (t) => {
   const copy = await copyOf(await leaderWith(12), oneSegment)
   flip(copy, 6, 4, 3)
