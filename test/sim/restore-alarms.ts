@@ -27,6 +27,9 @@ export function mayHaveLostHistory(
 ): boolean {
   if (checker.isRolledBack || checker.hasStartedOver || plan.disaster != null) return true
   if (recorder.startedOver.has(String(partition))) return true
+  // An older copy of a disk is a restore, and may leave a moving partition without its voters (docs/concepts.md).
+  const hasOlderCopy = plan.faults.some((fault) => fault.kind === 'loseReplica' && fault.what === 'olderCopy')
+  if (event === 'partition.stranded' && hasOlderCopy) return true
   // Below feature level 4 the cluster does not remember deleted topics.
   if (event === 'folder.orphan') return plan.startsAtPreviousLevel
   // A power failure may take committed records from a topic that is not synced.
