@@ -1,5 +1,5 @@
 import { ReusedBuffer } from '../../records/scratch.ts'
-import { Scan } from '../segment/scan.ts'
+import { Scan, type ScanOptions } from '../segment/scan.ts'
 import { damaged, type OffsetPosition, type Segment } from '../segment/segment.ts'
 
 /** Whole batches of a segment, which have been checked. The buffer is valid until the next chunk is requested. */
@@ -36,10 +36,11 @@ export function chunksOf(
   segment: Segment,
   offset = segment.baseOffset,
   memory = new ChunkMemory(),
+  misplaced?: ScanOptions['misplaced'],
 ): AsyncGenerator<Chunk, void> {
   const from =
     offset <= segment.baseOffset ? { offset: segment.baseOffset, position: 0 } : segment.locate(offset)
-  return chunksBetween(segment, from, segment.bytes, memory)
+  return chunksBetween(segment, from, segment.bytes, memory, misplaced)
 }
 
 /** As `chunksOf`, from the batch at `from` up to the file position `endPosition`. */
@@ -48,12 +49,14 @@ export async function* chunksBetween(
   from: OffsetPosition,
   endPosition: number,
   memory = new ChunkMemory(),
+  misplaced?: ScanOptions['misplaced'],
 ): AsyncGenerator<Chunk, void> {
   let buffer: Buffer = Buffer.alloc(0)
   let positions: number[] = []
   const scan = new Scan({
     ...from,
     fileSize: endPosition,
+    misplaced,
     allocate: (bytes) => memory.take(bytes),
     onBatch: (bytes, at) => {
       buffer = bytes

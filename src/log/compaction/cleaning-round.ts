@@ -6,6 +6,7 @@ import * as batch from '../../records/batch.ts'
 import type { AbortedTransaction, Log, LogSettings } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import { shareWindow } from '../segment/roll.ts'
+import { misplacedIn } from '../segment/scan.ts'
 import type { AppendTimes, Segment } from '../segment/segment.ts'
 import { relativeOffsetMax } from '../segment/segment-index.ts'
 import type { Segments } from '../segment/segments.ts'
@@ -169,12 +170,17 @@ export class CleaningRound {
       ...this.#options,
       ...{ filter, cleaned, producers, transactions, openProducers },
     })
+    // No checksum covers an epoch, and a rewritten batch with a wrong one could no longer be patched in place.
+    const misplaced = (buffer: Buffer, at: number) =>
+      batch.baseOffset(buffer, at) < controlEntries.base.offset
+        ? null
+        : misplacedIn(controlEntries, buffer, at)
     try {
       let source: AppendTimes = { firstAppendMs: 0, lastAppendMs: 0 }
       for (const segment of group) {
         source = segment
         transactions.add(await abortedIn(this.#log, segment.baseOffset, segment.endOffset))
-        for await (const chunk of chunksOf(segment, segment.baseOffset, this.#memory)) {
+        for await (const chunk of chunksOf(segment, segment.baseOffset, this.#memory, misplaced)) {
           await cleaner.add(chunk)
           fits &&= await this.#write(cleaned, source, bytesMax)
           if (!fits) cleaned.dropPending()

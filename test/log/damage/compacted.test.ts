@@ -195,6 +195,12 @@ t.test('a disk that hangs during a patch costs no aborted record', async (t) => 
   t.strictSame(await readAll(copy.log), await readAll(origin.log))
 })
 
+t.test('compaction rewrites no batch whose epoch is damaged', async (t) => {
+  const copy = await copyOf((await withDeletedKey()).log)
+  flip(copy, 2, 15, 4)
+  await t.rejects(compact(copy, 0), /epoch/)
+})
+
 t.test('an abort marker that the peer has removed hides no later transaction', async (t) => {
   const origin = await KeyedLog.open(new Bench())
   transact(origin, 0, 'aborted', true)
