@@ -72,7 +72,7 @@ export class Cluster extends Machines<VirtualClock> {
       },
       onEvent: (event) => {
         recorder.trace(`n${nodeId} ${event.level} ${event.event} ${event.message}`)
-        if (plan.accident !== undefined || event.event === 'broker.degraded')
+        if (plan.accident !== undefined || ['broker.degraded', 'partition.offline'].includes(event.event))
           this.events.push({ ...event, node: nodeId })
         if (['broker.degraded', 'broker.interrupted', 'disk.low'].includes(event.event))
           recorder.count(event.event)

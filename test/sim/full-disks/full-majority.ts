@@ -8,6 +8,7 @@ import { errorName } from '../../../src/base/error-codes.ts'
 import { AlterConfigs } from '../../../src/protocol/apis/alter-configs.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
 import type { QuorumMember } from '../../../src/replica/quorum-member.ts'
+import type { Machine } from '../../support/machine.ts'
 import type { Cluster } from '../cluster.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { type Context, sleep } from '../context.ts'
@@ -26,6 +27,8 @@ interface Parts {
 }
 
 const recordBytes = 8000
+/** More than the half of the reserve that accepted records may use. */
+const largeRecordBytes = 0.6 * minBytes
 /** Long enough for every broker to have measured its disk. */
 const noticeMs = 1200
 /**
@@ -66,6 +69,7 @@ export class FullMajority {
       const machine = cluster.machine(full[0] ?? 1)
       await injector.bringDown(machine, shutdown)
       void injector.bringUp(machine)
+      await this.#freeSpaceForReplay(machine)
     }
     await this.#checkConsumers(ends, losesCoordinator)
     await this.#recover()
@@ -96,9 +100,21 @@ export class FullMajority {
     // A broker with a full disk cannot write this large record. Log entries are written in order, so the record also
     // blocks all later entries, including those that delete records.
     const [first] = this.#context.partitions
-    if (hasLargeRecord && first !== undefined) await probe(this.#context, this.#client, first, 0.6 * minBytes)
+    if (hasLargeRecord && first !== undefined)
+      await probe(this.#context, this.#client, first, largeRecordBytes)
     await this.#produce(5 * minBytes)
     await sleep(this.#context, noticeMs)
+  }
+
+  /** A partition whose replay does not fit stays offline until the operator frees space (docs/reference/operations.md). */
+  async #freeSpaceForReplay(machine: Machine): Promise<void> {
+    const { plan, recorder } = this.#context
+    if (!this.#plan.hasLargeRecord || Number(plan.settings.walRecordBytesMax) < largeRecordBytes) return
+    await sleep(this.#context, noticeMs)
+    const offline = this.#parts.cluster.eventsOf(machine.nodeId, 'partition.offline')
+    if (!offline.some(({ message }) => message.includes('reserved for deletions'))) return
+    recorder.count('operator: space freed for a replay')
+    machine.fillDisk(null)
   }
 
   #transferLeadership(to: number | undefined): void {
