@@ -493,12 +493,14 @@ export class Executor<
 
   #maybeTakeImage(): void {
     const isServing = this.#phase === 'serving'
-    if (!this.#images.isDue || (!isServing && this.#phase !== 'following')) return
-    if (isServing && (this.#isAhead || this.#batch !== null)) {
+    const isDue = this.#images.isDue && (isServing || this.#phase === 'following')
+    // An image can cease to be due while commands are held for it, as when a shortage of disk space ends.
+    if (!isDue && !this.#isHolding) return
+    if (isDue && isServing && (this.#isAhead || this.#batch !== null)) {
       this.#isHolding = true
       return
     }
-    if (this.#images.isDurable(this.#state.applied)) void this.#writeImage(this.#state.applied)
+    if (isDue && this.#images.isDurable(this.#state.applied)) void this.#writeImage(this.#state.applied)
     this.#isHolding = false
     for (const { command, token } of this.#held.splice(0)) this.#decideOrHold(command, token)
   }

@@ -175,6 +175,24 @@ t.test('images: the log is trimmed, and a restart needs only what follows', asyn
   t.same(applied, [{ type: 'set', name: 'x', total: 101 }], 'nothing of what the image held')
 })
 
+t.test('held commands continue when the image is no longer due', async (t) => {
+  const { broker, executor, replica } = await serving()
+  const syncs = holdSyncs(broker)
+  const add = (name: string) => executor.execute({ type: 'add', name, by: 1 })
+  void add('x'.repeat(10_000))
+  await broker.clock.advance(0)
+  await syncs.release()
+  // A shortage of disk space makes an image due, and ends before the pending commit.
+  const shortage = t.intercept(replica.space, 'isShort', { value: true }, false)
+  void add('y')
+  await broker.clock.advance(0)
+  void add('z')
+  shortage.restore()
+  await syncs.release()
+  t.equal(executor.query(total('z')), 1)
+  await syncs.release()
+})
+
 t.test('an image is taken under load, too: commands are held for one commit', async (t) => {
   const { broker, executor, replica } = await serving(new Broker(), { imageEveryChanges: 10 })
   const syncs = holdSyncs(broker)
