@@ -105,10 +105,9 @@ export class Media {
     const files = new FilePool({ disk: disk.mount(), openMax: 2 })
     const durable = new RecoveryPoint({ disk: disk.mount(), files, directory }).durable.offset
     files.releaseDirectory(directory)
-    // No checksum covers a base offset, so a batch counts only if its predecessor or the recovery point confirms it.
+    // No checksum covers a base offset, so only a batch that its predecessor confirms is sure to count.
     const last = this.#intactIn(disk, segment).findLast(
-      (one, index, all) =>
-        one.from === (all[index - 1]?.to ?? 0) || [one.offset, one.endOffset].includes(durable),
+      (one, index, all) => one.from === (all[index - 1]?.to ?? 0),
     )
     let { to: at, endOffset } = last ?? { to: 0, endOffset: segment.baseOffset }
     let hasMetRecoveryPoint = endOffset >= durable
