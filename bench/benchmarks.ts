@@ -1,4 +1,5 @@
 /** All benchmarks, by the name that `npm run bench` takes. */
+import { acks } from './acks.ts'
 import type { Benchmark } from './benchmark.ts'
 import { brokers } from './brokers/brokers.ts'
 import { client } from './client/client.ts'
@@ -23,6 +24,7 @@ import { start } from './start.ts'
 
 const all = {
   defaults,
+  acks,
   production,
   everyday,
   load,

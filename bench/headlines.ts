@@ -1,6 +1,6 @@
 /** Generates the README's table of benchmark results. */
 import { syncingKafka } from './defaults/workloads.ts'
-import { originOf, valueIn } from './results.ts'
+import { setupOf, valueIn } from './results.ts'
 import { runsOf, saved } from './saved-rows.ts'
 import { formatValue, markdownLines, type Row } from './tables.ts'
 import { caveatsOf } from './verdicts.ts'
@@ -19,26 +19,35 @@ interface Headline {
  */
 export function headlines(): string {
   const oneBroker = saved('defaults', /^MB\/s$/, /^java-100$/)
-  const all: Headline[] = [
+  const levels = (metric: RegExp) => saved('acks', metric, /^one/)
+  const acks: Headline[] = [
+    { label: 'one broker with `acks` 0 · 1 · all', rows: levels(/^MB\/s$/), unit: 'MB/s' },
+    { label: 'the time to acknowledge with each', rows: levels(/^ack p50 ms$/), unit: 'ms' },
+  ]
+  const others: Headline[] = [
     { label: 'producing, one broker', rows: oneBroker, unit: 'MB/s' },
     { label: 'the same, if Kafka syncs too', rows: oneBroker, unit: 'MB/s', peer: syncingKafka },
     { label: 'producing, three brokers', rows: saved('defaults', /^MB\/s$/, /^three-100$/), unit: 'MB/s' },
-    { label: 'offset commits, 8 consumers', rows: saved('production', /^commits\/s$/), unit: 'commits/s' },
+    { label: 'offset commits, one broker', rows: saved('production', /^commits\/s$/), unit: 'commits/s' },
     { label: 'memory of one busy broker', rows: saved('defaults', /^peak MB$/, /^java-100$/), unit: 'MB' },
     { label: 'pause after `kill -9` of a leader', rows: saved('failover', /./, /^kill$/), unit: 'ms' },
     { label: 'start of a broker', rows: saved('start', /^start/, /^one$/), unit: 'ms' },
   ]
-  const table = markdownLines(['', 'better is', 'lograft', 'Kafka 4.3.1'], all.map(cellsOf), 2)
-  return `${table}\n\nMedians, measured with ${originOf(runsOf(all.flatMap(({ rows }) => rows)))}.`
+  const head = ['', 'better is', 'lograft', 'Kafka 4.3.1']
+  const table = markdownLines(head, [...others, ...acks].map(cellsOf), 2)
+  return `${table}\n\nMedians of ${sourceOf(others)}. The rows on acks: ${sourceOf(acks)}.`
 }
 
+const sourceOf = (headlines: readonly Headline[]) => setupOf(runsOf(headlines.flatMap(({ rows }) => rows)))
+
+/** A headline of several rows lists a figure for each. */
 function cellsOf({ label, rows, unit, peer = 'Kafka' }: Headline): string[] {
-  const runs = runsOf(rows)
-  if (caveatsOf(runs).includes('Kafka not warm')) throw new Error(`Kafka was not warm for '${label}'`)
-  const figureOf = (contestant: string) => {
-    const value = valueIn(runs, rows[0]?.metric ?? '', contestant)
+  const figureOf = (contestant: string, { runs, metric }: Row) => {
+    if (caveatsOf(runs).includes('Kafka not warm')) throw new Error(`Kafka was not warm for '${label}'`)
+    const value = valueIn(runs, metric, contestant)
     if (value === undefined) throw new Error(`'${label}' has no saved result for ${contestant}`)
-    return `${formatValue(value.median)} ${unit}`
+    return formatValue(value.median)
   }
-  return [label, unit.endsWith('/s') ? 'higher' : 'lower', figureOf('lograft'), figureOf(peer)]
+  const cellOf = (contestant: string) => `${rows.map((row) => figureOf(contestant, row)).join(' · ')} ${unit}`
+  return [label, unit.endsWith('/s') ? 'higher' : 'lower', cellOf('lograft'), cellOf(peer)]
 }

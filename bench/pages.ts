@@ -3,7 +3,7 @@ import type { BenchmarkName } from './benchmarks.ts'
 import { syncingKafka } from './defaults/workloads.ts'
 import { headlines } from './headlines.ts'
 import { bareDisk } from './limits/disk.ts'
-import { originOf, readResults, seriesOf } from './results.ts'
+import { readResults, seriesOf, setupOf } from './results.ts'
 import { runsOf, saved } from './saved-rows.ts'
 import { sickTables } from './sick/rows.ts'
 import { costTable, markdownTable, operationsTable, pairTable, type Row, ratioTable } from './tables.ts'
@@ -15,10 +15,8 @@ import { caveats, caveatsOf } from './verdicts.ts'
  * @throws if the rows were measured on different machines or with different releases
  */
 function withSource(table: string, commands: readonly string[], rows: readonly Row[]): string {
-  const runs = runsOf(rows)
-  const nodes = [...new Set(runs.map(({ node }) => node))].join(' and ')
   const lines = commands.map((command) => `\`${command}\``).join(', ')
-  return `${table}\n\nFrom \`npm run bench\` (${lines}): ${originOf(runs)}, Node ${nodes}.`
+  return `${table}\n\nFrom \`npm run bench\` (${lines}): ${setupOf(runsOf(rows))}.`
 }
 
 const table = (commands: readonly string[], rows: readonly Row[], contestants?: string[]) =>
@@ -63,10 +61,10 @@ function scaleTable(): string {
 }
 
 /**
- * No other table or headline uses the results of these benchmarks, so each may have its own release and machine, which
- * its table names.
+ * No table mixes the results of these benchmarks with others under one source, so each may have its own release and
+ * machine.
  */
-export const measuredApart: readonly BenchmarkName[] = ['scale', 'sick', 'everyday', 'neighbors']
+export const measuredApart: readonly BenchmarkName[] = ['acks', 'scale', 'sick', 'everyday', 'neighbors']
 
 /** The block of a benchmark that is measured apart, and may therefore lack results while the others have them. */
 function blockOf(benchmark: BenchmarkName, generate: () => string): string {
@@ -82,6 +80,16 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
   'docs/performance.md': {
     defaults: ratesTable,
     syncing: () => markdownTable(ratesWith(syncingKafka), ['lograft', syncingKafka]),
+    acks: () =>
+      blockOf('acks', () =>
+        pairTable(saved('acks', /^MB\/s$/), 'Kafka', [
+          'MB/s',
+          'ack p50 ms',
+          'ack p99 ms',
+          'end-to-end p50 ms',
+          'end-to-end p99 ms',
+        ]),
+      ),
     operations: () => operationsTable(operations(), 'Kafka'),
     day: dayTable,
     failover: () =>
@@ -117,7 +125,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     queues: () => tableOf('queues', /jobs\/s|p99/, /^(backlog|live|workers|due|shuffled)$/),
   },
   'docs/internals/benchmarks.md': {
-    costs: () => tableOf('defaults', /^CPU µs|client|compiler|stored/),
+    costs: () => tableOf('defaults', /^CPU µs|client|compiler/),
     syscalls: () => tableOf('defaults', /request/, /^(java-1|java-100|three-100)$/),
     start: () =>
       table(['start', 'restart'], [...saved('start', /./, /three/), ...saved('restart', /./, /log/)]),

@@ -32,6 +32,10 @@ export function originOf(runs: readonly Run[]): string {
   return origin
 }
 
+/** The origin of these runs, and their versions of Node. */
+export const setupOf = (runs: readonly Run[]): string =>
+  `${originOf(runs)}, Node ${[...new Set(runs.map(({ node }) => node))].join(' and ')}`
+
 const fileOf = (benchmark: string) => new URL(`../../bench/results/${benchmark}.json`, import.meta.url)
 
 export function readResults(benchmark: string): Results {

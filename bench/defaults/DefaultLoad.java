@@ -29,14 +29,13 @@ public class DefaultLoad {
     switch (words[0]) {
       case "flood" -> {
         int recordBytes = Integer.parseInt(words[3]);
-        var settings = new HashMap<String, String>();
-        Arrays.stream(words).skip(4).map(word -> word.split("=")).forEach(pair -> settings.put(pair[0], pair[1]));
+        var settings = settingsIn(words, 4);
         boolean isConfirmed = settings.getOrDefault("acks", "all").equals("all");
         loads.put(key, isConfirmed ? new Flood(bootstrap, topic, recordBytes, settings) : new Unconfirmed(bootstrap, topic, recordBytes, settings));
       }
       case "tail" -> {
-        int[] n = Arrays.stream(words).skip(3).mapToInt(Integer::parseInt).toArray();
-        loads.put(key, new Tail(bootstrap, topic, n[0], n[1], n[2], n[3]));
+        int[] n = Arrays.stream(words).skip(3).limit(4).mapToInt(Integer::parseInt).toArray();
+        loads.put(key, new Tail(bootstrap, topic, n[0], n[1], n[2], n[3], settingsIn(words, 7)));
       }
       case "fill" -> {
         var flood = new Flood(bootstrap, topic, Integer.parseInt(words[3]), Map.of());
@@ -51,6 +50,13 @@ public class DefaultLoad {
     return "{}";
   }
 
+  /** A command may end with settings of its producer, as NAME=VALUE. */
+  static Map<String, String> settingsIn(String[] words, int first) {
+    var settings = new HashMap<String, String>();
+    Arrays.stream(words).skip(first).map(word -> word.split("=")).forEach(pair -> settings.put(pair[0], pair[1]));
+    return settings;
+  }
+
   interface Load {
     /** Returns the report of one turn, as JSON. */
     String turn(double seconds) throws Exception;
@@ -63,6 +69,8 @@ public class DefaultLoad {
     final int recordBytes;
     final KafkaProducer<byte[], byte[]> producer;
     final AtomicLong acknowledged = new AtomicLong();
+    /** The times until each acknowledgement in nanoseconds, if the load measures them. */
+    final Queue<Long> ackLatencies = new ConcurrentLinkedQueue<>();
     final Callback onAcknowledged = (metadata, error) -> {
       if (error != null) fail(error);
       acknowledged.incrementAndGet();
@@ -81,14 +89,16 @@ public class DefaultLoad {
 
     public String turn(double seconds) throws Exception {
       acknowledged.set(0);
+      ackLatencies.clear();
       double requestsBefore = requests();
       long start = System.nanoTime();
       long[] latencies = run((long) (seconds * 1e9));
       producer.flush();
       double elapsed = (System.nanoTime() - start) / 1e9;
-      return String.format(Locale.ROOT, "{\"seconds\":%f,\"records\":%d,\"bytes\":%d,\"requests\":%.0f,\"p50\":%f,\"p99\":%f}",
+      long[] acks = sorted(ackLatencies);
+      return String.format(Locale.ROOT, "{\"seconds\":%f,\"records\":%d,\"bytes\":%d,\"requests\":%.0f,\"p50\":%f,\"p99\":%f,\"ackP50\":%f,\"ackP99\":%f}",
           elapsed, acknowledged.get(), acknowledged.get() * recordBytes, requests() - requestsBefore,
-          percentileMs(latencies, 50), percentileMs(latencies, 99));
+          percentileMs(latencies, 50), percentileMs(latencies, 99), percentileMs(acks, 50), percentileMs(acks, 99));
     }
 
     double requests() {
@@ -194,8 +204,8 @@ public class DefaultLoad {
     final Queue<Long> latencies = new ConcurrentLinkedQueue<>();
     final int partitions, active, perSecond;
 
-    Tail(String bootstrap, String topic, int recordBytes, int consumers, int active, int perSecond) {
-      super(bootstrap, topic, recordBytes, Map.of());
+    Tail(String bootstrap, String topic, int recordBytes, int consumers, int active, int perSecond, Map<String, String> settings) {
+      super(bootstrap, topic, recordBytes, settings);
       this.active = active;
       this.perSecond = perSecond;
       partitions = producer.partitionsFor(topic).size();
@@ -212,11 +222,14 @@ public class DefaultLoad {
         long due = start + i * 1_000_000_000L / perSecond;
         while (System.nanoTime() < due) LockSupport.parkNanos(due - System.nanoTime());
         int partition = (int) (i % active) * (partitions / active);
-        producer.send(new ProducerRecord<>(topic, partition, null, ByteBuffer.allocate(recordBytes).putLong(due).array()), onAcknowledged);
+        producer.send(new ProducerRecord<>(topic, partition, null, ByteBuffer.allocate(recordBytes).putLong(due).array()), (metadata, error) -> {
+          ackLatencies.add(System.nanoTime() - due);
+          onAcknowledged.onCompletion(metadata, error);
+        });
       }
       until("every record is consumed", () -> latencies.size() >= count);
       if (latencies.size() > count) throw new IllegalStateException("a record was consumed twice");
-      return latencies.stream().mapToLong(Long::longValue).sorted().toArray();
+      return sorted(latencies);
     }
 
     public void close() throws Exception {
@@ -323,6 +336,10 @@ public class DefaultLoad {
 
   static String transfer(long nanos, long bytes) {
     return String.format(Locale.ROOT, "{\"seconds\":%f,\"bytes\":%d}", nanos / 1e9, bytes);
+  }
+
+  static long[] sorted(Collection<Long> nanos) {
+    return nanos.stream().mapToLong(Long::longValue).sorted().toArray();
   }
 
   static double percentileMs(long[] sortedNanos, int percent) {

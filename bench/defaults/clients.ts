@@ -13,6 +13,9 @@ import type { ClientLoad, Program } from './workloads.ts'
 
 /** What a client reports about one turn. Only workloads with a fixed rate measure latency. */
 export interface ClientReport extends Transfer, Latency {
+  /** The time until the producer has its acknowledgement, in ms. */
+  readonly ackP50: number
+  readonly ackP99: number
   /** Produce requests. */
   readonly requests: number
   /** With acks 0 and 1: the share of the sent records that reached the log. Only those count in `records` and `bytes`. */

@@ -120,18 +120,13 @@ async function timedTurn(
   const compilerSeconds = meterCompiler(pids)
   // Only the first pass over a backlog is cold.
   const report = await withUsage(pids, () => load.run(isCold ? 0 : seconds))
-  const { cpuSeconds, clientCpuSeconds, storedShare } = report
+  const { cpuSeconds, clientCpuSeconds } = report
   const conditions = {
     [diagnostics.brokerCores]: cpuSeconds / report.seconds,
     [diagnostics.clientCores]: clientCpuSeconds / report.seconds,
     ...(compilerSeconds && { [diagnostics.compilerPercent]: (100 * compilerSeconds()) / cpuSeconds }),
   }
-  if (kind === 'latency') return { ...latencySample(report), ...conditions }
-  return {
-    ...throughputSample(report),
-    ...(storedShare !== undefined && { 'stored, %': 100 * storedShare }),
-    ...conditions,
-  }
+  return { ...(kind === 'latency' ? latencySample(report) : throughputSample(report)), ...conditions }
 }
 
 async function bareTurn(brokers: number, roundBytes: number, seconds: number): Promise<Sample> {

@@ -3,7 +3,9 @@ import type { Sample } from '../benchmark.ts'
 import { type Cluster, createTopic, deleteTopic } from '../clusters.ts'
 import { untilSettled } from '../usage.ts'
 import type { Clients, Load } from './clients.ts'
-import { backlog, type Workload } from './workloads.ts'
+import { backlog, type ClientLoad, type Workload } from './workloads.ts'
+
+export interface TopicLoad extends ClientLoad, Pick<Workload, 'partitions' | 'topicConfigs' | 'fillsDisk'> {}
 
 export interface Session {
   turn(measure: (load: Load) => Promise<Sample>): Promise<Sample>
@@ -11,7 +13,7 @@ export interface Session {
 }
 
 /** A producer at full speed would fill the disk, so each of its turns has its own topic. */
-export async function openSession(clients: Clients, cluster: Cluster, workload: Workload): Promise<Session> {
+export async function openSession(clients: Clients, cluster: Cluster, workload: TopicLoad): Promise<Session> {
   if (!workload.fillsDisk) return await connect(clients, cluster, workload)
   let turns = 0
   return {
@@ -25,7 +27,7 @@ export async function openSession(clients: Clients, cluster: Cluster, workload: 
   }
 }
 
-async function connect(clients: Clients, cluster: Cluster, workload: Workload): Promise<Session> {
+async function connect(clients: Clients, cluster: Cluster, workload: TopicLoad): Promise<Session> {
   const { topic, partitions, topicConfigs } = workload
   const ownsTopic = topic !== backlog.topic
   if (ownsTopic) await createTopic(cluster, topic, partitions, topicConfigs)

@@ -54,18 +54,12 @@ const producerAims = [aim('MB/s', 1), aim('CPU s/GB', 1.25)]
 const replicatedTargets = [ofPreviousRelease('MB/s', 1), aim('CPU s/GB', 0.85)]
 const consumerTargets = [ofPreviousRelease('MB/s', 0.85)]
 
-function javaProducer(
-  name: string,
-  brokers: 1 | 3,
-  partitions: number,
-  { codec = 'none', acks = 'all' } = {},
-): Workload {
+function javaProducer(name: string, brokers: 1 | 3, partitions: number, { codec = 'none' } = {}): Workload {
   const title = [
     'Java producer',
     partitions === 1 ? '1 partition' : `${partitions.toLocaleString('en-US')} partitions`,
     ...(brokers === 1 ? [] : ['three brokers']),
     ...(codec === 'none' ? [] : [codec]),
-    ...(acks === 'all' ? [] : [`acks=${acks}`]),
   ].join(', ')
   return {
     name,
@@ -75,8 +69,8 @@ function javaProducer(
     partitions,
     client: 'java',
     topic: name,
-    command: ['flood', 1000, `compression.type=${codec}`, `acks=${acks}`],
-    countsSyscalls: codec === 'none' && acks === 'all',
+    command: ['flood', 1000, `compression.type=${codec}`],
+    countsSyscalls: codec === 'none',
     fillsDisk: true,
     targets: producerAims,
   }
@@ -146,7 +140,6 @@ const all: readonly Workload[] = [
       hasSyncingKafka: true,
       targets: [ofPreviousRelease('MB/s', 1), aim('MB/s', 1), aim('CPU s/GB', 1)],
     },
-    javaProducer('acks-1', 1, 100, { acks: '1' }),
     javaProducer('java-lz4', 1, 100, { codec: 'lz4' }),
     {
       ...javaProducer('java-zstd', 1, 100, { codec: 'zstd' }),

@@ -26,13 +26,14 @@ interface Case {
 
 const cases: readonly Case[] = [
   {
-    args: ['defaults', '--alone', '--only', 'java-1,acks-1,live,backlog-cold'],
+    args: ['defaults', '--alone', '--only', 'java-1,live,backlog-cold'],
     metric: 'MB/s',
     // The first row also has the bare disk, and the ratio to it.
     columns: 3,
     skip: kafkaJars.skip,
   },
   { args: ['defaults', '--only', 'node'], metric: 'MB/s', columns: 3, skip: kafkaJars.skip },
+  { args: ['acks', '--alone', '--only', 'one'], metric: 'ack p50 ms', columns: 1, skip: kafkaJars.skip },
   { args: ['production', '--only', 'one'], metric: 'commits/s', columns: 3, skip: kafkaJars.skip },
   {
     args: ['production', '--alone', '--only', 'three'],
@@ -74,6 +75,7 @@ const cases: readonly Case[] = [
 /** These default to the image's Node, for which they would download and compile the lz4 addon. */
 const onImageNode = new Set<unknown>([
   'defaults',
+  'acks',
   'production',
   'everyday',
   'failover',
