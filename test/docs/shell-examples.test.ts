@@ -1,6 +1,6 @@
 // @slow runs commands as processes
 // @release
-/** The short shell examples of several pages. test/testkit/embedded/embedded.test.ts runs the README's program. */
+/** The short shell examples of several pages. readme.test.ts runs the README's program. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import t, { type Test } from 'tap'
 import { Client } from '../../client/client.ts'

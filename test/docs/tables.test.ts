@@ -1,15 +1,14 @@
 // @slow runs each example as a process
 
-import { execFile } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import t from 'tap'
 import { Client } from '../../client/client.ts'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { blocksOf } from '../client/pages.ts'
 import { openStock } from '../client/table/fixture.ts'
 import { root } from '../runner/tiers.ts'
+import { compilePrograms } from './page-programs.ts'
 import { lograftFor, quote, runPage } from './page-shell.ts'
 
 t.setTimeout(300_000)
@@ -22,32 +21,8 @@ t.test(
     const examples = [...blocksOf('tables.md', 'ts'), ...blocksOf('tables.md', 'js')].sort(
       (a, b) => page.indexOf(a) - page.indexOf(b),
     )
-    const directory = mkdtempSync(join(root, 'build/tables-'))
-    t.teardown(() => rmSync(directory, { recursive: true }))
-    for (const [i, code] of examples.entries()) {
-      const local = code
-        .replace('127.0.0.1:9092', cluster.bootstrap.join())
-        .replace('http://127.0.0.1:8081', cluster.brokers[0]?.http ?? '')
-      writeFileSync(join(directory, `${i}.mts`), local)
-    }
-    const paths = {
-      'lograft/client': ['../client/client.d.ts'],
-      'lograft/client/avro': ['../client/avro/avro.d.ts'],
-    }
-    const compilerOptions = {
-      strict: true,
-      module: 'nodenext',
-      target: 'esnext',
-      types: ['node'],
-      skipLibCheck: true,
-      paths,
-    }
-    writeFileSync(join(directory, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
-    const compiled = await promisify(execFile)(join(root, 'node_modules/.bin/tsc'), ['-p', directory]).catch(
-      (failed: { stdout: string }) => failed,
-    )
-    t.equal(compiled.stdout, '')
-    const programs = examples.map((code, i) => ({ code, file: quote(join(directory, `${i}.mjs`)) }))
+    const files = await compilePrograms(t, cluster, examples)
+    const programs = examples.map((code, i) => ({ code, file: quote(files[i] ?? '') }))
     // Each program becomes a command whose output must be the page's next block. It runs only once.
     const session = page.replace(/^```[jt]s\n(.*?)^```\n\n```text\n(.*?)^```$/gms, (_, code, output) => {
       const { file } = programs.find((program) => program.code === code) ?? {}

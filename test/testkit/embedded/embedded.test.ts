@@ -1,10 +1,6 @@
 // @slow
 /** Brokers inside the process that uses them. */
 
-import { execFileSync } from 'node:child_process'
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import library from 'kafkajs'
@@ -14,12 +10,10 @@ import { NodeNet } from '../../../src/io/node-net.ts'
 import { zeroUuid } from '../../../src/protocol/notation.ts'
 import { type BrokerEvent, type Cluster, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { SimDisk } from '../../../src/testkit/world/sim-disk.ts'
+import { runExample } from '../../client/pages.ts'
 import { Client } from '../../server/fixture.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { NodeClient } from '../../support/node.ts'
-import { environment } from '../../support/processes.ts'
-
-const root = fileURLToPath(new URL('../../../../', import.meta.url))
 
 async function connect(cluster: Cluster): Promise<NodeClient> {
   const [host = '', port] = (cluster.bootstrap[0] ?? '').split(':')
@@ -28,18 +22,19 @@ async function connect(cluster: Cluster): Promise<NodeClient> {
   )
 }
 
-t.test("the README's example does what it says, and its process ends by itself", async (t) => {
-  const readme = readFileSync(join(root, 'README.md'), 'utf8')
-  const example = /```js\n(import \{ startCluster \}[\s\S]*?)```/.exec(readme)?.[1]
-  if (example === undefined) throw new Error('the README has an example')
-  const file = join(root, `build/test/testkit/embedded/example-${process.pid}.mjs`)
-  writeFileSync(file, example)
-  t.teardown(() => rmSync(file))
-  const options = {
-    env: { ...environment(), KAFKAJS_NO_PARTITIONER_WARNING: '1', KAFKAJS_LOG_LEVEL: 'nothing' },
-    timeout: 20_000,
-  }
-  t.equal(execFileSync(process.execPath, [file], { ...options, encoding: 'utf8' }), 'paid\n10\n')
+t.test('a process ends by itself once its client and its cluster are closed', async (t) => {
+  const program = `
+    import { startCluster } from 'lograft'
+    import { Client } from 'lograft/client'
+    const cluster = await startCluster({ topics: ['orders'] })
+    const client = new Client({ bootstrap: cluster.bootstrap })
+    await client.producer().send({ topic: 'orders', value: 'paid' })
+    for await (const { value } of client.consumer({ topics: ['orders'], from: 'beginning', stopAtEnd: true }))
+      console.log(value.toString())
+    const stock = await client.table('stock', { initial: () => 0, evolve: (count, event) => count + event })
+    console.log(await stock.update('lamp', () => [10]))
+    await client.close().then(cluster.stop)`
+  t.equal(await runExample(program), 'paid\n10\n')
 })
 
 t.test('kafkajs: a consumer group, on a cluster that stops with its block', async (t) => {

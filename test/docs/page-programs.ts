@@ -1,0 +1,43 @@
+/** Compiles the programs of a page, for a test cluster instead of the default ports. */
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import type { Test } from 'tap'
+import type { Cluster } from '../../src/testkit/embedded/embedded.ts'
+import { root } from '../runner/tiers.ts'
+
+const compilerOptions = {
+  strict: true,
+  module: 'nodenext',
+  target: 'es2022',
+  lib: ['esnext'],
+  types: ['node'],
+  skipLibCheck: true,
+  paths: {
+    'lograft/client': ['../client/client.d.ts'],
+    'lograft/client/avro': ['../client/avro/avro.d.ts'],
+  },
+}
+
+/** Asserts that the programs compile in strict TypeScript, and returns the path of each compiled module. */
+export async function compilePrograms(
+  t: Test,
+  cluster: Cluster,
+  programs: readonly string[],
+): Promise<string[]> {
+  const directory = mkdtempSync(join(root, 'build/programs-'))
+  t.teardown(() => rmSync(directory, { recursive: true }))
+  for (const [i, code] of programs.entries()) {
+    const local = code
+      .replace('127.0.0.1:9092', cluster.bootstrap.join())
+      .replace('http://127.0.0.1:8081', cluster.brokers[0]?.http ?? '')
+    writeFileSync(join(directory, `${i}.mts`), local)
+  }
+  writeFileSync(join(directory, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
+  const compiled = await promisify(execFile)(join(root, 'node_modules/.bin/tsc'), ['-p', directory]).catch(
+    (failed: { stdout: string }) => failed,
+  )
+  t.equal(compiled.stdout, '')
+  return programs.map((_, i) => join(directory, `${i}.mjs`))
+}
