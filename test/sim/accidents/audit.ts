@@ -7,7 +7,7 @@ import { majority } from '../../../src/raft/quorum.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Recorder } from '../recorder.ts'
 import { partitionsIn } from '../settlement.ts'
-import { batchesIn, type Holding, holdingsOf } from './holdings.ts'
+import { contentsOfCopy, type Holding, holdingsOf } from './holdings.ts'
 import { type MissingBatch, missingBatches, type Rollback } from './rollback.ts'
 
 const asideDirectories = ['damaged', 'orphans']
@@ -61,10 +61,8 @@ export class Audit {
     if (newest === undefined) return
     const machine = this.#cluster.machine(copy.node)
     const path = this.#setAsideOn(copy).find((one) => {
-      const batches = batchesIn(machine, one)
-      const offsets = [...batches.values()]
-      const isRemoved = !offsets.includes(newest.offset) && offsets.some((at) => at > newest.offset)
-      return batches.has(newest.batch) || isRemoved
+      const { from, batches } = contentsOfCopy(machine, one)
+      return batches.has(newest.batch) || newest.offset < from
     })
     const where = `${name} on n${copy.node}`
     if (path === undefined)
