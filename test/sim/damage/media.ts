@@ -2,6 +2,7 @@
 import { FilePool } from '../../../src/log/files/file-pool.ts'
 import { cleanedSuffix } from '../../../src/log/files/names.ts'
 import { type SegmentFile, segmentFiles } from '../../../src/log/recovery/dump.ts'
+import { isDamage } from '../../../src/log/segment/segment.ts'
 import { RecoveryPoint } from '../../../src/log/state/recovery-point.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { checkBatch } from '../../../src/records/scan.ts'
@@ -42,6 +43,19 @@ export function damageAt({ from, to, segment }: StoredBatch, kind: DamageKind, r
   if (kind === 'zeros') return { kind, from: at, to: Math.min(segment.bytes, at + 1 + random.below(600)) }
   const page = at - (at % pageBytes)
   return { kind, from: page, to: Math.min(segment.bytes, page + pageBytes) }
+}
+
+/** Returns 0 for a placeholder that a power loss has torn. No plan damages the file in another way. */
+function recoveryPointOf(disk: SimDisk, directory: string): number {
+  const files = new FilePool({ disk: disk.mount(), openMax: 2 })
+  try {
+    return new RecoveryPoint({ disk: disk.mount(), files, directory }).durable.offset
+  } catch (error) {
+    if (isDamage(error)) return 0
+    throw error
+  } finally {
+    files.releaseDirectory(directory)
+  }
 }
 
 export class Media {
@@ -102,9 +116,7 @@ export class Media {
     const segment = segmentFiles(disk.mount(), directory).find((one) => one.nextBaseOffset === undefined)
     if (segment === undefined) return false
     const bytes = disk.bytesOf(segment.path)
-    const files = new FilePool({ disk: disk.mount(), openMax: 2 })
-    const durable = new RecoveryPoint({ disk: disk.mount(), files, directory }).durable.offset
-    files.releaseDirectory(directory)
+    const durable = recoveryPointOf(disk, directory)
     // No checksum covers a base offset, so only a batch that its predecessor confirms is sure to count.
     const last = this.#intactIn(disk, segment).findLast(
       (one, index, all) => one.from === (all[index - 1]?.to ?? 0),
