@@ -74,8 +74,8 @@ export interface TableSnapshotOptions<S, E = unknown> {
    * reads the event. It gets each event that this instance writes, as `evolve` does.
    */
   readonly minVersion?: (event: E) => number | undefined
-  /** Converts a key's state from a snapshot of the earlier `version`. The state has not passed `codec.decode`. null deletes the key. */
-  readonly migrate?: (state: never, version: number) => S | null
+  /** Converts a key's state from a snapshot of the earlier `version`. The state has not passed `codec.decode`. It cannot delete the key. */
+  readonly migrate?: (state: never, version: number) => S
 }
 
 export interface TableCallOptions extends CallOptions {

@@ -146,8 +146,10 @@ export class TableStart {
         const decoded = model.decodeKey(Buffer.from(bytes, 'latin1'))
         const key = isPromise(decoded) ? await decoded : decoded
         const migrated = migrate && synchronous('migrate', migrate(fromText(saved) as never, version))
-        // As with `evolve`, null deletes the key.
-        if (migrate !== null && migrated === null) continue
+        if (migrate !== null && migrated === null)
+          model.warnOnce(
+            "migrate has returned null, which becomes the key's state: only evolve deletes a key",
+          )
         const text = migrate === null ? saved : model.textOf(migrated)
         if (text === undefined) throw new Error('migrate has returned undefined')
         model.checkSameKey(state.entries.get(key.id)?.key, key)

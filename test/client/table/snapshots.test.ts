@@ -90,10 +90,15 @@ test('after a trim, new code migrates, and old code runs on with its own snapsho
   t.equal(await addOne(client, second), 400)
 })
 
-test('a key for which migrate returns null is deleted', async (t, { client }) => {
+test('null from migrate is a state, and causes a warning', async (t, { client, logged }) => {
   await addOne(client, { ...first, ...trimming })
-  const stock = await openStock(client, { ...second, snapshot: { ...second.snapshot, migrate: () => null } })
-  t.strictSame([stock.has('lamp'), stock.get('lamp')], [false, 0])
+  const stock = await client.table(topic, {
+    initial: (): number | null => 0,
+    evolve: (count: number | null) => count,
+    snapshot: { version: 2, migrate: () => null },
+  })
+  t.strictSame([...stock], [['lamp', null]])
+  t.equal(logged.filter((message) => message.includes('migrate has returned null')).length, 1)
 })
 
 test('old code deletes no newer events, even before the first newer snapshot', async (t, { client }) => {
