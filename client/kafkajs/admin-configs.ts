@@ -66,31 +66,25 @@ export async function describeConfigs(
   })
   const rows = (await Promise.all(requests)).flatMap(({ results }) => results)
   for (const row of rows) expectSuccess(row, `settings of ${row.resourceName}`)
-  // Brokers list this fact for lograft's client, but for kafkajs only on request.
-  const isListed = (resourceName: string, name: string): boolean =>
-    name !== 'lograft.initial.partitions' ||
-    resources.some((resource) => resource.name === resourceName && resource.configNames?.includes(name))
   return {
     resources: rows.map(({ configs, errorCode, errorMessage, resourceType, resourceName }) => ({
       errorCode,
       errorMessage,
       resourceType,
       resourceName,
-      configEntries: configs
-        .filter(({ name }) => isListed(resourceName, name))
-        .map(({ name, value, readOnly, configSource, isSensitive, synonyms }) => ({
+      configEntries: configs.map(({ name, value, readOnly, configSource, isSensitive, synonyms }) => ({
+        configName: name,
+        configValue: value,
+        readOnly,
+        isDefault: configSource === ConfigSource.DEFAULT_CONFIG,
+        configSource,
+        isSensitive,
+        configSynonyms: synonyms.map(({ name, value, source }) => ({
           configName: name,
           configValue: value,
-          readOnly,
-          isDefault: configSource === ConfigSource.DEFAULT_CONFIG,
-          configSource,
-          isSensitive,
-          configSynonyms: synonyms.map(({ name, value, source }) => ({
-            configName: name,
-            configValue: value,
-            configSource: source,
-          })),
+          configSource: source,
         })),
+      })),
     })),
   } as DescribeConfigResponse
 }

@@ -226,7 +226,7 @@ export const topicTable = {
     int(
       0,
       'The number of partitions before any were added; 0 if unknown. The controller records it for cleanup.policy=snapshot, so that a table can ' +
-        "tell its earlier keys from stray records. It is described as read-only, and not as one of the topic's own configs.",
+        "tell its earlier keys from stray records. It is read-only for Kafka's clients, which get it only if they ask for it by name.",
       { min: 0, since: 8, migrate: 'limit' },
     ),
   ),

@@ -10,6 +10,7 @@ import { checkGroupConfigs, deadLetterTopicConfig } from '../../config/group-set
 import { isDynamicStore, parseScopedName, scopedName } from '../../config/scoped-names.ts'
 import { isSettingName } from '../../config/settings.ts'
 import { table, topicSettingDefaults } from '../../config/table.ts'
+import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import { invalidSetting, listItems } from '../../config/values.ts'
 import type { ConfigAlteration } from '../../machines/cluster/config-removals.ts'
 import { checkGroupConfigsEnabled } from '../../machines/cluster/group-configs.ts'
@@ -186,6 +187,15 @@ async function alterTopic(broker: Broker, name: string, alteration: Alteration):
   const lowered = isReported ? loweredDeadLetterLimits(broker.image, topic, change.set) : []
   await broker.controller.alterTopicConfigs({ topic: name, ...change })
   for (const limit of lowered) reportLoweredLimit(broker, name, limit)
+  if (isReported && change.set.has(initialPartitionsConfig)) reportDeclaredFact(broker, name)
+}
+
+/** Kafka's clients do not find this config in a description, so a tool that declares it never sees it applied. */
+function reportDeclaredFact(broker: Broker, topic: string): void {
+  const message =
+    `a client has set ${initialPartitionsConfig} of topic '${topic}', which the cluster records itself and does not list for Kafka's tools. ` +
+    "A tool that declares it keeps reporting a difference: remove it from the tool's declaration"
+  broker.hourlyEvents.reportLimited(message, { level: 'warn', event: 'config.ignored', message, topic })
 }
 
 /** A request that names a limit is accepted, although a form may only have submitted its default. */

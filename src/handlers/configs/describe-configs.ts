@@ -94,15 +94,12 @@ export function describeResource(
 }
 
 /**
- * Other clients get the fact only if they ask for it by name, so that they do not copy it to a new topic. `lograft
- * migrate` of 0.9 has to copy it, and does so only for a config of the topic itself.
+ * Other clients get the fact only if they ask for it by name, so that they do not copy it to a new topic. For lograft's
+ * clients a recorded value is one of the topic's own configs, where scripts and `lograft migrate` look for it.
  */
-function recordedFactFor(
-  { name, version }: ClientSoftware,
-  entry: ConfigEntry,
-  isNamed: boolean,
-): ConfigEntry[] {
+function recordedFactFor({ name }: ClientSoftware, entry: ConfigEntry, isNamed: boolean): ConfigEntry[] {
   if (name !== 'lograft') return isNamed ? [entry] : []
-  const isOwn = version.startsWith('0.9.') && entry.value !== '0'
-  return [isOwn ? { ...entry, configSource: source.topic, isDefault: false } : entry]
+  if (entry.value === '0') return [entry]
+  const synonyms = entry.synonyms.map((synonym) => ({ ...synonym, source: source.topic }))
+  return [{ ...entry, configSource: source.topic, isDefault: false, synonyms }]
 }

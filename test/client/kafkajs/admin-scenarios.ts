@@ -155,7 +155,15 @@ export const adminScenarios: Scenarios = {
         })
     const retention = describe({ configNames: ['retention.ms'] })
     await run.outcome('validate', alter('1000', true))
-    await run.outcome('all', describe({}))
+    await run.outcome('all', async () => {
+      const { resources, ...rest } = await describe({})()
+      // Only lograft's clients, and so the adapter, get this config without naming it.
+      const isShared = ({ configName }: { configName: string }) => configName !== 'lograft.initial.partitions'
+      return {
+        ...rest,
+        resources: resources.map((one) => ({ ...one, configEntries: one.configEntries.filter(isShared) })),
+      }
+    })
     await run.outcome('alter', alter('5000000'))
     await until(
       'the change',

@@ -203,7 +203,7 @@ t.test("lograft's own client changes a topic's kind, also that of 0.9", async (t
   }
 })
 
-t.test('the recorded number of partitions is no config of the topic, and no tool changes it', async (t) => {
+t.test("Kafka's tools neither list nor change the recorded number of partitions", async (t) => {
   const declared = { 'cleanup.policy': 'snapshot' }
   const [name, topicId] = ['grown', await node.createTopic('grown', 2, declared)]
   await node.ask(CreatePartitions, {
@@ -216,9 +216,12 @@ t.test('the recorded number of partitions is no config of the topic, and no tool
   await tools.change(topicNamed(name), { [initial]: null })
   t.match(await tools.change(topicNamed(name), { [initial]: '0' }), /is read-only/)
   t.match(await tools.describe(topicNamed(name), [initial]), [{ value: '2', readOnly: true }])
-  t.equal((await (await lograftClient('0.9.0')).own(name))[initial], '2', 'which `migrate` of 0.9 copies')
-  const current = await lograftClient('0.10.0')
-  t.strictSame([await current.own(name), (await current.all(name))[initial]], [declared, '2'])
+  for (const version of ['0.9.0', '0.10.0'])
+    t.strictSame(await (await lograftClient(version)).own(name), { ...declared, [initial]: '2' })
+  const warnings = () => node.events.filter((one) => one.event === 'config.ignored' && one.topic === name)
+  t.strictSame(warnings(), [])
+  t.equal(await tools.terraformApply(name, { ...declared, [initial]: '2' }), 'NONE')
+  t.match(warnings(), [{ message: /remove it from the tool's declaration/ }])
   await tools.kafbatRecreate(name, topicId)
   t.match(await tools.describe(topicNamed(name), [initial]), [{ value: '0' }])
 })
