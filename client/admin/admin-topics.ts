@@ -123,9 +123,15 @@ async function describeMissing(
 ): Promise<void> {
   const missing = names.filter((name) => !created.has(name))
   if (missing.length === 0) return
-  for (const { name, topicId, partitions } of await describeTopics(cluster, missing)) {
-    const replicationFactor = partitions[0]?.replicas.length ?? -1
-    created.set(name, { name, topicId, partitions: partitions.length, replicationFactor })
+  const { topics, errors } = await cluster.retry('topics', () => cluster.metadata.fetch(missing, false))
+  for (const name of missing) {
+    const { topicId = zeroUuid, partitions } = topics.get(name) ?? {}
+    const code = errors.get(name) ?? 'UNKNOWN_TOPIC_OR_PARTITION'
+    // Create does not imply Describe, and the topic exists even if this user may not see it.
+    if (partitions === undefined && code !== 'TOPIC_AUTHORIZATION_FAILED')
+      throw new BrokerRefused(code, `topic ${name}`)
+    const replicationFactor = partitions?.[0]?.replicas.length ?? -1
+    created.set(name, { name, topicId, partitions: partitions?.length ?? -1, replicationFactor })
   }
 }
 
@@ -136,8 +142,10 @@ async function describeMissing(
 export async function awaitLeaders(cluster: Cluster, names: readonly string[]): Promise<void> {
   const { topicTimeoutMs, logger } = cluster.settings
   const checkLeaders = async (): Promise<void> => {
-    const { topics } = await cluster.metadata.fetch(names, false)
+    const { topics, errors } = await cluster.metadata.fetch(names, false)
     for (const name of names) {
+      // A user without Describe never sees a leader.
+      if (errors.get(name) === 'TOPIC_AUTHORIZATION_FAILED') continue
       if (topics.get(name)?.partitions.every(({ leader }) => leader >= 0) === true) continue
       throw new BrokerRefused('LEADER_NOT_AVAILABLE', `topic ${name}`)
     }

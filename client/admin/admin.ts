@@ -106,7 +106,8 @@ export class Admin {
 
   /**
    * Creates topics, each given as `{ name, partitions, replicationFactor, configs }`. With `{ ifNotExists: true }`, a
-   * topic that exists is no error. It stays as it is, and the result has its actual size.
+   * topic that exists is no error. It stays as it is, and the result has its actual size, or -1 if the user may not
+   * describe it. The call needs Create even for a topic that exists.
    */
   createTopics(
     list: readonly WithConfigValues<topics.NewTopic, 'configs'>[],

@@ -19,3 +19,13 @@ t.test('with ifNotExists, a topic that exists stays as it is, and other errors r
   })
   await t.rejects(admin.createTopics(topics, { ifNotExists: false }), { code: 'TOPIC_ALREADY_EXISTS' })
 })
+
+t.test('with ifNotExists, a user who may only create topics can repeat the call', async (t) => {
+  const cluster = await clusterFor(t, {
+    security: { users: { alice: 'secret' }, acls: [{ user: 'alice', allow: ['Create'], topic: '*' }] },
+  })
+  const sasl = { mechanism: 'PLAIN', username: 'alice', password: 'secret' } as const
+  const admin = clientFor(t, cluster, { sasl }).admin()
+  for (const call of ['first', 'second'])
+    t.match(await admin.createTopics([{ name: 'a' }], { ifNotExists: true }), [{ partitions: -1 }], call)
+})
