@@ -44,16 +44,6 @@ export async function compareRuns(
 ): Promise<void> {
   const meters: Meter[] = []
   const rows: (string | number)[][] = []
-  for (const { settings, prepare } of runs) {
-    if (signal.aborted) break
-    const workload = await prepare()
-    await measure(workload, { json, signal, settings })
-    const { throughput, percentiles, errorCount } = workload.meter
-    const latencies = (['p50', 'p99', 'max'] as const).map((name) => percentiles?.[name].toFixed(2) ?? '-')
-    const rates = [throughput.recordsPerSecond, `${byteSize(throughput.bytesPerSecond)}/s`]
-    meters.push(workload.meter)
-    rows.push([settings.acks, settings.compression, ...rates, ...latencies, errorCount])
-  }
   const head = [
     'ACKS',
     'COMPRESSION',
@@ -64,7 +54,21 @@ export async function compareRuns(
     'MAX (ms)',
     'ERRORS',
   ]
-  if (!json) await printTable(head, rows)
+  try {
+    for (const { settings, prepare } of runs) {
+      if (signal.aborted) break
+      const workload = await prepare()
+      await measure(workload, { json, signal, settings })
+      const { throughput, percentiles, errorCount } = workload.meter
+      const latencies = (['p50', 'p99', 'max'] as const).map((name) => percentiles?.[name].toFixed(2) ?? '-')
+      const rates = [throughput.recordsPerSecond, `${byteSize(throughput.bytesPerSecond)}/s`]
+      meters.push(workload.meter)
+      rows.push([settings.acks, settings.compression, ...rates, ...latencies, errorCount])
+    }
+  } finally {
+    // A run that cannot start must not discard the results of the runs before it.
+    if (!json && rows.length > 0) await printTable(head, rows)
+  }
   checkRuns(meters, signal)
 }
 

@@ -39,12 +39,18 @@ export async function producing(client: Client, options: LoadOptions): Promise<W
     meter,
     async run(signal) {
       await load.run(signal, null)
-      const missing =
-        (await countMissing?.(meter.completedRecords, signal.aborted ? 1000 : timeout * 1000)) ?? 0
-      const message = `the topic lacks records that were sent with acks=${acks}: use --acks all to see the cause`
-      if (missing > 0) meter.retract({ code: 'NOT_STORED', message }, missing)
-      // With acks=0, the last records were still in the socket's buffers when they counted as done.
-      else if (acks === '0') meter.extend()
+      try {
+        const missing =
+          (await countMissing?.(meter.completedRecords, signal.aborted ? 1000 : timeout * 1000)) ?? 0
+        const message = `the topic lacks records that were sent with acks=${acks}: use --acks all to see the cause`
+        if (missing > 0) meter.retract({ code: 'NOT_STORED', message }, missing)
+        // With acks=0, the last records were still in the socket's buffers when they counted as done.
+        else if (acks === '0') meter.extend()
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error
+        const message = `it is unknown whether the records were stored: ${error.message}`
+        meter.failed({ code: error.code, message })
+      }
       const sendDelay = load.sendDelays.percentiles
       return { latencyMs: { acknowledgement: meter.percentiles, ...(sendDelay !== null && { sendDelay }) } }
     },

@@ -153,6 +153,26 @@ t.test('records that acks=0 does not store are errors', async (t) => {
   t.match(resultOf(outcome), { records: 0, bytes: 0, errors: 3 })
 })
 
+t.test('a result is printed although the stored records cannot be counted', async (t) => {
+  const { child, outcome } = await startBench('produce gone --rate 50 --duration 600 --acks 1 --timeout 1')
+  await run('topic', 'delete', 'gone', '--yes')
+  child.kill('SIGINT')
+  t.match(await outcome, { code: 1, stderr: /it is unknown whether the records were stored/ })
+  t.match(resultOf(await outcome), { type: 'result' })
+})
+
+t.test('the table has the finished runs although a later one cannot start', async (t) => {
+  const child = start(wordsOf('produce gone --rate 50 --duration 3 --acks all,1 --timeout 1'))
+  t.teardown(() => void child.kill('SIGKILL'))
+  const outcome = outcomeOf(child)
+  const lines = createInterface({ input: child.stderr ?? process.stdin })
+  await new Promise<void>((resolve) => lines.on('line', (text) => text.includes('records/s') && resolve()))
+  child.kill('SIGSTOP')
+  await run('topic', 'delete', 'gone', '--yes')
+  child.kill('SIGCONT')
+  t.match(await outcome, { code: 1, stdout: /^ACKS .* ERRORS\nall +none .*\n$/, stderr: /UNKNOWN_TOPIC/ })
+})
+
 t.test('--command-config authenticates', async (t) => {
   const secured = await clusterFor(t, { security: { users: { alice: 'secret' } } })
   const directory = newDirectory(t)
