@@ -257,6 +257,8 @@ async function isConfirmed(
   const { count, end } = run
   if (end.position === search.fileSize)
     return count > 1 || end.offset === search.endOffset || (search.endOffset === Infinity && !isContradicted)
+  // In the copy of a doubtful tail, a torn write may follow the last batch of a segment.
+  if (count > 1 && end.offset === search.endOffset) return true
   if (await leadsToItsOffset(file, end)) return true
   const header = await headerAt(file, end.position)
   return count > 1 && end.position + header.length <= search.fileSize && mayFollow(header, run)

@@ -1,6 +1,7 @@
 /** A log finds exactly its damaged batches, serves the others, and gets the damaged ones from its peers. */
 import t from 'tap'
 import { OutOfResources } from '../../../src/base/errors.ts'
+import { readKeptPatch } from '../../../src/log/damage/kept-patch.ts'
 import { verify } from '../../../src/log/recovery/verify.ts'
 import { SegmentDamaged } from '../../../src/log/segment/segment.ts'
 import * as batch from '../../../src/records/batch.ts'
@@ -241,6 +242,18 @@ t.test('a hole never ends beyond its segment, even if two damaged headers agree'
   flip(copy, 5, 23, 3)
   await patch(copy.log)
   t.strictSame(copy.log.damage, [range(5, 7)])
+})
+
+t.test('a kept copy supplies the batches between a blank header and a torn write', async (t) => {
+  const copy = await copyOf(await leaderWith(30))
+  const { endOffset } = copy.log.segmentSummaries[0]!
+  await copy.log.close()
+  copy.bench.disk.damage(segmentPath(0), (bytes) =>
+    Buffer.concat([bytes.fill(0, 0, batch.batchHeaderSize), Buffer.alloc(100, 0xa5)]),
+  )
+  const request = { ...range(2, endOffset), bytesMax: 1 << 20 }
+  const { batches } = await readKeptPatch(copy.bench.mount, directory, request)
+  t.equal(batches.length, (endOffset - 2) * batch.batchSize(batchAt(2, 1), 0))
 })
 
 t.test('a lone batch whose own offset is damaged stays in the hole', async (t) => {
